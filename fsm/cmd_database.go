@@ -25,14 +25,13 @@ func databaseCommands() []*command.Spec {
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushdbCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: call.InDatabase0}},
 		{Name: "flushall", Usage: "[ASYNC | SYNC]", Group: "server", Since: "1.0.0", Complexity: "O(1)",
-			Spread: command.Spread{Scope: command.ScopeAllDatabases, Join: command.JoinOK}, Databases: command.DatabaseSpec{All: true},
+			Spread:  command.Spread{Scope: command.ScopeAllDatabases, Join: command.JoinOK},
 			Summary: "Delete all keys of all databases", Flags: command.Write | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Tips: all, Handler: handler(flushallCommand),
 			Replicate: call.Replicator(call.AsIs), Hooks: call.SlotHooks{AllKeys: func(int) bool { return true }}},
 		{Name: "swapdb", Usage: "index1 index2", Group: "server", Since: "4.0.0", Complexity: "O(1)",
-			Spread:    command.Spread{Scope: command.ScopeShared, CrossesDatabase0: swapsDatabase0},
-			Databases: command.DatabaseSpec{First: 1, Last: 2},
-			Summary:   "Swap two databases", Flags: command.Write | command.Fast | command.WholeDatabase,
+			Spread:  command.Spread{Scope: command.ScopeShared, CrossesDatabase0: swapsDatabase0, NamesDatabases: true},
+			Summary: "Swap two databases", Flags: command.Write | command.Fast | command.WholeDatabase,
 			Categories: command.CatKeyspace | command.CatDangerous, Handler: handler(swapdbCommand), Replicate: call.Replicator(call.AsIs)},
 	}
 }

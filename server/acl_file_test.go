@@ -18,7 +18,7 @@ var aclFiles = map[string]string{
 	"empty":          "",
 	"good":           "user lena on >a ~k* &c* +@all -get\n\n  user  default  on nopass ~* &* +@all  \r\nuser kim off\n",
 	"selectors":      "user a (+get ~a) ( +set ~b ) (%R~c  +@read)\nuser b on nopass ~* +@all (+get)\n",
-	"no user":        "hello\nuser\nuser a on\n# comment\nUSER b on\n",
+	"no user":        "hello\nuser\nuser a on\n; comment\nUSER b on\n",
 	"twice":          "user a on\nuser b on\nuser a off\nuser default on\nuser default off\n",
 	"unknown names":  "user a +nothing -@neither on +@all\nuser b +config|nothing\n",
 	"several errors": "user a fly #12 %x\nuser b ~* ~a &* &b <nothing\nuser c on nopass\n",

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/admin"
+	"github.com/redraftdb/redraft/server/internal/core"
 )
 
 var (
@@ -80,13 +81,13 @@ func onlyDefaultUser(c *config.Config) *acl.Users {
 // false if the configuration has none.
 func (s *Server) UsersDiffer() bool {
 	users, err := s.ConfiguredUsers()
-	return err == nil && users != nil && s.comparableText(users) != s.comparableText(s.node.Machine.Access().Users)
+	return err == nil && users != nil && comparableText(s.node, users) != comparableText(s.node, s.node.Machine.Access().Users)
 }
 
 // comparableText describes users without the flag that ACL SAVE adds to all of them with redis-version 8.6.
-func (s *Server) comparableText(users *acl.Users) string {
-	level, _ := s.node.Machine.FeatureLevels()
-	return strings.ReplaceAll(acl.Notation{Table: s.node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
+func comparableText(node *core.Node, users *acl.Users) string {
+	level, _ := node.Machine.FeatureLevels()
+	return strings.ReplaceAll(acl.Notation{Table: node.Commands.Specs, Level: level}.Text(users), " sanitize-payload ", " ")
 }
 
 // ListUsers returns the users in the node's machine, as ACL LIST shows them.

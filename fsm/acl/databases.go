@@ -100,16 +100,15 @@ func (d *databases) has(number int) bool {
 // check decides about the databases of an invocation; d must be limited. An argument that names no existing database is left to the
 // command, which refuses it.
 func (d *databases) check(a *invocation) Decision {
-	if a.spec.Databases.First > 0 {
-		a.budget -= Budget(len(a.args))
-	}
-	for _, i := range a.spec.Databases.Indexes(a.args) {
+	for i := a.spec.LastKey() + 1; a.spec.Spread.NamesDatabases && i < len(a.args); i++ {
+		a.budget--
 		if n, ok := a.databaseAt(i); ok && !d.has(n) {
 			return Decision{DeniedDatabase, i}
 		}
 	}
 	existing, _ := slices.BinarySearch(d.numbers, a.place.Databases)
-	if a.spec.Databases.All && existing < a.place.Databases || usesSelected(a.spec) && !d.has(a.place.DB) {
+	lacksOne := a.spec.Spread.Scope == command.ScopeAllDatabases && existing < a.place.Databases
+	if lacksOne || usesSelected(a.spec) && !d.has(a.place.DB) {
 		return Decision{Reason: DeniedDatabase}
 	}
 	return Decision{}
@@ -129,5 +128,5 @@ func (a *invocation) databaseAt(i int) (number int, ok bool) {
 // usesSelected reports whether a command needs the right to the selected database. SELECT and SWAPDB need only those that they name.
 func usesSelected(spec *command.Spec) bool {
 	const onData = command.CatKeyspace | command.CatRead | command.CatWrite
-	return spec.HasKeys() || spec.Databases.First == 0 && spec.AllCategories()&onData != 0
+	return spec.HasKeys() || !spec.Spread.NamesDatabases && spec.AllCategories()&onData != 0
 }

@@ -76,9 +76,6 @@ type Spec struct {
 	// Channels say which arguments are channels of publish/subscribe, for the rules of ACLs.
 	Channels ChannelSpec
 
-	// Databases say which arguments are numbers of databases, for the rules of ACLs.
-	Databases DatabaseSpec
-
 	// Tips are hints for clients in COMMAND INFO, such as "nondeterministic_output" or
 	// "request_policy:all_shards".
 	Tips []string

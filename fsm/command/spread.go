@@ -11,6 +11,9 @@ type Spread struct {
 	CrossesDatabase0 func(db int, args [][]byte) bool
 	// Divide is for a command with ScopeEachSlot that has other arguments than keys and their values. It is nil for most commands.
 	Divide func(args [][]byte) Division
+
+	// NamesDatabases says that the numbers among the arguments after the last key are those of databases. ACL rules check them.
+	NamesDatabases bool
 }
 
 // A Division says how to split an invocation into one for each slot.

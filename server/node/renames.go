@@ -13,8 +13,6 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-const overrideRenames = "rename-command-override"
-
 // A renaming compares a node's lines of rename-command with those of the cluster, after the node has caught up. No command changes the
 // cluster's: as with Redis, that takes access to a node's configuration, and a restart.
 type renaming struct {
@@ -34,7 +32,7 @@ func (r renaming) differences() (onlyHere, onlyCluster string) {
 // being told to.
 func (r renaming) replaces() bool {
 	onlyHere, onlyCluster := r.differences()
-	allowed := r.config.Bool(overrideRenames) || r.wasAlone && onlyCluster == ""
+	allowed := r.config.Bool("rename-command-override") || r.wasAlone && onlyCluster == ""
 	return onlyHere+onlyCluster != "" && allowed && r.machine.HasLevel(fsm.LevelRedis8)
 }
 
@@ -45,11 +43,12 @@ func (r renaming) check() error {
 	case onlyHere == "" || r.replaces():
 		return nil
 	case !r.machine.HasLevel(fsm.LevelRedis8):
-		return fmt.Errorf("%s needs feature level %d: upgrade all nodes without these lines. Then add them, and start one node with `%s yes`",
-			fsm.ParamRenames, fsm.LevelRedis8, overrideRenames)
+		return fmt.Errorf("%s needs feature level %d: upgrade all nodes without these lines. Then add them, and start one node with "+
+			"`rename-command-override yes`", fsm.ParamRenames, fsm.LevelRedis8)
 	}
 	return fmt.Errorf("%s differs from the cluster for %s, so clients could call what this configuration forbids: give this node the "+
-		"lines of the others, or start it once with `%s yes` to change the whole cluster", fsm.ParamRenames, onlyHere, overrideRenames)
+		"lines of the others, or start it once with `rename-command-override yes` to change the whole cluster",
+		fsm.ParamRenames, onlyHere)
 }
 
 // reconcile replaces the cluster's lines if the node is to, and reports the differences that remain.
@@ -57,8 +56,8 @@ func (r renaming) reconcile(ctx context.Context, srv *server.Server, log *slog.L
 	onlyHere, onlyCluster := r.differences()
 	if !r.replaces() {
 		if onlyHere == "" && onlyCluster != "" {
-			log.Warn("the cluster renames or disables commands that this node's configuration does not, and that stays in force; `"+
-				overrideRenames+" yes` changes the cluster", "commands", onlyCluster)
+			log.Warn("the cluster renames or disables commands that this node's configuration does not, and that stays in force; "+
+				"`rename-command-override yes` changes the cluster", "commands", onlyCluster)
 		}
 		return r.check()
 	}

@@ -27,7 +27,7 @@ func ConnectionCommands() []*command.Spec {
 			Complexity: "O(1)", Flags: always, Handler: handler(echoCommand), InScript: fsm.EchoInScript},
 		{Name: "select", Usage: "index", Summary: "Change the selected database for the current connection", Since: "1.0.0",
 			Group: "connection", Complexity: "O(1)", Flags: always, Handler: handler(selectCommand), InScript: fsm.SelectInScript,
-			Databases: command.DatabaseSpec{First: 1, Last: 1}, Hooks: Hooks{selects: selectedDatabase}},
+			Spread: command.Spread{NamesDatabases: true}, Hooks: Hooks{selects: selectedDatabase}},
 		{Name: "quit", Usage: "[arg [arg ...]]", Summary: "Close the connection", Since: "1.0.0", Group: "connection",
 			Complexity: "O(1)", Flags: leave, Handler: handler(quitCommand)},
 		{Name: "reset", Summary: "Reset the connection", Since: "6.2.0", Group: "connection", Complexity: "O(1)",

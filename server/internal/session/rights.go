@@ -44,6 +44,7 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 		}
 		return ""
 	}
+	s.status.command.Store(e) // for client-info in ACL LOG
 	s.deniedCommand(e, args, v, "")
 	return s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)
 }

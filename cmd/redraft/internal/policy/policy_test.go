@@ -240,7 +240,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/admin": {"server/internal/hotspots",
 			"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/glob",
 			"fsm/logitem", "fsm/ownership", "fsm/parameter", "fsm/reply", "fsm/slots", "fsm/watch", "server/commandinfo", "server/config",
-			"server/consistency", "server/controller", "server/deadline", "server/forward", "server/internal/core",
+			"server/consistency", "server/controller", "server/deadline", "server/forward", "server/internal/core", "server/stats",
 			"server/internal/dial", "server/internal/errs", "server/internal/groups", "server/internal/health", "server/internal/leaders",
 			"server/internal/output", "server/internal/router", "server/internal/session", "server/migrator", "server/mover",
 			"server/internal/credentials", "server/internal/hashtag", "server/internal/slotjobs",
@@ -253,7 +253,7 @@ func nodeImports() map[string][]string {
 	const setup = "server/node/internal/setup"
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
-			"server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
+			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
 		setup: {"server/config"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
