@@ -189,7 +189,10 @@ func (d *differential) sameRandomFields(s *step) bool {
 		fields = d.log.ask("ZRANGE", s.words[1], "0", "-1")
 		pairs = d.run([]string{"ZRANGE", s.words[1], "0", "-1", "WITHSCORES"}, false)
 		for i, line := range a { // use strings for scores, as in RESP2
-			a[i] = doubleLine.ReplaceAllString(line, `$1"$2"`)
+			if m := doubleLine.FindStringSubmatch(line); m != nil {
+				score, _ := strconv.ParseFloat(m[2], 64)
+				a[i] = m[1] + strconv.Quote(string(d.log.m.Dialect().AppendDouble(nil, score)))
+			}
 		}
 	}
 	every, indent := 1, "  "
