@@ -22,6 +22,7 @@ func TestHashAndZSetOptionsNeedLevel(t *testing.T) {
 		{"HSETEX h NX FIELDS 1 f w", "unknown argument: NX", ":0"},
 		{"HSETEX h NX EX x FIELDS 1 f w", "unknown argument: NX", "not an integer"},
 		{"GEOSEARCH z BYPOLYGON 3 0 0 9 0 0 9", "ERR syntax error", `"m"`},
+		{"ZRANK z m other", "wrong number", "wrong number"},
 		{"EVAL return(redis.call('zrank','z','m','withscore')) 0", "Wrong number of args", "*2\n"},
 	} {
 		l := partsLog{newLog(t)}

@@ -196,7 +196,7 @@ func (d *differential) accepted(words []string) *command.Spec {
 	if strings.HasPrefix(spec.Name, "sort") {
 		return nil // SORT changes encodings in Redis, and ignores numbers after one that is out of range; see TestSortAndRedis
 	}
-	if d.with.is86 && answersTwice(spec, words) {
+	if d.with.is86 && (answersTwice(spec, words) || redistest.MayCrash86(words)) {
 		return nil
 	}
 	if !isComparable(spec, words) || d.with.unknown != nil && d.with.unknown(words) {

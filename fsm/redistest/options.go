@@ -23,6 +23,22 @@ func UnknownTo86(words []string) bool {
 	return withoutEnd || hasOption(valkeyOptions, words)
 }
 
+// MayCrash86 reports whether Redis 8.6.3 may fail an assertion at a command: HSETEX with a field that it names twice.
+func MayCrash86(words []string) bool {
+	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "FIELDS") })
+	if at < 0 || !strings.EqualFold(words[0], "hsetex") {
+		return false
+	}
+	var fields []string
+	for i := at + 2; i < len(words); i += 2 {
+		if slices.Contains(fields, words[i]) {
+			return true
+		}
+		fields = append(fields, words[i])
+	}
+	return false
+}
+
 func hasOption(options map[string]string, words []string) bool {
 	all := strings.Fields(options[strings.ToLower(words[0])])
 	return slices.ContainsFunc(words[1:], func(w string) bool { return slices.Contains(all, strings.ToUpper(w)) })

@@ -15,10 +15,13 @@ type SortedSets struct {
 	ConvertsAhead bool
 	// ScaledDistances rounds a distance after a multiplication by 10000, which can change the last of its four decimal places.
 	ScaledDistances bool
+	// RankSyntaxError answers ZRANK with an unknown option by a syntax error, not by the error for a wrong number of arguments.
+	RankSyntaxError bool
 }
 
 var sortedSets70 = SortedSets{AppendDigested: number.AppendFloat}
 
 var sortedSets86 = SortedSets{
 	ShortScores: true, AppendDigested: number.AppendCompact, DecimalBounds: true, ConvertsAhead: true, ScaledDistances: true,
+	RankSyntaxError: true,
 }

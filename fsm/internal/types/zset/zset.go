@@ -282,13 +282,14 @@ func zrankCommand(ctx *call.Context)    { zrank(ctx, false) }
 func zrevrankCommand(ctx *call.Context) { zrank(ctx, true) }
 
 func zrank(ctx *call.Context, reverse bool) {
-	withScore := len(ctx.Args) > 3
+	withScore := len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], "WITHSCORE")
 	switch {
-	case len(ctx.Args) > 4:
-		ctx.Out.Error(call.ErrArity(ctx.Name()))
-		return
-	case withScore && !command.IsWord(ctx.Args[3], "WITHSCORE"):
+	case withScore, len(ctx.Args) == 3:
+	case len(ctx.Args) == 4 && ctx.Dialect().SortedSets.RankSyntaxError:
 		ctx.Out.Error(call.ErrSyntax)
+		return
+	default:
+		ctx.Out.Error(call.ErrArity(ctx.Name()))
 		return
 	}
 	z, ref, ok := lookupZSet(ctx, ctx.Args[1])
