@@ -1,6 +1,9 @@
 package table
 
-import "slices"
+import (
+	"math/bits"
+	"slices"
+)
 
 const (
 	// maxPlaces is the size at which a segment is split instead of enlarged. With a larger limit, changing the
@@ -146,10 +149,11 @@ func (s *segment) mapped(replace func(ref uint32) uint32, epoch uint32) segment 
 func (s *segment) bytes() int { return cap(s.places) * 8 }
 
 // placesFor returns the size of a new segment for n entries: 10/7 of n, which is a quarter more than at the limit
-// of overloaded. A dense segment grows by as little as the Go heap allows.
+// of overloaded. A dense segment doubles. The tables of all hash slots grow at the same time, and each size that they
+// pass leaves partly used spans in the Go heap. With 200,000 keys, the smallest steps cost about 1 MB more (cmd/bench memory).
 func placesFor(n int) int {
 	if n <= densePlaces {
-		return n
+		return 1 << bits.Len(uint(n-1))
 	}
 	return n * 10 / 7
 }
