@@ -313,7 +313,9 @@ func (m *Machine) serveReady() {
 
 func (m *Machine) serveKey(key blocked.Key) {
 	st := m.state
-	m.deleteIfExpired(key)
+	if !st.parameters.data.Version.Dialect().Collections.LeavesExpired || st.Blocked.Needed(key) {
+		m.deleteIfExpired(key)
+	}
 	for c := st.Blocked.Next(key, nil); c != nil; c = st.Blocked.Next(key, c) {
 		ref, found := st.Databases[key.DB].Find([]byte(key.Name))
 		found = found && !st.HasExpired(ref)

@@ -10,8 +10,10 @@ type Collections struct {
 	TimeoutRange bool
 	// RerunsBlocked lets a blocking pop that has waited look at all its keys again, not only at the one that is ready.
 	RerunsBlocked bool
+	// LeavesExpired does not delete a key that has expired when it becomes ready, unless a command waits for its deletion.
+	LeavesExpired bool
 }
 
 var collections70 = Collections{}
 
-var collections86 = Collections{Listpacks: true, SymmetricCounts: true, TimeoutRange: true, RerunsBlocked: true}
+var collections86 = Collections{Listpacks: true, SymmetricCounts: true, TimeoutRange: true, RerunsBlocked: true, LeavesExpired: true}
