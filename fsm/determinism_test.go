@@ -61,6 +61,9 @@ func TestDeterminism(t *testing.T) {
 			done++
 		}
 		items = wrapped.limit(wrapped.wrap(items))
+		if rnd.IntN(20) == 0 {
+			items = append(items, randomEncodings(rnd))
+		}
 		if rnd.IntN(4) == 0 {
 			release()
 			release = b.freeze(rnd.IntN(3))

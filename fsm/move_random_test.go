@@ -88,6 +88,19 @@ func (w *moveWorld) run(slot int, it []byte) {
 	}
 }
 
+// changeEncodings gives all machines another redis-version and other limits, and writes lists and sets with them.
+func (w *moveWorld) changeEncodings() {
+	it, root := randomEncodings(w.rnd), w.groups[0]
+	w.plain.apply(nil, it)
+	root.apply(nil, it)
+	for _, g := range w.groups[1:] {
+		g.copyFrom(root)
+	}
+	for _, tag := range w.tags {
+		w.run(int(command.Slot([]byte(tag))), logitem.Append(nil, 0, bytesOf(collectionCommand(w.rnd, tag))))
+	}
+}
+
 // move makes an attempt with writes between its steps. It may abort it, or let the target refuse it.
 func (w *moveWorld) move() {
 	set := slotsOf(w.tags[w.rnd.IntN(len(w.tags))])
@@ -101,6 +114,7 @@ func (w *moveWorld) move() {
 			to.step(ownership.OK, it)
 		}
 		w.write(8)
+		w.changeEncodings()
 	}
 	v.freeze()
 	w.write(20)

@@ -34,7 +34,22 @@ func datasets() []dataset {
 		{"a sorted set of 1000000 members", 1_000_000, func(i int) []string {
 			return []string{"ZADD", "zset", strconv.Itoa(i * 7919 % 1000003), fmt.Sprintf("member:%012d", i)}
 		}},
+		collections("3 strings", 3, "m:%06d"),
+		collections("10 strings", 10, "member:%09d"),
+		collections("50 strings", 50, "member:%09d"),
+		collections("10 integers", 10, "%d"),
 	}
+}
+
+// collections returns 100000 small sets and as many lists. Each has n elements, which format makes from a number.
+func collections(about string, n int, format string) dataset {
+	return dataset{"100000 sets and 100000 lists of " + about, 200_000, func(i int) []string {
+		args := []string{[]string{"SADD", "RPUSH"}[i%2], fmt.Sprintf("key:%012d", i)}
+		for k := range n {
+			args = append(args, fmt.Sprintf(format, i*n+k))
+		}
+		return args
+	}}
 }
 
 // memory prints how many bytes of resident memory each dataset takes on each system, and the ratio to the first system.
