@@ -152,7 +152,11 @@ func (s *segment) bytes() int { return cap(s.places) * 8 }
 // of overloaded. A dense segment doubles. The tables of all hash slots grow at the same time, and each size that they
 // pass leaves partly used spans in the Go heap. With 200,000 keys, the smallest steps cost about 1 MB more (cmd/bench memory).
 func placesFor(n int) int {
-	if n <= densePlaces {
+	const exact = 4 // tiny tables have no spare places
+	switch {
+	case n <= exact:
+		return n
+	case n <= densePlaces:
 		return 1 << bits.Len(uint(n-1))
 	}
 	return n * 10 / 7
