@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/internal/types/strings"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -106,6 +107,7 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 		for field, f := range v.Fields() {
 			switch field.Name {
 			case "ActiveExpire", "Eviction", "RDBVersion", "RDBVersionSet", "ReplicaVersion":
+			case "Version", "Listpack": // SetVersion sets them
 			default:
 				if n--; f.Kind() == reflect.Struct {
 					fill(f)
@@ -116,6 +118,7 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 		}
 	}
 	fill(reflect.ValueOf(&all).Elem())
+	all.SetVersion(dialect.Redis86)
 	s, p := settingsOf(call.LevelRedis8, &all), NewPage(0)
 	s.addTo(p)
 	if got := readSettings(new(wire.NewReader(p.records))); got != (settings{call.LevelRedis8, all}) {

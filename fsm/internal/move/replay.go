@@ -18,7 +18,6 @@ func (t *Target) replay(r *record) bool {
 	if !s.parameters.Version.Known() {
 		return false
 	}
-	s.parameters.SetVersion(s.parameters.Version)
 	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New()}
 	ctx := &call.Context{Host: silentHost{}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
 	ctx.Budget = call.UnboundedWork

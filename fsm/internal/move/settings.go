@@ -44,5 +44,8 @@ func readSettings(r *wire.Reader) (s settings) {
 	for _, n := range s.ints() {
 		*n = max(int(r.Uvarint()), math.MinInt32)
 	}
+	if v := s.parameters.Version; v.Known() {
+		s.parameters.SetVersion(v)
+	}
 	return s
 }
