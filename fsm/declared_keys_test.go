@@ -53,7 +53,7 @@ func (p *keyProbe) invoke(spec *command.Spec) [][]byte {
 			return one("and", "not")
 		case a.Name == "pattern":
 			return one("*", string(one(names...)), string(one(names...)))
-		case spec.Group == "stream" && slices.Contains([]string{"id", "start", "end", "threshold", "last-id"}, a.Name):
+		case spec.Group == "stream" && slices.Contains([]string{"id", "start", "end", "threshold", "last-id", "stream-id"}, a.Name):
 			return one("0", "1-1", "9-9", ">")
 		case slices.Contains([]string{"min", "max"}, a.Name) && strings.Contains(spec.Name, "lex"):
 			return one("-", "+")

@@ -101,7 +101,7 @@ func TestOnlyHyperLogLogsHaveCachedCount(t *testing.T) {
 	for head, equal := range map[string]bool{"HYLL\x00\x00\x00\x00": true, "HYLL\x01\x00\x00\x00": true, "HYLLAND:": false} {
 		d := scripted(t, func(command string) any { return head + strings.TrimPrefix(command, "GET ") }).database(0)
 		got, err := readEach(t.Context(), d, []string{"12345678", "87654321"}, readString)
-		if err != nil || (reflect.DeepEqual(got[0], got[1])) != equal {
+		if err != nil || reflect.DeepEqual(got[0], got[1]) != equal {
 			t.Errorf("%q: got %v, %v", head, got, err)
 		}
 	}
