@@ -117,6 +117,7 @@ type run struct {
 
 	ownError   lua.LValue // the last error that the script raised itself
 	errorPlace codePlace  // where the last error was raised
+	usedServer bool       // the script has used the name server for the table redis
 
 	metatables     int // number of metatables that the script has set; see countMetatable
 	lastMetatables [uncountedMetatables]*lua.LTable
@@ -178,7 +179,7 @@ func (e *Engine) begin(host Host, limits Limits) {
 	e.halted, e.panicked, e.protocol = running, nil, 2
 	e.heldBytes, e.temporaryBytes, e.newTables = 0, 0, nil
 	e.addresses, e.addressed, e.ownError = nil, nil, nil
-	e.errorPlace = codePlace{}
+	e.errorPlace, e.usedServer = codePlace{}, false
 	e.json.defaults()
 }
 

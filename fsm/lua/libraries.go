@@ -55,6 +55,7 @@ func missingGlobal(e *Engine, L *lua.LState) int {
 	name, _ := textOf(L.Get(2))
 	if globals, ok := L.Get(1).(*lua.LTable); ok && name == "server" && e.limits.Lenient {
 		if api := vm.Field(globals, "redis"); api != lua.LNil {
+			e.usedServer = true
 			L.Push(api)
 			return 1
 		}

@@ -2,6 +2,7 @@ package lua
 
 import (
 	"fmt"
+	"strings"
 
 	lua "github.com/yuin/gopher-lua"
 
@@ -130,6 +131,9 @@ func throw(L *lua.LState, text string) { L.Error(lua.LString(text), 0) }
 
 // failReply raises an error as Redis' functions do: a table whose field err is the text.
 func (e *Engine) failReply(L *lua.LState, text string) {
+	if e.usedServer && e.dialect.Scripts.NamesServer {
+		text = strings.Replace(text, " redis.", " server.", 1)
+	}
 	L.Error(e.errorReply(L, text), 0)
 }
 

@@ -148,7 +148,7 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 		return
 	}
 	if n, ok := vm.Field(t, "double").(lua.LNumber); ok {
-		out.Double(float64(n))
+		e.writeDouble(float64(n), out)
 		return
 	}
 	if n, ok := vm.Field(t, "big_number").(lua.LString); ok {
@@ -185,6 +185,15 @@ func (e *Engine) writeTable(t *lua.LTable, depth int, out reply.Sink) {
 	out.Array(n)
 	for i := range n {
 		e.writeValue(t.RawGetInt(i+1), depth+1, out)
+	}
+}
+
+// writeDouble writes a number with the digits of redis-version.
+func (e *Engine) writeDouble(f float64, out reply.Sink) {
+	if e.dialect.Scripts.ShortNumbers {
+		out.Decimal(e.dialect.AppendDouble(make([]byte, 0, argumentSize), f))
+	} else {
+		out.Double(f)
 	}
 }
 

@@ -2,7 +2,7 @@ package dialect
 
 // Scripts has the differences in scripts, functions and transactions.
 type Scripts struct {
-	// ShortNumbers formats the numbers that pass between a script and its commands with Dialect.AppendDouble, and not as C's "%.17g".
+	// ShortNumbers formats the numbers of arguments and replies with Dialect.AppendDouble, and not as C's "%.17g".
 	ShortNumbers bool
 	// CallsBlocking lets scripts call all commands that can wait, such as BLPOP, XREAD BLOCK and WAIT. They answer at once.
 	CallsBlocking bool
@@ -10,6 +10,8 @@ type Scripts struct {
 	TracksCalls bool
 	// KeepsUsed evicts the script of EVAL that was used least recently, and not the one that was added first.
 	KeepsUsed bool
+	// NamesServer says "server.log" in place of "redis.log" in errors, as Valkey does, once a script has used the name server.
+	NamesServer bool
 	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, and not before it.
 	SelectInMulti bool
 
@@ -27,6 +29,7 @@ var scripts86 = Scripts{
 	ShortNumbers:    true,
 	CallsBlocking:   true,
 	TracksCalls:     true,
+	NamesServer:     true,
 	SelectInMulti:   true,
 	KeepsUsed:       true,
 	ErrLogLevel:     "ERR Invalid log level.",

@@ -3,6 +3,7 @@ package routing
 import (
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
@@ -132,4 +133,41 @@ func trackingOptions(p place) {
 	c = p.track("BCAST PREFIX " + p.tag)
 	c.run("INCR @n", "GET @a", "SET @a 1")
 	c.expectInvalidated("@a", "GET @a")
+}
+
+// TestTrackingOfScripts: with redis-version 8.6, a client tracks the keys that its scripts read, whatever keys they declare.
+func TestTrackingOfScripts(t *testing.T) {
+	harness.AlwaysSimulated(t, func(t *harness.T) {
+		c := &cluster{SpreadCluster: t.StartUnspread(4, append(nodeFlags(), "--redis-version", "8.6")...)}
+		c.everywhere(check{"scripts", trackingScripts})
+	})
+}
+
+func trackingScripts(p place) {
+	const (
+		reads  = " redis.call('get',ARGV[1]) 1 @declared "
+		writes = " redis.call('get',ARGV[1])redis.call('incr',ARGV[2]) 1 @declared "
+	)
+	for _, lines := range [][]string{
+		{"EVAL" + reads + "@read"},
+		{"EVAL_RO" + reads + "@read"},
+		{"EVAL" + writes + "@read @written"},
+		{"EVAL" + writes + "@read @read"},
+		{"MULTI", "EVAL_RO" + reads + "@read", "EXEC"},
+		{"MULTI", "INCR @written", "EVAL_RO" + reads + "@read", "EXEC"},
+	} {
+		c := p.track("")
+		c.run(lines...)
+		p.writerFor(c).Run("MSET @declared 1 @read 1 @written 1", "OK")
+		c.run()
+		c.expectValid("@declared", "@written")
+		c.expectInvalidated("@read", lines[len(lines)-1])
+	}
+
+	c := p.track("OPTIN NOLOOP")
+	c.run("EVAL_RO"+reads+"@a", "EVAL"+writes+"@b @n", "CLIENT CACHING yes", "EVAL"+writes+"@c @n")
+	p.writerFor(c).Run("MSET @a 1 @b 1 @c 1", "OK")
+	c.run()
+	c.expectValid("@a", "@b")
+	c.expectInvalidated("@c", "EVAL"+writes+"@c @n")
 }
