@@ -14,6 +14,9 @@ type Scripts struct {
 	NamesServer bool
 	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, and not before it.
 	SelectInMulti bool
+	// FollowersAsMasters lets a follower that forwards writes act more like a master of Redis. It tries scripts as reads, which SCRIPT KILL
+	// can stop, and it refuses to queue commands while memory is full.
+	FollowersAsMasters bool
 
 	ErrLogLevel     string // redis.log has got an unknown level
 	ErrSetReplArity string // redis.set_repl has not got one argument
@@ -26,13 +29,14 @@ var scripts70 = Scripts{
 }
 
 var scripts86 = Scripts{
-	ShortNumbers:    true,
-	CallsBlocking:   true,
-	TracksCalls:     true,
-	NamesServer:     true,
-	SelectInMulti:   true,
-	KeepsUsed:       true,
-	ErrLogLevel:     "ERR Invalid log level.",
-	ErrSetReplArity: "ERR redis.set_repl() requires one argument.",
-	ErrCheckArity:   "ERR Wrong number of args for redis.acl_check_cmd()",
+	ShortNumbers:       true,
+	CallsBlocking:      true,
+	TracksCalls:        true,
+	NamesServer:        true,
+	FollowersAsMasters: true,
+	SelectInMulti:      true,
+	KeepsUsed:          true,
+	ErrLogLevel:        "ERR Invalid log level.",
+	ErrSetReplArity:    "ERR redis.set_repl() requires one argument.",
+	ErrCheckArity:      "ERR Wrong number of args for redis.acl_check_cmd()",
 }

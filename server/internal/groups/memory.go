@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/server/maxmemory"
 )
 
@@ -58,6 +59,13 @@ func (g *Copy) OverMemory() bool {
 	}
 	_, free := g.memoryLeft(limit)
 	return free < 0
+}
+
+// FullEverywhere reports whether the members of a cluster that is not spread exceed maxmemory even without their clients, and may not
+// evict keys.
+func (g *Copy) FullEverywhere() bool {
+	limit := g.Machine.MaxMemory()
+	return limit > 0 && g.node.Stats.MemoryAtStart+g.Machine.Used() > limit && g.Machine.EvictionPolicy() == eviction.NoEviction
 }
 
 // MakeRoom evicts keys while the group exceeds its share. It reports whether the group may take writes that need memory.

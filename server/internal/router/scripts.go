@@ -12,7 +12,7 @@ import (
 )
 
 // On the leader, a script that may write runs as a read first: most scripts that find nothing to do end there, and need no entry. At its
-// first write the read is abandoned without any effect, and the script goes through the log.
+// first write the read is abandoned without any effect, and the script goes through the log. For followers, see followerTriesScripts.
 
 // placeScript decides whether a script is proposed at once (logged), or tried as a read (stays).
 func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
@@ -23,8 +23,10 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 	proposes := false
 	switch hint := c.node.Machine.HintScript(call.Spec, call.Args); {
 	case hint.ReadsOnly:
-	case !g.Leads(), g.OverMemory(): // the item records that memory is short
+	case g.OverMemory(): // the item records that memory is short
 		proposes = true
+	case !g.Leads(): // a wrong guess costs a round trip here
+		proposes = !t.followerTriesScripts() || c.node.ScriptWrites.HasWritten(hint.Name)
 	case g.TooFewReplicas(): // a script without flags is refused only if it writes
 		proposes = hint.Declared
 	case !g.DisksFull():
@@ -37,12 +39,20 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 	return stays
 }
 
+// followerTriesScripts reports whether a follower may run a script as a read in place of the leader. It must have the data, and be able to
+// add the script to the cache. Only the leader knows whether there are enough replicas.
+func (t *copyTarget) followerTriesScripts() bool {
+	c, g := t.client, t.copy
+	replicas, _ := c.node.Machine.MinReplicas()
+	return c.node.Machine.Dialect().Scripts.FollowersAsMasters && replicas == 0 && !g.Machine.Unloaded() && c.proposesUnfinished(g)
+}
+
 // readScript is the Task that runs a script as a read. If the script tries to write, it writes no reply and marks the call as logged.
 func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	script := scriptCache{c, g}.prepare(call, false)
 	hint, leads := c.node.Machine.HintScript(script.Spec, script.Args), g.Leads()
 	level := c.ReadLevel(leads)
-	if !hint.ReadsOnly && leads { // the read takes the place of a write
+	if !hint.ReadsOnly && (leads || g.TakesWrites()) { // the read takes the place of a write
 		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}
 	}
 	if text := c.awaitRead(g, level); text != "" {

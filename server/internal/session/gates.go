@@ -134,14 +134,17 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 
 // queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. Without
 // memory that applies to every command, because the queue needs some too. The decision that counts is made when a write is proposed
-// (groups.Proposal). Followers and the nodes of a spread cluster leave it at that.
+// (groups.Proposal). The nodes of a spread cluster leave it at that, and followers know only about memory.
 func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
 		return ""
 	}
 	node, root := s.node, s.host.groups.Root
-	if node.ClusterMap().IsSpread() || !root.Leads() {
+	if node.ClusterMap().IsSpread() {
 		return ""
+	}
+	if !root.Leads() {
+		return followerQueueGate(s)
 	}
 	if root.OverMemory() {
 		s.flushPending() // it may free some
@@ -157,6 +160,19 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 		return errs.NoReplicas
 	}
 	return ""
+}
+
+// followerQueueGate is queueGate at a follower. It catches up before it refuses, because the leader may have room again.
+func followerQueueGate(s *session) string {
+	root := s.host.groups.Root
+	if !s.node.Machine.Dialect().Scripts.FollowersAsMasters || !root.TakesWrites() || !root.FullEverywhere() {
+		return ""
+	}
+	s.flushPending()
+	if !s.multi.broken && s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout) != "" || !root.FullEverywhere() {
+		return ""
+	}
+	return root.Capacity.OOM()
 }
 
 // sourceGate refuses writes while the cluster follows a source, and reads while it has only a part of the data. The machine refuses them
