@@ -23,8 +23,9 @@ const (
 
 // Hub has the subscriptions of a node and delivers messages.
 type Hub struct {
-	log *slog.Logger
-	len atomic.Int64 // subscriptions. Publish does not lock the mutex if there are none
+	log   *slog.Logger
+	len   atomic.Int64 // subscriptions. Publish does not lock the mutex if there are none
+	bytes atomic.Int64 // see Size
 
 	// OnChange, if not nil, is called when the number of a topic's subscribers changes, with the Hub locked. It must not call the Hub.
 	// It is set before the Hub is used.
@@ -82,6 +83,7 @@ func (h *Hub) Subscribe(s *Subscriber, kind Kind, name string, confirm func()) {
 	s.topics[kind][name] = sub
 	s.next++
 	s.count[kind].Add(1)
+	h.bytes.Add(subscriptionBytes + int64(len(name)))
 	s.bytes.Add(subscriptionBytes + int64(len(name)))
 	h.changed(kind, name, 1)
 }
@@ -121,6 +123,7 @@ func (h *Hub) remove(sub *subscription, kind Kind) {
 		}
 	}
 	s.count[kind].Add(-1)
+	h.bytes.Add(-subscriptionBytes - int64(len(t.name)))
 	s.bytes.Add(-subscriptionBytes - int64(len(t.name)))
 	h.changed(kind, t.name, -1)
 }
@@ -326,3 +329,6 @@ func (h *Hub) Count(kind Kind) int {
 
 // Len returns the number of all subscriptions.
 func (h *Hub) Len() int64 { return h.len.Load() }
+
+// Size returns the approximate memory of all subscriptions in bytes.
+func (h *Hub) Size() int64 { return h.bytes.Load() }

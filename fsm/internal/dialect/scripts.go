@@ -1,6 +1,6 @@
 package dialect
 
-// Scripts has the differences in scripts, functions and transactions.
+// Scripts has the differences in scripts, functions, transactions and subscriptions.
 type Scripts struct {
 	// ShortNumbers formats the numbers of arguments and replies with Dialect.AppendDouble, and not as C's "%.17g".
 	ShortNumbers bool
@@ -17,6 +17,8 @@ type Scripts struct {
 	// FollowersAsMasters lets a follower that forwards writes act more like a master of Redis. It tries scripts as reads, which SCRIPT KILL
 	// can stop, and it refuses to queue commands while memory is full.
 	FollowersAsMasters bool
+	// SubscribeNeedsMemory refuses SUBSCRIBE and its variants beyond maxmemory.
+	SubscribeNeedsMemory bool
 
 	ErrLogLevel     string // redis.log has got an unknown level
 	ErrSetReplArity string // redis.set_repl has not got one argument
@@ -29,14 +31,15 @@ var scripts70 = Scripts{
 }
 
 var scripts86 = Scripts{
-	ShortNumbers:       true,
-	CallsBlocking:      true,
-	TracksCalls:        true,
-	NamesServer:        true,
-	FollowersAsMasters: true,
-	SelectInMulti:      true,
-	KeepsUsed:          true,
-	ErrLogLevel:        "ERR Invalid log level.",
-	ErrSetReplArity:    "ERR redis.set_repl() requires one argument.",
-	ErrCheckArity:      "ERR Wrong number of args for redis.acl_check_cmd()",
+	ShortNumbers:         true,
+	CallsBlocking:        true,
+	TracksCalls:          true,
+	NamesServer:          true,
+	SubscribeNeedsMemory: true,
+	FollowersAsMasters:   true,
+	SelectInMulti:        true,
+	KeepsUsed:            true,
+	ErrLogLevel:          "ERR Invalid log level.",
+	ErrSetReplArity:      "ERR redis.set_repl() requires one argument.",
+	ErrCheckArity:        "ERR Wrong number of args for redis.acl_check_cmd()",
 }

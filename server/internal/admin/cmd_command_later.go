@@ -29,6 +29,8 @@ func laterWords(spec *command.Spec) (flags, tips []string) {
 		tips = []string{allNodes, "response_policy:all_succeeded"}
 	case "latency|reset":
 		tips = []string{allNodes, "response_policy:agg_sum"}
+	case "subscribe", "psubscribe", "ssubscribe":
+		flags = append([]string{"denyoom"}, flags...)
 	case "msetnx":
 		tips = nil
 	case "randomkey":

@@ -15,7 +15,11 @@ import (
 
 // UsedMemory returns the number of bytes that maxmemory limits. Deleted data do not count, even if not freed yet.
 func (s *Set) UsedMemory() int64 {
-	used := s.node.Stats.MemoryAtStart + s.node.Stats.ClientMemory.Load() + s.node.Machine.Used()
+	return s.usedWithoutClients() + s.node.Stats.ClientMemory.Load()
+}
+
+func (s *Set) usedWithoutClients() int64 {
+	used := s.node.Stats.MemoryAtStart + s.node.Machine.Used()
 	for _, g := range s.dataCopies() {
 		used += g.Machine.Used()
 	}
@@ -61,11 +65,11 @@ func (g *Copy) OverMemory() bool {
 	return free < 0
 }
 
-// FullEverywhere reports whether the members of a cluster that is not spread exceed maxmemory even without their clients, and may not
-// evict keys.
-func (g *Copy) FullEverywhere() bool {
-	limit := g.Machine.MaxMemory()
-	return limit > 0 && g.node.Stats.MemoryAtStart+g.Machine.Used() > limit && g.Machine.EvictionPolicy() == eviction.NoEviction
+// LacksRoomFor reports whether so many bytes exceed maxmemory beside the data, and keys may not be evicted. It leaves out the memory of
+// clients, which differs between nodes and is known only as of the last tick.
+func (s *Set) LacksRoomFor(bytes int64) bool {
+	limit := s.node.Machine.MaxMemory()
+	return limit > 0 && s.usedWithoutClients()+bytes > limit && s.node.Machine.EvictionPolicy() == eviction.NoEviction
 }
 
 // MakeRoom evicts keys while the group exceeds its share. It reports whether the group may take writes that need memory.

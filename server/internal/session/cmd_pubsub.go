@@ -19,7 +19,8 @@ func PubSubCommands() []*command.Spec {
 		all    = "The subscribers of all nodes count. Those of a node that is down count for up to five seconds. " +
 			"In cluster mode only those of this node count, as in Redis Cluster."
 		late = "A follower first waits, for at most a second, until it has applied all messages that were published before. " +
-			"The command is refused while the node loads its data."
+			"The command is refused while the node loads its data. With redis-version 8.6, maxmemory limits subscriptions only under " +
+			"the policy noeviction."
 	)
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
 		return command.ChannelSpec{Flags: f, First: 1, Last: -1}
@@ -86,6 +87,11 @@ func subscribeTo(kind pubsub.Kind) handler {
 			return
 		}
 		s.subs.awaitPublished()
+		if !s.batch.inExec && s.node.Machine.Dialect().Scripts.SubscribeNeedsMemory &&
+			s.host.groups.LacksRoomFor(s.node.Hub.Size()+argBytes(args)) {
+			out.Error(errs.OOM)
+			return
+		}
 		s.outbox.Enable()
 		for _, name := range args[1:] {
 			s.node.Hub.Subscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { confirm(s, subscribed[kind], name, kind) })

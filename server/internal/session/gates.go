@@ -165,11 +165,11 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 // followerQueueGate is queueGate at a follower. It catches up before it refuses, because the leader may have room again.
 func followerQueueGate(s *session) string {
 	root := s.host.groups.Root
-	if !s.node.Machine.Dialect().Scripts.FollowersAsMasters || !root.TakesWrites() || !root.FullEverywhere() {
+	if !s.node.Machine.Dialect().Scripts.FollowersAsMasters || !root.TakesWrites() || !s.host.groups.LacksRoomFor(0) {
 		return ""
 	}
 	s.flushPending()
-	if !s.multi.broken && s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout) != "" || !root.FullEverywhere() {
+	if !s.multi.broken && s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout) != "" || !s.host.groups.LacksRoomFor(0) {
 		return ""
 	}
 	return root.Capacity.OOM()

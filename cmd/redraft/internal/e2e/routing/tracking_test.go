@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -27,6 +28,7 @@ func (c *tracker) send(lines ...string) {
 	for _, line := range lines {
 		b = append(b, harness.Encode(strings.ReplaceAll(line, "@", c.tag))...)
 	}
+	b = bytes.ReplaceAll(b, []byte("EVAL RO"), []byte("EVAL_RO")) // Encode takes the underscore for a space
 	if _, err := c.Conn.Write(b); err != nil {
 		c.T.Fatal(err)
 	}
