@@ -108,6 +108,7 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 			switch field.Name {
 			case "ActiveExpire", "Eviction", "RDBVersion", "RDBVersionSet", "ReplicaVersion":
 			case "Version", "Listpack": // SetVersion sets them
+			case "AccessExpired", "NestedExpire": // no effect is recorded with the first, and no command with effects reads the second
 			default:
 				if n--; f.Kind() == reflect.Struct {
 					fill(f)
