@@ -7,12 +7,14 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/commands"
-	"github.com/redraftdb/redraft/server/internal/hotspots"
 	"github.com/redraftdb/redraft/server/stats"
 )
 
 // Stats holds what INFO, LATENCY, SLOWLOG and ACL LOG show of this node. Sessions update the counters once for each batch of commands.
 type Stats struct {
+	Costs
+	Peak
+
 	Started     time.Time
 	Connections atomic.Uint64
 	Rejected    atomic.Uint64 // connections over maxclients
@@ -24,8 +26,6 @@ type Stats struct {
 	Writes      atomic.Uint64 // of replies to sockets
 	Errors      stats.Errors
 	Refusals    Refusals
-	PeakMemory  atomic.Int64
-	PeakTime    atomic.Int64 // when PeakMemory was reached, in seconds since the epoch
 	Throughput  stats.Throughput
 	Buffers     stats.Buffers
 	Shrunk      atomic.Uint64             // reply buffers made smaller
@@ -37,11 +37,6 @@ type Stats struct {
 	Uploaded      atomic.Int64 // bytes of clients' commands that the machines have as parts, too
 
 	ACLLog        stats.ACLLog
-	Slowlog       stats.Slowlog
-	LargeRequests stats.Slowlog
-	LargeReplies  stats.Slowlog
-	HotKeys       hotspots.Keys
-	Slots         hotspots.Slots
 	Latencies     stats.Latencies
 	TracksLatency atomic.Bool                         // latency-tracking
 	Percentiles   atomic.Pointer[[]config.Percentile] // latency-tracking-info-percentiles
@@ -53,8 +48,14 @@ func (c *Stats) CountRejected(text string) {
 	c.Errors.Add(text)
 }
 
+// Peak is the most memory that the node has used.
+type Peak struct {
+	PeakMemory atomic.Int64 // bytes
+	PeakTime   atomic.Int64 // when that was reached, in seconds since the epoch
+}
+
 // RaisePeak records an amount of used memory, of which PeakMemory is the highest.
-func (c *Stats) RaisePeak(used int64) {
+func (c *Peak) RaisePeak(used int64) {
 	for old := c.PeakMemory.Load(); used > old; old = c.PeakMemory.Load() {
 		if c.PeakMemory.CompareAndSwap(old, used) {
 			c.PeakTime.Store(time.Now().Unix())

@@ -1,9 +1,22 @@
 package core
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/server/internal/hotspots"
+	"github.com/redraftdb/redraft/server/stats"
+)
+
+// Costs records which commands, keys and slots take the most time and traffic.
+type Costs struct {
+	Slowlog, LargeRequests, LargeReplies stats.Slowlog // the logs of COMMANDLOG
+
+	HotKeys hotspots.Keys
+	Slots   hotspots.Slots
+}
 
 // WantsTraffic reports whether sessions must measure the request and the reply of each command, if none is larger than these sizes.
-func (c *Stats) WantsTraffic(request, reply int) bool {
+func (c *Costs) WantsTraffic(request, reply int) bool {
 	return c.LargeRequests.Wants(int64(request)) || c.LargeReplies.Wants(int64(reply)) || c.HotKeys.On() || c.Slots.On()
 }
 
@@ -13,7 +26,7 @@ func HasSlotStats(setting, kind string) bool {
 }
 
 // ApplySlotStats puts cluster-slot-stats-enabled into force.
-func (c *Stats) ApplySlotStats(value string) error {
+func (c *Costs) ApplySlotStats(value string) error {
 	c.Slots.Switch(HasSlotStats(value, "cpu") || HasSlotStats(value, "net"))
 	return nil
 }

@@ -121,7 +121,7 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 		if write.Info == nil || !call.has(writes) {
 			return done
 		}
-		switch text := t.client.WriteRefusal(t.copy, write.Info, write.Args); text {
+		switch text := WriteRefusal(t.client, t.copy, write.Info, write.Args); text {
 		case "": // this node has just become the leader
 			return done
 		case errs.NoLeader:

@@ -175,7 +175,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
-		call.Failure = c.WriteRefusal(root, e, args)
+		call.Failure = WriteRefusal(c, root, e, args)
 		if call.Failure == errs.NoLeader {
 			out.RefuseSlot()
 		} else if call.Failure != "" {
@@ -186,7 +186,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 }
 
 // WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not wait.
-func (c *Client) WriteRefusal(g *groups.Copy, e *commands.Info, args [][]byte) string {
+func WriteRefusal(c *Client, g *groups.Copy, e *commands.Info, args [][]byte) string {
 	text := g.RefusesWrite(e, args)
 	if text == "" || !c.Options.Redirects || c.Options.Clustered {
 		return text

@@ -138,7 +138,7 @@ func (h *Host) CountListening() (subscribers, watchers int) {
 		if ss.subs.subscriber.Subscribed() {
 			subscribers++
 		}
-		if ss.client.WatchedKeys() > 0 {
+		if router.WatchedKeys(ss.client) > 0 {
 			watchers++
 		}
 	}

@@ -62,7 +62,7 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	switch {
 	case text != "":
 	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
-		text = s.client.WriteRefusal(s.host.groups.Root, e, args)
+		text = router.WriteRefusal(s.client, s.host.groups.Root, e, args)
 	case e.Writes():
 		text = s.client.RefusesWrite(e, args)
 	}

@@ -19,7 +19,6 @@ var catalogExceptions = map[string]string{
 	"asking":            "it exists only in cluster mode, and is not listed",
 	"v[a-z]*":           "vector sets are a module",
 	"cluster|syncslots": "the servers' own cluster nodes send it to each other",
-	"trimslots":         "the servers' own cluster nodes send it to each other",
 }
 
 // TestCatalogReference checks that COMMAND DOCS has every command, subcommand and option of the later servers.
