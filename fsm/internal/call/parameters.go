@@ -33,10 +33,15 @@ func (p *Parameters) SetVersion(v dialect.Version) {
 // Dialect returns the replies that depend on redis-version.
 func (ctx *Context) Dialect() *dialect.Dialect { return ctx.Parameters.Version.Dialect() }
 
+// RawByKey reports whether the value at ref is stored as embstr, but is called raw because it is too long together with its key.
+func (p *Parameters) RawByKey(db *keyspace.Database, ref keyspace.Ref) bool {
+	embstr := ref.Type() == keyspace.TypeString && !ref.IsInt() && !ref.IsRaw()
+	return embstr && len(db.Key(ref))+db.TextAt(ref, nil).Len() > p.Version.Dialect().Keys.EmbstrWithKey
+}
+
 // EncodingName returns what OBJECT ENCODING answers for the value at ref.
 func (p *Parameters) EncodingName(db *keyspace.Database, ref keyspace.Ref) string {
-	isText := ref.Type() == keyspace.TypeString && !ref.IsInt()
-	if isText && len(db.Key(ref))+db.TextAt(ref, nil).Len() > p.Version.Dialect().Keys.EmbstrWithKey {
+	if p.RawByKey(db, ref) {
 		return "raw"
 	}
 	return ref.Encoding().Name(p.Limits)

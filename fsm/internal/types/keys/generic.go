@@ -158,8 +158,10 @@ func rename(ctx *call.Context, replace bool) bool {
 	if same {
 		return true
 	}
-	old := ctx.OldValueOf(to)
-	ctx.DB.Rename(ref, to)
+	old, raw := ctx.OldValueOf(to), ctx.Parameters.RawByKey(ctx.DB, ref)
+	if ctx.DB.Rename(ref, to); raw {
+		keepRaw(ctx.DB, to)
+	}
 	if ctx.TakesAllSizes() {
 		ctx.DB.Inline(to)
 	}
@@ -169,6 +171,12 @@ func rename(ctx *call.Context, replace bool) bool {
 	ctx.Event(call.EventGeneric, "rename_to", to)
 	ctx.Overwritten(to, old)
 	return true
+}
+
+// keepRaw gives the encoding raw to a string that was just stored. As in Redis, a shorter key does not make it embstr again.
+func keepRaw(db *keyspace.Database, key []byte) {
+	ref, _ := db.Find(key)
+	ref.SetRaw()
 }
 
 func copyCommand(ctx *call.Context) {
@@ -209,7 +217,10 @@ func copyCommand(ctx *call.Context) {
 		other.Delete(target) // the copy is a new key, which does not inherit the access time
 	}
 	ref, _ = ctx.DB.Find(from)
-	other.PutCopy(to, ctx.DB, ref)
+	raw := ctx.Parameters.RawByKey(ctx.DB, ref)
+	if other.PutCopy(to, ctx.DB, ref); raw {
+		keepRaw(other, to)
+	}
 	ctx.Result.Changes++
 	ctx.TouchedIn(number, to)
 	ctx.EventIn(number, call.EventGeneric, "copy_to", to)
