@@ -41,6 +41,8 @@ func TestOutOfMemory(t *testing.T) {
 			switch {
 			case line == "OBJECT IDLETIME k" && isIdleSince(got, began) && isIdleSince(want, began):
 				continue // the seconds of the two servers begin at different times
+			case strings.HasSuffix(want, ", noeviction"):
+				want += ", volatile-lrm, allkeys-lrm" // Redis 7.0 lacks these policies
 			case line == "MULTI":
 				queueing, refused = true, false
 			case line == "EXEC" || line == "DISCARD":
