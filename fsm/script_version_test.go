@@ -19,7 +19,7 @@ func TestScriptsByVersion(t *testing.T) {
 	const digits, forbidden = `"0.10000000000000001"`, "not allowed"
 	cases := map[string][3]string{
 		"return redis.REDIS_VERSION .. ' ' .. redis.REDIS_VERSION_NUM":    {"7.0.15 458767", "7.0.15 458767", "8.6.3 525827"},
-		"return type(server.VALKEY_VERSION_NUM)":                          {"nil", "number", "number"},
+		"return type(server.VALKEY_VERSION_NUM)":                          {"nil", "nil", "number"},
 		"return type(cjson.new().decode_array_with_array_mt)":             {"nil", "function", "function"},
 		"return cjson.encode(setmetatable({}, {__is_cjson_array = 1}))":   {"{}", "[]", "[]"},
 		"redis.call('set', 'k', 0.1) return redis.call('get', 'k')":       {digits, digits, `"0.1"`},

@@ -50,10 +50,8 @@ func (e *Engine) useEdition(ed Edition) {
 func openPlaceholder(e *Engine) *lua.LTable { return e.main.NewTable() }
 
 // addValkeyConstants adds the constants with which scripts for Valkey find out which commands they can use.
-func (e *Engine) addValkeyConstants(api *lua.LTable) {
-	if e.edition.extended() {
-		api.RawSetString("SERVER_NAME", lua.LString("valkey"))
-		api.RawSetString("VALKEY_VERSION", lua.LString("9.1.2"))
-		api.RawSetString("VALKEY_VERSION_NUM", lua.LNumber(0x090102))
-	}
+func addValkeyConstants(api *lua.LTable) {
+	api.RawSetString("SERVER_NAME", lua.LString("valkey"))
+	api.RawSetString("VALKEY_VERSION", lua.LString("9.1.2"))
+	api.RawSetString("VALKEY_VERSION_NUM", lua.LNumber(0x090102))
 }

@@ -212,7 +212,9 @@ func (e *Engine) openLoadingGlobals() {
 	} {
 		api.RawSetString(name, vm.Field(e.redis, name))
 	}
-	e.addValkeyConstants(api)
+	if e.edition.extended() { // with any redis-version, because a missing field is an error here
+		addValkeyConstants(api)
+	}
 	e.loadingGlobals = e.main.NewTable()
 	e.loadingGlobals.RawSetString("redis", api)
 	api.Metatable, e.loadingGlobals.Metatable = e.globalsMark, e.globalsMark

@@ -54,7 +54,9 @@ func openRedis(e *Engine) *lua.LTable {
 		t.RawSetString(constant.name, lua.LNumber(constant.value))
 	}
 	t.RawSetString("REDIS_VERSION", lua.LString(e.dialect.Release))
-	e.addValkeyConstants(t)
+	if e.dialect.Scripts.ValkeyConstants {
+		addValkeyConstants(t)
+	}
 	return t
 }
 

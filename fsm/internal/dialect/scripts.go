@@ -10,6 +10,8 @@ type Scripts struct {
 	TracksCalls bool
 	// KeepsUsed evicts the script of EVAL that was used least recently, and not the one that was added first.
 	KeepsUsed bool
+	// ValkeyConstants adds SERVER_NAME, VALKEY_VERSION and VALKEY_VERSION_NUM to the table redis.
+	ValkeyConstants bool
 	// NamesServer says "server.log" in place of "redis.log" in errors, as Valkey does, once a script has used the name server.
 	NamesServer bool
 	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, and not before it.
@@ -34,6 +36,7 @@ var scripts86 = Scripts{
 	ShortNumbers:         true,
 	CallsBlocking:        true,
 	TracksCalls:          true,
+	ValkeyConstants:      true,
 	NamesServer:          true,
 	SubscribeNeedsMemory: true,
 	FollowersAsMasters:   true,
