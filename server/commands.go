@@ -100,5 +100,5 @@ func (s *Server) wireFamilies() {
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 	}
 	f.latency = info.Latency{Node: node}
-	f.slowlog = info.Slowlog{Stats: &node.Stats}
+	f.slowlog = info.Slowlog{Costs: &node.Stats.Costs}
 }

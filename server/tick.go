@@ -74,10 +74,10 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.families.cluster.ProposeClaim()
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
-		s.node.Stats.RaisePeak(s.groups.UsedMemory())
+		s.node.Stats.Peak.Raise(s.groups.UsedMemory())
 		s.families.persistence.SaveIfDue(now)
 		s.noteSpread()
-		s.node.Stats.HotKeys.Active() // ends a measurement whose time is over
+		s.node.Stats.Costs.HotKeys.Active() // ends a measurement whose time is over
 		for _, g := range s.groups.HostedGroups() {
 			g.DropOrphanedWaiters()
 			g.WatchReplicas()

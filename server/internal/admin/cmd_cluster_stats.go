@@ -149,7 +149,7 @@ func (q *slotQuery) run(node *core.Node, caller session.Caller) (list []slotFigu
 		return nil, text
 	}
 	for slot := range shardSlots(node, caller).Intersect(slots.Range(q.first, q.last)).Slots() {
-		list = append(list, slotFigures{slot, sizes[slot-q.first], node.Stats.Slots.Of(slot)})
+		list = append(list, slotFigures{slot, sizes[slot-q.first], node.Stats.Costs.Slots.Of(slot)})
 	}
 	if q.orderBy != nil {
 		slices.SortStableFunc(list, func(a, b slotFigures) int { return cmp.Or(q.direction, -1) * cmp.Compare(q.orderBy(a), q.orderBy(b)) })

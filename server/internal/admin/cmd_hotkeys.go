@@ -43,7 +43,7 @@ func (hk *HotKeys) Commands() []*command.Spec {
 }
 
 func (hk *HotKeys) start(caller session.Caller, args [][]byte, out reply.Sink) {
-	keys, o := &hk.Node.Stats.HotKeys, hotspots.Options{Count: 10, Sample: 1}
+	keys, o := &hk.Node.Stats.Costs.HotKeys, hotspots.Options{Count: 10, Sample: 1}
 	rest, text := parseHotMetrics(&o, args[2:])
 	for text == "" && len(rest) > 0 {
 		rest, text = hk.parseOption(caller, &o, rest)
@@ -138,7 +138,7 @@ func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest []
 }
 
 func (hk *HotKeys) stop(_ session.Caller, _ [][]byte, out reply.Sink) {
-	if hk.Node.Stats.HotKeys.Stop() {
+	if hk.Node.Stats.Costs.HotKeys.Stop() {
 		out.Status("OK")
 	} else {
 		out.Null()
@@ -146,7 +146,7 @@ func (hk *HotKeys) stop(_ session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 func (hk *HotKeys) reset(_ session.Caller, _ [][]byte, out reply.Sink) {
-	if hk.Node.Stats.HotKeys.Reset() {
+	if hk.Node.Stats.Costs.HotKeys.Reset() {
 		out.Status("OK")
 	} else {
 		out.Error(errs.HotNotStopped)
@@ -154,7 +154,7 @@ func (hk *HotKeys) reset(_ session.Caller, _ [][]byte, out reply.Sink) {
 }
 
 func (hk *HotKeys) get(caller session.Caller, _ [][]byte, out reply.Sink) {
-	r := hk.Node.Stats.HotKeys.Report()
+	r := hk.Node.Stats.Costs.HotKeys.Report()
 	if r == nil {
 		out.Null()
 		return

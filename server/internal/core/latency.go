@@ -19,7 +19,7 @@ func (c *Stats) AddDuration(e *commands.Info, ns int64) {
 // SlowThreshold returns the execution time in ns from which on LATENCY or the slow log record a command.
 func (c *Stats) SlowThreshold() int64 {
 	threshold := int64(math.MaxInt64)
-	if micros := c.Slowlog.Threshold(); micros >= 0 && micros < math.MaxInt64/1000 {
+	if micros := c.Costs.Slowlog.Threshold(); micros >= 0 && micros < math.MaxInt64/1000 {
 		threshold = micros * 1000
 	}
 	if ms := c.Latencies.Threshold(); ms > 0 {

@@ -12,8 +12,8 @@ import (
 
 // Stats holds what INFO, LATENCY, SLOWLOG and ACL LOG show of this node. Sessions update the counters once for each batch of commands.
 type Stats struct {
-	Costs
-	Peak
+	Costs Costs
+	Peak  Peak
 
 	Started     time.Time
 	Connections atomic.Uint64
@@ -50,15 +50,15 @@ func (c *Stats) CountRejected(text string) {
 
 // Peak is the most memory that the node has used.
 type Peak struct {
-	PeakMemory atomic.Int64 // bytes
-	PeakTime   atomic.Int64 // when that was reached, in seconds since the epoch
+	Bytes atomic.Int64 // bytes
+	Time  atomic.Int64 // when that was reached, in seconds since the epoch
 }
 
-// RaisePeak records an amount of used memory, of which PeakMemory is the highest.
-func (c *Peak) RaisePeak(used int64) {
-	for old := c.PeakMemory.Load(); used > old; old = c.PeakMemory.Load() {
-		if c.PeakMemory.CompareAndSwap(old, used) {
-			c.PeakTime.Store(time.Now().Unix())
+// Raise records an amount of used memory, of which Bytes is the highest.
+func (c *Peak) Raise(used int64) {
+	for old := c.Bytes.Load(); used > old; old = c.Bytes.Load() {
+		if c.Bytes.CompareAndSwap(old, used) {
+			c.Time.Store(time.Now().Unix())
 		}
 	}
 }
@@ -77,14 +77,14 @@ func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
 // Reset implements CONFIG RESETSTAT. machine are the present counters of the machine.
 func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	c.MachineThen.Store(&machine)
-	c.PeakMemory.Store(0)
+	c.Peak.Bytes.Store(0)
 	for _, n := range []*atomic.Uint64{&c.Connections, &c.Rejected, &c.Evicted, &c.Commands, &c.Reads, &c.Writes, &c.Shrunk, &c.Expanded} {
 		n.Store(0)
 	}
 	c.NetIn.Store(0)
 	c.NetOut.Store(0)
 	c.Errors.Reset()
-	c.Slots.Reset()
+	c.Costs.Slots.Reset()
 	c.Refusals.reset()
 	for _, e := range table {
 		e.Stats.Reset()

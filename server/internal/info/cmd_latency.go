@@ -159,5 +159,5 @@ func writeDistribution(out reply.Sink, d *stats.Distribution) {
 }
 
 func (lt *Latency) latencyDoctor(_ session.Caller, _ [][]byte, out reply.Sink) {
-	out.Verbatim("txt", lt.Node.Stats.Latencies.Doctor(&lt.Node.Stats.Slowlog))
+	out.Verbatim("txt", lt.Node.Stats.Latencies.Doctor(&lt.Node.Stats.Costs.Slowlog))
 }

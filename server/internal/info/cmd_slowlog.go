@@ -14,7 +14,7 @@ import (
 
 // Slowlog implements SLOWLOG and COMMANDLOG. The slow log is one of the three logs of COMMANDLOG.
 type Slowlog struct {
-	Stats *core.Stats
+	Costs *core.Costs
 }
 
 const slowlogDefault = "10" // entries that SLOWLOG GET returns without a count
@@ -54,11 +54,11 @@ func (sl *Slowlog) Commands() []*command.Spec {
 func (sl *Slowlog) named(args [][]byte, out reply.Sink) *stats.Slowlog {
 	switch {
 	case len(args) == 0 || command.IsWord(args[0], "SLOW"):
-		return &sl.Stats.Slowlog
+		return &sl.Costs.Slowlog
 	case command.IsWord(args[0], "LARGE-REQUEST"):
-		return &sl.Stats.LargeRequests
+		return &sl.Costs.LargeRequests
 	case command.IsWord(args[0], "LARGE-REPLY"):
-		return &sl.Stats.LargeReplies
+		return &sl.Costs.LargeReplies
 	}
 	out.Error(errs.LogType)
 	return nil

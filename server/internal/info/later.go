@@ -58,7 +58,7 @@ func laterClientLines(v *view, line func(name, value string)) {
 }
 
 func laterMemoryLines(v *view, line func(name, value string)) {
-	line("used_memory_peak_time", decimalOf(v.reporter.Node.Stats.PeakTime.Load()))
+	line("used_memory_peak_time", decimalOf(v.reporter.Node.Stats.Peak.Time.Load()))
 }
 
 func laterPersistenceLines(v *view, line func(name, value string)) {
@@ -82,10 +82,12 @@ func laterCPULines(v *view, line func(name, value string)) {
 	line("used_active_time_main_thread", fmt.Sprintf("%.6f", float64(v.usage.Utime.Nano()+v.usage.Stime.Nano())/1e9))
 }
 
-func hasHotkeys(v *view) bool { return v.hasLater() || v.reporter.Node.Stats.HotKeys.Report() != nil }
+func hasHotkeys(v *view) bool {
+	return v.hasLater() || v.reporter.Node.Stats.Costs.HotKeys.Report() != nil
+}
 
 func hotkeysLines(v *view, line func(name, value string)) {
-	if r := v.reporter.Node.Stats.HotKeys.Report(); r != nil {
+	if r := v.reporter.Node.Stats.Costs.HotKeys.Report(); r != nil {
 		line("hotkeys-tracking-active", yesNo(r.Active))
 		line("hotkeys-cmd-cpu-time", decimalOf(r.Overhead.Milliseconds()))
 	}

@@ -29,8 +29,8 @@ type memory struct {
 func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	m := memory{use: machine.Memory, startup: rep.Node.Stats.MemoryAtStart, clients: rep.Node.Stats.ClientMemory.Load()}
 	m.used = m.startup + m.use.Used() + m.use.Pending + m.clients
-	rep.Node.Stats.RaisePeak(m.used)
-	m.peak = rep.Node.Stats.PeakMemory.Load()
+	rep.Node.Stats.Peak.Raise(m.used)
+	m.peak = rep.Node.Stats.Peak.Bytes.Load()
 	names := []string{"/memory/classes/heap/objects:bytes", "/memory/classes/heap/unused:bytes",
 		"/memory/classes/total:bytes", "/memory/classes/heap/released:bytes"}
 	sample := make([]metrics.Sample, len(names))

@@ -53,7 +53,7 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 // command.
 func (r *recorder) countCalls(calls []router.Call) {
 	figures := &r.node.Stats
-	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0 || figures.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
+	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0 || figures.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
 	count, sum := 0, int64(0)
 	for i := range calls {
 		call := &calls[i]
@@ -108,7 +108,7 @@ func (r *recorder) countReplies(calls []router.Call, replies []byte) {
 
 // countTraffic records a command with its execution time and the size of its reply, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS.
 func (r *recorder) countTraffic(e *commands.Info, args [][]byte, ns int64, replyBytes int) {
-	figures, cost := &r.node.Stats, hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
+	figures, cost := &r.node.Stats.Costs, hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
 	r.addToLog(&figures.LargeRequests, cost.In, e, args)
 	r.addToLog(&figures.LargeReplies, cost.Out, e, args)
 	if figures.HotKeys.On() {
@@ -176,7 +176,7 @@ func (r *recorder) recordSlow(e *commands.Info, args [][]byte, ns int64) {
 		event = stats.EventFast
 	}
 	r.node.Stats.Latencies.Add(event, time.Duration(ns))
-	r.addToLog(&r.node.Stats.Slowlog, ns/1000, e, args)
+	r.addToLog(&r.node.Stats.Costs.Slowlog, ns/1000, e, args)
 }
 
 // addToLog adds a command to one of the logs of COMMANDLOG, if its time or size reaches the log's threshold.
