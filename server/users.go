@@ -91,7 +91,7 @@ func comparableText(node *core.Node, users *acl.Users) string {
 }
 
 // ListUsers returns the users in the node's machine, as ACL LIST shows them.
-func (s *Server) ListUsers() (lines []string) {
+func ListUsers(s *Server) (lines []string) {
 	for _, u := range s.node.Machine.Access().Users.All() {
 		lines = append(lines, s.families.acl.Line(u))
 	}

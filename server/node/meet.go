@@ -151,7 +151,7 @@ func (in *instance) askStatus(ctx context.Context, peer *client.Conn) (status an
 
 // sharedUsers returns the users of this node if peer shows that it has the same, and otherwise nil.
 func (in *instance) sharedUsers(peer *client.Conn) []string {
-	own := in.server.ListUsers()
+	own := server.ListUsers(in.server)
 	answer, err := peer.Do("ACL", "LIST")
 	theirs, _ := answer.([]any)
 	if err != nil || !slices.EqualFunc(own, theirs, func(a string, b any) bool { return a == b }) {
@@ -162,7 +162,7 @@ func (in *instance) sharedUsers(peer *client.Conn) []string {
 
 // lostBy returns what the node would lose by giving up its cluster, as contentsOf does. m is nil unless that happens for CLUSTER MEET.
 func (in *instance) lostBy(m *meeting) []string {
-	return contentsOf(in.machine, m == nil || !slices.Equal(m.users, in.server.ListUsers()))
+	return contentsOf(in.machine, m == nil || !slices.Equal(m.users, server.ListUsers(in.server)))
 }
 
 // dialPeer connects to another node as a client. That node first has to prove that it knows the cluster secret, since it gets passwords.

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/relay"
@@ -175,7 +176,7 @@ func (s *stream) completeResult(h *relay.Header) {
 	r.Applied, _ = g.Machine.Applied()
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()
-		g.AskReplicas(h.WroteAt)
+		groups.AskReplicas(g, h.WroteAt)
 		r.Local, r.Replicas = g.LocalCopies(h.WroteAt), g.ReplicasWith(h.WroteAt)
 	}
 }

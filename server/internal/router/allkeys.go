@@ -263,7 +263,7 @@ type Cursor struct {
 
 // ScanFrom runs e, which is SCAN, with options at the owner of the cursor's slot, whatever the client's scope is. It returns the next
 // cursor and the keys, or an error text.
-func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
+func ScanFrom(c *Client, e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
 	cursor := strconv.AppendUint(nil, uint64(from.Slot)<<cursorSlotShift|uint64(from.Position), 10)
 	page := c.NewCall(e, 0, append([][]byte{[]byte(e.Name), cursor}, options...), false)
 	page.slot = from.Slot

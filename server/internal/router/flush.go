@@ -13,7 +13,7 @@ import (
 )
 
 // FlushSlots runs e, which is FLUSHDB, for those of some slots that are in the client's scope. It returns the reply.
-func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
+func FlushSlots(c *Client, e *commands.Info, set slots.Set) []byte {
 	call := c.NewCall(e, 0, [][]byte{[]byte(e.Name)}, false)
 	call.gathering = &gathering{left: set}
 	return c.do(rules{}, call).Reply

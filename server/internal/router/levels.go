@@ -183,11 +183,11 @@ func (c *Client) Copies() (local, replicas int64) {
 }
 
 // AskForCopies asks the other nodes whether they have the client's writes, for a later call of Copies. It does not wait.
-func (c *Client) AskForCopies() {
+func AskForCopies(c *Client) {
 	c.router.leaders.AskMembers()
 	for _, w := range c.written {
 		if g := c.router.groups.Serving(w.group); g != nil {
-			g.AskReplicas(w.index)
+			groups.AskReplicas(g, w.index)
 		}
 	}
 }

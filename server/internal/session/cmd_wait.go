@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 // WaitCommands declares WAIT and WAITAOF.
@@ -99,9 +100,9 @@ func awaitReplicas(s *session, limit time.Duration, enough func() bool) groups.E
 	if enough() || s.batch.inExec {
 		return groups.EndDone
 	}
-	s.client.AskForCopies()
+	router.AskForCopies(s.client)
 	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
-		s.client.AskForCopies()
+		router.AskForCopies(s.client)
 		return enough()
 	})
 }
