@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"golang.org/x/sys/unix"
-
 )
 
 func serverFields() []field {
