@@ -253,7 +253,7 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
 	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6
-	$(GO) run ./cmd/bench memory redis-none,redraft-one
+	$(GO) run ./cmd/bench -redis-version 8.6 memory redis-none=$(REFERENCES)/redis-8.6/redis-server,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 files redis-none,redraft-one
 	$(GO) run ./cmd/bench -rounds 5 latency redis-none,redis-always,redraft-one
 	$(GO) run ./cmd/bench sizes redis-none,redraft-one,redraft

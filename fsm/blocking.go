@@ -332,7 +332,7 @@ func (m *Machine) serveKey(key blocked.Key) {
 func (m *Machine) deleteIfExpired(key blocked.Key) {
 	st, name := m.state, []byte(key.Name)
 	db := st.Databases[key.DB]
-	if ref, found := db.Find(name); found && st.HasExpired(ref) && !db.Paused(ref) &&
+	if ref, found := db.Find(name); found && st.HasExpired(ref) && !db.Paused(ref) && !st.parameters.data.ImportMode &&
 		st.Level >= call.LevelMigration && !st.onlySourceMayWrite() {
 		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)

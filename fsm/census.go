@@ -52,5 +52,5 @@ func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
 		}
 		return true
 	})
-	return m.watchers.Keys(), len(isNeeded), needed
+	return m.watchers.Len(), len(isNeeded), needed
 }

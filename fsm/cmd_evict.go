@@ -37,7 +37,7 @@ func evictCommand(ctx *commandContext) {
 			continue
 		}
 		ref, found := ctx.LookupWrite(key)
-		if !found || ctx.state.parameters.data.Eviction.Policy.Protects(ref) {
+		if !found || ctx.Parameters.ImportMode || ctx.state.parameters.data.Eviction.Policy.Protects(ref) {
 			continue
 		}
 		ctx.DB.Delete(ref)
@@ -61,6 +61,9 @@ func (m *Machine) Choose(ev *Eviction, elapsed int64, seed uint64, need int64) (
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	if m.state.source.Following() {
+		return nil
+	}
+	if m.state.parameters.data.ImportMode {
 		return nil
 	}
 	return ev.Choose(m.state.Databases, m.state.parameters.data.Eviction, m.state.Clock+elapsed, seed, need)

@@ -36,7 +36,7 @@ func (m *Machine) translateAt(level uint64, f *ForeignStream, args [][]byte) (it
 		return nil, nil
 	}
 	switch name := args[0]; {
-	case command.IsWord(name, "PING"), command.IsWord(name, "REPLCONF"):
+	case command.IsWord(name, "PING"), command.IsWord(name, "REPLCONF"), reportsSlotMigration(args):
 		return nil, nil
 	case command.IsWord(name, "SELECT"):
 		return nil, f.selectDB(args, m.Databases())

@@ -39,3 +39,9 @@ func deleteSlotsItem(level uint64, ranges [][]byte) ([]byte, error) {
 	}
 	return logitem.Header{Partial: true}.Append(nil, [][]byte{[]byte("FLUSHDB"), []byte(set.String())}), nil
 }
+
+// reportsSlotMigration reports whether a command of a stream is CLUSTER SYNCSLOTS. A master tells its replicas with it how far a migration
+// of slots has come. Other commands bring the keys, and delete them.
+func reportsSlotMigration(args [][]byte) bool {
+	return len(args) > 1 && command.IsWord(args[0], "CLUSTER") && command.IsWord(args[1], "SYNCSLOTS")
+}

@@ -130,7 +130,7 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user, ctx.partial, ctx.tracked = user, h.Partial, h.Tracked
+	ctx.user, ctx.partial, ctx.tracked, ctx.Access.Imports = user, h.Partial, h.Tracked, h.Imports
 	ctx.Spec, ctx.Args, ctx.DBNumber, ctx.DB = spec, args, h.DB, ctx.state.Databases[h.DB]
 	spec.Handler.(call.Handler)(&ctx.Context)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {

@@ -63,7 +63,7 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 	ctx.DB = st.Databases[c.DB]
 	ctx.Now, ctx.Elapsed = st.Clock, 0
 	ctx.Random, ctx.Access.Random = random.Source(seed), random.Source(^seed)
-	ctx.Access.Time, ctx.Access.NoTouch = st.accessTime, false
+	ctx.Access.Time, ctx.Access.NoTouch, ctx.Access.Imports = st.accessTime, false, c.Imports
 	ctx.Result.Changes, ctx.Result.Unfinished, ctx.Scripted = 0, false, false
 	ctx.user, ctx.interrupted, ctx.tracked, ctx.abandoned = c.User, c.Interrupted, false, false
 	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial

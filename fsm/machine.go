@@ -129,7 +129,7 @@ func New() *Machine {
 	}
 	m := &Machine{table: table, capacity: databaseCapacity, state: newState()}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
-	m.inner.Nested = true
+	m.inner.Access.Nested = true
 	m.readers.New = func() any { return newContext(m) }
 	m.engines.New = func() any { return lua.NewEngine() }
 	m.callable = table
@@ -281,7 +281,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial}, seed)
+	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial, Imports: h.Imports}, seed)
 	ctx.Writing, ctx.Waiting.Item = true, item
 	m.reportAdded()
 	switch {

@@ -43,8 +43,13 @@ func (m *Machine) UploadedBytes() int64 { return m.uploaded.Load() }
 // MaxMemory returns how many bytes the leader may use, 0 for no limit.
 func (m *Machine) MaxMemory() int64 { return m.parameters.Load().maxMemory }
 
-// EvictionPolicy returns maxmemory-policy.
-func (m *Machine) EvictionPolicy() eviction.Policy { return m.parameters.Load().data.Eviction.Policy }
+// EvictionPolicy returns maxmemory-policy, or eviction.NoEviction in import mode.
+func (m *Machine) EvictionPolicy() eviction.Policy {
+	if p := &m.parameters.Load().data; !p.ImportMode {
+		return p.Eviction.Policy
+	}
+	return eviction.NoEviction
+}
 
 // Tenacity returns maxmemory-eviction-tenacity.
 func (m *Machine) Tenacity() int { return m.parameters.Load().tenacity }

@@ -40,6 +40,7 @@ const (
 	// ParamListPacked is what DEBUG QUICKLIST-PACKED-THRESHOLD sets.
 	ParamListPacked = "quicklist-packed-threshold"
 
+	paramImportMode  = "import-mode"
 	paramScanExpire  = "lazyexpire-nested-arbitrary-keys"
 	paramSamples     = "maxmemory-samples"
 	paramTenacity    = "maxmemory-eviction-tenacity"
@@ -95,6 +96,8 @@ func Parameters() []*parameter.Spec {
 			Help: "minutes after which the access counter of a key goes down by one; 0 for never"},
 		{Name: paramScanExpire, Kind: parameter.Bool, Default: "yes", Level: call.LevelRedis8,
 			Help: "whether SCAN and RANDOMKEY may delete expired keys in a transaction or a script"},
+		{Name: paramImportMode, Kind: parameter.Bool, Default: "no", Level: call.LevelRedis8,
+			Help: "keep expired keys for the tools that have sent CLIENT IMPORT-SOURCE ON, and evict nothing"},
 		{Name: ParamMinReplicas, Aliases: []string{"min-slaves-to-write"}, Kind: parameter.Int, Default: "0", Max: most32,
 			Help: "followers with data that the leader needs contact with, or it refuses writes; 0 for none. A majority of the voters has every write in any case"},
 		{Name: ParamMaxLag, Aliases: []string{"min-slaves-max-lag"}, Kind: parameter.Int, Default: "10", Max: most32,
@@ -251,6 +254,8 @@ func (p *parameters) derive() {
 			p.moveRate = n
 		case paramScanExpire:
 			p.data.NestedExpire = p.values[i] == "yes"
+		case paramImportMode:
+			p.data.ImportMode = p.values[i] == "yes"
 		case ParamAccessExpired:
 			p.data.AccessExpired = n == 1
 		case ParamActiveExpire:
@@ -276,7 +281,7 @@ func (p *parameters) derive() {
 // inForce returns the value of the i-th parameter, d, or notSet if each node uses its own.
 func (p *parameters) inForce(i int, d *parameter.Spec) string {
 	if p.values[i] == notSet && d.Is(parameter.Explicit) {
-		return d.Default
+		return cmp.Or(p.data.Version.Dialect().Defaults[d.Name], d.Default) // derive sets Version first
 	}
 	return p.values[i]
 }
@@ -337,6 +342,9 @@ func (m *Machine) ProtoMaxBulk() int64 { return m.parameters.Load().data.ProtoMa
 
 // AllChannels reports whether new users may use all channels.
 func (m *Machine) AllChannels() bool { return m.parameters.Load().allChannels }
+
+// ImportMode returns the value of import-mode.
+func (m *Machine) ImportMode() bool { return m.parameters.Load().data.ImportMode }
 
 // AutoBalance returns the value of cluster-auto-balance.
 func (m *Machine) AutoBalance() bool { return m.parameters.Load().autoBalance }

@@ -90,7 +90,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
 	ctx, timing := r.ctx, &r.ctx.machine.timing
 	ctx.begin(ctx.state, c, seed)
-	ctx.Writing, ctx.Elapsed, ctx.Nested = false, elapsed, r.together
+	ctx.Writing, ctx.Elapsed, ctx.Access.Nested = false, elapsed, r.together
 	ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
 	hits, misses := ctx.Result.Hits, ctx.Result.Misses
 	if !timing.measures(c.Spec) {

@@ -30,6 +30,7 @@ type Call struct {
 	Out  reply.Sink
 
 	NoTouch     bool        // leave the access times of keys as they are, as CLIENT NO-TOUCH asks for
+	Imports     bool        // see logitem.Header.Imports
 	Partial     bool        // as in logitem.Header; it matters only for a script
 	User        string      // the ACL user for whom a script runs
 	Interrupted func() bool // reports whether to stop a script; nil for never

@@ -239,13 +239,3 @@ func randomBytes(rnd *rand.Rand, n int) []byte {
 	}
 	return b
 }
-
-// answersTwice reports whether Redis 8.6 may send two replies to a command: a SET with GET, and a digest of a wrong length.
-func answersTwice(spec *command.Spec, words []string) bool {
-	var get, wrong bool
-	for i := 3; i < len(words) && spec.Name == "set"; i++ {
-		get = get || strings.EqualFold(words[i], "GET")
-		wrong = wrong || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
-	}
-	return get && wrong
-}

@@ -196,7 +196,7 @@ func (d *differential) accepted(words []string) *command.Spec {
 	if strings.HasPrefix(spec.Name, "sort") {
 		return nil // SORT changes encodings in Redis, and ignores numbers after one that is out of range; see TestSortAndRedis
 	}
-	if d.with.is86 && (answersTwice(spec, words) || redistest.MayCrash86(words)) {
+	if d.with.is86 && redistest.Breaks86(words) {
 		return nil
 	}
 	if !isComparable(spec, words) || d.with.unknown != nil && d.with.unknown(words) {
@@ -297,6 +297,10 @@ func (d *differential) newLimits() {
 		{paramHLLSparse, strconv.Itoa(d.commands.IntN(1000))},
 		{paramZSetEntries, strconv.Itoa(d.commands.IntN(30))}, {paramZSetValue, strconv.Itoa(d.commands.IntN(100))},
 		{paramStreamEntries, strconv.Itoa(d.commands.IntN(20))},
+	}
+	if d.with.is86 {
+		limits = append(limits, Setting{paramSetEntries, strconv.Itoa(d.commands.IntN(30))},
+			Setting{paramSetValue, strconv.Itoa(d.commands.IntN(100))})
 	}
 	packed := []string{"1073741824", "5", "100"}[d.commands.IntN(3)]
 	d.log.apply(nil, SetParameters(Setting{ParamListPacked, packed}))

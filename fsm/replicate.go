@@ -142,7 +142,7 @@ func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
 // handleAndRecord is handle, and gives the effects of the command to the senders of slots.
 func (ctx *commandContext) handleAndRecord(do call.Handler, size int) (ended bool) {
 	m := ctx.machine
-	if len(m.senders) == 0 || ctx.DBNumber != 0 || ctx.state.Foreign || ctx.Parameters.AccessExpired || !move.HasEffects(ctx.Spec) {
+	if len(m.senders) == 0 || ctx.DBNumber != 0 || ctx.FindsExpired() || !move.HasEffects(ctx.Spec) {
 		return ctx.handle(do, size)
 	}
 	budget, random := ctx.Budget, ctx.Random

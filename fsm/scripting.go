@@ -204,7 +204,7 @@ func onlyWaits(spec *command.Spec) bool {
 // execute runs a command that has passed the checks.
 func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandReply) {
 	ctx := h.inner
-	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out}, h.ctx.Random.Uint64())
+	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out, Imports: h.ctx.Access.Imports}, h.ctx.Random.Uint64())
 	ctx.Writing, ctx.Elapsed, ctx.user = h.ctx.Writing, h.ctx.Elapsed, h.ctx.user
 	ctx.Scripted, ctx.Access.Time, ctx.Access.NoTouch = true, h.ctx.Access.Time, h.ctx.Access.NoTouch
 	ctx.Budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false

@@ -144,7 +144,7 @@ func (st *state) onlySourceMayWrite() bool { return st.source.Following() && !st
 
 // expiresActively reports whether entries delete the keys and fields that have expired.
 func (st *state) expiresActively() bool {
-	return st.parameters.data.ActiveExpire && !st.source.Following()
+	return st.parameters.data.ActiveExpire && !st.parameters.data.ImportMode && !st.source.Following()
 }
 
 // auxSource is the auxiliary field of a snapshot that stores the Source. It is left out for the zero value.

@@ -147,6 +147,9 @@ func compareRouting(t *testing.T, pair *rawPair, all []*command.Spec) {
 			if slices.Contains(line, "STORE") && slices.Contains(line, "STOREDIST") {
 				continue // Redis looks only at the last of these keys
 			}
+			if redistest.UnknownTo70(line) {
+				continue
+			}
 			ours, theirs := pair.ask(line...)
 			if !redirects(ours) && !redirects(theirs) {
 				continue // the invocation has no keys

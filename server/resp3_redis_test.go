@@ -99,7 +99,9 @@ func TestRawReplies(t *testing.T) {
 // TestRawReplies86 is TestRawReplies for redis-version 8.6 and that server.
 func TestRawReplies86(t *testing.T) {
 	t.Parallel()
-	compareRawReplies(t, redistest.Redis86.StartTCP(t), "8.6", redistest.UnknownTo86)
+	compareRawReplies(t, redistest.Redis86.StartTCP(t), "8.6", func(words []string) bool {
+		return redistest.UnknownTo86(words) || redistest.Breaks86(words)
+	})
 }
 
 // compareRawReplies compares a node with the server at the address theirs. unknown reports the options that this server lacks.

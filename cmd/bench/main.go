@@ -20,13 +20,14 @@ import (
 
 // options are the flags.
 type options struct {
-	binary string // of redraft, unless a system names another
-	peers  string // other servers beside redis-server, separated by commas; see withPeers
-	dir    string // for the servers' data
-	rounds int
-	length time.Duration // of a run
-	keys   int
-	rtt    time.Duration // added to each round trip between two nodes
+	binary       string // of redraft, unless a system names another
+	peers        string // other servers beside redis-server, separated by commas; see withPeers
+	redisVersion string // redis-version of redraft; empty for the default
+	dir          string // for the servers' data
+	rounds       int
+	length       time.Duration // of a run
+	keys         int
+	rtt          time.Duration // added to each round trip between two nodes
 }
 
 func main() {
@@ -41,6 +42,7 @@ func run(args []string) error {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&o.binary, "redraft", "bin/redraft", "the program to measure")
 	flags.StringVar(&o.peers, "peers", "", "paths of other Redis or Valkey servers, separated by commas; throughput compares with the fastest")
+	flags.StringVar(&o.redisVersion, "redis-version", "", "the parameter redis-version of redraft, if not the default")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 10000000 for sizes, 1000000 otherwise")

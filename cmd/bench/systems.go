@@ -51,6 +51,7 @@ type cluster struct {
 	system
 	label  string // as the user has named it
 	binary string
+	flags  []string // more flags for redraft
 	dir    string
 	nodes  []*node.Node       // the first one leads when it starts
 	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
@@ -76,6 +77,9 @@ func newCluster(o *options, label string) (*cluster, error) {
 		c.binary = "redis-server"
 	default:
 		c.binary = o.binary
+	}
+	if o.redisVersion != "" {
+		c.flags = []string{"--redis-version", o.redisVersion}
 	}
 	dir, err := os.MkdirTemp(o.dir, c.name)
 	c.dir = dir
@@ -149,7 +153,7 @@ func (c *cluster) prepare() (*node.Node, error) {
 	if c.redis != nil {
 		n.Args = append(append(n.Args, "--save", ""), c.redis...)
 	} else {
-		n.Args = append(n.Args, "--raft-port", strconv.Itoa(ports[1]))
+		n.Args = append(append(n.Args, "--raft-port", strconv.Itoa(ports[1])), c.flags...)
 	}
 	host := directHost
 	if c.rtt > 0 {

@@ -6,6 +6,7 @@
 //	              1<<34: the command may cover only the keys of this group (feature level 5)
 //	              1<<35: a read that travels with writes (feature level 7)
 //	              1<<36: further items of the same pipeline follow (feature level 7)
+//	              1<<37: the client imports data from another server (feature level 9)
 //	origin        the author, only with 1<<32
 //	number        of these items, only with 1<<36
 //	number        of arguments, the command's name included: at least 1
@@ -29,7 +30,8 @@ const (
 	flagPartial   = 1 << 34
 	flagTravels   = 1 << 35
 	flagFollowing = 1 << 36
-	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing
+	flagImports   = 1 << 37
+	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports
 
 	databasesMost = 1 << 31
 	followingMost = 1 << 30
@@ -55,6 +57,8 @@ type Header struct {
 	// Following, if not 0, is the number of items behind this one that belong to the same pipeline. They may be refused if the pipeline is
 	// expensive. An item with Travels needs it.
 	Following int
+	// Imports is set if the client has sent CLIENT IMPORT-SOURCE ON. With import-mode, the command then finds expired keys.
+	Imports bool
 }
 
 // Append appends the item of a command to dst.
@@ -85,6 +89,9 @@ func (h Header) appendHeader(dst []byte, args uint64) []byte {
 	}
 	if h.Partial {
 		first |= flagPartial
+	}
+	if h.Imports {
+		first |= flagImports
 	}
 	if h.Travels {
 		first |= flagTravels
@@ -136,7 +143,7 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		o := ReadOrigin(r)
 		h.Author = &o
 	}
-	h.Tracked, h.Partial = first&flagTracked != 0, first&flagPartial != 0
+	h.Tracked, h.Partial, h.Imports = first&flagTracked != 0, first&flagPartial != 0, first&flagImports != 0
 	if h.Travels = first&flagTravels != 0; first&flagFollowing != 0 {
 		following := r.Uvarint()
 		if following == 0 || following > followingMost {

@@ -23,8 +23,21 @@ func UnknownTo86(words []string) bool {
 	return withoutEnd || hasOption(valkeyOptions, words)
 }
 
-// MayCrash86 reports whether Redis 8.6.3 may fail an assertion at a command: HSETEX with a field that it names twice.
-func MayCrash86(words []string) bool {
+// Breaks86 reports whether a command may meet a bug of Redis 8.6.3 after which a test cannot go on.
+func Breaks86(words []string) bool { return answersTwice(words) || mayCrash(words) }
+
+// answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of a wrong length.
+func answersTwice(words []string) bool {
+	var get, wrong bool
+	for i := 3; i < len(words) && strings.EqualFold(words[0], "set"); i++ {
+		get = get || strings.EqualFold(words[i], "GET")
+		wrong = wrong || strings.HasPrefix(strings.ToUpper(words[i-1]), "IFD") && len(words[i]) != 16
+	}
+	return get && wrong
+}
+
+// mayCrash reports whether Redis 8.6.3 may fail an assertion at a command: HSETEX with a field that it names twice.
+func mayCrash(words []string) bool {
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "FIELDS") })
 	if at < 0 || !strings.EqualFold(words[0], "hsetex") {
 		return false

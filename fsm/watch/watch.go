@@ -91,8 +91,8 @@ type Watchers struct {
 	byKey    map[Key]*watching // the first in the list of each key
 }
 
-// Keys returns how many different keys are watched, and have not changed since.
-func (l *Watchers) Keys() int { return len(l.byKey) }
+// Len returns how many different keys are watched, and have not changed since.
+func (l *Watchers) Len() int { return len(l.byKey) }
 
 // Any reports whether there is an unmarked Watcher.
 func (l *Watchers) Any() bool { return len(l.unmarked) > 0 }

@@ -66,7 +66,6 @@ func laterDataConstants() []*parameter.Spec {
 		constant("key-memory-histograms", parameter.Bool, "no", "there are no histograms of the memory of keys"),
 		constant("locale-collate", parameter.String, "C", "strings are compared byte by byte"),
 		constant("vset-force-single-threaded-execution", parameter.Bool, "no", "there are no vector sets"),
-		importMode(),
 	}
 }
 

@@ -118,12 +118,6 @@ func certificateUser() *parameter.Spec {
 		reason+", so clients would have the rights of the default user. Remove the line, and let clients send AUTH", nil)
 }
 
-func importMode() *parameter.Spec {
-	const reason = "keys expire and are evicted also while a tool imports data"
-	return withRefusal(constant("import-mode", parameter.Bool, "no", reason), "`yes`",
-		reason+". Remove the line, and copy the data with REPLICAOF", nil)
-}
-
 func clusterDatabases() *parameter.Spec {
 	const reason = "cluster mode has only database 0"
 	return withRefusal(constant("cluster-databases", parameter.Int, "1", reason), "not `1`, with `cluster-enabled yes`",

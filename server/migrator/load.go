@@ -186,7 +186,7 @@ func (l *loader) readKey(e snapshot.Entry) error {
 		return nil
 	}
 	version := snapshot.VersionFieldDeadlines
-	if ref.Type() == keyspace.TypeStream {
+	if ref.Type() == keyspace.TypeStream && l.c.Machine.HasLevel(fsm.LevelRedis8) {
 		version = snapshot.VersionProducers
 	}
 	l.payload = l.scratch.AppendPayload(l.payload[:0], ref, version)

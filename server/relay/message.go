@@ -76,11 +76,13 @@ type Header struct {
 	Copies bool
 	// Confirms says that the origin answers Conn.Confirm. Origins of earlier versions do not.
 	Confirms bool
+	// Imports says that the client has sent CLIENT IMPORT-SOURCE ON.
+	Imports bool
 }
 
 // flags returns the fields that are encoded as bits, the lowest first.
-func (h *Header) flags() [9]*bool {
-	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms}
+func (h *Header) flags() [10]*bool {
+	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms, &h.Imports}
 }
 
 // A Request is a header and complete commands in RESP. It may have no commands.

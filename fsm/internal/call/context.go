@@ -24,7 +24,6 @@ type Context struct {
 	Random   random.Source // the same on all nodes
 	Writing  bool          // the command is an item of an entry; otherwise it must not change anything
 	Scripted bool          // a script has called the command, so the answer must be the same on all nodes
-	Nested   bool          // the command is a part of another one, such as a transaction
 
 	Meter
 	Access  Access

@@ -8,19 +8,29 @@ import (
 
 // HasExpired reports whether a key has expired. Commands treat it as absent.
 func (ctx *Context) HasExpired(ref keyspace.Ref) bool {
-	return ctx.State.HasExpired(ref) && !ctx.Parameters.AccessExpired
+	return ctx.State.HasExpired(ref) && !ctx.FindsExpired()
+}
+
+// FindsExpired reports whether the command treats expired keys and fields like any others, for as long as they are not deleted.
+func (ctx *Context) FindsExpired() bool {
+	return ctx.Parameters.AccessExpired || ctx.copiesOtherServer()
+}
+
+// copiesOtherServer reports whether the command repeats what another server has done. Then the clock of that server decides what expires.
+func (ctx *Context) copiesOtherServer() bool {
+	return ctx.State.Foreign || ctx.Access.Imports && ctx.Parameters.ImportMode
 }
 
 // HasPassed reports whether a deadline that a command sets has passed, so that the key or the field is deleted instead. A deadline
 // before 1970 cannot be stored.
 func (ctx *Context) HasPassed(at int64) bool {
-	return at <= ctx.Now && !(ctx.State.Foreign && at > 0)
+	return at <= ctx.Now && !(ctx.copiesOtherServer() && at > 0)
 }
 
-// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 for a foreign command and with
-// Parameters.AccessExpired, so that no field has expired; see value.Hash.HideExpired.
+// FieldExpiryTime returns the time against which the deadlines of fields are checked. It is 0 if the command FindsExpired, so that
+// no field has expired; see value.Hash.HideExpired.
 func (ctx *Context) FieldExpiryTime() int64 {
-	if ctx.State.Foreign || ctx.Parameters.AccessExpired {
+	if ctx.FindsExpired() {
 		return 0
 	}
 	return ctx.Now

@@ -6,11 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// Access says how lookups update the access words of keys, by which eviction chooses its victims.
+// Access says how lookups treat expired keys, and how they update the access words by which eviction chooses its victims.
 type Access struct {
 	Time    keyspace.Access // of keys that the command uses
 	Random  random.Source   // for the LFU counter, on which no answer depends
 	NoTouch bool            // the command leaves access times as they are
+
+	Imports bool // the client has sent CLIENT IMPORT-SOURCE ON; see Context.FindsExpired
+	Nested  bool // the command is a part of another one, such as a transaction; see Parameters.NestedExpire
 }
 
 // Lookup finds a key for reading, and updates its access time. An expired key is not found, and is deleted if this is an entry.
@@ -58,9 +61,9 @@ func (ctx *Context) Peek(db *keyspace.Database, key []byte) (keyspace.Ref, bool)
 
 // DeleteExpired deletes an expired key. A read must not do that. Instead it sets Result.Unfinished, so that an entry is proposed,
 // unless active expiry proposes one anyway. In a migration the key stays until the source deletes it. In a frozen slot it
-// stays, too.
+// stays, too. In import mode only a write deletes it.
 func (ctx *Context) DeleteExpired(ref keyspace.Ref) {
-	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) {
+	if ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref) || ctx.Parameters.ImportMode && !MayChange(ctx.Spec) {
 		return
 	}
 	if ctx.Writing {

@@ -17,6 +17,7 @@ type Parameters struct {
 	ProtoMaxBulk   int64           // bytes of the longest string
 	ActiveExpire   bool            // entries delete the keys that have expired
 	AccessExpired  bool            // commands find expired keys and fields that are not deleted yet
+	ImportMode     bool            // import-mode: expired keys stay for the clients with Access.Imports, and nothing is evicted
 	NestedExpire   bool            // SCAN and RANDOMKEY may delete expired keys in transactions and scripts, too
 	Eviction       eviction.Config
 	RDBVersion     int

@@ -23,6 +23,9 @@ type Dialect struct {
 	Release       string // what HELLO, INFO and scripts report
 	ReleaseNumber int    // the same, with a byte for each part
 
+	// Defaults replaces the defaults of parameters, by their names. These must have the flag parameter.Explicit.
+	Defaults map[string]string
+
 	// AppendDouble appends a score, or a number that a script passes to a command.
 	AppendDouble func(dst []byte, f float64) []byte
 
@@ -45,7 +48,8 @@ var dialects = [...]*Dialect{
 	},
 	Redis86: {
 		Name: "8.6", Release: "8.6.3", ReleaseNumber: 0x080603, AppendDouble: number.AppendShortest,
-		Keys: keys86, Hashes: hashes86, Collections: collections86, SortedSets: sortedSets86, Streams: streams86,
+		Defaults: map[string]string{"set-max-listpack-entries": "128", "set-max-listpack-value": "64"},
+		Keys:     keys86, Hashes: hashes86, Collections: collections86, SortedSets: sortedSets86, Streams: streams86,
 		Scripts: scripts86, ACL: acl86, Server: server86, Cluster: cluster86,
 	},
 }

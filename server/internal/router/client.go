@@ -50,6 +50,7 @@ type Options struct {
 	Level     consistency.Level // RAFT CONSISTENCY
 	Led       bool              // this node has led since the connection was made; see ReadLevel
 	NoTouch   bool              // CLIENT NO-TOUCH
+	Imports   bool              // CLIENT IMPORT-SOURCE
 	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
 	ReadOnly  bool              // READONLY, in cluster mode
 	Redirects bool              // CLIENT CAPA redirect

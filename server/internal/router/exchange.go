@@ -71,7 +71,7 @@ func openExchange(c *Client, group int) *exchange {
 // relayHeader describes the client for a member of a group. Data groups have only database 0.
 func relayHeader(c *Client, group int) relay.Header {
 	h := relay.Header{Group: group, User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Addr: c.Addr,
-		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch}
+		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch, Imports: c.Options.Imports}
 	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members
 		h.Level.Kind = consistency.Linearizable
 	}

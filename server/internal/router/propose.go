@@ -229,7 +229,8 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 // itemHeader returns the header for the item of a command.
 func (c *Client) itemHeader(call *Call) logitem.Header {
 	tracked := call.Remember && call.MayRead()
-	return logitem.Header{DB: call.DB, Author: c.Author(tracked), Tracked: tracked, Partial: call.has(partial) || c.scriptSeesShard(call)}
+	return logitem.Header{DB: call.DB, Author: c.Author(tracked), Tracked: tracked, Partial: call.has(partial) || c.scriptSeesShard(call),
+		Imports: c.Options.Imports}
 }
 
 // propose starts the proposal that prepare has made.

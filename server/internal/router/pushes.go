@@ -3,6 +3,8 @@ package router
 import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/push"
 )
 
 // This file puts pushed messages between the replies, and records which keys a client caches.
@@ -39,18 +41,18 @@ func (c *Client) afterRead(remember bool) func(*fsm.Call) {
 	}
 	c.pushes.inserted = c.pushes.held
 	return func(read *fsm.Call) {
-		c.insertPushes()
+		c.pushes.insert(c.Out, c.Outbox)
 		if remember && read.Reads {
 			c.node.Tracking.Remember(c.Tracks, read.Spec, read.Args)
 		}
 	}
 }
 
-// insertPushes puts the messages so far in front of the replies to the present reads, unless that has happened.
-func (c *Client) insertPushes() {
-	if !c.pushes.inserted {
-		c.pushes.inserted = true
-		c.Out.InsertAtMark(c.Outbox.Take())
+// insert puts the messages so far in front of the replies to the present reads, unless that has happened.
+func (p *pushState) insert(out *output.Buffer, messages *push.Outbox) {
+	if !p.inserted {
+		p.inserted = true
+		out.InsertAtMark(messages.Take())
 	}
 }
 

@@ -102,7 +102,7 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 	for i := range n {
 		calls[i].state, calls[i].Took = answered, buffers.times[i]
 		if reads[i].Unfinished {
-			c.proposeUnfinished(g, logitem.Header{DB: calls[i].DB, Author: c.Author(false)}.Append(nil, calls[i].Args))
+			c.proposeUnfinished(g, unfinishedItem(c, calls[i].DB, calls[i].Args))
 		}
 	}
 	if n < len(calls) && reads[n].Refused {
@@ -128,7 +128,7 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 // setRead makes a zero fsm.Call that of a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
-	read.Then, read.Partial = c.afterRead(call.Remember), c.scriptSeesShard(call)
+	read.Then, read.Partial, read.Imports = c.afterRead(call.Remember), c.scriptSeesShard(call), c.Options.Imports
 	read.NoTouch, read.Gone = c.Options.NoTouch && !call.is(command.AlwaysTouch), c.gone
 	if call.Remember && call.Spec.Script != 0 {
 		read.ScriptRead = (&scriptTracker{client: c, spec: call.Spec, args: call.Args}).read
@@ -139,6 +139,11 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 // has left. So that ends only a read that is overdue.
 func isGone(c *Client, overdue bool) bool {
 	return c.node.Ctx.Err() != nil || c.conn.Closed() || overdue && c.conn.HasLeft()
+}
+
+// unfinishedItem returns the item that repeats a client's read, for proposeUnfinished.
+func unfinishedItem(c *Client, db int, args [][]byte) []byte {
+	return logitem.Header{DB: db, Author: c.Author(false), Imports: c.Options.Imports}.Append(nil, args)
 }
 
 // proposeUnfinished proposes a change that a read has left undone (fsm.Call.Unfinished). The reply is correct without it, so errors are

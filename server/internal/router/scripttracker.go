@@ -21,7 +21,7 @@ type scriptTracker struct {
 // read is fsm.Call.ScriptRead.
 func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	c := t.client
-	if c.insertPushes(); !onView {
+	if c.pushes.insert(c.Out, c.Outbox); !onView {
 		c.node.Tracking.Remember(c.Tracks, spec, args)
 		return
 	}

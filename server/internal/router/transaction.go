@@ -148,7 +148,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 		for i := range reads {
 			scriptCache{c, g}.replicate(&reads[i])
 			if read := &reads[i]; read.Unfinished && read.Spec.Script == 0 {
-				c.proposeUnfinished(g, logitem.Header{DB: read.DB, Author: c.Author(false)}.Append(nil, read.Args))
+				c.proposeUnfinished(g, unfinishedItem(c, read.DB, read.Args))
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func ClientCommands() []*command.Spec {
 				Handler: handler(clientID)},
 			{Name: "import-source", Usage: "enabled=<ON | OFF>", Summary: "Choose whether the current connection imports data",
 				Since: "8.1.0", Complexity: "O(1)", Flags: own, Level: fsm.LevelRedis8, Handler: handler(clientImportSource),
-				Differs: "From Valkey. There is no import mode, so ON is refused. REPLICAOF keeps expired keys during a migration."},
+				Differs: "From Valkey. `import-mode` applies to the whole cluster. Other clients cannot store a deadline that has passed."},
 			{Name: "info", Summary: "Return the line of CLIENT LIST for the current connection", Since: "6.2.0", Complexity: "O(1)",
 				Flags: own, Tips: []string{"nondeterministic_output"}, Handler: handler(clientInfo)},
 			{Name: "kill", Usage: killUsage(),
@@ -129,12 +129,13 @@ func clientCapa(s *session, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-func clientImportSource(_ *session, args [][]byte, out reply.Sink) {
-	if command.IsWord(args[2], "OFF") {
-		out.Status("OK")
-	} else {
+func clientImportSource(s *session, args [][]byte, out reply.Sink) {
+	s.waiter.awaitState() // another node may just have set import-mode
+	if !command.IsWord(args[2], "OFF") && !s.node.Machine.ImportMode() {
 		out.Error(errs.NoImportMode)
+		return
 	}
+	setOnOff(s, args[2], out, func(p *profile, on bool) { p.imports = on })
 }
 
 func clientNoEvict(s *session, args [][]byte, out reply.Sink) {

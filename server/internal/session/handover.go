@@ -125,7 +125,7 @@ func (s *session) resume() bool {
 	s.status.show(func(p *profile) {
 		old := &k.profile
 		p.name, p.libName, p.libVersion, p.resp = old.name, old.libName, old.libVersion, old.resp
-		p.readOnly, p.noEvict, p.noTouch = old.readOnly, old.noEvict, old.noTouch
+		p.readOnly, p.noEvict, p.noTouch, p.redirects = old.readOnly, old.noEvict, old.noTouch, old.redirects
 	})
 	if u := s.node.Access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
 		s.auth.setUser(u, true)

@@ -44,6 +44,7 @@ type profile struct {
 	resp                      int
 	readOnly                  bool // READONLY was called; it has an effect only in cluster mode
 	noEvict                   bool
+	imports                   bool // CLIENT IMPORT-SOURCE
 	noTouch                   bool
 	monitor                   bool
 	redirects                 bool // CLIENT CAPA redirect
@@ -76,7 +77,7 @@ func (c *status) show(change func(p *profile)) {
 	p := *c.profile()
 	change(&p)
 	c.shown.Store(&p)
-	c.options.NoTouch, c.options.ReadOnly, c.options.Redirects = p.noTouch, p.readOnly, p.redirects
+	c.options.NoTouch, c.options.ReadOnly, c.options.Redirects, c.options.Imports = p.noTouch, p.readOnly, p.redirects, p.imports
 }
 
 // clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
@@ -209,6 +210,7 @@ func (s *session) flags(p *profile, tracking string) string {
 		{"r", p.readOnly},
 		{"e", p.noEvict},
 		{"T", p.noTouch},
+		{"I", p.imports},
 	} {
 		if f.set {
 			flags += f.letter

@@ -65,7 +65,8 @@ func expiresLazily(ctx *call.Context, h *value.Hash, ref keyspace.Ref) bool {
 	if !h.Hides() || !ctx.Dialect().Hashes.LazyExpiry {
 		return false
 	}
-	return call.MayChange(ctx.Spec) || !ctx.Parameters.ActiveExpire && !ctx.Host.OnlySourceMayWrite() && !ctx.DB.Paused(ref)
+	kept := ctx.Parameters.ImportMode || ctx.Host.OnlySourceMayWrite() || ctx.DB.Paused(ref)
+	return call.MayChange(ctx.Spec) || !ctx.Parameters.ActiveExpire && !kept
 }
 
 // expireNamed deletes those of the fields that have expired, if expiresLazily says so. Outside an entry it asks for one instead.

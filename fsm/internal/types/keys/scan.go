@@ -82,7 +82,7 @@ func scanCommand(ctx *call.Context) {
 
 // expireUnnamed deletes an expired key that the command has met but does not name, unless lazyexpire-nested-arbitrary-keys forbids that.
 func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
-	nested := ctx.Nested || ctx.Scripted
+	nested := ctx.Access.Nested || ctx.Scripted
 	if nested && !ctx.Parameters.NestedExpire {
 		return
 	}

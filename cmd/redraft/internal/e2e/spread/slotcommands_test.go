@@ -186,7 +186,7 @@ func testDeletedSlotsInAOF(t *harness.T) {
 	for i := range 21_000 {
 		lines = append(lines, "SET {k596}"+strconv.Itoa(i)+" v")
 	}
-	lines = append(lines, fmt.Sprintf("TRIMSLOTS RANGES 2 0 1 %d %[1]d", harness.KeySlot("a")),
+	lines = append(lines, "CLUSTER SYNCSLOTS FINISH STATE failed NAME job", fmt.Sprintf("TRIMSLOTS RANGES 2 0 1 %d %[1]d", harness.KeySlot("a")),
 		fmt.Sprint("CLUSTER FLUSHSLOT ", harness.KeySlot("b")))
 	p := t.NewNode("node", "--restore", t.WriteFile("appendonly.aof", string(harness.Encode(lines...)))).Start().Ready()
 	p.Talk()("KEYS *", "[c] <nil>")

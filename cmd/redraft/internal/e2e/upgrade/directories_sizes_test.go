@@ -60,6 +60,9 @@ func (s spreadWriter) piecesAndEffects(other *harness.Node) {
 	s.do("HPEXPIREAT", "{pieces}deadlines", "4102444800000", "FIELDS", "1", "7")
 	s.do("XGROUP", "CREATE", "{pieces}stream", "group", "0")
 	s.do("XREADGROUP", "GROUP", "group", "consumer", "COUNT", "3", "STREAMS", "{pieces}stream", ">")
+	if s.level >= 9 {
+		s.producers("{pieces}stream")
+	}
 	s.do("XADD", "{pieces}effects", "*", "field", strings.Repeat("x", 8000)) // fits into the first page
 
 	s.do("CONFIG", "SET", "cluster-move-rate", "100")

@@ -42,6 +42,9 @@ func (w *directoryWriter) writeSpread(store string) {
 		w.safeguards()
 	}
 	w.do("ACL", "SETUSER", "bob", "on", "nopass", "%R~b*", "+get")
+	if w.level >= 9 {
+		w.redis8()
+	}
 	s.moves(other)
 	if w.level >= 8 {
 		s.piecesAndEffects(other)

@@ -53,13 +53,14 @@ var (
 	snapshotSinceLevel5 = []string{"redraft-shared"}
 	snapshotSinceLevel6 = []string{"redraft-parameter-migration-one-shard"}
 	snapshotSinceLevel8 = []string{"redraft-upload", "redraft-part", "Lreturn 'loaded'", "Ereturn 'read'"}
+	snapshotSinceLevel9 = []string{"redraft-stream", "redraft-parameter-redis-version", "redraft-parameter-rename-command", "CLAIM"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
-	"level8": 8}
+	"level8": 8, "level9": 9}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -146,9 +147,9 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
-			8: snapshotSinceLevel8}
+			8: snapshotSinceLevel8, 9: snapshotSinceLevel9}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread}
+		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}}
 	case "spread-snapshot":
 		byLevel = [][]string{5: snapshotIfSpread}
 	}

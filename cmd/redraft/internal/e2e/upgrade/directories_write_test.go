@@ -70,6 +70,9 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 4 {
 		w.node.Args = append(w.node.Args, "--dbfilename", "", "--max-item-bytes", "1mb")
 	}
+	if w.level >= 9 {
+		w.node.Args = append(w.node.Args, "--rename-command", "ECHO repeat")
+	}
 	harness.SmallDisk(w.t, w.node, 300)
 	w.node.Start().Ready()
 	w.connect()
@@ -93,12 +96,18 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 8 {
 		w.classesOfParts()
 	}
+	if w.level >= 9 {
+		w.redis8()
+	}
 	w.otherNode()
 	w.c.Close()
 	if w.level >= 1 {
 		w.skip()
 	}
 	questions := w.questions()
+	if w.level >= 9 {
+		questions = append(questions, question{[]string{"repeat", "x"}, harness.AsText("x")})
+	}
 	if w.level >= 8 {
 		w.beginUpload()
 	}
@@ -107,6 +116,9 @@ func (w *directoryWriter) write(store string) {
 
 	w.node.Start().Ready()
 	w.wait(w.node)
+	if w.level >= 9 {
+		w.waitToClaim()
+	}
 	w.node.Must("RAFT", "SNAPSHOT")
 	w.node.Kill()
 	w.archive("snapshot", questions)
@@ -385,6 +397,11 @@ func (w *directoryWriter) questions() (list []question) {
 	if w.level >= 8 {
 		ask("STRLEN", "in parts")
 		ask("EXISTS", "unfinished")
+	}
+	if w.level >= 9 {
+		for _, line := range questionsOnRedis8 {
+			ask(strings.Fields(line)...)
+		}
 	}
 	ask("PFCOUNT", "hyperloglog")
 	ask("GEOPOS", "places", "Palermo")

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -56,6 +57,7 @@ func upgrade(t *harness.T, level, old string) {
 		p.Start().Ready()
 	}
 	harness.AwaitVoters(t, nodes[0], 3)
+	replies := versionedReplies(t, nodes[0])
 	w, writes := harness.StartWriters(nodes, 4), harness.Size(200, 500)
 	for i, p := range nodes {
 		w.Await(t, w.Count()+writes)
@@ -84,11 +86,30 @@ func upgrade(t *harness.T, level, old string) {
 	w.Stop(t)
 	for _, p := range nodes {
 		w.Verify(t, p)
+		if got := versionedReplies(t, p); got != replies {
+			t.Errorf("%s answers\n%s\nand before the upgrade\n%s", p.Name, got, replies)
+		}
 	}
 	harness.Agree(t, nodes)
 	tryDowngrade(t, nodes[1], old)
 	w.Verify(t, nodes[1])
 	harness.Agree(t, nodes)
+}
+
+// versionedReplies returns a node's replies to commands that redis-version 8.6 would change.
+func versionedReplies(t *harness.T, p *harness.Node) string {
+	var replies strings.Builder
+	wire := t.DialWire(p.Addr, 2)
+	for _, line := range []string{
+		"ZADD scores 0.1 a", "ZSCORE scores a", "GEOADD scores 13.4 52.5 b", "GEOPOS scores b", "ZRANK scores a x",
+		"SADD members a", "OBJECT ENCODING members", "RPUSH elements a", "OBJECT ENCODING elements",
+		"XADD entries 1 f v", "XGROUP CREATE entries g 0 ENTRIESREAD 9", "XINFO STREAM entries FULL", "BITCOUNT none x y",
+		"EVAL return(redis.REDIS_VERSION) 0", "EVAL return(redis.call('append',KEYS[1],0.1)) 1 digits",
+		"EVAL return(redis.pcall('blpop','none',0)) 0", "ACL LIST", "UNKNOWN", "DEL scores members elements entries digits",
+	} {
+		replies.WriteString(wire.Do(strings.Fields(line)...))
+	}
+	return replies.String()
 }
 
 // keepsEvents checks that each node still publishes the keyspace events of its flags, and that CONFIG SET then changes them on all.

@@ -40,3 +40,22 @@ func testSeveralKeysSpread(t *harness.T) {
 		p.ExpectError(want, strings.Fields(text)...)
 	}
 }
+
+// TestDefaultsFollowVersion: the limits of listpack sets have the defaults of redis-version until they are set, also after a snapshot.
+func TestDefaultsFollowVersion(t *testing.T) { harness.Simulated(t, testDefaultsFollowVersion) }
+
+func testDefaultsFollowVersion(t *harness.T) {
+	p := t.NewNode("node").Start().Ready()
+	for _, step := range []struct{ name, value, want string }{
+		{"maxmemory", "0", "0"}, {"redis-version", "8.6", "128"}, {"redis-version", "7.0", "0"},
+		{"set-max-listpack-entries", "0", "0"}, {"redis-version", "8.6", "0"},
+	} {
+		p.Must("CONFIG", "SET", step.name, step.value)
+		p.Must("RAFT", "SNAPSHOT")
+		p.Stop()
+		got := fmt.Sprint(p.Start().Ready().Must("CONFIG", "GET", "set-max-listpack-entries"))
+		if got != "[set-max-listpack-entries "+step.want+"]" {
+			t.Errorf("after %s %s: got %s, want %s", step.name, step.value, got, step.want)
+		}
+	}
+}

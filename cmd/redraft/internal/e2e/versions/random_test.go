@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 var writesSeed = flag.Uint64("writes.seed", 0, "seed of the random writes; 0 means a random one")
@@ -58,6 +59,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
+		case redistest.Breaks86(words):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
