@@ -56,6 +56,10 @@ func (ctx *commandContext) flush(from, to int) {
 		return
 	}
 	st := ctx.state
+	if named && st.Foreign {
+		deleteSlots(ctx, wanted)
+		return
+	}
 	if slices.ContainsFunc(st.Databases[from:to], func(db *keyspace.Database) bool { return db.Len() > 0 }) {
 		ctx.spendAwaited()
 	}
@@ -88,19 +92,26 @@ const flushSlotsKeys = 20_000
 // flushSlots empties wanted slots of database 0 key by key, and returns those that it has emptied. It is for a group that must keep the
 // keys of other slots: during a move, and for CLUSTER FLUSHSLOT.
 func (ctx *commandContext) flushSlots(wanted slots.Set) (done slots.Set) {
-	db, deleted := ctx.state.Databases[0], 0
+	deleted := 0
 	for slot := range wanted.Intersect(ctx.state.ownership.Writable()).Slots() {
-		if deleted >= flushSlotsKeys && !ctx.State.Foreign { // nobody would repeat a command of another server for the rest
+		if deleted >= flushSlotsKeys {
 			break
 		}
-		keys := db.StoredIn(slot)
-		db.ScanSlot(uint16(slot), 0, keys, func(ref keyspace.Ref) { ctx.TouchedIn(0, db.Key(ref)) })
-		deleted += db.Clear(slot, keys)
+		deleted += clearSlot(ctx, 0, slot)
 		done.Add(slot)
 	}
+	return done
+}
+
+// clearSlot deletes the keys of a database in one slot, and returns their number.
+func clearSlot(ctx *commandContext, number, slot int) (deleted int) {
+	db := ctx.state.Databases[number]
+	keys := db.StoredIn(slot)
+	db.ScanSlot(uint16(slot), 0, keys, func(ref keyspace.Ref) { ctx.TouchedIn(number, db.Key(ref)) })
+	deleted = db.Clear(slot, keys)
 	ctx.Overspend(int64(deleted) * call.WorkStore)
 	ctx.machine.changes.Add(uint64(deleted))
-	return done
+	return deleted
 }
 
 func swapdbCommand(ctx *commandContext) {

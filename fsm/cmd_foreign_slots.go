@@ -23,7 +23,7 @@ func deletedSlotRanges(args [][]byte) [][]byte {
 	return nil
 }
 
-// deleteSlotsItem returns the item that deletes the keys of database 0 in the result of deletedSlotRanges.
+// deleteSlotsItem returns the item for the result of deletedSlotRanges. It is a FLUSHDB that names slots; see deleteSlots.
 func deleteSlotsItem(level uint64, ranges [][]byte) ([]byte, error) {
 	if level < call.LevelRedis8 {
 		return nil, fmt.Errorf("deleting slots needs feature level %d, and the cluster has %d; upgrade all nodes", call.LevelRedis8, level)
@@ -38,6 +38,19 @@ func deleteSlotsItem(level uint64, ranges [][]byte) ([]byte, error) {
 		set = set.Union(slots.Range(int(first), int(last)))
 	}
 	return logitem.Header{Partial: true}.Append(nil, [][]byte{[]byte("FLUSHDB"), []byte(set.String())}), nil
+}
+
+// deleteSlots executes the item of deleteSlotsItem. It covers all databases, because a cluster of Valkey can have several.
+func deleteSlots(ctx *commandContext, set slots.Set) {
+	for number, db := range ctx.state.Databases {
+		for slot := range set.Slots() {
+			if db.Len() == 0 {
+				break
+			}
+			clearSlot(ctx, number, slot)
+		}
+	}
+	ctx.Out.Status("OK")
 }
 
 // reportsSlotMigration reports whether a command of a stream is CLUSTER SYNCSLOTS. A master tells its replicas with it how far a migration

@@ -291,19 +291,31 @@ func (d *differential) compareDatabase(c *redisClient, db int) {
 
 // newLimits sets new random limits for encodings and nodes on both sides.
 func (d *differential) newLimits() {
+	intset := d.commands.IntN(20)
 	limits := []Setting{
 		{paramHashEntries, strconv.Itoa(d.commands.IntN(30))}, {paramHashValue, strconv.Itoa(d.commands.IntN(100))},
-		{paramIntset, strconv.Itoa(d.commands.IntN(20))}, {paramListFill, strconv.Itoa(d.commands.IntN(20) - 5)},
+		{paramIntset, strconv.Itoa(intset)}, {paramListFill, strconv.Itoa(d.commands.IntN(20) - 5)},
 		{paramHLLSparse, strconv.Itoa(d.commands.IntN(1000))},
 		{paramZSetEntries, strconv.Itoa(d.commands.IntN(30))}, {paramZSetValue, strconv.Itoa(d.commands.IntN(100))},
 		{paramStreamEntries, strconv.Itoa(d.commands.IntN(20))},
 	}
 	if d.with.is86 {
-		limits = append(limits, Setting{paramSetEntries, strconv.Itoa(d.commands.IntN(30))},
+		// A quicklist of Redis keeps the size of its nodes, which decides when it becomes a listpack. So no list may outlive the limit.
+		if d.commands.IntN(20) == 0 {
+			d.log.ask("FLUSHALL")
+			d.redis[0].ask("FLUSHALL")
+		} else {
+			limits = slices.DeleteFunc(limits, func(s Setting) bool { return s.Name == paramListFill })
+		}
+		// With a higher limit than that of intsets, the encoding of a union depends on the order of a hash table.
+		limits = append(limits, Setting{paramSetEntries, strconv.Itoa(d.commands.IntN(intset + 1))},
 			Setting{paramSetValue, strconv.Itoa(d.commands.IntN(100))})
 	}
 	packed := []string{"1073741824", "5", "100"}[d.commands.IntN(3)]
 	d.log.apply(nil, SetParameters(Setting{ParamListPacked, packed}))
+	if d.with.is86 && packed == "1073741824" {
+		packed = "0" // the default of that server
+	}
 	d.redis[0].ask("DEBUG", "QUICKLIST-PACKED-THRESHOLD", packed)
 	d.set(limits...)
 }

@@ -147,9 +147,9 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	h.wrote, h.answer = h.wrote || writes, out
 	db := h.db // SELECT changes it
 	h.execute(spec, args, out)
-	// Without active expiry, a script that has met an expired key runs again as an item, which deletes the key.
-	if h.inner.again || h.inner.Result.Unfinished && !h.readOnly && !h.ctx.Parameters.ActiveExpire && h.ctx.HasRedis8() {
-		return false
+	mustExpire := h.inner.Result.Unfinished && !h.ctx.Parameters.ActiveExpire && h.ctx.HasRedis8() // nothing else deletes the key
+	if h.inner.again || mustExpire && !h.readOnly {
+		return false // the script runs again as an item
 	}
 	h.reportCall(spec, db, args, false, out.Failed())
 	return true

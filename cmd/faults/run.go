@@ -168,6 +168,9 @@ func (r *Run) options() clusterOptions {
 	} else if r.smallLog {
 		o.args = append(o.args, "--snapshot-entries", "200")
 	}
+	if r.oldBin == "" && (r.Seed+uint64(r.Number))%2 == 0 {
+		o.args = append(o.args, "--redis-version", "8.6")
+	}
 	if r.boltdb && !r.Kind.small() {
 		o.args = append(o.args, "--log-store", "boltdb")
 	}

@@ -74,7 +74,7 @@ type KeySpec struct {
 	// for its keyword.
 	exactBegin func(args [][]byte) int
 	// dynamicOption returns what DeniedKeysOption returns. It is nil if no option does that.
-	dynamicOption func(args [][]byte, otherSlots bool) (option string)
+	dynamicOption func(args [][]byte, ownSlotAllowed bool) (option string)
 	// actualFlags returns the flags that apply to an invocation. It is nil if they are always Flags.
 	actualFlags func(args [][]byte) KeyFlags
 }

@@ -68,14 +68,14 @@ func SortROKeys() []KeySpec {
 }
 
 // sortDynamicOption returns the first option of SORT that reads keys made from elements. As in Redis that is any
-// GET, and BY with an asterisk. With otherSlots it skips the options whose keys are in the slot of the sorted key.
-func sortDynamicOption(args [][]byte, otherSlots bool) (option string) {
+// GET, and BY with an asterisk. With ownSlotAllowed it skips the options whose keys are in the slot of the sorted key.
+func sortDynamicOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	slot := NoSlot
-	if otherSlots {
+	if ownSlotAllowed {
 		slot = int(Slot(args[1]))
 	}
 	counts := func(pattern []byte) bool {
-		return !otherSlots || string(pattern) != "#" && PatternSlot(pattern) != slot
+		return !ownSlotAllowed || string(pattern) != "#" && PatternSlot(pattern) != slot
 	}
 	for i := 2; i+1 < len(args); i++ {
 		switch word, pattern := args[i], args[i+1]; {

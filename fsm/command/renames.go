@@ -20,9 +20,8 @@ type rename struct{ real, given string }
 const maxRenames = 1024
 
 var (
-	errRenameWords  = errors.New(`argument must be a command and its new name, or "" to disable it`)
-	errRenameTarget = errors.New("Target command name already exists")
-	errRenameCount  = fmt.Errorf("at most %d commands can be renamed", maxRenames)
+	errRenameWords = errors.New(`argument must be a command and its new name, or "" to disable it`)
+	errRenameCount = fmt.Errorf("at most %d commands can be renamed", maxRenames)
 )
 
 // ParseRenames reads pairs of a present name and a new one, as words of SplitLine. They apply one after the other. If table is not nil,
@@ -56,7 +55,7 @@ func (r *Renames) add(from, to []byte, table *Table) error {
 		return fmt.Errorf("No such command in rename-command: %.64q", from)
 	}
 	if other := r.realName(to); other != "" && other != next.real && (other != next.given || table != nil && exists(other)) {
-		return errRenameTarget
+		return fmt.Errorf("Target command name already exists, in the line for %.64s", next.real)
 	}
 	r.list = slices.DeleteFunc(r.list, func(e rename) bool { return e.real == next.real })
 	if next.given != next.real {

@@ -1,7 +1,9 @@
 package redistest
 
 import (
+	"errors"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -24,7 +26,16 @@ func UnknownTo86(words []string) bool {
 }
 
 // Breaks86 reports whether a command may meet a bug of Redis 8.6.3 after which a test cannot go on.
-func Breaks86(words []string) bool { return answersTwice(words) || mayCrash(words) }
+func Breaks86(words []string) bool { return answersTwice(words) || mayCrash(words) || cutsIndex(words) }
+
+// cutsIndex reports whether a command is an LSET with an index of which Redis 8.6.3 uses only the lower 32 bits.
+func cutsIndex(words []string) bool {
+	if len(words) != 4 || !strings.EqualFold(words[0], "lset") {
+		return false
+	}
+	_, err := strconv.ParseInt(words[2], 10, 32)
+	return errors.Is(err, strconv.ErrRange)
+}
 
 // answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of a wrong length.
 func answersTwice(words []string) bool {

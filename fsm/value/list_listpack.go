@@ -39,6 +39,7 @@ func (l *List) Reserve(elements ...[]byte) (converted bool) {
 	return true
 }
 
+// convertToQuicklist changes the encoding. A short list keeps the small form, which both encodings have.
 func (l *List) convertToQuicklist() {
 	l.writableQuicklist()
 	l.convertIfSmall()

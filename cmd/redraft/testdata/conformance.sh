@@ -126,11 +126,21 @@ stop() {
   rm -rf "$dir/data"
 }
 
+# These tests of Valkey contradict Redis, and their failure takes the rest of the unit with it. They count as not passed.
+conflicts=(
+  --skiptest 'SWAPDB wants to wake blocked client, but the key already expired'
+  --skiptest 'Nested MULTI are not allowed'
+  --skiptest 'WATCH inside MULTI is not allowed'
+  --skiptest 'MULTI is rejected when CLIENT REPLY is ON/OFF/SKIP'
+  --skiptest 'Keyspace notification: expired event (Expiration time is already expired)'
+)
+
 # run SERVER UNIT: leaves the names of the tests that passed in $dir/SERVER, and sets how to the way the suite ended.
 run() {
-  local log=$out/${2//\//_}.$1.log
+  local log=$out/${2//\//_}.$1.log skipped=()
+  [ "$1-$family" != redraft-valkey ] || skipped=("${conflicts[@]}")
   start "$1"
-  TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable \
+  TERM=dumb timeout -k 5 "$limit" tclsh tests/test_helper.tcl --host 127.0.0.1 --port "$port" --single "$2" --durable "${skipped[@]}" \
     --tags -slow --timeout "$limit" --baseport "$(free_port 22111)" --portcount 600 >"$log" 2>&1 </dev/null &
   suite=$!
   how=

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
 func llenCommand(ctx *call.Context) {
@@ -114,7 +115,7 @@ func lsetCommand(ctx *call.Context) {
 		ctx.Out.Error(call.ErrNoSuchKey)
 		return
 	}
-	i, ok := parseIndex(ctx, ctx.Args[2], l.Len())
+	i, ok := parseIndex(ctx, lsetIndex(ctx), l.Len())
 	switch {
 	case !ok:
 	case i < 0:
@@ -129,6 +130,14 @@ func lsetCommand(ctx *call.Context) {
 		ctx.Event(call.EventList, "lset", key)
 		ctx.Out.Status("OK")
 	}
+}
+
+// lsetIndex returns the index of an LSET. Redis 8.6 and Valkey 9.1 use only its lower 32 bits, and pass the command on unchanged.
+func lsetIndex(ctx *call.Context) []byte {
+	if n, ok := number.ParseInt(ctx.Args[2]); ok && ctx.State.Foreign && ctx.HasRedis8() {
+		return call.Decimal(int(int32(n)))
+	}
+	return ctx.Args[2]
 }
 
 func linsertCommand(ctx *call.Context) {

@@ -76,6 +76,9 @@ func parseGroupOptions(ctx *call.Context, create bool) (o groupOptions, ok bool)
 			if o.read, ok = ctx.Integer(ctx.Args[i]); !ok {
 				return o, false
 			}
+			if ctx.State.Foreign && ctx.HasRedis8() { // the counter may have overflowed at the other server
+				o.read = max(o.read, stream.ReadUnknown)
+			}
 			if o.read < 0 && o.read != stream.ReadUnknown {
 				ctx.Out.Error(errEntriesRead)
 				return o, false

@@ -182,12 +182,12 @@ func testSlotCommandsReference(t *harness.T) {
 func TestDeletedSlotsInAOF(t *testing.T) { harness.Simulated(t, testDeletedSlotsInAOF) }
 
 func testDeletedSlotsInAOF(t *harness.T) {
-	lines := []string{"SELECT 0", "MSET a 1 b 2 c 3"}
+	lines := []string{"SELECT 1", "MSET b 2 d 4", "SELECT 0", "MSET a 1 b 2 c 3"}
 	for i := range 21_000 {
 		lines = append(lines, "SET {k596}"+strconv.Itoa(i)+" v")
 	}
-	lines = append(lines, "CLUSTER SYNCSLOTS FINISH STATE failed NAME job", fmt.Sprintf("TRIMSLOTS RANGES 2 0 1 %d %[1]d", harness.KeySlot("a")),
-		fmt.Sprint("CLUSTER FLUSHSLOT ", harness.KeySlot("b")))
+	lines = append(lines, "CLUSTER SYNCSLOTS FINISH STATE failed NAME job",
+		fmt.Sprintf("TRIMSLOTS RANGES 2 0 1 %d %[1]d", harness.KeySlot("a")), fmt.Sprint("CLUSTER FLUSHSLOT ", harness.KeySlot("b")))
 	p := t.NewNode("node", "--restore", t.WriteFile("appendonly.aof", string(harness.Encode(lines...)))).Start().Ready()
-	p.Talk()("KEYS *", "[c] <nil>")
+	harness.NewPipeline(t, p, "{tag}").Run("KEYS *", "[c]", "SELECT 1", "OK", "KEYS *", "[d]")
 }

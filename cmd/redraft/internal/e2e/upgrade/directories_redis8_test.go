@@ -40,7 +40,7 @@ func (w *directoryWriter) doAll(lines ...string) {
 
 // waitToClaim blocks a client until a pending entry has been idle for a hundred years.
 func (w *directoryWriter) waitToClaim() {
-	c := harness.NewPipeline(w.t, w.node, "")
+	c := harness.NewPipeline(w.t, w.node, "{tag}")
 	c.Send("XREADGROUP GROUP readers claims BLOCK 0 CLAIM 3000000000000 STREAMS {9}waiting >")
 	redistest.Eventually(w.t, "the command to be in the log", func() bool {
 		return strings.Contains(harness.AsText(w.node.Must("XINFO", "CONSUMERS", "{9}waiting", "readers")), "claims")

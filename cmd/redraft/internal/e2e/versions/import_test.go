@@ -18,7 +18,7 @@ func testImportMode(t *harness.T) {
 	c := t.StartSpread(4)
 	other := c.Nodes[0]
 	other.Must("CONFIG", "SET", "import-mode", "yes")
-	tool := harness.NewPipeline(t, c.Nodes[3], "")
+	tool := harness.NewPipeline(t, c.Nodes[3], "{tag}")
 	tool.Run("CLIENT IMPORT-SOURCE ON", "OK")
 	for i := range keys {
 		key := "counter" + strconv.Itoa(i)

@@ -40,11 +40,16 @@ func testRandomMigration(t *harness.T, server redistest.Reference, version strin
 		awaitMigrated(t, old, nodes[0])
 		t.MustRun("compare", "--with", old.URL(), "--to", nodes[0].URL())
 	}
+	w.all = true // the data may differ now, but the migration must go on
+	w.write(round)
+	time.Sleep(2 * shortDeadline)
+	awaitMigrated(t, old, nodes[0])
 	old.AwaitInfo("sync_full", "1")
 	harness.Agree(t, nodes)
 
 	old.AwaitInfo("aof_rewrite_in_progress", "0")
 	old.Must("WAITAOF", "1", "0", "0")
+	old.Must("DEBUG", "LOADAOF") // the file lacks some state, such as pending entries that were deleted
 	loaded := t.NewNode("loaded", "--redis-version", version, "--restore", filepath.Join(old.Dir(), "appendonlydir")).Start().Ready()
 	t.MustRun("compare", "--with", old.URL(), "--to", loaded.URL())
 }
@@ -59,4 +64,17 @@ func awaitMigrated(t *harness.T, old, p *harness.Node) {
 		got, _ := p.Ask("GET", "round")
 		return got == want
 	})
+}
+
+// TestOverflowsOfOtherServers loads commands that Redis and Valkey write only because their numbers overflow.
+func TestOverflowsOfOtherServers(t *testing.T) { harness.Simulated(t, testOverflowsOfOtherServers) }
+
+func testOverflowsOfOtherServers(t *harness.T) {
+	aof := harness.Encode("SELECT 0", "RPUSH list a b", "LSET list 4294967297 c",
+		"XGROUP CREATE stream group 0 MKSTREAM", "XGROUP SETID stream group 1-1 ENTRIESREAD -9223372036854775808")
+	p := t.NewNode("node", "--restore", t.WriteFile("appendonly.aof", string(aof))).Start().Ready()
+	say := p.Talk()
+	say("LRANGE list 0 -1", "[a c]")
+	say("XINFO GROUPS stream", "last-delivered-id 1-1 entries-read <nil>")
+	p.ExpectError("index out of range", "LSET", "list", "4294967297", "d")
 }

@@ -26,6 +26,7 @@ type randomWriter struct {
 	wire  *harness.Wire
 	rnd   *rand.Rand
 	specs []*command.Spec
+	all   bool // also send the commands for which replicatesInPart is true
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -59,7 +60,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words):
+		case redistest.Breaks86(words), !w.all && replicatesInPart(words):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
@@ -71,6 +72,12 @@ func (w *randomWriter) write(n int) {
 			w.wire.Do(words...)
 		}
 	}
+}
+
+// replicatesInPart reports whether a command may change something that the real servers do not send even to their own replicas.
+func replicatesInPart(words []string) bool {
+	has := func(word string) bool { return slices.Contains(words, word) }
+	return words[0] == "bitfield" && has("FAIL") || words[0] == "xdelex" && has("DELREF") || has("~") && (has("DELREF") || has("ACKED"))
 }
 
 func (w *randomWriter) oneOf(words ...string) []byte { return []byte(words[w.rnd.IntN(len(words))]) }
