@@ -16,7 +16,7 @@ import (
 type peers struct {
 	group *group
 
-	polling sync.Map // has the IDs of the members to which askForEntry has a request on its way
+	polling sync.Map // has the IDs of the members to which poll has a request on its way
 
 	mu       sync.Mutex
 	statuses map[string]peerStatus
@@ -116,10 +116,18 @@ func (p *peers) ask(ctx context.Context) {
 // askForEntry requests the status of the members that have not reported the entry at index yet. It does not wait for the answers. A member
 // that has not answered the last request is left to requestAll and ask.
 func (p *peers) askForEntry(index uint64) {
+	p.poll(func(id raft.ServerID) bool {
+		last, _ := p.last(string(id))
+		return last.lastIndex < index && p.failure(string(id)) == nil
+	})
+}
+
+// poll requests the status of the wanted members, and does not wait for the answers.
+func (p *peers) poll(wanted func(raft.ServerID) bool) {
 	g := p.group
 	for _, peer := range g.members.all() {
 		id := string(peer.ID)
-		if last, _ := p.last(id); peer.ID == g.node.raftID() || last.lastIndex >= index || p.failure(id) != nil {
+		if peer.ID == g.node.raftID() || !wanted(peer.ID) {
 			continue
 		}
 		if _, busy := p.polling.LoadOrStore(id, true); busy {
@@ -132,6 +140,12 @@ func (p *peers) askForEntry(index uint64) {
 			_, _ = p.request(ctx, peer) // records the answer, or the error
 		})
 	}
+}
+
+// follows reports whether this node leads, and a member has answered one of Raft's messages since the election.
+func (p *peers) follows(id raft.ServerID) bool {
+	l := p.group.leadership.Load()
+	return l != nil && !p.group.transport.LastAnswer(id).Before(l.ElectedAt())
 }
 
 // record keeps a status, unless a newer one is known.

@@ -50,10 +50,15 @@ func (g *group) watchLeader() {
 	if addr, id := g.raft.LeaderWithID(); term == g.raft.CurrentTerm() { // Raft may have found it before there was an observer
 		g.reporter.leaderSeen(raft.Server{ID: id, Address: addr}, term)
 	}
+	_, former := g.raft.LeaderWithID()
 	for {
 		select {
 		case <-changes:
 			g.notices.notify()
+			if _, id := g.raft.LeaderWithID(); id != former && g.number == 0 {
+				g.peers.poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
+				former = id
+			}
 		case <-g.ctx.Done():
 			return
 		}

@@ -77,7 +77,8 @@ type Peer struct {
 	Age   time.Duration
 	// Silent is set if this node leads, and the member has not answered for Options.HeartbeatTimeout.
 	Silent bool
-	// Down is Silent if this node leads. Otherwise it is set if the last request for the member's status has failed.
+	// Down is Silent if this node leads and the member has answered since the election. Otherwise it is also set if the last request for the
+	// member's status has failed.
 	Down bool
 	// Last is the last index of its log, and Applied the last one that its Machine had applied.
 	Last, Applied uint64
@@ -192,7 +193,7 @@ func (g *group) fillPeerStatus(s *Status) {
 		}
 		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
 		p.Silent = g.isSilent(server.ID)
-		p.Down = p.Silent || s.LeaderID != s.NodeID && g.peers.failure(p.ID) != nil
+		p.Down = p.Silent || g.peers.failure(p.ID) != nil && !g.peers.follows(server.ID)
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
 			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied

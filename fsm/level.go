@@ -10,7 +10,7 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 9 is not final: no release has it yet.
+// Level 9 is final: versions with it are in use. A further change needs level 10.
 const NewestLevel = call.LevelRedis8
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.

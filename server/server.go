@@ -218,7 +218,8 @@ func (s *Server) Attach(c Cluster) {
 func (s *Server) Ready() {
 	machine, _ := s.groups.MachineStats()
 	s.node.Stats.MachineThen.Store(&machine)
-	s.limits.update() // the replicated ones are known now
+	s.limits.update()             // the replicated ones are known now
+	s.node.Peers.RefreshMembers() // and so are the members, if this node has just joined
 	s.node.Ready.Store(true)
 	close(s.node.Start.CaughtUp)
 	s.groups.WakeController()

@@ -34,13 +34,13 @@ func clientGetname(c *client, _ [][]byte) {
 
 func clientID(c *client, _ [][]byte) { c.out.Int(c.id) }
 
-func clientInfo(c *client, _ [][]byte) { c.out.Verbatim("txt", c.describe()+"\n") }
+func clientInfo(c *client, _ [][]byte) { c.out.Verbatim("txt", c.describe(c.userName())+"\n") }
 
-// describe returns the line of CLIENT INFO, without its end.
-func (c *client) describe() string {
+// describe returns the line of CLIENT INFO, without its end, for the client as a user.
+func (c *client) describe(user string) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 sub=%d psub=%d user=%s resp=%d lib-name=%s lib-ver=%s",
 		c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, len(c.subscriptions.channels), len(c.subscriptions.patterns),
-		c.userName(), c.protocol(), c.library.name, c.library.version)
+		user, c.protocol(), c.library.name, c.library.version)
 }
 
 func clientSetinfo(c *client, args [][]byte) {

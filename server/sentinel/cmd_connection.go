@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"crypto/subtle"
+	"fmt"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // defaultUser is the user of Access.Password. It has no rules.
@@ -79,7 +81,7 @@ func (c *client) loginNamed(name string, password []byte) bool {
 	if c.srv.options.Login == nil {
 		return false
 	}
-	user := c.srv.options.Login(name, password, c.describe())
+	user := c.srv.options.Login(name, password, c.describe(resp.OneLine(fmt.Sprintf("%.128s", name))))
 	if user == nil {
 		return false
 	}

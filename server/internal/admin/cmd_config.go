@@ -117,6 +117,9 @@ func setReplicated(caller session.Caller, settings ...fsm.Setting) string {
 	if text == "" && len(answer) > 3 && answer[0] == '-' {
 		text = string(answer[1 : len(answer)-2])
 	}
+	if text == "" {
+		_ = caller.AwaitOwnWrites() // for the other clients of this node. After an error the change is still committed
+	}
 	return text
 }
 

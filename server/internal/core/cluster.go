@@ -173,7 +173,7 @@ type Member struct {
 	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
-	// Down equals Silent on the leader. On a follower it is set if the member has not answered the last request of AskMembers.
+	// Down is set if Silent is. On a follower, and just after an election, it is set if the last request for the member's status has failed.
 	Down bool
 }
 

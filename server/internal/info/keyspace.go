@@ -22,18 +22,22 @@ import (
 
 func keyspaceLines(v *view, line func(name, value string)) {
 	for _, db := range v.keyspace {
-		if db.Keys == 0 {
-			continue
+		if db.Keys > 0 {
+			line(fmt.Sprintf("db%d", db.Number),
+				fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d%s", db.Keys, db.Expires, db.AverageTTL, expiringHashes(v, db.ExpiringHashes)))
 		}
-		text := fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", db.Keys, db.Expires, db.AverageTTL)
-		if v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace {
-			text += fmt.Sprintf(",subexpiry=%d", db.ExpiringHashes)
-			if db.ExpiringHashes > 0 { // Valkey's name; not always, because some versions of redis_exporter ignore a line of five parts
-				text += fmt.Sprintf(",keys_with_volatile_items=%d", db.ExpiringHashes)
-			}
-		}
-		line(fmt.Sprintf("db%d", db.Number), text)
 	}
+}
+
+// expiringHashes returns the end of a database's line, with the names of Redis and of Valkey for the number n.
+func expiringHashes(v *view, n int) string {
+	switch {
+	case !v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace:
+		return ""
+	case n == 0: // some versions of redis_exporter ignore a line of five parts
+		return ",subexpiry=0"
+	}
+	return fmt.Sprintf(",subexpiry=%d,keys_with_volatile_items=%[1]d", n)
 }
 
 // countKeys sets view.keyspace.

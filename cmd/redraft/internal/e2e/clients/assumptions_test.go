@@ -2,6 +2,8 @@ package clients
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -89,6 +91,27 @@ func testSubscriberCountsInClusterMode(t *harness.T) {
 		first.Talk()("PUBSUB "+c.line, c.one)
 		plain.Talk()("PUBSUB "+c.line, c.one)
 		other.Talk()("PUBSUB "+c.line, c.none)
+	}
+}
+
+// TestDeadLeaderIsNoReplica: redis-py chooses any node of its first CLUSTER SLOTS after a failover for commands without keys, and keeps it.
+func TestDeadLeaderIsNoReplica(t *testing.T) { harness.AlwaysSimulated(t, testDeadLeaderIsNoReplica) }
+
+func testDeadLeaderIsNoReplica(t *harness.T) {
+	nodes := t.StartCluster(3, "--cluster-enabled", "yes")
+	at := harness.Leader(t, nodes)
+	dead, others := nodes[at], slices.Delete(slices.Clone(nodes), at, at+1)
+	dead.Kill()
+	leader := others[harness.Leader(t, others)]
+	for _, p := range others {
+		var slots string
+		redistest.Eventually(t, "the new master in CLUSTER SLOTS", func() bool {
+			slots = fmt.Sprint(p.Must("CLUSTER", "SLOTS"))
+			return strings.Contains(slots, "16383 [127.0.0.1 "+leader.Port())
+		})
+		if strings.Contains(slots, "127.0.0.1 "+dead.Port()) {
+			t.Errorf("%s lists the dead leader: %s", p.Name, slots)
+		}
 	}
 }
 

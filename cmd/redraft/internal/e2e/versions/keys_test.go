@@ -59,3 +59,16 @@ func testDefaultsFollowVersion(t *harness.T) {
 		}
 	}
 }
+
+// TestVersionChangesAtFollower: after the reply to CONFIG SET, all clients of that node have the new value.
+func TestVersionChangesAtFollower(t *testing.T) { harness.Simulated(t, testVersionChangesAtFollower) }
+
+func testVersionChangesAtFollower(t *harness.T) {
+	nodes := t.StartCluster(3, harness.AvoidElections()...)
+	operator, other := nodes[2].Talk(), nodes[2].Talk()
+	for i := range 50 {
+		version := []string{"8.6", "7.0"}[i%2]
+		operator("CONFIG SET redis-version "+version, "OK")
+		other("HELLO", "version "+version)
+	}
+}
