@@ -72,7 +72,8 @@ func (d *differential) equivalentReplies(c *redisClient, s *step) bool {
 		// In seconds, by two different clocks. The idle time of a shared object says nothing about the key.
 		return near(s.ours, s.theirs, tolerance/1000) || s.ours[0] == ':' && c.ask("OBJECT", "REFCOUNT", s.words[2]) == sharedObject
 	case "object|refcount":
-		return s.theirs == sharedObject && s.ours == ":1\n"
+		sharedWithReply := d.with.is86 && s.theirs[0] == ':' // Redis 8.6 does not copy a long string into replies that wait
+		return (s.theirs == sharedObject || sharedWithReply) && s.ours == ":1\n"
 	case "dump":
 		return s.ours[0] == '"' && s.theirs[0] == '"' // TestDumpAndRedis compares the values
 	case "memory|usage":

@@ -28,6 +28,11 @@ type arithmetic[N any] interface {
 	answer(ctx *call.Context, n N)
 }
 
+var (
+	_ arithmetic[int64] = integers{}
+	_ arithmetic[float] = floats{}
+)
+
 // integers is the arithmetic of 64-bit integers.
 type integers struct{}
 
