@@ -99,7 +99,7 @@ func (t *copyTarget) afterEntry() {
 	// later read must not see older data than one that has travelled, even if its level waits for nothing.
 	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
 	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
-	if hasRead || c.node.Monitors.Count.Load() > 0 {
+	if hasRead || c.node.Monitors.Count.Load() > 0 || forwarded && t.outdatesHints() {
 		_ = c.AwaitOwnWrites(g) // the proposal was applied in any case
 	}
 	if hasRead {

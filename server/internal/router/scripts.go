@@ -2,6 +2,7 @@ package router
 
 import (
 	"math/rand/v2"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -45,6 +46,13 @@ func (t *copyTarget) followerTriesScripts() bool {
 	c, g := t.client, t.copy
 	replicas, _ := c.node.Machine.MinReplicas()
 	return c.node.Machine.Dialect().Scripts.FollowersAsMasters && replicas == 0 && !g.Machine.Unloaded() && c.proposesUnfinished(g)
+}
+
+// outdatesHints reports whether a follower must apply its proposal before the replies, because that may have replaced functions. Otherwise
+// placeScript could judge another client's next call by the old function, and propose one that FUNCTION KILL should be able to stop.
+func (t *copyTarget) outdatesHints() bool {
+	changesFunctions := func(call *Call) bool { return call.is(command.AllGroups) && call.is(command.Write) }
+	return slices.ContainsFunc(t.sent, changesFunctions) && t.followerTriesScripts()
 }
 
 // readScript is the Task that runs a script as a read. If the script tries to write, it writes no reply and marks the call as logged.
