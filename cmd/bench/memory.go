@@ -52,44 +52,59 @@ func collections(about string, n int, format string) dataset {
 	}}
 }
 
-// memory prints how many bytes of resident memory each dataset takes on each system, and the ratio to the first system.
+// memory prints how much memory each dataset takes on each system, and the ratios to the first system.
 func memory(o *options, names []string) error {
 	empty := *o
 	empty.keys = 0
 	width := labelWidth(names)
-	fmt.Printf("%-50s%-*s%10s%8s\n", "", width, "", "MB", "ratio")
+	fmt.Printf("%-50s%-*s%10s%8s%14s%8s\n", "", width, "", "used MB", "ratio", "resident MB", "ratio")
 	for _, d := range datasets() {
-		first := 0.0
-		for _, name := range names {
-			used, err := measureMemory(&empty, name, d)
+		var first footprint
+		for i, name := range names {
+			own, err := measureMemory(&empty, name, d)
 			if err != nil {
 				return fmt.Errorf("%s on %s: %w", d.about, name, err)
 			}
-			if first == 0 {
-				first = used
+			if i == 0 {
+				first = own
 			}
-			fmt.Printf("%-50s%-*s%10.1f%8.2f\n", d.about, width, name, used/1e6, used/first)
+			fmt.Printf("%-50s%-*s%10.1f%8.2f%14.1f%8.2f\n", d.about, width, name,
+				own.used/1e6, own.used/first.used, own.resident/1e6, own.resident/first.resident)
 		}
 	}
 	return nil
 }
 
-// measureMemory returns the bytes of a dataset on the first node of a new cluster.
-func measureMemory(o *options, name string, d dataset) (float64, error) {
+// A footprint has used_memory and the resident memory, in bytes.
+type footprint struct{ used, resident float64 }
+
+// measureMemory returns what a dataset adds to the first node of a new cluster.
+func measureMemory(o *options, name string, d dataset) (footprint, error) {
 	c, err := start(o, name)
 	if err != nil {
-		return 0, err
+		return footprint{}, err
 	}
 	defer c.stop()
-	before, err := resident(c.nodes[0])
+	before, err := footprintOf(c.nodes[0])
 	if err != nil {
-		return 0, err
+		return footprint{}, err
 	}
 	if err := d.write(c.nodes[0].Addr); err != nil {
-		return 0, err
+		return footprint{}, err
 	}
-	after, err := resident(c.nodes[0])
-	return after - before, err
+	after, err := footprintOf(c.nodes[0])
+	return footprint{after.used - before.used, after.resident - before.resident}, err
+}
+
+func footprintOf(n *node.Node) (f footprint, err error) {
+	if f.resident, err = resident(n); err != nil {
+		return f, err
+	}
+	text, err := infoField(n, "memory", "used_memory")
+	if err == nil {
+		f.used, err = strconv.ParseFloat(text, 64)
+	}
+	return f, err
 }
 
 // resident returns a node's resident memory in bytes. Before that, the node has time to free what it does not need.
