@@ -101,6 +101,12 @@ func TestRedisVersionConvertsNoValue(t *testing.T) {
 	l.says(":1", "RPUSH list a")
 	l.config(ParamRedisVersion, "7.0")
 	l.restart()
+	l.says("listpack", "OBJECT ENCODING set")
+	l.says(":1", "COPY set grown")
+	l.says(":1", "SADD grown 1")
+	l.says("hashtable", "OBJECT ENCODING grown") // the limits are 0 again, until they are set
+	l.config(paramSetEntries, "128")
+	l.config(paramSetValue, "64")
 	l.says(":1", "SADD set 1")
 	l.says(":1", "SADD old a")
 	l.says("listpack", "OBJECT ENCODING set")

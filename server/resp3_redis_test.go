@@ -203,9 +203,9 @@ func sameRaw(name string, a, b rawReply) bool {
 	case "keys", "smembers", "sunion", "sinter", "sdiff", "hgetall", "hkeys", "hvals", "srandmember", "hrandfield",
 		"zrandmember", "randomkey", "xinfo", "xpending", "xclaim", "object", "memory", "dump", "xadd", "xread", "xrange", "xrevrange", "xreadgroup":
 		return a.types() == b.types()
-	case "ttl", "pttl", "expiretime", "pexpiretime",
-		"expire", "pexpire": // with GT and LT, the ms between two commands decide
-		return digits.ReplaceAllString(a[0], "1") == digits.ReplaceAllString(b[0], "1")
+	case "ttl", "pttl", "expiretime", "pexpiretime", "httl", "hpttl", "hexpiretime", "hpexpiretime",
+		"expire", "pexpire", "hpexpire": // with GT and LT, the ms between two commands decide
+		return len(a) == len(b) && digits.ReplaceAllString(strings.Join(a, ""), "1") == digits.ReplaceAllString(strings.Join(b, ""), "1")
 	}
 	return a[0][0] == '-' && b[0][0] == '-' && strings.HasPrefix(a[0], strings.TrimRight(b[0], "\r\n"))
 }
