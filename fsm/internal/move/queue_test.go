@@ -109,6 +109,7 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 			case "ActiveExpire", "Eviction", "RDBVersion", "RDBVersionSet", "ReplicaVersion":
 			case "Version", "Listpack": // SetVersion sets them
 			case "AccessExpired", "NestedExpire": // no effect is recorded with the first, and no command with effects reads the second
+			case "ImportMode": // it changes only reads, and writes that record no effect
 			default:
 				if n--; f.Kind() == reflect.Struct {
 					fill(f)
