@@ -209,13 +209,15 @@ func testInteropMigrationOfAllCommands(t *harness.T) {
 	witness.AwaitInfo("master_link_status", "up")
 
 	stop := mixedLoad(t, old.Addr, old.Addr, old.Addr)
-	redistest.Eventually(t, "5,000 commands", func() error {
-		text, err := old.InfoField("total_commands_processed")
-		if n, _ := strconv.Atoi(text); err == nil && n < 5000 {
-			err = errors.New("there are " + text)
-		}
-		return err
-	})
+	for want := 500; want <= 5000; want += 500 { // in steps, because a busy machine needs more than one timeout for all
+		redistest.Eventually(t, fmt.Sprint(want, " commands"), func() error {
+			text, err := old.InfoField("total_commands_processed")
+			if n, _ := strconv.Atoi(text); err == nil && n < want {
+				err = errors.New("there are " + text)
+			}
+			return err
+		})
+	}
 	stop()
 	old.Must("SET", "last", "write")
 	node.AwaitInfo("migration_error", "")
