@@ -19,12 +19,11 @@ HEALTHCHECK --interval=2s --timeout=2s --start-period=5s CMD ["/redraft", "ping"
 ENTRYPOINT ["/redraft", "--dir", "/data"]
 
 FROM golang:1.26 AS build
-ARG VERSION=unknown
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /redraft ./cmd/redraft
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /redraft ./cmd/redraft
 
 FROM runtime
 COPY --from=build /redraft /redraft

@@ -6,7 +6,7 @@ GO      ?= go
 PREFIX  ?= /usr/local
 BIN     := bin/redraft
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS := -s -w -X main.version=$(VERSION)
+LDFLAGS := -s -w
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
 FUZZFLAGS ?=

@@ -1,77 +1,70 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/signal"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/spf13/pflag"
+
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
-	"github.com/redraftdb/redraft/cmd/redraft/transfer"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// passwordVariable is the environment variable that may hold a client's password, as for redis-cli.
-const passwordVariable = "REDISCLI_AUTH"
+func backupCommand() cli.Command {
+	return cli.Command{
+		Name: "backup", Usage: "[-h HOST] [-p PORT] FILE", MaxArgs: 1, Files: true,
+		Summary: "write a backup of a cluster to an RDB file, and check it",
+		Details: "The backup has all that the cluster has acknowledged. Any node can send it, to a user who may run RAFT BACKUP.",
+		Define: func(flags *pflag.FlagSet) cli.Run {
+			where := remote.AddFlags(flags)
+			where.AddAddress("from", "127.0.0.1:6379")
+			timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
+			return func(args []string) error { return takeBackup(where, *timeout, args) }
+		},
+	}
+}
 
-// takeBackup fetches a backup from a node, and writes it to a file.
-func takeBackup(args []string) error {
-	flags := subFlags("backup")
-	from := flags.String("from", "127.0.0.1:6379", "client `address` of any node: host:port, or a URL as for import")
-	user := flags.String("user", "default", "`name` of an ACL user who may run RAFT BACKUP")
-	password := flags.StringP("pass", "a", "", "`password` of the user; without it, "+passwordVariable+" is read")
-	timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
-	tlsFlags := newTLSFlags(flags)
-	if done, err := parseSub(flags, args, 1); done || err != nil {
+// takeBackup fetches a backup from a node, and writes it to the file in args.
+func takeBackup(where *remote.Flags, timeout time.Duration, args []string) error {
+	switch {
+	case len(args) == 0:
+		return errors.New("no file given; for example: redraft backup -p 6379 backup.rdb")
+	case timeout <= 0:
+		return errors.New("--timeout must be positive, such as 10m")
+	case args[0] == "-":
+		return errors.New("a backup is read back to check it, so it cannot go to the standard output: name a file")
+	}
+	from, err := where.Server()
+	if err != nil {
 		return err
 	}
-	if flags.NArg() == 0 {
-		return errors.New("backup: no file given; for example: redraft backup --from 127.0.0.1:6379 backup.rdb")
-	}
-	if *timeout <= 0 {
-		return errors.New("backup: --timeout must be positive, such as 10m")
-	}
-	if flags.Arg(0) == "-" {
-		return errors.New("backup: a backup is read back to check it, so it cannot go to the standard output: name a file")
-	}
-	if strings.ContainsAny(*from, "/@") {
-		e, err := transfer.ParseURL(*from)
-		if err != nil {
-			return fmt.Errorf("backup: --from: %w", err)
-		}
-		*from, *user, *password = net.JoinHostPort(e.Host, e.Port), cmp.Or(e.User, *user), cmp.Or(e.Password, *password)
-		tlsFlags.on = tlsFlags.on || e.Secure
-	}
-	d := &download{user: *user, password: cmp.Or(*password, os.Getenv(passwordVariable)), timeout: *timeout}
-	if err := d.run(*from, tlsFlags, flags.Arg(0)); err != nil {
-		return fmt.Errorf("backup: %w", err)
-	}
-	return nil
+	return (&download{timeout: timeout}).run(from, args[0])
 }
 
 // download reads a backup from a node.
 type download struct {
-	user, password string
-	client         *client.Conn
-	timeout        time.Duration // of each reply
-	piece          string        // received and not read yet
+	client  *client.Conn
+	timeout time.Duration // of each reply
+	piece   string        // received and not read yet
 }
 
-// run writes a backup of the node at addr to path. A signal interrupts it.
-func (d *download) run(addr string, tlsFlags *tlsFlags, path string) error {
+// run writes a backup of a node to path. A signal interrupts it.
+func (d *download) run(from remote.Server, path string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	err := backup.CheckTarget(path)
 	if err == nil {
-		err = d.connect(ctx, addr, tlsFlags)
+		err = d.connect(ctx, from)
 	}
 	if err == nil {
 		defer func() { _ = d.client.Close() }()
@@ -84,18 +77,10 @@ func (d *download) run(addr string, tlsFlags *tlsFlags, path string) error {
 	return err
 }
 
-func (d *download) connect(ctx context.Context, addr string, tlsFlags *tlsFlags) error {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return errors.New("--from has to be host:port, or a URL that begins with redis:// or rediss://")
-	}
-	secure, err := tlsFlags.config(host)
-	if err != nil {
-		return err
-	}
+func (d *download) connect(ctx context.Context, from remote.Server) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
 	defer cancel()
-	d.client, err = client.Dial(ctx, nil, addr, secure)
+	d.client, err = from.Connect(ctx)
 	return err
 }
 
@@ -113,21 +98,14 @@ func (d *download) do(words ...string) (any, error) {
 
 // save writes a backup to path, and prints a summary.
 func (d *download) save(path string) error {
-	if d.password != "" || d.user != "default" {
-		if _, err := d.do("AUTH", d.user, d.password); err != nil {
-			return err
-		}
-	}
 	began := time.Now()
 	fmt.Fprintln(os.Stderr, "waiting for a snapshot of the node")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
 	switch refusal, _ := errors.AsType[client.Error](err); {
-	case strings.HasPrefix(string(refusal), "NOAUTH"):
-		return fmt.Errorf("%w Give the password with --pass, or in %s", err, passwordVariable)
 	case strings.HasPrefix(string(refusal), "ERR unknown command"):
 		return errors.New("the server is not a node of redraft; for a backup of Redis or Valkey, use redis-cli --rdb FILE")
 	case err != nil:
-		return err
+		return remote.Advise(err)
 	}
 	size, ok := answer.(int64)
 	if !ok || size <= 0 {

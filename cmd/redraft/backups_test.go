@@ -13,7 +13,7 @@ import (
 func TestBackupFromRedis(t *testing.T) {
 	ours, theirs := net.Pipe()
 	defer ours.Close()
-	d := &download{user: "default", timeout: time.Hour, client: client.New(ours)}
+	d := &download{timeout: time.Hour, client: client.New(ours)}
 	go func() { _, _ = io.Copy(io.Discard, theirs) }()
 	go func() {
 		_, _ = io.WriteString(theirs, "-ERR unknown command 'RAFT', with args beginning with: 'BACKUP'\r\n")

@@ -40,8 +40,8 @@ func cliPage(t *testing.T) string {
 		"This page is generated from the help of the program: `go test ./cmd/redraft -run CLIPage -rewrite`.\n" +
 		section("redraft", overview)
 	for _, sub := range subcommands() {
-		if sub.name != "help" { // its help is the overview
-			page += section("redraft "+sub.name, help("help", sub.name))
+		if sub.Name != "help" { // its help is the overview
+			page += section("redraft "+sub.Name, help("help", sub.Name))
 		}
 	}
 	return page

@@ -18,6 +18,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
@@ -36,30 +39,49 @@ type child struct {
 	err  error         // of the process; set before gone is closed
 }
 
-// dev runs a cluster, each node as a process of this program, until it is interrupted. The data stay in the directory for the
-// next time.
-func dev(args []string) error {
-	flags := subFlags("dev")
-	nodes := flags.Int("nodes", 3, "number of nodes")
-	port := flags.Int("port", 7001, "client port of the first node; the others have the next ones")
-	tlsPort := flags.Int("tls-port", 0, "TLS port of the first node; the others have the next ones; 0 for none")
-	sentinelPort := flags.Int("sentinel-port", 0, "Sentinel port of the first node; the others have the next ones; 0 for none")
-	httpPort := flags.Int("http-port", 8001, "HTTP port of the first node; the others have the next ones; 0, or --port without it, for none")
-	dir := flags.String("dir", "redraft-dev", "directory for the data directories of the nodes")
-	restore := flags.String("restore", "", "create the cluster from this RDB file or AOF")
-	spread := flags.Bool("spread", false, "spread the slots over one group for each node, as RAFT SPREAD does")
-	if done, err := parseSub(flags, args, -1); done || err != nil {
-		return err
+func devCommand() cli.Command {
+	return cli.Command{
+		Name: "dev", Usage: "[--nodes 3] [--port 7001] [--dir DIR] [--restore PATH] [-- node flags]", MaxArgs: cli.AnyArgs,
+		Summary: "run a cluster on this machine in the foreground; Ctrl-C stops it",
+		Define:  new(devCluster).define,
 	}
-	if flags.NArg() > 0 && flags.ArgsLenAtDash() != 0 {
-		return fmt.Errorf("dev: unexpected argument %q; flags for every node come after --", flags.Arg(0))
+}
+
+// devCluster is the command line of redraft dev. The ports are those of the first node.
+type devCluster struct {
+	nodes                                 int
+	port, tlsPort, sentinelPort, httpPort int
+	dir, restore                          string
+	spread                                bool
+}
+
+func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
+	flags.IntVar(&d.nodes, "nodes", 3, "`number` of nodes")
+	flags.IntVar(&d.port, "port", 7001, "client `port` of the first node; the others have the next ones")
+	flags.IntVar(&d.tlsPort, "tls-port", 0, "TLS `port` of the first node; the others have the next ones; 0 for none")
+	flags.IntVar(&d.sentinelPort, "sentinel-port", 0, "Sentinel `port` of the first node; the others have the next ones; 0 for none")
+	flags.IntVar(&d.httpPort, "http-port", 8001,
+		"HTTP `port` of the first node; the others have the next ones; 0, or --port without it, for none")
+	flags.StringVar(&d.dir, "dir", "redraft-dev", "`directory` for the data directories of the nodes")
+	flags.StringVar(&d.restore, "restore", "", "create the cluster from this RDB `file` or AOF")
+	flags.BoolVar(&d.spread, "spread", false, "spread the slots over one group for each node, as RAFT SPREAD does")
+	return func(args []string) error {
+		if len(args) > 0 && flags.ArgsLenAtDash() != 0 {
+			return fmt.Errorf("unexpected argument %q; flags for every node come after --", args[0])
+		}
+		if d.nodes < 1 || d.nodes > devNodesMost {
+			return fmt.Errorf("--nodes is %d; it must be from 1 to %d", d.nodes, devNodesMost)
+		}
+		if flags.Changed("port") && !flags.Changed("http-port") {
+			d.httpPort = 0 // 8001 belongs to the cluster at 7001
+		}
+		return d.run(args)
 	}
-	if *nodes < 1 || *nodes > devNodesMost {
-		return fmt.Errorf("dev: --nodes is %d; it must be from 1 to %d", *nodes, devNodesMost)
-	}
-	if flags.Changed("port") && !flags.Changed("http-port") {
-		*httpPort = 0 // 8001 belongs to the cluster at 7001
-	}
+}
+
+// run runs a cluster, each node as a process of this program, until it is interrupted. The data stay in the directory for the
+// next time. Every node gets nodeArgs.
+func (d *devCluster) run(nodeArgs []string) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -71,10 +93,10 @@ func dev(args []string) error {
 	defer cancel()
 	out := &prefixed{to: os.Stdout}
 	var children []*child
-	for i := range *nodes {
-		words := devFlags(i, *port, *tlsPort, *sentinelPort, *dir, append(devHTTP(i, *httpPort, out), flags.Args()...))
-		if i == 0 && *restore != "" {
-			words = append(words, "--restore", *restore)
+	for i := range d.nodes {
+		words := devFlags(i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(i, d.httpPort, out), nodeArgs...))
+		if i == 0 && d.restore != "" {
+			words = append(words, "--restore", d.restore)
 		}
 		c, err := startChild("node"+strconv.Itoa(i+1), program, words, out)
 		if err != nil {
@@ -84,8 +106,8 @@ func dev(args []string) error {
 		children = append(children, c)
 		out.line("dev", c.line)
 	}
-	if *spread {
-		go devSpread(ctx, *port, *nodes, out)
+	if d.spread {
+		go devSpread(ctx, d.port, d.nodes, out)
 	}
 	return superviseChildren(ctx, children, out)
 }
@@ -210,7 +232,7 @@ func superviseChildren(ctx context.Context, children []*child, out *prefixed) er
 		return nil
 	case c := <-failed:
 		stopChildren(children)
-		return fmt.Errorf("dev: %s failed (%s), so all nodes were stopped", c.name, c.cmd.ProcessState)
+		return fmt.Errorf("%s failed (%s), so all nodes were stopped", c.name, c.cmd.ProcessState)
 	case <-all:
 		return nil
 	}

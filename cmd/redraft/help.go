@@ -6,67 +6,25 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// subcommand is a first argument with which redraft does not run a node.
-type subcommand struct {
-	name, usage, help string
-	run               func(args []string) error
-}
-
-func subcommands() []subcommand {
-	return []subcommand{
-		{"dev", "[--nodes 3] [--port 7001] [--http-port 8001] [--dir DIR] [--restore PATH] [-- node flags]",
-			"run a cluster on this machine in the foreground; Ctrl-C stops it", dev},
-		{"ping", "[--host 127.0.0.1] [--port 6379] [--ready] [--safe-to-stop] [--wait 5m]",
-			"exit with status 0 if a node runs; with --ready, if it can serve clients; " +
-				"with --safe-to-stop, if every group keeps its majority without it", ping},
-		{"top", "[--host 127.0.0.1] [--port 6379] [--user name] [--pass password] [--tls]",
-			"watch a node and its cluster in the terminal: nodes, charts, events, slow log, clients and keys", runTop},
-		{"recover", "[file] [flags]",
-			"when a majority of the nodes is lost for good: show what is left, and make a stopped node a cluster of its own; " +
-				"takes the flags with which the node runs", recoverCluster},
-		{"backup", "[--from 127.0.0.1:6379] [--user name] [--pass password] [--tls] FILE",
-			"write a backup with all that the cluster has acknowledged to an RDB file, and check it", takeBackup},
-		{"restore", "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]",
-			"create a new cluster from backups and archives, with the state at a point in time; takes the flags with which the node runs",
-			restoreCluster},
-		{"check", "FILE…", "check that backups, snapshots or other RDB files are complete and undamaged", check},
-		{"import", "--from redis://host:port [--to redis://127.0.0.1:6379] [--follow] [--overwrite]",
-			"copy all keys and function libraries of a running server, a managed service or a Redis Cluster into a cluster", importData},
-		{"compare", "--with redis://host:port [--to redis://127.0.0.1:6379]",
-			"exit with status 0 if a cluster has the same data as another server; otherwise name the keys that differ", compareData},
-		{"help", "[SUBCOMMAND]", "print this help, or that of a subcommand", printHelp},
-	}
+func helpCommand() cli.Command {
+	return cli.Command{Name: "help", Usage: "[SUBCOMMAND]", MaxArgs: cli.AnyArgs, Summary: "print this help, or that of a subcommand",
+		Define: cli.NoFlags(printHelp)}
 }
 
 // printHelp prints the help of the subcommand that args name, or else the whole help.
 func printHelp(args []string) error {
-	for _, s := range subcommands() {
-		if len(args) > 0 && s.name == args[0] {
-			return s.run([]string{"--help"})
-		}
+	if c, ok := cli.Find(cli.All(subcommands()), strings.Join(args, " ")); ok {
+		fmt.Print(c.Help())
+		return nil
 	}
 	fmt.Print(helpText())
 	return nil
-}
-
-// subcommandHelp describes the subcommand that has these flags.
-func subcommandHelp(flags *pflag.FlagSet) string {
-	w := new(strings.Builder)
-	for _, s := range subcommands() {
-		if s.name == flags.Name() {
-			fmt.Fprintf(w, "redraft %s %s\n", s.name, s.usage)
-			wrap(w, 4, s.help)
-		}
-	}
-	if flags.HasFlags() {
-		fmt.Fprintf(w, "\nFlags:\n%s", flags.FlagUsages())
-	}
-	return w.String()
 }
 
 const helpWidth = 100 // columns
@@ -80,8 +38,8 @@ func helpText() string {
 `)
 	wrap(w, 8, "The first node creates the cluster. Start every other one with --join HOST:PORT, the address of a member.")
 	for _, s := range subcommands() {
-		fmt.Fprintf(w, "  redraft %s\n", strings.TrimSpace(s.name+" "+s.usage))
-		wrap(w, 8, s.help)
+		fmt.Fprintf(w, "  redraft %s\n", strings.TrimSpace(s.Name+" "+s.Usage))
+		wrap(w, 8, s.Summary)
 	}
 	fmt.Fprintln(w, "\nFlags:")
 	flags := cmdline.Flags()

@@ -11,8 +11,8 @@ import (
 func TestHelp(t *testing.T) {
 	text := helpText()
 	for _, s := range subcommands() {
-		if !strings.Contains(text, "  redraft "+s.name) {
-			t.Errorf("the help text lacks the subcommand %s", s.name)
+		if !strings.Contains(text, "  redraft "+s.Name) {
+			t.Errorf("the help text lacks the subcommand %s", s.Name)
 		}
 	}
 	for _, p := range config.Parameters() {

@@ -1,15 +1,7 @@
 // Command redraft runs a node of a redraft cluster. Subcommands are tools for one.
 //
 //	redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
-//	redraft dev               run a cluster on this machine, to try things out
-//	redraft ping              check that a node runs
-//	redraft top               watch a node and its cluster in the terminal
-//	redraft recover           create a new cluster from a node's data when a majority is lost
-//	redraft backup            fetch a backup from a node
-//	redraft restore           create a new cluster with the state at a point in time
-//	redraft check             check snapshot files
-//	redraft import            copy the data of a running server into a cluster
-//	redraft compare           compare the data of a cluster with those of another server
+//	redraft SUBCOMMAND        run a tool; subcommands.go has the table, and `redraft help` prints it
 //
 // The node itself is package server/node. This package adds what belongs to a process: the command line, signals, the pidfile, systemd,
 // the garbage collector's settings, and restarts by exec.
@@ -23,27 +15,30 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/daemon"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
-	"github.com/redraftdb/redraft/fsm"
-	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// version is shown by --version and INFO. The linker sets it in release builds.
-var version = node.Version
-
 func main() {
-	if err := dispatch(os.Args[1:]); err != nil {
-		fmt.Fprint(os.Stderr, cmdline.ErrorText(err))
-		os.Exit(1)
+	err, status := dispatch(os.Args[1:]), 1
+	if err == nil {
+		return
 	}
+	if exit, ok := errors.AsType[*cli.ExitError](err); ok {
+		err, status = exit.Err, exit.Status
+	}
+	if err != nil {
+		fmt.Fprint(os.Stderr, cmdline.ErrorText(err))
+	}
+	os.Exit(status)
 }
 
 // dispatch runs a subcommand, or a node if args do not start with one.
 func dispatch(args []string) error {
-	for _, sub := range subcommands() {
-		if len(args) > 0 && sub.name == args[0] {
-			return sub.run(args[1:])
+	if len(args) > 0 {
+		if sub, ok := cli.Find(subcommands(), args[0]); ok {
+			return sub.Execute(args[1:], os.Stdout)
 		}
 	}
 	return serve(args)
@@ -62,8 +57,7 @@ func serve(args []string) error {
 		fmt.Print(helpText())
 		return nil
 	case line.Version:
-		fmt.Printf("redraft %s (compatible with Redis %s and %s)\n", version, server.RedisVersion, fsm.NewestDialect().Release)
-		return nil
+		return printVersion(nil)
 	case line.Check:
 		return checkConfig(line.Node)
 	case mustDetach(line.Node.Config):

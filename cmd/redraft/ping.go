@@ -2,74 +2,78 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
 
-	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/server/resp/client"
-	"github.com/redraftdb/redraft/snapshot"
 )
 
 // pingPause is the time between two attempts of ping with --wait.
 const pingPause = 500 * time.Millisecond
 
-// ping succeeds if a node runs: it answers and belongs to a cluster, with or without a leader. A node that asks for a password
-// or is in protected mode runs too. With --ready, the node must also be able to serve clients. With --safe-to-stop, no group may need it.
-func ping(args []string) error {
-	flags := subFlags("ping")
-	var p pinger
-	host := flags.String("host", "127.0.0.1", "host of the node")
-	port := flags.IntP("port", "p", 6379, "client port of the node")
-	flags.StringVarP(&p.password, "pass", "a", "", "`password` of the default user; none is needed, but a wrong one fails")
-	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "limit for connecting and the reply")
-	flags.BoolVar(&p.ready, "ready", false, "fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
-	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
-	wait := flags.Duration("wait", 0, "after a failure, try again until this much time has passed; a wrong password ends it")
-	p.tls = newTLSFlags(flags).config
-	if done, err := parseSub(flags, args, 0); done || err != nil {
-		return err
+func pingCommand() cli.Command {
+	return cli.Command{
+		Name: "ping", Usage: "[-h HOST] [-p PORT] [--ready] [--safe-to-stop] [--wait 5m]",
+		Summary: "exit with status 0 if a node runs, is ready, or is safe to stop",
+		Details: "A node runs if it answers and belongs to a cluster, with or without a leader. " +
+			"No password is needed, but a wrong one on the command line fails.",
+		Define: new(pinger).define,
 	}
-	if *wait < 0 {
-		return errors.New("ping: --wait must not be negative")
+}
+
+// pinger is the command line of redraft ping.
+type pinger struct {
+	server            remote.Server
+	timeout, wait     time.Duration
+	ready, safeToStop bool
+}
+
+func (p *pinger) define(flags *pflag.FlagSet) cli.Run {
+	where := remote.AddFlags(flags)
+	flags.BoolVar(&p.ready, "ready", false,
+		"fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
+	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
+	flags.DurationVar(&p.wait, "wait", 0, "after a failure, try again until this much time has passed; a wrong password ends it")
+	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "limit for connecting and the reply")
+	return func([]string) error { return p.run(where) }
+}
+
+// run succeeds if the node runs. A node that asks for a password or is in protected mode runs too.
+func (p *pinger) run(where *remote.Flags) (err error) {
+	if p.wait < 0 {
+		return errors.New("--wait must not be negative")
 	}
 	if p.timeout <= 0 {
-		return errors.New("ping: --timeout must be positive, such as 5s")
+		return errors.New("--timeout must be positive, such as 5s")
 	}
-	if _, err := p.tls(*host); err != nil {
-		return fmt.Errorf("ping: %w", err)
+	if p.server, err = where.Server(); err != nil {
+		return err
 	}
-	return p.repeat(net.JoinHostPort(*host, strconv.Itoa(*port)), *wait)
+	if err := p.repeat(); err != nil {
+		return &cli.ExitError{Status: 1, Err: err}
+	}
+	return nil
 }
 
-// pinger has the flags of ping that concern one attempt.
-type pinger struct {
-	password          string
-	timeout           time.Duration
-	ready, safeToStop bool
-	tls               func(host string) (*tls.Config, error)
-}
-
-// repeat checks the node at addr until that succeeds, the time has passed, or the node refuses the password for good.
-func (p *pinger) repeat(addr string, wait time.Duration) error {
-	for end, said := time.Now().Add(wait), ""; ; time.Sleep(pingPause) {
-		err := p.attempt(addr)
+// repeat checks the node until that succeeds, the time has passed, or the node refuses the password for good.
+func (p *pinger) repeat() error {
+	for end, said := time.Now().Add(p.wait), ""; ; time.Sleep(pingPause) {
+		err := p.attempt()
 		if err == nil || !time.Now().Before(end) {
 			return err
 		}
-		if isPasswordError(err) && !p.mayHaveOldPassword(addr) {
-			if err = p.attempt(addr); err == nil || isPasswordError(err) { // the node may have caught up since the first attempt
+		if isPasswordError(err) && !p.mayHaveOldPassword() {
+			if err = p.attempt(); err == nil || isPasswordError(err) { // the node may have caught up since the first attempt
 				return err
 			}
 		}
@@ -83,11 +87,11 @@ func (p *pinger) repeat(addr string, wait time.Duration) error {
 // isPasswordError reports whether err is a reply that says that the password is wrong or missing.
 func isPasswordError(err error) bool { return hasCode(err, "WRONGPASS", "NOAUTH") }
 
-// mayHaveOldPassword reports whether the node at addr has not caught up or reaches no leader, so that it may not know of a new password.
-func (p *pinger) mayHaveOldPassword(addr string) bool {
+// mayHaveOldPassword reports whether the node has not caught up or reaches no leader, so that it may not know of a new password.
+func (p *pinger) mayHaveOldPassword() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
-	c, err := p.dial(ctx, addr)
+	c, err := p.server.Anonymous().Connect(ctx)
 	if err != nil {
 		return true
 	}
@@ -96,22 +100,22 @@ func (p *pinger) mayHaveOldPassword(addr string) bool {
 	return hasCode(err, "CLUSTERDOWN")
 }
 
-// attempt checks the node at addr once.
-func (p *pinger) attempt(addr string) error {
+// attempt checks the node once.
+func (p *pinger) attempt() error {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
-	c, err := p.dial(ctx, addr)
+	c, err := p.server.Anonymous().Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	if p.password != "" {
-		if _, err := c.Do("AUTH", "default", p.password); err != nil {
+	if !p.server.PasswordInEnv || p.server.User != "" {
+		if err := p.server.Login(c); err != nil {
 			return err
 		}
 	} else if p.safeToStop {
 		// The password only adds names to the reason. It may be another user's, so a refusal must not hide the answer.
-		_ = c.Auth(os.Getenv(passwordVariable))
+		_ = p.server.Login(c)
 	}
 	if p.ready || !p.safeToStop {
 		if err := probe(c, p.ready); err != nil || !p.safeToStop {
@@ -129,19 +133,6 @@ func (p *pinger) attempt(addr string) error {
 	}
 	fmt.Println("SAFE TO STOP")
 	return nil
-}
-
-// dial connects to the node at addr.
-func (p *pinger) dial(ctx context.Context, addr string) (*client.Conn, error) {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
-	}
-	secure, err := p.tls(host)
-	if err != nil {
-		return nil, err
-	}
-	return client.Dial(ctx, nil, addr, secure)
 }
 
 // probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.
@@ -179,66 +170,4 @@ func hasCode(err error, codes ...string) bool {
 	}
 	code, _, _ := strings.Cut(string(refusal), " ")
 	return slices.Contains(codes, code)
-}
-
-const snapshotFiles = "the snapshots of a data directory are group-0/snapshots/*/state.bin"
-
-// check checks snapshot files.
-func check(args []string) error {
-	flags := subFlags("check")
-	if done, err := parseSub(flags, args, -1); done || err != nil {
-		return err
-	}
-	if flags.NArg() == 0 {
-		return errors.New("check: no file given; " + snapshotFiles)
-	}
-	for _, path := range flags.Args() {
-		if backup.IsArchiveFile(path) {
-			return fmt.Errorf("check: %s has entries of an archive, and is no RDB file: to check an archive, "+
-				"try `redraft restore --to-latest` with an empty --dir", path)
-		}
-		f, err := os.Open(path)
-		if err == nil {
-			err = snapshot.VerifyAny(f)
-			_ = f.Close()
-		}
-		if errors.Is(err, syscall.EISDIR) {
-			err = errors.New("is a directory; " + snapshotFiles)
-		}
-		if err == nil && backup.IsOfOneGroup(path) {
-			err = errors.New("it is undamaged, but has only the keys of one group of a spread cluster: take a backup with `redraft backup`")
-		}
-		if err != nil {
-			return fmt.Errorf("check: %s: %w", path, err)
-		}
-		fmt.Println(path + ": OK")
-	}
-	return nil
-}
-
-// subFlags returns an empty set of flags for a subcommand.
-func subFlags(name string) *pflag.FlagSet {
-	flags := pflag.NewFlagSet(name, pflag.ContinueOnError)
-	flags.SetOutput(io.Discard)
-	flags.Usage = func() {}
-	return flags
-}
-
-// parseSub parses the flags of a subcommand, which may be followed by up to words arguments; -1 for any number. It reports
-// whether it has printed help.
-func parseSub(flags *pflag.FlagSet, args []string, words int) (done bool, err error) {
-	err = flags.Parse(args)
-	switch {
-	case errors.Is(err, pflag.ErrHelp) && !slices.Contains(args, "--help") && args[len(args)-1] != "-h":
-		// In redis-cli, -h names the host. Help would exit with status 0, which a script takes for a backup or a healthy node.
-		return false, fmt.Errorf("%s: -h does not name a host; `redraft %s --help` lists the flags", flags.Name(), flags.Name())
-	case errors.Is(err, pflag.ErrHelp):
-		fmt.Print(subcommandHelp(flags))
-		return true, nil
-	case err != nil:
-		return false, fmt.Errorf("%s: %w; `redraft %s --help` lists the flags", flags.Name(), err, flags.Name())
-	case words >= 0 && flags.NArg() > words:
-		return false, fmt.Errorf("%s: unexpected argument %q; `redraft %s --help` lists the flags", flags.Name(), flags.Arg(words), flags.Name())
-	}
-	return false, nil
 }

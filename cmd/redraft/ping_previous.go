@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
@@ -31,8 +31,7 @@ type groupReport struct {
 
 // checkPrevious returns nil if the node at the other end of c can be stopped.
 func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
-	password := cmp.Or(p.password, os.Getenv(passwordVariable))
-	if err := c.Auth(password); err != nil {
+	if err := p.server.Login(c); err != nil {
 		return err
 	}
 	if _, err := c.Do("RAFT", "READY"); err != nil { // an old cluster map may lack groups
@@ -40,15 +39,15 @@ func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	}
 	self, err := ownAddress(c)
 	if err != nil {
-		return fmt.Errorf("it runs an earlier version, which needs the password in --pass or %s: %w", passwordVariable, err)
+		return fmt.Errorf("it runs an earlier version, which needs the password in --pass or %s: %w", remote.PasswordVariable, err)
 	}
 	groups, err := readGroups(c)
 	if err != nil {
 		return err
 	}
-	first := p.askForGroups(ctx, groups[0].members, password)
+	first := p.askForGroups(ctx, groups[0].members)
 	time.Sleep(roundPause)
-	second := p.askForGroups(ctx, groups[0].members, password)
+	second := p.askForGroups(ctx, groups[0].members)
 	for number, g := range groups {
 		if !g.hasSlots && number != 0 {
 			continue
@@ -85,7 +84,7 @@ func reportedVoters(number int64, g groupReport, first, second map[string]map[in
 }
 
 // askForGroups returns the groups as each node sees them, by its address. Nodes that do not answer have none.
-func (p *pinger) askForGroups(ctx context.Context, addrs []string, password string) map[string]map[int64]groupReport {
+func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]map[int64]groupReport {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
 	var mu sync.Mutex
@@ -93,14 +92,11 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string, password stri
 	all := map[string]map[int64]groupReport{}
 	for _, addr := range addrs {
 		requests.Go(func() {
-			c, err := p.dial(ctx, addr)
+			c, err := p.server.At(addr).Connect(ctx)
 			if err != nil {
 				return
 			}
 			defer func() { _ = c.Close() }()
-			if c.Auth(password) != nil {
-				return
-			}
 			groups, _ := readGroups(c) // none after an error
 			mu.Lock()
 			defer mu.Unlock()

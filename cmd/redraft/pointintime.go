@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -19,6 +18,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/node"
@@ -33,69 +33,46 @@ type pointInTime struct {
 	nodeArgs []string // the file and the flags with which the new node runs
 }
 
-// restoreCluster creates a new cluster with the state that another one had at a time or an index.
-func restoreCluster(args []string) error {
-	p := new(pointInTime)
-	if done, err := p.parse(args); done || err != nil {
-		return err
+func restoreCommand() cli.Command {
+	return cli.Command{
+		Name: "restore", Usage: "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]", Files: true,
+		Summary: "create a new cluster from backups and archives, at a point in time",
+		Details: "It also takes the file and the flags with which the new node runs. docs/backups.md describes the steps.",
+		Define:  new(pointInTime).define, PassOn: cmdline.Flags,
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	if err := p.run(ctx); err != nil {
-		return fmt.Errorf("restore: %w", err)
-	}
-	return nil
 }
 
-// parse reads the flags of the subcommand, and keeps the others for the node. It reports whether it has printed help.
-func (p *pointInTime) parse(args []string) (done bool, err error) {
-	flags := subFlags("restore")
+func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&p.from, "from", nil,
 		"`path` of a backup, or of a directory with backups or archives; may be repeated; without it, backup-dir and archive-dir")
 	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if there are files of several")
 	at := flags.String("to-time", "", "restore all entries with a timestamp up to this `time`, such as 2026-12-17T10:00:00Z")
 	flags.Uint64Var(&p.target.Index, "to-index", 0, "restore all entries up to this `index`")
 	latest := flags.Bool("to-latest", false, "restore all that the backups and archives have")
-	var own []string
-	own, p.nodeArgs = splitArgs(flags, args)
-	if done, err := parseSub(flags, own, 0); done || err != nil {
-		if done {
-			fmt.Println("It also takes the file and the flags with which the new node runs; docs/backups.md describes the steps")
+	return func(args []string) error {
+		p.nodeArgs = args
+		if err := p.setTarget(*at, *latest); err != nil {
+			return err
 		}
-		return done, err
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		return p.run(ctx)
 	}
-	if given := []bool{*at != "", p.target.Index != 0, *latest}; len(slices.DeleteFunc(given, func(b bool) bool { return !b })) != 1 {
-		return false, errors.New("restore: give one of --to-time, --to-index (1 or more) and --to-latest; " +
-			"to load one RDB file or AOF, run `redraft --restore FILE` instead")
-	}
-	if *at == "" {
-		return false, nil
-	}
-	if p.target.Time, err = time.Parse(time.RFC3339, *at); err != nil || p.target.Time.Unix() <= 0 {
-		return false, fmt.Errorf("restore: --to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z", *at)
-	}
-	return false, nil
 }
 
-// splitArgs separates the flags that are defined in flags, with their values, from all other arguments.
-func splitArgs(flags *pflag.FlagSet, args []string) (own, others []string) {
-	for i := 0; i < len(args); i++ {
-		name, _, hasValue := strings.Cut(args[i], "=")
-		name, isFlag := strings.CutPrefix(name, "--")
-		f := flags.Lookup(name)
-		switch {
-		case args[i] == "--help" || args[i] == "-h":
-			return append(own, args[i:]...), others
-		case !isFlag || f == nil:
-			others = append(others, args[i])
-		case hasValue || f.NoOptDefVal != "" || i+1 == len(args):
-			own = append(own, args[i])
-		default:
-			own = append(own, args[i], args[i+1])
-			i++
-		}
+// setTarget checks that the flags name one target, and reads the time at.
+func (p *pointInTime) setTarget(at string, latest bool) (err error) {
+	if given := []bool{at != "", p.target.Index != 0, latest}; len(slices.DeleteFunc(given, func(b bool) bool { return !b })) != 1 {
+		return errors.New("give one of --to-time, --to-index (1 or more) and --to-latest; " +
+			"to load one RDB file or AOF, run `redraft --restore FILE` instead")
 	}
-	return own, others
+	if at == "" {
+		return nil
+	}
+	if p.target.Time, err = time.Parse(time.RFC3339, at); err != nil || p.target.Time.Unix() <= 0 {
+		return fmt.Errorf("--to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z", at)
+	}
+	return nil
 }
 
 // nodeOptions reads the file and the flags of the new node.

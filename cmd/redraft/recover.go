@@ -11,37 +11,43 @@ import (
 	"text/tabwriter"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/node"
 )
 
+func recoverCommand() cli.Command {
+	return cli.Command{
+		Name: "recover", Usage: "[file] [flags]", Files: true,
+		Summary: "make a stopped node a cluster of its own, when a majority is lost for good",
+		Details: "It takes the file and the flags with which the node runs, and shows what is left of the cluster. It changes nothing " +
+			"without --force-new-cluster. docs/recovery.md describes the steps.",
+		Define: cli.NoFlags(recoverCluster), PassOn: cmdline.Flags,
+	}
+}
+
 // recoverCluster makes a node a cluster of its own when a majority of the voters is lost for good. args are the flags with which the
 // node runs. First it shows what is left of the cluster. It changes nothing unless --force-new-cluster names the cluster.
 func recoverCluster(args []string) error {
 	line, err := cmdline.Parse(args, os.Getenv)
 	if err != nil {
-		return fmt.Errorf("recover: %w", err)
-	}
-	if line.Help {
-		fmt.Print(subcommandHelp(subFlags("recover")))
-		fmt.Println("docs/recovery.md describes the steps")
-		return nil
+		return err
 	}
 	confirmed := line.Node.Config.Get("force-new-cluster")
 	offline, err := newOffline(line.Node)
 	if err != nil {
-		return fmt.Errorf("recover: %w", err)
+		return err
 	}
 	defer offline.Close()
 	survey, err := offline.Survey(context.Background())
 	if err != nil {
-		return fmt.Errorf("recover: %w", err)
+		return err
 	}
 	fmt.Print(surveyText(survey))
 	if err := refuseRecovery(survey); err != nil {
-		return fmt.Errorf("recover: %w", err)
+		return err
 	}
 	advice, nextSteps := recoveryAdvice, stepsAfterCreation(line.Node.Config)
 	if len(survey.Members) == 1 {
@@ -53,11 +59,11 @@ func recoverCluster(args []string) error {
 		return nil
 	case survey.ClusterID:
 	default:
-		return fmt.Errorf("recover: --force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
+		return fmt.Errorf("--force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
 	}
 	id, err := offline.Recover(context.Background(), confirmed)
 	if id == "" {
-		return fmt.Errorf("recover: %w", err)
+		return err
 	}
 	fmt.Printf("\nThis node is cluster %s now. %s", id, nextSteps)
 	fmt.Print(stepsForGroups(offline.Machine().ClusterMap()))

@@ -4,12 +4,11 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/policy"
 	"github.com/redraftdb/redraft/server/config"
@@ -38,21 +37,9 @@ func TestStableFlags(t *testing.T) {
 		}
 		add("redraft", f.Name, f.Shorthand, value)
 	})
-	usage := regexp.MustCompile(`(?m)^  (?:-(\w), |    )--([\w-]+) .*?(?:\(default (.*)\))?$`)
-	for _, sub := range subcommands() {
-		have = append(have, "redraft "+sub.name)
-		help, status := printed(t, "help", sub.name)
-		if status != 0 {
-			t.Fatalf("redraft help %s: status %d", sub.name, status)
-		}
-		for _, m := range usage.FindAllStringSubmatch(help, -1) {
-			add("redraft "+sub.name, m[2], m[1], m[3])
-		}
-	}
-	for _, hidden := range []string{"import --tls", "compare --tls"} { // the help does not show them
-		if _, status := printed(t, strings.Fields(hidden+" --help")...); status == 0 {
-			have = append(have, "redraft "+hidden)
-		}
+	for _, sub := range cli.All(subcommands()) {
+		have = append(have, "redraft "+sub.Name)
+		sub.Flags().VisitAll(func(f *pflag.Flag) { add("redraft "+sub.Name, f.Name, f.Shorthand, cli.Default(f)) })
 	}
 	policy.StableList{Path: "testdata/stable/flags.txt", Rewrite: *rewrite}.Check(t, have)
 }

@@ -261,7 +261,9 @@ func nodeImports() map[string][]string {
 			"server/resp"},
 		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/link", "server/config", "server/resp/client"},
 		"server/node/nodetest":         {"fsm/redistest", "server/config", "server/node"},
-		"cmd/redraft/internal/cmdline": {"cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
+		"cmd/redraft/internal/cli":     nil,
+		"cmd/redraft/internal/remote":  {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
+		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
 	}
 }
 
@@ -328,7 +330,7 @@ func libraryUsers() map[string][]string {
 		"github.com/prometheus/client_golang": {"cmd/redraft/metrics"},
 		"charm.land/bubbletea/v2":             {"cmd/redraft/top"},
 		"github.com/charmbracelet/x/ansi":     {"cmd/redraft/top"},
-		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/cmdline"},
+		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/*"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests

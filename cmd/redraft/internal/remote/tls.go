@@ -1,8 +1,7 @@
-package main
+package remote
 
 import (
 	"crypto/tls"
-	"errors"
 
 	"github.com/spf13/pflag"
 
@@ -17,8 +16,7 @@ type tlsFlags struct {
 	serverName    string
 }
 
-func newTLSFlags(flags *pflag.FlagSet) *tlsFlags {
-	s := &tlsFlags{}
+func (s *tlsFlags) define(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.on, "tls", false, "use TLS; the port is then the node's tls-port")
 	flags.StringVar(&s.caFile, "cacert", "", "`file` with the certificates of trusted authorities; without it and --cacertdir, those of the system")
 	flags.StringVar(&s.caDir, "cacertdir", "", "`directory` of such files")
@@ -26,19 +24,11 @@ func newTLSFlags(flags *pflag.FlagSet) *tlsFlags {
 	flags.StringVar(&s.key, "key", "", "`file` with its private key")
 	flags.StringVar(&s.serverName, "sni", "", "`name` of the server, if it differs from the host")
 	flags.BoolVar(&s.insecure, "insecure", false, "accept any certificate")
-	return s
 }
 
-var errWithoutTLS = errors.New("--cacert, --cacertdir, --cert, --key, --sni and --insecure need --tls")
-
-// config returns the configuration for connections to host; nil without TLS.
-func (s *tlsFlags) config(host string) (*tls.Config, error) {
-	if !s.on {
-		if *s != (tlsFlags{}) {
-			return nil, errWithoutTLS
-		}
-		return nil, nil
-	}
+// TLS returns the configuration for connections to host that use TLS.
+func (f *Flags) TLS(host string) (*tls.Config, error) {
+	s := f.tls
 	own, err := identity.Load(identity.Options{Own: identity.Pair{Cert: s.cert, Key: s.key}, CAFile: s.caFile, CADir: s.caDir})
 	if err != nil {
 		return nil, err

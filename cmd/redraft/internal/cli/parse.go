@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// parse sets flags from args, and returns the arguments for Run. It returns pflag.ErrHelp if args ask for help.
+func (c Command) parse(flags *pflag.FlagSet, args []string) ([]string, error) {
+	var passed []string
+	if c.PassOn != nil {
+		args, passed = splitArgs(flags, c.PassOn(), args)
+	}
+	if err := flags.Parse(args); err != nil {
+		return nil, c.explain(err, flags, args)
+	}
+	if c.MaxArgs != AnyArgs && flags.NArg() > c.MaxArgs {
+		return nil, fmt.Errorf("unexpected argument %q; %s", Redact(flags.Arg(c.MaxArgs)), c.seeHelp())
+	}
+	return append(passed, flags.Args()...), nil
+}
+
+func (c Command) seeHelp() string {
+	return fmt.Sprintf("`%s %s --help` lists the flags", program, c.Name)
+}
+
+// explain rewords an error of pflag. The result never has the value of a flag, which may be a password in the wrong place.
+func (c Command) explain(err error, flags *pflag.FlagSet, args []string) error {
+	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		if args[len(args)-1] == "-h" {
+			return pflag.ErrHelp
+		}
+		return fmt.Errorf("--%s needs a value; %s", missing.GetFlag().Name, c.seeHelp())
+	}
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return fmt.Errorf("invalid value for --%s: %s", invalid.GetFlag().Name, wanted(invalid))
+	}
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		name := "--" + unknown.GetSpecifiedName()
+		typed := name
+		if letters := unknown.GetSpecifiedShortnames(); letters != "" { // perhaps a long flag with one dash
+			name, typed = name[1:], "--"+letters
+		}
+		return fmt.Errorf("unknown flag: %s; %s", name, Suggest(typed, FlagNames(flags), c.seeHelp()))
+	}
+	switch {
+	case !errors.Is(err, pflag.ErrHelp):
+		return errors.New("a flag is malformed; " + c.seeHelp())
+	case !slices.Contains(args, "--help") && args[len(args)-1] != "-h":
+		// Help would exit with status 0, which a script takes for success.
+		return errors.New("-h does not name a host here; " + c.seeHelp())
+	}
+	return err
+}
+
+// wanted says what is wrong with the value of a flag.
+func wanted(invalid *pflag.InvalidValueError) string {
+	switch invalid.GetFlag().Value.Type() {
+	case "int", "int64", "uint", "uint64", "float64":
+		return "want a number"
+	case "duration":
+		return "want a duration with its unit, such as 30s or 5m"
+	case "bool":
+		return "want true, false or no value"
+	}
+	return invalid.Unwrap().Error()
+}
+
+// splitArgs separates the flags of a command, with their values, from the arguments that it passes on. A mistyped flag goes to the side
+// that has the most similar one.
+func splitArgs(flags, passOn *pflag.FlagSet, args []string) (own, others []string) {
+	names := append(FlagNames(flags), FlagNames(passOn)...)
+	for i := 0; i < len(args); i++ {
+		name, _, hasValue := strings.Cut(args[i], "=")
+		var f *pflag.Flag
+		if strings.HasPrefix(name, "--") {
+			f = flags.Lookup(strings.TrimPrefix(closest(name, names), "--"))
+		}
+		switch {
+		case args[i] == "--help" || args[i] == "-h":
+			return append(own, args[i:]...), others
+		case f == nil:
+			others = append(others, args[i])
+		case hasValue || f.NoOptDefVal != "" || i+1 == len(args):
+			own = append(own, args[i])
+		default:
+			own = append(own, args[i], args[i+1])
+			i++
+		}
+	}
+	return own, others
+}
+
+// FlagNames returns the long names of flags with their dashes, and --help.
+func FlagNames(flags *pflag.FlagSet) []string {
+	names := []string{"--help"}
+	flags.VisitAll(func(f *pflag.Flag) { names = append(names, "--"+f.Name) })
+	return names
+}
+
+// Redact returns an argument for an error message. It leaves out the user and the password of a URL.
+func Redact(arg string) string {
+	if at := strings.LastIndex(arg, "@"); at >= 0 && strings.Contains(arg[:at], ":") {
+		return "…" + arg[at:]
+	}
+	return arg
+}

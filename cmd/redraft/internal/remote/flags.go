@@ -1,0 +1,170 @@
+package remote
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/transfer"
+)
+
+// Flags are the flags that name a server.
+type Flags struct {
+	set                *pflag.FlagSet
+	host               hostValue
+	port               int
+	socket, uri        string
+	user, password     string
+	addrFlag, addrText string // the name and the value of the flag of AddAddress
+	tls                tlsFlags
+}
+
+// AddFlags declares -h, -p, -s, -u, -a, --user and the flags for TLS.
+func AddFlags(flags *pflag.FlagSet) *Flags {
+	f := &Flags{set: flags, host: "127.0.0.1"}
+	shared := pflag.NewFlagSet("Connection flags", pflag.ContinueOnError)
+	shared.VarP(&f.host, "host", "h", "`host` of a node")
+	shared.IntVarP(&f.port, "port", "p", 6379, "its `port` for clients")
+	shared.StringVarP(&f.socket, "socket", "s", "", "`path` of its Unix socket, instead of host and port")
+	shared.StringVarP(&f.uri, "uri", "u", "", "its `URL`, instead of host and port: redis://user:password@host:port, or rediss:// for TLS")
+	shared.StringVar(&f.user, "user", defaultUser, "`name` of an ACL user")
+	shared.StringVarP(&f.password, "pass", "a", "", "`password` of the user; without it, "+PasswordVariable+" is read")
+	f.tls.define(shared)
+	cli.AddShared(flags, shared)
+	return f
+}
+
+// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and --pass.
+// value must mean the default host and port.
+func (f *Flags) AddAddress(name, value string) {
+	f.addrFlag = name
+	f.set.StringVar(&f.addrText, name, value, "`address` of a node, instead of -h and -p: host:port, or a URL")
+}
+
+// Server returns the server that the parsed flags name. It fails if they contradict each other, or if the files for TLS cannot be read.
+func (f *Flags) Server() (Server, error) {
+	e, err := f.endpoint()
+	if err != nil {
+		return Server{}, err
+	}
+	s := Server{Addr: cmp.Or(f.socket, net.JoinHostPort(e.Host, e.Port)), User: e.User, Password: e.Password, socket: f.socket}
+	if password := os.Getenv(PasswordVariable); s.Password == "" && password != "" {
+		s.Password, s.PasswordInEnv = password, true
+	}
+	switch {
+	case e.Secure || f.tls.on:
+		s.tls = f.TLS
+		_, err = f.TLS(e.Host)
+	case f.tls != tlsFlags{}:
+		err = errors.New("--cacert, --cacertdir, --cert, --key, --sni and --insecure need --tls")
+	}
+	return s, err
+}
+
+// Target is Server for a subcommand that also talks to a second server, source. The flags for certificates serve both. The environment
+// variable may hold the password of the target. --tls and PasswordVariable could be meant for the source, so they count only together
+// with -h, -p or -u.
+func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endpoint, error) {
+	e, err := f.endpoint()
+	if err != nil {
+		return e, err
+	}
+	e.Password, e.PasswordVariable = cmp.Or(e.Password, os.Getenv(variable)), variable
+	if len(f.given("host", "port", "uri")) > 0 {
+		e.Password, e.Secure = cmp.Or(e.Password, os.Getenv(PasswordVariable)), e.Secure || f.tls.on
+	}
+	switch {
+	case f.socket != "":
+		return e, errors.New("this subcommand cannot use a Unix socket: name the node with -h and -p")
+	case f.tls != tlsFlags{} && !e.Secure && !source.Secure:
+		return e, errors.New("the flags for TLS need a URL that begins with rediss://, or --tls together with -h or -p")
+	}
+	return e, nil
+}
+
+// given returns the names of those flags that are on the command line.
+func (f *Flags) given(names ...string) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return !f.set.Changed(name) })
+}
+
+// endpoint returns the address and the login that are on the command line.
+func (f *Flags) endpoint() (e transfer.Endpoint, err error) {
+	whole := f.given(f.addrFlag, "uri", "socket")
+	if all := append(whole, f.given("host", "port")...); len(whole) > 0 && len(all) > 1 {
+		return e, fmt.Errorf("--%s and --%s both name the server: give one of them", all[0], all[1])
+	}
+	switch {
+	case f.set.Changed("uri"):
+		e, err = f.parseURI()
+	case f.set.Changed(f.addrFlag):
+		e, err = f.parseAddress()
+	case f.set.Changed("socket") && f.socket == "":
+		err = errors.New("--socket needs a path")
+	case f.port < 1 || f.port > math.MaxUint16:
+		err = errors.New("--port must be from 1 to 65535")
+	default:
+		e = transfer.Endpoint{Host: string(f.host), Port: strconv.Itoa(f.port)}
+	}
+	e.User, e.Password = cmp.Or(e.User, f.user), cmp.Or(e.Password, f.password)
+	if e.User == defaultUser {
+		e.User = ""
+	}
+	return e, err
+}
+
+// parseURI reads the value of -u.
+func (f *Flags) parseURI() (transfer.Endpoint, error) {
+	e, err := transfer.ParseURL(f.uri)
+	if e.Password == "" && f.password == "" && !strings.Contains(f.uri, ":@") { // redis-cli reads redis://WORD@host as a password
+		e.User, e.Password = "", e.User
+	}
+	switch {
+	case err != nil:
+		return e, fmt.Errorf("--uri: %w", err)
+	case e.User != "" && f.set.Changed("user") && e.User != f.user:
+		return e, errors.New("--uri and --user name different users: give one of them")
+	case e.Password != "" && f.password != "" && e.Password != f.password:
+		return e, errors.New("--uri and --pass have different passwords: give one of them")
+	}
+	return e, nil
+}
+
+// parseAddress reads the value of the flag of AddAddress.
+func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
+	if strings.ContainsAny(f.addrText, "/@") {
+		if e, err = transfer.ParseURL(f.addrText); err != nil {
+			return e, fmt.Errorf("--%s: %w", f.addrFlag, err)
+		}
+	} else if e.Host, e.Port, err = net.SplitHostPort(f.addrText); err != nil {
+		return e, fmt.Errorf("--%s has to be host:port, or a URL that begins with redis:// or rediss://", f.addrFlag)
+	}
+	return e, nil
+}
+
+// hostValue is the value of -h. It implements pflag.Value.
+type hostValue string
+
+func (h *hostValue) String() string { return string(*h) }
+
+func (h *hostValue) Type() string { return "string" }
+
+// Set refuses what cannot be a host, before an error of the network repeats it.
+func (h *hostValue) Set(text string) error {
+	switch {
+	case strings.HasPrefix(text, "-"):
+		return errors.New("want a host, not another flag; --help prints help")
+	case strings.ContainsAny(text, "/@") || strings.Count(text, ":") == 1:
+		return errors.New("want only a host; -p takes the port, and -u a URL")
+	}
+	*h = hostValue(strings.Trim(text, "[]"))
+	return nil
+}

@@ -1,0 +1,129 @@
+// Package remote lets all subcommands name a server in the same way, with the flags of redis-cli, and connects to it.
+//
+// A subcommand declares the flags with [AddFlags]. When they are parsed, [Flags.Server] checks them and returns a [Server]. No error of
+// this package contains a password.
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// PasswordVariable is the environment variable that may hold the password, as for redis-cli.
+const PasswordVariable = "REDISCLI_AUTH"
+
+const defaultUser = "default"
+
+// connectTimeout limits Connect if its context has no deadline.
+const connectTimeout = 10 * time.Second
+
+// Server says how to reach a node and log in. With only Addr, it uses neither TLS nor a password.
+type Server struct {
+	Addr           string // host:port, or the path of a Unix socket
+	User, Password string // empty for the default user, and for no password
+	PasswordInEnv  bool   // Password is that of PasswordVariable, and was not on the command line
+
+	socket string                                 // the value of Addr that means a Unix socket
+	tls    func(host string) (*tls.Config, error) // nil without TLS
+}
+
+// String returns the address, so that printing a Server does not show its password.
+func (s Server) String() string { return s.Addr }
+
+// Secure reports whether connections use TLS.
+func (s Server) Secure() bool { return s.tls != nil }
+
+// At returns the node at addr, with the same login and TLS settings.
+func (s Server) At(addr string) Server {
+	s.Addr = addr
+	return s
+}
+
+// Dial opens a connection without logging in. ctx limits only that; the connection has no deadline.
+func (s Server) Dial(ctx context.Context) (net.Conn, error) {
+	switch {
+	case s.socket != "" && s.Addr == s.socket:
+		return new(net.Dialer).DialContext(ctx, "unix", s.Addr)
+	case s.tls == nil:
+		return new(net.Dialer).DialContext(ctx, "tcp", s.Addr)
+	}
+	host, _, err := net.SplitHostPort(s.Addr)
+	if err != nil {
+		return nil, err
+	}
+	config, err := s.tls(host)
+	if err != nil {
+		return nil, err
+	}
+	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.Addr)
+	if err != nil {
+		return nil, fmt.Errorf("connecting to %s with TLS: %w", s.Addr, err)
+	}
+	return conn, nil
+}
+
+// Connect opens a connection, and logs in if there is a user or a password. The deadline of ctx applies to the whole life of the
+// connection. Without one, Connect takes at most 10 seconds, and the connection has no deadline.
+func (s Server) Connect(ctx context.Context) (*client.Conn, error) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, connectTimeout)
+		defer cancel()
+	}
+	conn, err := s.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c := client.New(conn)
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	err = s.Login(c)
+	if !stop() {
+		err = fmt.Errorf("logging in at %s: %w", s.Addr, ctx.Err())
+	}
+	if err = cmp.Or(err, c.SetDeadline(deadline)); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// Anonymous returns s without its user and password.
+func (s Server) Anonymous() Server {
+	s.User, s.Password, s.PasswordInEnv = "", "", false
+	return s
+}
+
+// Login sends AUTH if there is a user or a password.
+func (s Server) Login(c *client.Conn) error {
+	if s.User == "" && s.Password == "" {
+		return nil
+	}
+	_, err := c.Do("AUTH", cmp.Or(s.User, defaultUser), s.Password)
+	if hasPrefix(err, "ERR unknown command") { // this reply repeats the arguments
+		return errors.New("the server does not know AUTH")
+	}
+	return err
+}
+
+// Advise adds to the error NOAUTH how to give a password. It returns other errors as they are.
+func Advise(err error) error {
+	if hasPrefix(err, "NOAUTH") {
+		return fmt.Errorf("%w Give the password with --pass, or in %s", err, PasswordVariable)
+	}
+	return err
+}
+
+// hasPrefix reports whether err is an error reply that begins with prefix.
+func hasPrefix(err error, prefix string) bool {
+	reply, _ := errors.AsType[client.Error](err)
+	return strings.HasPrefix(string(reply), prefix)
+}

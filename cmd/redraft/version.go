@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+	"runtime/debug"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/node"
+)
+
+// version is shown by `redraft version`, INFO and the metrics. It comes from the source, so every way to build gives the same one. Only
+// tests let the linker replace it.
+var version = node.Version
+
+func versionCommand() cli.Command {
+	return cli.Command{Name: "version", Summary: "print the version", Define: cli.NoFlags(printVersion)}
+}
+
+func printVersion([]string) error {
+	commit := ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		commit = commitNote(info.Settings)
+	}
+	_, err := fmt.Printf("redraft %s (compatible with Redis %s and %s)%s\n", version, server.RedisVersion, fsm.NewestDialect().Release, commit)
+	return err
+}
+
+// commitNote names the commit from which the program was built. It is empty if the source was not in a git repository.
+func commitNote(settings []debug.BuildSetting) string {
+	var commit, modified string
+	for _, s := range settings {
+		switch {
+		case s.Key == "vcs.revision":
+			commit = fmt.Sprintf(", commit %.8s", s.Value)
+		case s.Key == "vcs.modified" && s.Value == "true":
+			modified = " with local changes"
+		}
+	}
+	return commit + modified
+}
