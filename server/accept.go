@@ -71,7 +71,7 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 		s.node.Stats.Connections.Add(1)
 		if s.hasRoomForClient() {
 			client := clientconn.New(conn)
-			client.Plain = listener.Plain
+			client.Plain, client.MaxReply = listener.Plain, listener.MaxReply
 			s.sessions.Serve(client)
 			return
 		}

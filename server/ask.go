@@ -44,6 +44,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return nil, s.families.cluster.RemoveDrained(ctx, string(rest))
 		case info.AskKeys:
 			return s.families.info.AnswerKeys(string(rest))
+		case info.AskHistory:
+			return s.families.info.History.Answer()
 		case leaders.AskClusterMode:
 			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
 		case groups.AskUnready:

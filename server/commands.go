@@ -99,6 +99,7 @@ func (s *Server) wireFamilies() {
 		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port,
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 	}
+	f.info.History = &info.History{Node: node, Groups: s.groups, Sessions: s.sessions}
 	f.latency = info.Latency{Node: node}
 	f.slowlog = info.Slowlog{Costs: &node.Stats.Costs}
 }

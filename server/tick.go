@@ -75,6 +75,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	if now.Unix() != state.lastSecond {
 		state.lastSecond = now.Unix()
 		s.node.Stats.Peak.Raise(s.groups.UsedMemory())
+		s.families.info.History.Sample(now)
 		s.families.persistence.SaveIfDue(now)
 		s.noteSpread()
 		s.node.Stats.Costs.HotKeys.Active() // ends a measurement whose time is over

@@ -58,6 +58,7 @@ func checkedBy[T any](parse func(string) (T, error)) func(string) (string, error
 type TLS struct {
 	Clients   *tls.Config // accepts clients at tls-port
 	Nodes     *tls.Config // accepts other nodes at the cluster port; nil without tls-cluster
+	HTTP      *tls.Config // accepts connections at http-port, without client certificates; nil without http-tls
 	Connector *tls.Config // connects to other nodes, at either port; nil without tls-cluster
 }
 
@@ -70,7 +71,8 @@ var (
 // TLS reads the files that the parameters name. It returns nil, and reads nothing, if no port uses TLS.
 func (c *Config) TLS() (*TLS, error) {
 	cluster, replication := c.Bool("tls-cluster"), c.Bool("tls-replication")
-	if c.Int("tls-port") == 0 && !cluster && !replication {
+	clients, https := c.Int("tls-port") != 0, c.Bool("http-tls")
+	if !clients && !https && !cluster && !replication {
 		return nil, nil
 	}
 	auth := map[string]identity.Auth{"no": identity.AuthNone, "optional": identity.AuthOptional, "yes": identity.AuthRequired}[c.Get("tls-auth-clients")]
@@ -79,7 +81,7 @@ func (c *Config) TLS() (*TLS, error) {
 		return nil, errReplicaTLS
 	case c.Get("tls-cert-file") == "" || c.Get("tls-key-file") == "":
 		return nil, errNoCertificate
-	case (cluster || auth != identity.AuthNone) && c.Get("tls-ca-cert-file") == "" && c.Get("tls-ca-cert-dir") == "":
+	case (cluster || clients && auth != identity.AuthNone) && c.Get("tls-ca-cert-file") == "" && c.Get("tls-ca-cert-dir") == "":
 		return nil, errNoAuthority
 	}
 	own, err := identity.Load(identity.Options{
@@ -93,6 +95,9 @@ func (c *Config) TLS() (*TLS, error) {
 		return nil, err
 	}
 	t := &TLS{Clients: own.ServerConfig(auth)}
+	if https {
+		t.HTTP = own.ServerConfig(identity.AuthNone)
+	}
 	if cluster {
 		t.Nodes, t.Connector = own.ServerConfig(identity.AuthRequired), own.ClientConfig("")
 		t.Nodes.SessionTicketsDisabled = true

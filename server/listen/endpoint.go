@@ -19,6 +19,8 @@ type Endpoint struct {
 	TLS      bool
 	Plain    bool // its clients are not in cluster mode, although the node has cluster-enabled
 	Optional bool // it is no error if this machine does not have the address
+
+	MaxReply int64 // bytes; if not 0, it lowers the hard client-output-buffer-limit of its clients
 }
 
 // Endpoints returns the endpoints that port, tls-port, plain-port, bind and unixsocket ask for. In bind, "*" stands for every IPv4

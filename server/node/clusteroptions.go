@@ -94,6 +94,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 		in.owner.publish(in)
 	}
 	in.backups.addTo(&c, o.Config)
+	c.OnCommit = func(took time.Duration, _, _ int) { server.ConsoleOf(in.server).NoteCommit(took) }
 	in.http.Metrics.Observe(&c)
 	return c
 }

@@ -134,8 +134,7 @@ func (in *instance) build(events *event.Journal) (err error) {
 	}
 	in.local = console.NewPairListener()
 	in.server.Serve(in.local)
-	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Local: in.local, Profiles: given.Profiles,
-		Fatal: in.fail, Log: in.log})
+	in.http = httpport.New(in.ctx, httpport.Options{Setup: o, Server: in.server, Profiles: given.Profiles, Fatal: in.fail, Log: in.log})
 	return nil
 }
 

@@ -61,7 +61,7 @@ func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
 	return m
 }
 
-// Observe makes the cluster report its writes to the log and its commits. A function that is in OnLogWrite already is still called.
+// Observe makes the cluster report its writes to the log and its commits. Functions that are set for these already are still called.
 func (m *Metrics) Observe(o *cluster.Options) {
 	if m == nil {
 		return
@@ -73,7 +73,11 @@ func (m *Metrics) Observe(o *cluster.Options) {
 			earlier(took)
 		}
 	}
+	onCommit := o.OnCommit
 	o.OnCommit = func(took time.Duration, items, bytes int) {
+		if onCommit != nil {
+			onCommit(took, items, bytes)
+		}
 		m.observed.commit.Observe(took.Seconds())
 		m.observed.items.Observe(float64(items))
 		m.observed.bytes.Observe(float64(bytes))

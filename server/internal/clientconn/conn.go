@@ -18,7 +18,8 @@ type Conn struct {
 	RESP          *resp.Conn // reads commands. Replies go through Write
 	Remote, Bound string     // addresses as CLIENT LIST shows them
 	Descriptor    int        // of the socket; -1 if there is none
-	Plain         bool       // it was accepted at plain-port
+	Plain         bool       // it was accepted at plain-port, or from the console
+	MaxReply      int64      // see listen.Endpoint
 
 	Waiting atomic.Int64 // bytes of the current write that are not sent yet
 }

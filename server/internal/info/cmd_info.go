@@ -60,6 +60,7 @@ func (rep *Reporter) sections() []section {
 			func(v *view) string { return yesNo(v.caller.Client().Options.Clustered) }}}},
 		{title: "Keyspace", lines: keyspaceLines, prepare: rep.countKeys},
 		{title: "Keysizes", lines: keysizesLines, costly: true},
+		{title: "History", lines: rep.History.lines, costly: true},
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
 		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},

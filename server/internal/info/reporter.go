@@ -27,6 +27,7 @@ type Reporter struct {
 	Feed      *replicas.Hub
 	Migrator  *migrator.Migrator
 	LongWork  *LongWork
+	History   *History
 	Snapshots Snapshots
 	Port      func() int // returns the TCP port for clients, or 0
 

@@ -82,8 +82,8 @@ func cpuFields() []field {
 
 // port returns the TCP port for clients, or plain-port for a client that is connected there.
 func (v *view) port() int {
-	if v.caller.AtPlainPort() {
-		return int(v.reporter.Node.Config.Int("plain-port"))
+	if port := v.reporter.Node.Config.Int("plain-port"); port != 0 && v.caller.AtPlainPort() {
+		return int(port)
 	}
 	return v.reporter.Port()
 }

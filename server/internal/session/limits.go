@@ -127,7 +127,11 @@ func (l *outputLimit) overLimit(n int64) bool {
 
 // current returns the limit of the client's class.
 func (l *outputLimit) current() config.OutputLimit {
-	return l.node.Settings.OutputLimits.Load()[l.class()]
+	limit := l.node.Settings.OutputLimits.Load()[l.class()]
+	if most := l.conn.MaxReply; most > 0 && (limit.Hard == 0 || limit.Hard > most) {
+		limit.Hard = most
+	}
+	return limit
 }
 
 // class returns the class of the client, for its output limit. Any goroutine may call it.

@@ -3,8 +3,10 @@ package httpport
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	stdlog "log"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -35,6 +37,7 @@ type Port struct {
 	mux       *http.ServeMux
 	server    *http.Server
 	listeners *listen.Set
+	tls       func() *tls.Config
 	Metrics   *metrics.Metrics // nil without http-port
 }
 
@@ -42,16 +45,15 @@ type Port struct {
 type Options struct {
 	Setup    *setup.Options
 	Server   *server.Server
-	Local    *console.PairListener // a listener of Server, for the viewers of the console
-	Profiles http.Handler          // of /debug/pprof/; nil for none
-	Fatal    func(error)           // gets a panic of the metrics; net/http itself logs that of a handler
+	Profiles http.Handler // of /debug/pprof/; nil for none
+	Fatal    func(error)  // gets a panic of the metrics; net/http itself logs that of a handler
 	Log      *slog.Logger
 }
 
 // New returns a Port that does not listen yet. running ends when the node begins to shut down.
 func New(running context.Context, o Options) *Port {
 	c, srv, log := o.Setup.Config, o.Server, o.Log
-	h := &Port{config: c, log: log, mux: http.NewServeMux()}
+	h := &Port{config: c, log: log, mux: http.NewServeMux(), tls: server.ConsoleOf(srv).TLS}
 	h.listeners = listen.NewSetOn(o.Setup.Network, h.serve)
 	h.server = &http.Server{
 		Handler:        h.mux,
@@ -60,7 +62,7 @@ func New(running context.Context, o Options) *Port {
 		WriteTimeout:   httpWriteTimeout,
 		IdleTimeout:    httpIdleTimeout,
 		ConnState:      (&connectionLimit{limit: httpConnections}).track,
-		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
+		ErrorLog:       stdlog.New(errorLog{log}, "", 0),
 	}
 	h.mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
 	h.mux.Handle("GET /readyz", readyHandler(running, srv))
@@ -69,17 +71,24 @@ func New(running context.Context, o Options) *Port {
 		h.Metrics = metrics.New(srv, o.Setup.Version, log)
 		h.Metrics.Fatal = o.Fatal
 		h.mux.Handle("GET /metrics", h.Metrics.Handler())
+		h.mux.Handle("/", newConsole(c, srv))
 	}
 	if o.Profiles != nil {
 		h.mux.Handle("GET /debug/pprof/", pprofHandler(c, o.Profiles))
 	}
-	h.mux.Handle("/", console.New(console.Options{
-		Dial:          o.Local.Dial,
+	return h
+}
+
+// newConsole connects a console to the server, which closes the listeners when it ends.
+func newConsole(c *config.Config, srv *server.Server) http.Handler {
+	backend, views := server.ConsoleOf(srv), console.NewPairListener()
+	backend.Serve(views, 0)
+	return console.New(console.Options{
+		Dial:          views.Dial,
 		Mode:          func() string { return c.Get("http-console") },
 		HasNoPassword: srv.HasNoPassword,
 		HasPlainPort:  func() bool { return c.Int("port") != 0 },
-	}))
-	return h
+	})
 }
 
 // Files returns how many open files the connections to the HTTP port may use.
@@ -95,14 +104,21 @@ func (h *Port) Listen() error {
 	if err := h.listeners.Open(listen.OnPort(h.config, "http-port"), 0); err != nil {
 		return fmt.Errorf("HTTP port: %w%s", err, config.Advice(err, "--http-port"))
 	}
+	scheme := "http://"
+	if h.config.Bool("http-tls") {
+		scheme = "https://"
+	}
 	if addrs := h.listeners.Addrs(); len(addrs) > 0 {
-		h.log.Info("the HTTP port is open", "url", "http://"+addrs[0].String()+"/")
+		h.log.Info("the HTTP port is open", "url", scheme+addrs[0].String()+"/")
 	}
 	return nil
 }
 
 // serve serves a listener until Close.
 func (h *Port) serve(l listen.Listener) {
+	if h.config.Bool("http-tls") {
+		l.Listener = withTLS(l.Listener, h.tls)
+	}
 	if err := h.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		h.log.Error("the HTTP port accepts no more connections; restart the node to open it again", "address", l.Address, "error", err)
 	}

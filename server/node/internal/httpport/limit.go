@@ -29,7 +29,7 @@ func (l *connectionLimit) track(conn net.Conn, state http.ConnState) {
 		return
 	}
 	if l.open = append(l.open, conn); len(l.open) > l.limit {
-		_ = l.open[0].Close()
+		closeNow(l.open[0])
 		l.open = slices.Delete(l.open, 0, 1)
 	}
 }

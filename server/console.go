@@ -1,0 +1,48 @@
+package server
+
+import (
+	"crypto/tls"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/listen"
+)
+
+// Console is what a web console needs of a server, besides the commands of clients. Any goroutine may call its methods.
+type Console struct{ server *Server }
+
+// ConsoleOf returns the Console of a server.
+func ConsoleOf(s *Server) Console { return Console{s} }
+
+// Serve is like Server.Serve, but the clients are never in cluster mode, so they reach the keys of all groups. A client whose replies
+// reach maxReply bytes is disconnected. With 0, only client-output-buffer-limit applies.
+func (c Console) Serve(l net.Listener, maxReply int64) {
+	c.server.listeners.Add(listen.Listener{Listener: l, Endpoint: listen.Endpoint{Plain: true, MaxReply: maxReply}})
+}
+
+// TLS returns the present configuration for HTTPS. It is nil without http-tls, and before Server.Listen.
+func (c Console) TLS() *tls.Config {
+	if now := c.server.tls.Load(); now != nil {
+		return now.HTTP
+	}
+	return nil
+}
+
+// NoteCommit records for INFO history how long an entry of the log has taken from its proposal until it was applied. It does not block.
+func (c Console) NoteCommit(took time.Duration) { c.server.families.info.History.Own.NoteCommit(took) }
+
+// Find returns the command that a request would run, with regard to rename-command. It returns the container if the subcommand is
+// missing or unknown, and nil for an unknown command.
+func (c Console) Find(args [][]byte) *command.Spec {
+	spec, _ := c.server.node.Commands.Specs.Lookup(c.server.node.Renames().Translate(args))
+	return spec
+}
+
+// Commands returns the commands that clients can call by their real names.
+func (c Console) Commands() []*command.Spec {
+	return slices.DeleteFunc(slices.Clone(c.server.node.Commands.Specs.Public()), func(spec *command.Spec) bool {
+		return c.Find([][]byte{[]byte(spec.Name)}) != spec
+	})
+}

@@ -1,0 +1,116 @@
+// Package history keeps the figures of a node's last hour, for INFO history and the charts of the console.
+//
+// Time is divided into steps, and a [Ring] has one [Point] for each. The server's periodic work adds them, so the package has no timer.
+// Points carry no time: a list of them always ends now. So the lists of several nodes line up even if their clocks differ.
+package history
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// Step is the time that a Point covers.
+	Step = 5 * time.Second
+	// Length is the number of points that are kept.
+	Length = int(time.Hour / Step)
+	// Unknown is the value of a figure that was not measured.
+	Unknown = -1
+)
+
+// A Point has the figures of one step, in the order of Names. Nodes exchange points, so new figures go to the end.
+type Point [figures]int64
+
+// The indexes of a Point. The figures before SlowestCommit are sums over the step.
+const (
+	Reads           = iota // commands of this node's clients that read data
+	Writes                 // commands of this node's clients that may change data
+	ExecutionMicros        // execution time of both
+	Commits                // entries that this node has proposed and applied, as a leader
+	CommitMicros           // time from proposal to application, of all these entries
+	SlowestCommit          // the longest of these times, in µs
+	Memory                 // used_memory
+	Clients                // connections
+	Lag                    // entries by which the slowest follower is behind, in the groups that this node leads
+	figures
+)
+
+// Names returns the names of the figures in INFO.
+func Names() [figures]string {
+	return [...]string{"reads", "writes", "execution_usec", "commits", "commit_usec", "commit_max_usec", "memory", "clients", "lag"}
+}
+
+// A Ring has the newest points of this node. The zero value is empty. Any goroutine may call its methods, but only one may call Advance.
+type Ring struct {
+	commits, commitMicros, slowestCommit atomic.Int64
+
+	mu     sync.Mutex
+	points [Length]Point
+	added  int       // the number of points so far
+	end    time.Time // of the newest point; zero before the first Advance
+	totals Point     // as measured at end
+}
+
+// NoteCommit counts an entry of the log. It does not block.
+func (r *Ring) NoteCommit(took time.Duration) {
+	micros := took.Microseconds()
+	r.commits.Add(1)
+	r.commitMicros.Add(micros)
+	for old := r.slowestCommit.Load(); micros > old && !r.slowestCommit.CompareAndSwap(old, micros); {
+		old = r.slowestCommit.Load()
+	}
+}
+
+// Advance adds a point for each step that has ended. It calls measure only then. measure returns the present figures, with sums as totals
+// since any earlier time; the Ring fills in those about commits. After a stall, the steps that were missed share the sums.
+func (r *Ring) Advance(now time.Time, measure func() Point) {
+	if now.Sub(r.end) < Step {
+		return
+	}
+	totals := measure()
+	totals[Commits], totals[CommitMicros], totals[SlowestCommit] = r.commits.Load(), r.commitMicros.Load(), r.slowestCommit.Swap(0)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.end.IsZero() {
+		// The steps of all nodes end together. Unlike Truncate, Add keeps the monotonic clock.
+		r.end, r.totals = now.Add(now.Truncate(Step).Sub(now)), totals
+		return
+	}
+	steps, p := now.Sub(r.end)/Step, totals
+	for i := range SlowestCommit {
+		if totals[i] >= r.totals[i] { // otherwise CONFIG RESETSTAT has set the total back
+			p[i] -= r.totals[i]
+		}
+		p[i] /= int64(steps)
+	}
+	for range min(int(steps), Length) {
+		r.points[r.added%Length] = p
+		r.added++
+	}
+	r.end, r.totals = r.end.Add(steps*Step), totals
+}
+
+// Points returns the points up to now, the oldest first.
+func (r *Ring) Points(now time.Time) []Point {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := r.added % Length
+	list := slices.Concat(r.points[next:min(r.added, Length)], r.points[:next])
+	return aged(list, now.Sub(r.end)-Step/2) // Advance may be a little late
+}
+
+// aged returns points as they are after a time without measurements.
+func aged(points []Point, passed time.Duration) []Point {
+	missed := int(max(0, passed) / Step)
+	if missed >= Length || len(points) == 0 {
+		return nil
+	}
+	var unknown Point
+	for i := range unknown {
+		unknown[i] = Unknown
+	}
+	points = slices.Concat(points, slices.Repeat([]Point{unknown}, missed))
+	return points[max(0, len(points)-Length):]
+}

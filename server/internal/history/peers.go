@@ -1,0 +1,50 @@
+package history
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Encode returns points in the form in which a node sends them to another.
+func Encode(points []Point) ([]byte, error) { return json.Marshal(points) }
+
+// Peers has the points that other nodes have sent last. So the past of a node can be shown after it has failed. The zero value is empty.
+// Any goroutine may call the methods.
+type Peers struct {
+	mu   sync.Mutex
+	byID map[string]received
+}
+
+type received struct {
+	points []Point
+	at     time.Time
+}
+
+// Store records what Encode has returned at a node. After an error, the node's earlier points stay. So do those from before its restart.
+func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
+	var points []Point
+	if err := json.Unmarshal(encoded, &points); err != nil {
+		return err
+	}
+	earlier := p.Points(id, now)
+	points = slices.Concat(earlier[:max(0, len(earlier)-len(points))], points)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byID == nil {
+		p.byID = map[string]received{}
+	}
+	maps.DeleteFunc(p.byID, func(_ string, r received) bool { return now.Sub(r.at) > time.Duration(Length)*Step })
+	p.byID[id] = received{points, now}
+	return nil
+}
+
+// Points returns the points of a node up to now, the oldest first. Those since its last answer are Unknown.
+func (p *Peers) Points(id string, now time.Time) []Point {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.byID[id]
+	return aged(r.points, now.Truncate(Step).Sub(r.at.Truncate(Step)))
+}

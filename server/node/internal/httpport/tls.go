@@ -1,0 +1,34 @@
+package httpport
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"strings"
+)
+
+// withTLS returns a listener for HTTPS. Each handshake gets the present configuration, so that certificates can be renewed.
+func withTLS(l net.Listener, present func() *tls.Config) net.Listener {
+	return tls.NewListener(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return present(), nil }})
+}
+
+// closeNow closes a connection without TLS's last message, which might wait for the client.
+func closeNow(conn net.Conn) {
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn()
+	}
+	_ = conn.Close()
+}
+
+// errorLog logs the lines of net/http. Failed handshakes are no warnings, since every TCP health check causes one.
+type errorLog struct{ log *slog.Logger }
+
+func (e errorLog) Write(line []byte) (int, error) {
+	text, level := strings.TrimSpace(string(line)), slog.LevelWarn
+	if strings.Contains(text, "TLS handshake error") {
+		level = slog.LevelDebug
+	}
+	e.log.Log(context.Background(), level, text)
+	return len(line), nil
+}
