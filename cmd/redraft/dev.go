@@ -21,7 +21,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
-	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // devNodesMost is the largest number of nodes that dev starts.
@@ -106,39 +105,8 @@ func (d *devCluster) run(nodeArgs []string) error {
 		children = append(children, c)
 		out.line("dev", c.line)
 	}
-	if d.spread {
-		go devSpread(ctx, d.port, d.nodes, out)
-	}
+	go d.announce(ctx, children[0].cmd.Args[1:], out)
 	return superviseChildren(ctx, children, out)
-}
-
-// devSpread sends RAFT SPREAD when all nodes are ready. port is that of the first one.
-func devSpread(ctx context.Context, port, nodes int, out *prefixed) {
-	send := func(port int, words ...string) error {
-		ctx, cancel := context.WithTimeout(ctx, time.Minute)
-		defer cancel()
-		c, err := client.Dial(ctx, nil, "127.0.0.1:"+strconv.Itoa(port), nil)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = c.Close() }()
-		_, err = c.Do(words...)
-		return err
-	}
-	for i := range nodes {
-		for send(port+i, "RAFT", "READY") != nil {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(devPause):
-			}
-		}
-	}
-	if err := send(port, "RAFT", "SPREAD"); err != nil {
-		out.line("dev", "RAFT SPREAD has failed, so send it yourself: "+err.Error())
-		return
-	}
-	out.line("dev", "the slots are being spread: RAFT GROUPS shows where they are")
 }
 
 // devFlags returns the flags of node number i, which starts at 0.
@@ -256,12 +224,21 @@ func stopChildren(children []*child) {
 
 // prefixed writes lines from several sources, each with the name of its source in front.
 type prefixed struct {
-	mu sync.Mutex
-	to io.Writer
+	mu   sync.Mutex
+	to   io.Writer
+	last time.Time // of the last line
 }
 
 func (p *prefixed) line(name, text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, _ = fmt.Fprintf(p.to, "%-5s | %s\n", name, text)
+	p.last = time.Now()
+}
+
+// quietFor returns the time since the last line.
+func (p *prefixed) quietFor() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.last)
 }

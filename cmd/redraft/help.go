@@ -2,106 +2,82 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
-
-	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
-	"github.com/redraftdb/redraft/fsm/parameter"
-	"github.com/redraftdb/redraft/server/config"
 )
 
+// Texts that the help and the man page share.
+const (
+	programSummary  = "a replicated database with the protocol of Redis"
+	nodeUsage       = "[file] [flags]"
+	subcommandUsage = "SUBCOMMAND [flags]"
+	nodeHelp        = "Without a subcommand, redraft runs a node. The file has the syntax of redis.conf, and flags override it. " +
+		"The first node creates the cluster. Start every other one with --join HOST:PORT, the address of a member."
+	parametersHelp = "A node takes each parameter as a flag, or as a line of its file without the dashes."
+)
+
+// parametersTopic is the argument of help that lists all parameters.
+const parametersTopic = "parameters"
+
 func helpCommand() cli.Command {
-	return cli.Command{Name: "help", Usage: "[SUBCOMMAND]", MaxArgs: cli.AnyArgs, Summary: "print this help, or that of a subcommand",
-		Define: cli.NoFlags(printHelp)}
+	return cli.Command{
+		Name: "help", Usage: "[SUBCOMMAND | PARAMETER | " + parametersTopic + "]", MaxArgs: cli.AnyArgs,
+		Summary: "print help about a subcommand or a parameter",
+		Define:  cli.NoFlags(printHelp), PassOn: cmdline.Flags, // so that a parameter may have its dashes
+	}
 }
 
-// printHelp prints the help of the subcommand that args name, or else the whole help.
+// helpTopics returns the arguments that help takes.
+func helpTopics() []string {
+	return slices.Concat(cli.Names(cli.All(subcommands())), []string{parametersTopic}, cmdline.Names())
+}
+
+// printHelp prints the help about the topic in args.
 func printHelp(args []string) error {
-	if c, ok := cli.Find(cli.All(subcommands()), strings.Join(args, " ")); ok {
-		fmt.Print(c.Help())
-		return nil
+	text, err := helpAbout(strings.Join(args, " "))
+	if err == nil {
+		_, err = fmt.Print(text)
 	}
-	fmt.Print(helpText())
-	return nil
+	return err
 }
 
-const helpWidth = 100 // columns
-
-// helpText describes the command line, with all parameters.
-func helpText() string {
-	w := new(strings.Builder)
-	w.WriteString(`redraft is a replicated database with the protocol of Redis.
-
-  redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
-`)
-	wrap(w, 8, "The first node creates the cluster. Start every other one with --join HOST:PORT, the address of a member.")
-	for _, s := range subcommands() {
-		fmt.Fprintf(w, "  redraft %s\n", strings.TrimSpace(s.Name+" "+s.Usage))
-		wrap(w, 8, s.Summary)
-	}
-	fmt.Fprintln(w, "\nFlags:")
-	flags := cmdline.Flags()
-	for _, name := range []string{"help", "version", "check-config", "restore", "restore-skip-unsupported"} {
-		value, usage := pflag.UnquoteUsage(flags.Lookup(name))
-		fmt.Fprintln(w, strings.TrimRight("  --"+name+" "+value, " "))
-		wrap(w, 8, usage)
-	}
-	fmt.Fprintln(w, "\nParameters, as flags or as lines of the file without the dashes:")
-	group := ""
-	for _, p := range config.Parameters() {
-		if p.Group != group {
-			group = p.Group
-			fmt.Fprintf(w, "\n%s\n", group)
+// helpAbout returns the help about a topic, or the short help for an empty one.
+func helpAbout(topic string) (string, error) {
+	switch topic {
+	case "":
+		return shortHelp(), nil
+	case parametersTopic:
+		text := parametersHelp + "\n"
+		for _, group := range cmdline.ParameterHelp() {
+			text += group.String()
 		}
-		printParameter(w, p)
+		return text + cmdline.FlagHelp().String(), nil
 	}
-	return w.String()
+	if c, ok := cli.Find(cli.All(subcommands()), topic); ok {
+		return c.Help(), nil
+	}
+	name := strings.TrimPrefix(topic, "--")
+	if item, ok := cmdline.Describe(name); ok {
+		return item.Term + "\n" + cli.Wrap("    ", item.Text), nil
+	}
+	return "", fmt.Errorf("%q is neither a subcommand nor a parameter; %s", cli.Redact(topic),
+		cli.Suggest(name, helpTopics(), "`redraft help` and `redraft help parameters` list them"))
 }
 
-// printParameter writes the name, the value, the meaning and the default of a parameter.
-func printParameter(w *strings.Builder, p *parameter.Spec) {
-	if p.Accepted != nil && p.Derive == nil {
-		fmt.Fprintf(w, "  --%s %s\n", p.Name, strings.Join(p.Accepted, "|"))
-		wrap(w, 8, p.Help)
-		return
+// shortHelp is the output of --help. It has to fit on two screens.
+func shortHelp() string {
+	common := cli.Section{Title: "Common flags of a node"}
+	for _, name := range []string{"port", "bind", "dir", "join", "cluster-secret", "requirepass", "http-port", "restore", "check-config"} {
+		item, _ := cmdline.Describe(name)
+		common.Items = append(common.Items, item.Brief())
 	}
-	usage, help := p.Usage, p.Help
-	switch {
-	case p.Kind == parameter.Bool:
-		usage = "yes|no"
-	case p.Kind == parameter.Enum:
-		usage = strings.Join(p.Values, "|")
-		if len(usage) > helpWidth-len(p.Name) {
-			usage, help = "word", help+": "+strings.Join(p.Values, ", ")
-		}
-	case usage == "" && p.Kind == parameter.Memory:
-		usage = "bytes"
-	case usage == "" && p.Kind == parameter.Int:
-		usage = "number"
-	case usage == "":
-		usage = "text"
-	}
-	fmt.Fprintf(w, "  --%s %s\n", p.Name, usage)
-	if p.Default != "" {
-		help += " (default " + p.Default + ")"
-	}
-	if other := p.Aliases; len(other) > 0 {
-		help += " (also " + strings.Join(other, ", ") + ")"
-	}
-	wrap(w, 8, help)
-}
-
-// wrap writes text in lines of at most helpWidth columns, indented.
-func wrap(w *strings.Builder, indent int, text string) {
-	line := strings.Repeat(" ", indent-1)
-	for _, word := range strings.Fields(text) {
-		if len(line)+1+len(word) > helpWidth {
-			fmt.Fprintln(w, line)
-			line = strings.Repeat(" ", indent-1)
-		}
-		line += " " + word
-	}
-	fmt.Fprintln(w, line)
+	more := cli.Section{Title: "More help", Items: []cli.Item{
+		{Term: "redraft help NAME", Text: "one subcommand or parameter"},
+		{Term: "redraft help " + parametersTopic, Text: "all flags of a node, and the directives of its file"},
+	}}
+	return fmt.Sprintf("redraft is %s.\n\nUsage: redraft %s\n       redraft %s\n\n%s%s%s%s", programSummary, nodeUsage, subcommandUsage,
+		cli.Wrap("", nodeHelp), cli.Section{Title: "Subcommands", Items: cli.Summaries(subcommands())}, common, more)
 }

@@ -3,31 +3,69 @@ package main
 import (
 	"strings"
 	"testing"
+	"unicode/utf8"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// TestHelp: the help text must have every subcommand, every flag and every group of flags.
+// TestHelp: the short help must name every subcommand, and no help may be wider than cli.Width.
 func TestHelp(t *testing.T) {
-	text := helpText()
-	for _, s := range subcommands() {
-		if !strings.Contains(text, "  redraft "+s.Name) {
-			t.Errorf("the help text lacks the subcommand %s", s.Name)
+	text := shortHelp()
+	if n := strings.Count(text, "\n"); n > 50 {
+		t.Errorf("the short help has %d lines, which is more than two screens", n)
+	}
+	for _, name := range append(cli.Names(subcommands()), "--join", "redraft help parameters") {
+		if !strings.Contains(text, "\n  "+name+" ") {
+			t.Errorf("the short help lacks %s", name)
 		}
 	}
+	for _, topic := range append(helpTopics(), "", "--port") {
+		text, err := helpAbout(topic)
+		if err != nil || !strings.Contains(text, strings.TrimSuffix(topic, "s")) {
+			t.Errorf("help %s: %v\n%s", topic, err, text)
+		}
+		for _, line := range strings.Split(text, "\n") {
+			if utf8.RuneCountInString(line) > cli.Width {
+				t.Errorf("a line of help %s is too long: %s", topic, line)
+			}
+		}
+	}
+}
+
+// TestAllIsDescribed: the long help and the man page must have every parameter, and the man page every subcommand.
+func TestAllIsDescribed(t *testing.T) {
+	text, _ := printed(t, "help", "parameters")
+	man := strings.ReplaceAll(manPage(), `\-`, "-")
 	for _, p := range config.Parameters() {
-		if strings.Count(text, "\n  --"+p.Name+" ") != 1 {
-			t.Errorf("the help text does not have --%s exactly once", p.Name)
+		if strings.Count(text, "\n  --"+p.Name+" ") != 1 || strings.Count(text, "\n"+p.Group+":\n") != 1 {
+			t.Errorf("the help does not have --%s and its group exactly once", p.Name)
+		}
+		if !strings.Contains(man, "\n.B --"+p.Name+" ") {
+			t.Errorf("the man page lacks --%s", p.Name)
 		}
 	}
-	for _, p := range config.Parameters() {
-		if strings.Count(text, "\n"+p.Group+"\n") != 1 {
-			t.Errorf("the help text does not have the group %q exactly once", p.Group)
+	for _, c := range cli.All(subcommands()) {
+		if !strings.Contains(man, "\n.B redraft "+c.Name+"\n") {
+			t.Errorf("the man page lacks %s", c.Name)
 		}
 	}
-	for _, line := range strings.Split(text, "\n") {
-		if len(line) > helpWidth+10 {
-			t.Errorf("a line of the help text is too long: %s", line)
+}
+
+func TestCompletion(t *testing.T) {
+	for line, want := range map[string]string{
+		"pi": "ping", "redraft.c": ":paths", "a.conf --maxcl": "--maxclients", "--dir ": ":paths", "--daemonize ": "yes no",
+		"--loglevel=w": "warning", "ping --re": "--ready", "ping --cacert ": ":paths", "ping -p ": "", "help param": "parameters",
+		"help pin": "ping", "completion ": "bash zsh fish", "completion -": "--help", "restore --maxcl": "--maxclients",
+		"dev --maxcl": "", "dev -- --maxcl": "--maxclients",
+	} {
+		text, _ := printed(t, strings.Split("completion --candidates -- "+line, " ")...)
+		var got []string
+		for candidate := range strings.Lines(text) {
+			got = append(got, strings.Fields(candidate)[0])
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q is completed to %q, want %q", line, got, want)
 		}
 	}
 }

@@ -34,16 +34,6 @@ func main() {
 	os.Exit(status)
 }
 
-// dispatch runs a subcommand, or a node if args do not start with one.
-func dispatch(args []string) error {
-	if len(args) > 0 {
-		if sub, ok := cli.Find(subcommands(), args[0]); ok {
-			return sub.Execute(args[1:], os.Stdout)
-		}
-	}
-	return serve(args)
-}
-
 // serve executes a command line without a subcommand.
 func serve(args []string) error {
 	line, err := cmdline.Parse(args, os.Getenv)
@@ -54,8 +44,7 @@ func serve(args []string) error {
 	case err != nil:
 		return err
 	case line.Help:
-		fmt.Print(helpText())
-		return nil
+		return printHelp(nil)
 	case line.Version:
 		return printVersion(nil)
 	case line.Check:

@@ -23,6 +23,8 @@ func subcommands() []cli.Command {
 
 		// The program itself.
 		versionCommand(),
+		completionCommand(),
+		manCommand(),
 		helpCommand(),
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -19,18 +20,22 @@ import (
 var ErrNotText = errors.New("it is not a configuration file")
 
 var (
-	errQuotes  = errors.New("Unbalanced quotes in configuration line")
-	errUnknown = fmt.Errorf("%w; `redraft --help` lists the directives under \"Parameters\"; what is under \"Flags\" is for the command line only",
-		ErrUnknownParameter)
-	errUnknownFlag = errors.New("there is no such flag; `redraft --help` lists the flags")
+	errQuotes      = errors.New("Unbalanced quotes in configuration line")
+	errUnknownFlag = errors.New("there is no such flag")
 )
 
 // maxFileBytes limits the size of one configuration file.
 const maxFileBytes = 64 << 20
 
+// maxSuggestions limits the directives that may get a suggestion. Finding one is slow, and a wrong file may have millions of lines.
+const maxSuggestions = 1000
+
 // Reader sets the parameters of a Config from a file and from flags, and remembers each directive. It goes on after a mistake, so
 // that Classify can name all of them. One goroutine uses it, before the server runs.
 type Reader struct {
+	// Suggest, if not nil, returns advice about an unknown name, or "". The name of a flag has its dashes.
+	Suggest func(name string) string
+
 	config     *Config
 	directives []*Directive
 	seen       map[string]bool // the parameters that were set so far; Flags clears it
@@ -100,11 +105,22 @@ func (r *Reader) readLine(source, line string) {
 		d.markInvalid(errQuotes)
 		return
 	}
-	if d.Parameter, ok = r.config.Lookup(words[0]); !ok || len(words) < 2 {
-		d.markInvalid(errUnknown)
-		return
+	switch d.Parameter, ok = r.config.Lookup(words[0]); {
+	case !ok:
+		r.markUnknown(d, ErrUnknownParameter, "`redraft help parameters` lists the directives")
+	case len(words) < 2:
+		d.markInvalid(fmt.Errorf("%w; it needs a value", ErrUnknownParameter))
+	default:
+		r.set(d, words[1:])
 	}
-	r.set(d, words[1:])
+}
+
+// markUnknown marks a directive whose name is unknown. advice follows the error, unless Suggest has something better.
+func (r *Reader) markUnknown(d *Directive, err error, advice string) {
+	if r.Suggest != nil && len(r.directives) <= maxSuggestions {
+		advice = cmp.Or(r.Suggest(d.Name), advice)
+	}
+	d.markInvalid(fmt.Errorf("%w; %s", err, advice))
 }
 
 // Flag is a flag of the command line.
@@ -122,7 +138,7 @@ func (r *Reader) Flags(flags []Flag) {
 		r.directives = append(r.directives, d)
 		switch {
 		case d.Parameter == nil:
-			d.markInvalid(errUnknownFlag)
+			r.markUnknown(d, errUnknownFlag, "`redraft --help` lists the common flags, and `redraft help parameters` all")
 		case d.Parameter.Line != nil:
 			r.set(d, flagWords(f.Value))
 		default:

@@ -34,7 +34,8 @@ type Command struct {
 	Words   []string // shells complete the arguments from this list
 
 	// Define declares the flags, and returns the function that runs when they are parsed. It does nothing else, because help calls it too.
-	// A word in backquotes in the text of a flag names its value. Shells complete `file`, `directory` and `path` as paths.
+	// A word in backquotes in the text of a flag names its value. Shells complete `file`, `directory` and `path` as paths, and
+	// `a|b` as choices.
 	Define func(*pflag.FlagSet) Run
 	// PassOn, if not nil, returns more flags, which the command parses itself. Run then gets all arguments except the flags of Define.
 	PassOn func() *pflag.FlagSet

@@ -18,6 +18,14 @@ const termWidthMost = 26
 // Item is a term with its explanation: a command, a flag or a parameter.
 type Item struct{ Term, Text string }
 
+// Brief returns the item with only the first clause of its text.
+func (i Item) Brief() Item {
+	for _, end := range []string{"; ", ": ", ". "} {
+		i.Text, _, _ = strings.Cut(i.Text, end)
+	}
+	return i
+}
+
 // Section is a part of help or of the man page.
 type Section struct {
 	Title string
@@ -72,12 +80,15 @@ func Wrap(prefix, text string) string {
 
 // Help returns the help of c.
 func (c Command) Help() string {
-	own, shared := c.flagSections()
-	text := Wrap(program+" ", c.Name+" "+c.Usage) + Wrap("    ", c.Summary)
-	if c.Details != "" {
-		text += "\n" + Wrap("", c.Details)
-	}
+	own, shared := c.FlagSections()
+	text := Wrap(program+" ", c.Name+" "+c.Usage) + "\n" + Wrap("", c.Description())
 	return text + Section{Title: "Subcommands", Items: Summaries(c.Sub)}.String() + own.String() + shared.String()
+}
+
+// Description returns the summary as a sentence, and the details.
+func (c Command) Description() string {
+	_, first := utf8.DecodeRuneInString(c.Summary)
+	return strings.TrimSpace(strings.ToUpper(c.Summary[:first]) + c.Summary[first:] + ". " + c.Details)
 }
 
 // Summaries returns the names and summaries of commands.
@@ -101,8 +112,8 @@ func AddShared(flags, shared *pflag.FlagSet) {
 	})
 }
 
-// flagSections describes the flags that only c has, and those of AddShared.
-func (c Command) flagSections() (own, shared Section) {
+// FlagSections describes the flags that only c has, and those of AddShared.
+func (c Command) FlagSections() (own, shared Section) {
 	own.Title = "Flags"
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		switch title := f.Annotations[sharedAnnotation]; {
@@ -114,6 +125,17 @@ func (c Command) flagSections() (own, shared Section) {
 		}
 	})
 	return own, shared
+}
+
+// SharedFlags describes each set of AddShared that commands or those below them have.
+func SharedFlags(commands []Command) (sets []Section) {
+	for _, c := range All(commands) {
+		_, shared := c.FlagSections()
+		if shared.Title != "" && !slices.ContainsFunc(sets, func(s Section) bool { return s.Title == shared.Title }) {
+			sets = append(sets, shared)
+		}
+	}
+	return sets
 }
 
 // FlagItem describes a flag, with its default.

@@ -15,8 +15,11 @@ func (c Command) parse(flags *pflag.FlagSet, args []string) ([]string, error) {
 	if c.PassOn != nil {
 		args, passed = splitArgs(flags, c.PassOn(), args)
 	}
+	if err := CheckDashes(flags, args); err != nil {
+		return nil, err
+	}
 	if err := flags.Parse(args); err != nil {
-		return nil, c.explain(err, flags, args)
+		return nil, Explain(err, flags, args, c.seeHelp())
 	}
 	if c.MaxArgs != AnyArgs && flags.NArg() > c.MaxArgs {
 		return nil, fmt.Errorf("unexpected argument %q; %s", Redact(flags.Arg(c.MaxArgs)), c.seeHelp())
@@ -28,13 +31,28 @@ func (c Command) seeHelp() string {
 	return fmt.Sprintf("`%s %s --help` lists the flags", program, c.Name)
 }
 
-// explain rewords an error of pflag. The result never has the value of a flag, which may be a password in the wrong place.
-func (c Command) explain(err error, flags *pflag.FlagSet, args []string) error {
+// CheckDashes refuses a long flag with one dash. pflag would read -help as -h with the host "elp".
+func CheckDashes(flags *pflag.FlagSet, args []string) error {
+	names := FlagNames(flags)
+	for i, arg := range args {
+		if arg == "--" {
+			break
+		}
+		if name, _, _ := strings.Cut(arg, "="); slices.Contains(names, "-"+name) && awaitsValue(flags, args[:i]) == nil {
+			return fmt.Errorf("unknown flag: %s; did you mean -%[1]s?", name)
+		}
+	}
+	return nil
+}
+
+// Explain rewords an error of pflag. The result never has the value of a flag, which may be a password in the wrong place.
+// advice ends the errors that have no better one.
+func Explain(err error, flags *pflag.FlagSet, args []string, advice string) error {
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		if args[len(args)-1] == "-h" {
 			return pflag.ErrHelp
 		}
-		return fmt.Errorf("--%s needs a value; %s", missing.GetFlag().Name, c.seeHelp())
+		return fmt.Errorf("--%s needs a value; %s", missing.GetFlag().Name, advice)
 	}
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		return fmt.Errorf("invalid value for --%s: %s", invalid.GetFlag().Name, wanted(invalid))
@@ -45,14 +63,14 @@ func (c Command) explain(err error, flags *pflag.FlagSet, args []string) error {
 		if letters := unknown.GetSpecifiedShortnames(); letters != "" { // perhaps a long flag with one dash
 			name, typed = name[1:], "--"+letters
 		}
-		return fmt.Errorf("unknown flag: %s; %s", name, Suggest(typed, FlagNames(flags), c.seeHelp()))
+		return fmt.Errorf("unknown flag: %s; %s", name, Suggest(typed, FlagNames(flags), advice))
 	}
 	switch {
 	case !errors.Is(err, pflag.ErrHelp):
-		return errors.New("a flag is malformed; " + c.seeHelp())
+		return errors.New("a flag is malformed; " + advice)
 	case !slices.Contains(args, "--help") && args[len(args)-1] != "-h":
 		// Help would exit with status 0, which a script takes for success.
-		return errors.New("-h does not name a host here; " + c.seeHelp())
+		return errors.New("-h does not name a host here; " + advice)
 	}
 	return err
 }

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/node"
@@ -45,7 +47,7 @@ type parameterFlag struct {
 func (f *parameterFlag) String() string { return f.Default }
 
 // Type returns the word for the value in help.
-func (f *parameterFlag) Type() string { return f.Usage }
+func (f *parameterFlag) Type() string { return valueName(f.Spec) }
 
 // Set keeps a value. It is checked later, together with all others.
 func (f *parameterFlag) Set(value string) error {
@@ -70,7 +72,7 @@ func newFlags(l *Line) *pflag.FlagSet {
 		"when a cluster is created from a file, leave out and count what cannot be loaded: keys of modules, and commands of an AOF that fail")
 	for _, p := range l.Node.Config.Parameters() {
 		for _, name := range p.Names() {
-			flags.Var(&parameterFlag{p, name, &l.flags}, name, p.Help)
+			flags.Var(&parameterFlag{p, name, &l.flags}, name, strings.ReplaceAll(p.Help, "`", "")) // pflag gives backquotes a meaning
 		}
 	}
 	return flags
@@ -81,20 +83,21 @@ func newFlags(l *Line) *pflag.FlagSet {
 func Parse(args []string, getenv func(string) string) (*Line, error) {
 	l := newLine()
 	flags := newFlags(l)
-	if err := flags.Parse(l.withoutUnknown(joinWords(args, l.Node.Config), flags)); err != nil {
-		return nil, fmt.Errorf("%w; `redraft --help` lists the flags", err)
+	if err := l.parseFlags(flags, args); err != nil {
+		return nil, err
 	}
 	if l.Help || l.Version {
 		return l, nil
 	}
-	if flags.NArg() > 1 {
-		return nil, fmt.Errorf("unexpected argument %q: there can be one configuration file, before the flags", flags.Arg(1))
-	}
 	reader := l.Node.Config.NewReader()
-	if flags.NArg() == 1 {
+	reader.Suggest = newSuggester(flags, l.Node.Config)
+	if flags.NArg() > 0 {
 		if err := l.load(reader, flags.Arg(0)); err != nil {
 			return nil, err
 		}
+	}
+	if flags.NArg() > 1 {
+		return nil, fmt.Errorf("unexpected argument %q: there can be one configuration file, before the flags", cli.Redact(flags.Arg(1)))
 	}
 	reader.Flags(l.flags)
 	contradiction := l.Node.Config.AdjustTimeouts()
@@ -111,6 +114,27 @@ func Parse(args []string, getenv func(string) string) (*Line, error) {
 		return again.Node.Config, nil
 	}
 	return l, nil
+}
+
+// parseFlags sets flags from args.
+func (l *Line) parseFlags(flags *pflag.FlagSet, args []string) error {
+	const advice = "a subcommand comes before its flags, and `redraft --help` lists the flags of a node"
+	known := l.withoutUnknown(joinWords(args, l.Node.Config), flags)
+	err := cli.CheckDashes(flags, known)
+	if err == nil {
+		if err = flags.Parse(known); err != nil {
+			err = cli.Explain(err, flags, known, advice)
+		}
+	}
+	if i := slices.Index(known, "-h"); err == nil && l.Help && i >= 0 && i+1 < len(known) && !strings.HasPrefix(known[i+1], "-") {
+		err = errors.New("-h does not name a host here; " + advice) // help would exit with status 0, which a script takes for success
+	}
+	if err != nil && !strings.HasPrefix(args[0], "-") {
+		if _, missing := os.Stat(args[0]); errors.Is(missing, fs.ErrNotExist) {
+			return &MissingFileError{args[0]} // the flags are probably those of a mistyped subcommand
+		}
+	}
+	return err
 }
 
 // withoutUnknown returns args without the unknown long flags and their values. It adds the names of these flags to l.flags, so that they
@@ -140,7 +164,7 @@ func (l *Line) load(reader *config.Reader, path string) error {
 	err := reader.File(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is neither a file nor a subcommand; `redraft help` lists the subcommands", path)
+		return &MissingFileError{path}
 	case errors.Is(err, config.ErrNotText) || (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof") && reader.Classify().Err() != nil:
 		return fmt.Errorf("%s is not a configuration file; to create a cluster from its data, use --restore %s", path, path)
 	case err != nil:

@@ -4,8 +4,16 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/config"
 )
+
+// MissingFileError says that the configuration file does not exist. Its name may be a mistyped subcommand.
+type MissingFileError struct{ Path string }
+
+func (e *MissingFileError) Error() string {
+	return "the configuration file " + cli.Redact(e.Path) + " does not exist"
+}
 
 // ErrorText returns what the command prints for an error: one line, or one for each mistake in the configuration.
 func ErrorText(err error) string {

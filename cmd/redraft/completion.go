@@ -1,0 +1,57 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+)
+
+func completionCommand() cli.Command {
+	return cli.Command{
+		Name: "completion", Usage: strings.Join(cli.Shells(), "|"), MaxArgs: cli.AnyArgs, Words: cli.Shells(),
+		Summary: "print the script with which a shell completes subcommands and flags",
+		Details: "To load it, put `source <(redraft completion bash)` into ~/.bashrc, `source <(redraft completion zsh)` into ~/.zshrc " +
+			"after compinit, or `redraft completion fish | source` into config.fish.",
+		Define: func(flags *pflag.FlagSet) cli.Run {
+			forScript := flags.Bool("candidates", false, "print what may replace the last argument")
+			flags.Lookup("candidates").Hidden = true
+			return func(args []string) error {
+				if *forScript && len(args) > 0 {
+					_, err := fmt.Print(complete(args[:len(args)-1], args[len(args)-1]))
+					return err
+				}
+				return printCompletionScript(args)
+			}
+		},
+	}
+}
+
+func printCompletionScript(args []string) error {
+	if len(args) != 1 {
+		return errors.New("name one shell: " + strings.Join(cli.Shells(), ", "))
+	}
+	script, err := cli.Script(args[0])
+	if err == nil {
+		_, err = os.Stdout.Write(script)
+	}
+	return err
+}
+
+// complete is cli.Command.Complete for the whole program.
+func complete(before []string, current string) string {
+	program := cli.Command{Sub: subcommands(), PassOn: cmdline.Flags, Files: true}
+	switch dashes := slices.Index(before, "--"); {
+	case len(before) > 0 && before[0] == helpCommand().Name:
+		program.Words, program.Files, before = append(cmdline.Names(), parametersTopic), false, before[1:]
+	case dashes > 0 && before[0] == devCommand().Name: // the flags of a node follow
+		program.Sub, before = nil, before[dashes+1:]
+	}
+	return program.Complete(before, current)
+}

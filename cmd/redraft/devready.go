@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+const (
+	devQuiet     = 500 * time.Millisecond // without output before dev says "ready", so that this is the last line
+	devQuietMost = 10 * time.Second       // the longest wait for that, and for the votes
+)
+
+// devClient is the client with which redraft dev talks to its nodes.
+type devClient struct {
+	first *config.Config // of the first node
+	host  string
+}
+
+// announce waits until all nodes are ready, spreads the cluster if that is wanted, and prints a command to try. args are those of the
+// first node. It returns early if ctx ends.
+func (d *devCluster) announce(ctx context.Context, args []string, out *prefixed) {
+	line, err := cmdline.Parse(args, os.Getenv)
+	if err != nil {
+		return // the node prints this error, and ends dev
+	}
+	c := devClient{first: line.Node.Config, host: devHost(line.Node.Config.Get("bind"))}
+	for i := range d.nodes {
+		devAwait(ctx, func() bool { return c.isReady(ctx, d.port+i) })
+	}
+	patience, cancel := context.WithTimeout(ctx, devQuietMost)
+	defer cancel()
+	devAwait(patience, func() bool { return !c.lacksVotes(patience, d.port, d.nodes) })
+	if d.spread && ctx.Err() == nil {
+		out.line("dev", c.spread(ctx, d.port))
+	}
+	devAwait(patience, func() bool { return out.quietFor() >= devQuiet })
+	if ctx.Err() != nil {
+		return
+	}
+	out.line("dev", "ready. Ctrl-C stops the cluster. In another terminal, try: "+c.example())
+}
+
+// devAwait returns when done is true, or when ctx ends.
+func devAwait(ctx context.Context, done func() bool) {
+	for ctx.Err() == nil && !done() {
+		time.Sleep(devPause)
+	}
+}
+
+// devHost returns a host at which a node with this value of bind listens.
+func devHost(bind string) string {
+	first, _, _ := strings.Cut(strings.TrimPrefix(bind, "-"), " ")
+	if slices.Contains([]string{"", "*", "0.0.0.0", "::", "::*"}, first) {
+		return "127.0.0.1"
+	}
+	return first
+}
+
+// isReady reports whether the node at a port can serve clients.
+func (c devClient) isReady(ctx context.Context, port int) bool {
+	_, err := c.do(ctx, port, "RAFT", "READY")
+	return err == nil
+}
+
+// lacksVotes reports whether the cluster is known to have fewer voters than nodes. Until then, it would not survive the loss of its leader.
+func (c devClient) lacksVotes(ctx context.Context, port, nodes int) bool {
+	answer, err := c.do(ctx, port, "RAFT", "MEMBERS")
+	members, _ := answer.([]any)
+	for _, m := range members {
+		if client.Field(m, "voter") == int64(1) {
+			nodes--
+		}
+	}
+	return err == nil && nodes > 0
+}
+
+// spread sends RAFT SPREAD, and describes the outcome.
+func (c devClient) spread(ctx context.Context, port int) string {
+	if _, err := c.do(ctx, port, "RAFT", "SPREAD"); err != nil {
+		return "RAFT SPREAD has failed, so send it yourself: " + err.Error()
+	}
+	return "the slots are being spread: RAFT GROUPS shows where they are"
+}
+
+// do sends a command to the node at a port.
+func (c devClient) do(ctx context.Context, port int, words ...string) (any, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	conn, err := remote.Server{Addr: net.JoinHostPort(c.host, strconv.Itoa(port))}.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.Auth(c.first.Get("requirepass")) // the cluster may have another password by now, and RAFT READY needs none
+	return conn.Do(words...)
+}
+
+// example returns a command line that writes a key.
+func (c devClient) example() string {
+	command := "redis-cli"
+	if c.host != "127.0.0.1" {
+		command += " -h " + c.host
+	}
+	if c.first.Bool("cluster-enabled") {
+		command += " -c"
+	}
+	if c.first.Get("requirepass") != "" {
+		command += " --askpass"
+	}
+	return fmt.Sprintf("%s -p %d SET greeting hello", command, c.first.Int("port"))
+}

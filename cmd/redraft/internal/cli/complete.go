@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// scripts has a script for each shell. A script knows no command and no flag: it runs `redraft completion --candidates -- WORD…`, which
+// prints the result of Complete. So all shells follow the same rules, and a saved script also fits later versions.
+//
+//go:embed shells
+var scripts embed.FS
+
+// Paths is the result of Complete that lets the shell complete a path.
+const Paths = ":paths\n"
+
+// Shells returns the names of the shells that have a script.
+func Shells() []string { return []string{"bash", "zsh", "fish"} }
+
+// Script returns the completion script for a shell.
+func Script(shell string) ([]byte, error) {
+	if !slices.Contains(Shells(), shell) {
+		return nil, fmt.Errorf("unknown shell %q; %s", shell, Suggest(shell, Shells(), "the shells are "+strings.Join(Shells(), ", ")))
+	}
+	return scripts.ReadFile("shells/" + shell)
+}
+
+// Complete returns what may replace the word current, which follows the name of c and the words before. The result is Paths, or a line for
+// each candidate. A tab and a description may follow a candidate. For --flag=value, the candidates are only the values.
+func (c Command) Complete(before []string, current string) string {
+	if len(before) > 0 {
+		if sub, ok := Find(c.Sub, before[0]); ok {
+			return sub.Complete(before[1:], current)
+		}
+	}
+	flags := c.Flags()
+	if c.PassOn != nil {
+		flags.AddFlagSet(c.PassOn())
+	}
+	if name, value, ok := strings.Cut(current, "="); ok && strings.HasPrefix(name, "--") {
+		return completeValue(flags.Lookup(name[2:]), value)
+	}
+	if f := awaitsValue(flags, before); f != nil {
+		return completeValue(f, current)
+	}
+	if strings.HasPrefix(current, "-") {
+		if slices.Contains(before, "--") {
+			return ""
+		}
+		return candidates(flagCandidates(flags), current)
+	}
+	found := ""
+	if len(before) == 0 {
+		found = candidates(append(Summaries(c.Sub), wordItems(c.Words)...), current)
+	}
+	if found == "" && c.Files {
+		return Paths
+	}
+	return found
+}
+
+// awaitsValue returns the flag at the end of words if it needs a value, and otherwise nil.
+func awaitsValue(flags *pflag.FlagSet, words []string) (f *pflag.Flag) {
+	if len(words) == 0 {
+		return nil
+	}
+	switch last := words[len(words)-1]; {
+	case last == "=": // bash makes three words of --flag=value
+		return awaitsValue(flags, words[:len(words)-1])
+	case strings.HasPrefix(last, "--"):
+		f = flags.Lookup(last[2:])
+	case len(last) == 2 && last[0] == '-':
+		f = flags.ShorthandLookup(last[1:])
+	}
+	if f == nil || f.NoOptDefVal != "" {
+		return nil
+	}
+	return f
+}
+
+// completeValue completes the value of a flag, which may be nil. The name of the value decides: it means a path, or lists choices.
+func completeValue(f *pflag.Flag, current string) string {
+	if f == nil {
+		return ""
+	}
+	switch name, _ := pflag.UnquoteUsage(f); {
+	case name == "file" || name == "directory" || name == "path":
+		return Paths
+	case strings.Contains(name, "|"):
+		return candidates(wordItems(strings.Split(name, "|")), current)
+	}
+	return ""
+}
+
+// flagCandidates returns the long flags, each with the first clause of its help.
+func flagCandidates(flags *pflag.FlagSet) []Item {
+	items := []Item{{"--help", "print help"}}
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && f.Name != "help" {
+			_, text := pflag.UnquoteUsage(f)
+			items = append(items, Item{"--" + f.Name, text}.Brief())
+		}
+	})
+	return items
+}
+
+func wordItems(words []string) (items []Item) {
+	for _, word := range words {
+		items = append(items, Item{Term: word})
+	}
+	return items
+}
+
+// candidates returns a line for each item that begins with prefix.
+func candidates(items []Item, prefix string) string {
+	var b strings.Builder
+	for _, item := range items {
+		if item.Term != "" && strings.HasPrefix(item.Term, prefix) {
+			b.WriteString(strings.TrimSpace(item.Term+"\t"+item.Text) + "\n")
+		}
+	}
+	return b.String()
+}
