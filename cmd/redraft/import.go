@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -43,10 +44,18 @@ func newTransferFlags(flags *pflag.FlagSet, sourceFlag string) *transferFlags {
 	return f
 }
 
-func (f *transferFlags) options() (o transfer.Options, err error) {
-	if o.Source, err = transfer.ParseURL(f.source); err != nil {
-		return o, fmt.Errorf("--%s: %w", f.sourceFlag, err)
+// options returns the options for a source that is a server.
+func (f *transferFlags) options() (transfer.Options, error) {
+	source, err := transfer.ParseURL(f.source)
+	if err != nil {
+		return transfer.Options{}, fmt.Errorf("--%s: %w", f.sourceFlag, err)
 	}
+	return f.optionsWith(source)
+}
+
+// optionsWith returns the options for a source, which is zero for files.
+func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Options, err error) {
+	o.Source = source
 	if o.Target, err = f.target.Target(o.Source, targetPasswordVariable); err != nil {
 		return o, err
 	}
@@ -61,32 +70,121 @@ const targetHelp = "The connection flags name a node of redraft, whose password 
 
 func importCommand() cli.Command {
 	return cli.Command{
-		Name: "import", Usage: "--from redis://host:port [-h HOST] [-p PORT] [--follow] [--overwrite]",
-		Summary: "copy the data of another server into a cluster",
-		Details: "It copies all keys and function libraries of a running server, a managed service or a Redis Cluster. " + targetHelp,
-		Define:  defineImport,
+		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE… | --from redis://host:port [--follow] [--overwrite]",
+		Summary: "copy the data of another server or of RDB files into a cluster",
+		Details: "It copies the keys and function libraries of a running server, a managed service or a Redis Cluster, or those in RDB files " +
+			"of redraft, Redis or Valkey. The cluster must be empty, unless --keep-existing or --overwrite is given. " + targetHelp,
+		MaxArgs: cli.AnyArgs, Files: true, Define: defineImport,
 	}
+}
+
+// importFlags are the flags of import.
+type importFlags struct {
+	*transferFlags
+	overwrite, keepExisting, follow bool
+	changes                         string
+	selection                       transfer.Selection
 }
 
 func defineImport(flags *pflag.FlagSet) cli.Run {
-	common := newTransferFlags(flags, "from")
-	var o transfer.ImportOptions
-	flags.BoolVar(&o.Overwrite, "overwrite", false, "accept a cluster that holds keys, and make it equal to the source: "+
+	f := &importFlags{transferFlags: newTransferFlags(flags, "from")}
+	flags.Lookup("from").Usage += ". Or the path of an RDB file"
+	flags.BoolVar(&f.keepExisting, "keep-existing", false, "accept a cluster that holds keys, and add only the keys and libraries "+
+		"that it lacks. Clients may write meanwhile")
+	flags.BoolVar(&f.overwrite, "overwrite", false, "accept a cluster that holds keys, and make it equal to the other server: "+
 		"other keys are deleted. This also continues an import that has failed")
-	follow := flags.Bool("follow", false, "go on copying changes until Ctrl-C, and then make the last pass")
-	flags.StringVar(&o.Changes, "changes", transfer.ByAuto, "`how` to find keys that change meanwhile: compare, "+
+	flags.IntSliceVar(&f.selection.Databases, "db", nil, "take only the database with this `number`, and no libraries; may be repeated")
+	flags.StringArrayVar(&f.selection.Patterns, "match", nil, "take only the keys that match a `pattern`, and no libraries; may be repeated")
+	flags.BoolVar(&f.follow, "follow", false, "go on copying changes until Ctrl-C, and then make the last pass")
+	flags.StringVar(&f.changes, "changes", transfer.ByAuto, "`how` to find keys that change meanwhile: compare, "+
 		"events (also if CONFIG is hidden; then set notify-keyspace-events to EA yourself), or auto")
-	return func([]string) error { return importData(common, o, *follow) }
+	return f.run
 }
 
-// importData copies the data of a running server into a cluster.
-func importData(common *transferFlags, o transfer.ImportOptions, follow bool) (err error) {
-	if !slices.Contains([]string{transfer.ByAuto, transfer.ByEvents, transfer.ByComparing}, o.Changes) {
-		return errors.New("--changes takes auto, events or compare")
-	}
-	if o.Options, err = common.options(); err != nil {
+func (f *importFlags) run(args []string) error {
+	o, files, err := f.sources(args)
+	if err = cmp.Or(err, f.check(len(files) > 0)); err != nil {
 		return err
 	}
+	if len(files) > 0 || f.keepExisting {
+		return addData(transfer.AddOptions{Options: o, Selection: f.selection, Files: files, KeepExisting: f.keepExisting})
+	}
+	return importData(transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
+}
+
+// sources returns the options, and the files that --from and the arguments name. Without files, the source is a server.
+func (f *importFlags) sources(args []string) (o transfer.Options, files []string, err error) {
+	switch {
+	case slices.ContainsFunc(args, func(arg string) bool { return strings.Contains(arg, "://") }):
+		return o, nil, errors.New("the arguments are files; the URL of a server follows --from")
+	case isAddress(f.source) && len(args) > 0:
+		return o, nil, errors.New("give either a server or files, not both")
+	case isAddress(f.source):
+		o, err = f.options()
+		return o, nil, err
+	case f.source != "":
+		args = slices.Insert(args, 0, f.source)
+	case len(args) == 0:
+		return o, nil, errors.New("name RDB files, or a server with --from: write the address as redis://host:port")
+	}
+	o, err = f.optionsWith(transfer.Endpoint{})
+	return o, args, err
+}
+
+// isAddress reports whether the value of --from is meant as a server, even if it is not a valid URL. It may have a password, which the
+// error for a missing file would show.
+func isAddress(source string) bool {
+	_, err := os.Stat(source)
+	return err != nil && strings.ContainsAny(source, ":@")
+}
+
+// check returns an error for wrong values, and for flags that make no sense together.
+func (f *importFlags) check(fromFiles bool) error {
+	switch copiesChanges := f.follow || f.changes != transfer.ByAuto; {
+	case !slices.Contains([]string{transfer.ByAuto, transfer.ByEvents, transfer.ByComparing}, f.changes):
+		return errors.New("--changes takes auto, events or compare")
+	case slices.ContainsFunc(f.selection.Databases, func(db int) bool { return db < 0 }):
+		return errors.New("--db takes the number of a database, from 0 on")
+	case f.overwrite && f.keepExisting:
+		return errors.New("--overwrite replaces the cluster's keys, and --keep-existing keeps them: give one of them")
+	case f.overwrite && fromFiles:
+		return errors.New("--overwrite needs a server to compare with; delete the keys that a file should replace, and use --keep-existing")
+	case copiesChanges && fromFiles:
+		return errors.New("--follow and --changes need a server, because a file has no changes")
+	case copiesChanges && f.keepExisting:
+		return errors.New("--follow and --changes replace keys that have changed, which --keep-existing forbids")
+	}
+	return nil
+}
+
+// addData copies the keys and libraries that a cluster lacks.
+func addData(o transfer.AddOptions) error {
+	ctx, _, release := importSignals()
+	defer release()
+	began := time.Now()
+	a, err := transfer.Add(ctx, o)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("imported in %v: %d keys restored (%.1f MB), %d kept, %d expired, %d skipped\n",
+		time.Since(began).Round(time.Millisecond), a.Restored, float64(a.Bytes)/1e6, a.Kept, a.Expired, a.Skipped)
+	if a.Uncertain > 0 {
+		fmt.Printf("%d more keys were restored or kept: they exist, but the first reply was lost\n", a.Uncertain)
+	}
+	if a.RestoredLibraries+a.KeptLibraries > 0 {
+		fmt.Printf("%d function libraries restored, %d kept\n", a.RestoredLibraries, a.KeptLibraries)
+	}
+	for _, key := range a.FirstKept {
+		fmt.Println("kept:", key)
+	}
+	if more := a.Kept - int64(len(a.FirstKept)); more > 0 {
+		fmt.Printf("kept: %d more\n", more)
+	}
+	return nil
+}
+
+// importData makes a cluster equal to a running server.
+func importData(o transfer.ImportOptions, follow bool) error {
 	ctx, awaitStop, release := importSignals()
 	defer release()
 	if follow {

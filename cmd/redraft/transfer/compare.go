@@ -72,6 +72,7 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 	if err != nil {
 		return 0, err
 	}
+	s.selection.restrict(counts)
 	s.progress.begin("looking for keys that only redraft has", sumOf(counts))
 	return keys, s.scanTarget(ctx, c, counts, visit)
 }

@@ -1,7 +1,11 @@
-// Package transfer copies the data of a running server into redraft, and compares the two. It uses only commands of ordinary clients,
-// so it works with managed services that hide PSYNC and DEBUG. The source is one server, or all masters of a Redis Cluster.
+// Package transfer copies the data of a running server or of RDB files into redraft, and compares a server with redraft. It uses only
+// commands of ordinary clients, so it works with managed services that hide PSYNC and DEBUG. A running source is one server, or all
+// masters of a Redis Cluster.
 //
-// An import consists of passes, one after the other. When a pass ends, the target has every write that the source took before the pass
+// Import makes the target equal to a running source. Add copies only what the target lacks, from a server or from files, in one pass
+// (add.go, files.go). Both write with RESTORE (write.go), and follow changes of leaders (route.go).
+//
+// Import consists of passes, one after the other. When a pass ends, the target has every write that the source took before the pass
 // began. There are three kinds:
 //
 //  1. The first pass copies every key that SCAN returns, with DUMP and RESTORE (copy.go).

@@ -24,8 +24,11 @@ func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 }
 
 // libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it
-// warns, and returns none for both.
+// warns, and returns none for both. It also returns none if libraries are not selected.
 func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) {
+	if !s.selection.hasLibraries() {
+		return nil, nil, nil
+	}
 	from = librarySet{}
 	for _, m := range s.masters {
 		set, err := readLibraries(ctx, m)
@@ -55,6 +58,10 @@ func (a librarySet) differing(b librarySet) []string {
 
 // copyLibraries gives the target the libraries of the source, and no others. It returns how many the target has then.
 func (s *sides) copyLibraries(ctx context.Context) (int, error) {
+	if !s.selection.hasLibraries() {
+		kept, err := readLibraries(ctx, s.target)
+		return len(kept), err
+	}
 	from, to, err := s.libraries(ctx)
 	if err != nil {
 		return 0, err

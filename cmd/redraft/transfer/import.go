@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -25,6 +24,8 @@ const followPause = 250 * time.Millisecond
 // ImportOptions are the options of Import.
 type ImportOptions struct {
 	Options
+	// Selection restricts the import. Other keys of the target are neither changed nor deleted.
+	Selection Selection
 	// Overwrite allows a target that holds keys or libraries. Those that the source does not have are deleted.
 	Overwrite bool
 	// Changes says how keys are found that change during the import.
@@ -46,13 +47,10 @@ type Summary struct {
 
 // An importer is the state of Import.
 type importer struct {
-	*sides
+	writer
 	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
 	mustCompare bool                 // a pass by comparing is needed, or has not ended
 	evicted     int64                // evicted_keys of the target before the import
-
-	copied, deleted atomic.Int64
-	skipped         keyCounter
 }
 
 // Import copies all keys and function libraries. If it returns no error, the target has every write that the source took before the
@@ -63,7 +61,8 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 		return Summary{}, err
 	}
 	defer s.close()
-	im := &importer{sides: s}
+	s.selection = o.Selection
+	im := &importer{writer: writer{sides: s, replace: true}}
 	hasKeys, err := im.checkTarget(ctx, o.Overwrite)
 	if err != nil {
 		return Summary{}, err
@@ -99,7 +98,7 @@ func (im *importer) checkTarget(ctx context.Context, overwrite bool) (hasKeys bo
 	keys := sumOf(counts)
 	if !overwrite && (keys > 0 || len(libraries) > 0) {
 		return false, fmt.Errorf("%s holds %d keys and %d function libraries; with --overwrite they are replaced, "+
-			"and those that the source does not have are deleted", im.target.addr, keys, len(libraries))
+			"and those that the source does not have are deleted; with --keep-existing they stay", im.target.addr, keys, len(libraries))
 	}
 	return keys > 0, nil
 }
@@ -169,7 +168,7 @@ func (im *importer) copyChangedIfMany(ctx context.Context, master *server) error
 // copyAll copies keys of a master, by database.
 func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]map[string]bool) error {
 	for db, names := range keys {
-		if err := visitChunks(ctx, im.pair(master, db), slices.Collect(maps.Keys(names)), im.copyKeys); err != nil {
+		if err := im.visitChunks(ctx, im.pair(master, db), slices.Collect(maps.Keys(names)), im.copyKeys); err != nil {
 			return err
 		}
 	}
@@ -229,20 +228,10 @@ func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context,
 	if err != nil {
 		return err
 	}
-	if err := im.checkEvictions(ctx); err != nil {
+	if err := im.checkEvictions(ctx, im.evicted); err != nil {
 		return err
 	}
 	return im.checkOwners(ctx)
-}
-
-// checkEvictions returns an error if the target has evicted keys during the import. Its counter may have been reset meanwhile.
-func (im *importer) checkEvictions(ctx context.Context) error {
-	now, err := im.target.evictedKeys(ctx)
-	if err == nil && now != im.evicted && now > 0 {
-		return errors.New("redraft has evicted keys during the import, so they are missing; raise its maxmemory, " +
-			"and run the command again with --overwrite")
-	}
-	return err
 }
 
 // checkWatchers waits for the events of all earlier writes, and sets mustCompare if some may be missing.

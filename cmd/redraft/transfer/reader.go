@@ -47,7 +47,7 @@ func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 		replies = r.askAll(args, command{"PEXPIRETIME", r.key})
 	} else {
 		replies = r.askAll(args, command{"PTTL", r.key}, command{"TIME"})
-		now = asInt(element(replies[2], 0))*1000 + asInt(element(replies[2], 1))/1000
+		now = asTime(replies[2])
 	}
 	switch n := asInt(replies[1]); n {
 	case -1:

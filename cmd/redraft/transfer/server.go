@@ -64,8 +64,9 @@ type command []any
 
 // A result is the reply to a command: a string, an int64, nil, or a []any of such values. err is set for an error reply.
 type result struct {
-	value any
-	err   error
+	value  any
+	err    error
+	unsent bool // the server has refused the connection with err
 }
 
 // A server is a pool of connections to one process. Any goroutine may use it.
@@ -83,7 +84,7 @@ type server struct {
 
 	mu      sync.Mutex
 	clients map[pool]*redis.Client
-	leader  string // the address to which a node of redraft has redirected; empty if commands go to addr
+	routes  routes
 }
 
 // A pool identifies the connections to one database at one address.
@@ -92,8 +93,10 @@ type pool struct {
 	database int
 }
 
+const adviceRepeat = "run the command again (an import with --overwrite, unless it had --keep-existing)"
+
 var errRestarted = errors.New("the server has restarted or was replaced, and may have lost data; " +
-	"look at it, and run the command again (an import with --overwrite)")
+	"look at it, and " + adviceRepeat)
 
 // connect connects to a server, and finds out what it can do. secure is nil without TLS.
 func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, error) {
@@ -134,6 +137,18 @@ func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	return nil
 }
 
+// prepareMember is prepare for an address that the cluster has named. From this machine, it may lead to another server.
+func (s *server) prepareMember(ctx context.Context, c *redis.Conn) error {
+	text, err := c.Info(ctx, "raft").Result()
+	if err != nil {
+		return err
+	}
+	if parseInfo(text)["raft_cluster_id"] != s.clusterID {
+		return errors.New("the address of a member leads to a server that is not in the cluster")
+	}
+	return s.prepare(ctx, c)
+}
+
 // close closes all connections. The next command opens new ones.
 func (s *server) close() {
 	s.mu.Lock()
@@ -163,6 +178,10 @@ func parseInfo(text string) map[string]string {
 // keyCounts returns the number of keys by database. It has database 0, and all others that have keys.
 func (s *server) keyCounts(ctx context.Context) (map[int]int64, error) {
 	info, err := s.info(ctx, "keyspace")
+	return parseKeyCounts(info), err
+}
+
+func parseKeyCounts(info map[string]string) map[int]int64 {
 	counts := map[int]int64{0: 0}
 	for name, value := range info {
 		var db int
@@ -171,12 +190,13 @@ func (s *server) keyCounts(ctx context.Context) (map[int]int64, error) {
 			counts[db] = keys
 		}
 	}
-	return counts, err
+	return counts
 }
 
 // evictedKeys returns evicted_keys of INFO. A read comes first, for which a follower of redraft catches up.
 func (s *server) evictedKeys(ctx context.Context) (int64, error) {
-	if _, err := s.database(0).pipeline(ctx, []command{{"DBSIZE"}}); err != nil {
+	// Not DBSIZE, which a former master refuses in cluster mode.
+	if _, err := s.database(0).pipeline(ctx, []command{{"SCAN", 0, "COUNT", 1}}); err != nil {
 		return 0, err
 	}
 	info, err := s.info(ctx, "stats")
@@ -187,35 +207,30 @@ func (s *server) evictedKeys(ctx context.Context) (int64, error) {
 type database struct {
 	*server
 	number int
+	node   string // the address that gets the commands; empty for currentNode
 }
 
-func (s *server) database(number int) database { return database{s, number} }
+func (s *server) database(number int) database { return database{server: s, number: number} }
+
+// at returns the same database at one node of the cluster.
+func (d database) at(addr string) database { return database{d.server, d.number, addr} }
 
 func (d database) client() *redis.Client {
+	p := pool{cmp.Or(d.node, d.currentNode()), d.number}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	p := pool{cmp.Or(d.leader, d.addr), d.number}
 	if d.clients[p] == nil {
 		options := d.options
 		options.Addr, options.DB = p.addr, p.database
+		if p.addr != d.addr {
+			options.OnConnect = d.prepareMember
+			if options.TLSConfig != nil {
+				options.Dialer = d.dialMember
+			}
+		}
 		d.clients[p] = redis.NewClient(&options)
 	}
 	return d.clients[p]
-}
-
-// reroute chooses the node that gets the commands after an error. After MOVED from a node of redraft, that is the node that MOVED names.
-// After any other error it is addr again, which knows the new leader. reroute reports whether err was such a MOVED.
-func (s *server) reroute(err error) (moved bool) {
-	words := strings.Fields(replyText(err))
-	moved = s.clusterID != "" && len(words) == 3 && words[0] == "MOVED"
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.leader = ""
-	if moved { // an IPv6 address may come with or without brackets
-		i := max(0, strings.LastIndexByte(words[2], ':'))
-		s.leader = net.JoinHostPort(strings.Trim(words[2][:i], "[]"), words[2][i+1:])
-	}
-	return moved
 }
 
 // do sends one command. An error reply is returned as an error.
@@ -235,14 +250,16 @@ func (d database) do(ctx context.Context, args ...any) (any, error) {
 func (d database) pipeline(ctx context.Context, commands []command) ([]result, error) {
 	var giveUp time.Time
 	for {
-		results, err := d.try(ctx, commands)
+		addr := cmp.Or(d.node, d.currentNode())
+		results, err := d.at(addr).try(ctx, commands)
 		if err == nil {
 			return results, nil
 		}
 		if giveUp.IsZero() {
 			giveUp = time.Now().Add(retryFor)
 		}
-		if moved := d.reroute(err); !d.connected || !moved && !isTemporary(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
+		d.reroute(addr, err)
+		if !d.connected || !d.isRepeatable(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
 			return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, err))
 		}
 	}
@@ -250,6 +267,21 @@ func (d database) pipeline(ctx context.Context, commands []command) ([]result, e
 
 // try sends commands once. Error replies that concern more than one command are returned as its error.
 func (d database) try(ctx context.Context, commands []command) ([]result, error) {
+	results := d.send(ctx, commands)
+	for _, r := range results {
+		switch {
+		case r.err == nil:
+		case r.unsent, isTemporary(r.err), errors.Is(r.err, errRestarted), hasCode(r.err, "NOAUTH", "WRONGPASS"):
+			return nil, r.err
+		case hasCode(r.err, "MOVED", "ASK") && d.connected:
+			return nil, fmt.Errorf("%w: %w", errMoved, r.err)
+		}
+	}
+	return results, nil
+}
+
+// send sends commands once. If the connection fails, that is the error of each command that has no reply.
+func (d database) send(ctx context.Context, commands []command) []result {
 	pipe := d.client().Pipeline()
 	sent := make([]*redis.Cmd, len(commands))
 	for i, c := range commands {
@@ -258,24 +290,21 @@ func (d database) try(ctx context.Context, commands []command) ([]result, error)
 	_, first := pipe.Exec(ctx)
 	results := make([]result, len(sent))
 	for i, c := range sent {
-		value, err := c.Result()
-		switch {
+		switch value, err := c.Result(); {
 		case errors.Is(err, redis.Nil):
-		case err == nil && value == nil && first != nil: // the connection was refused, so the command was not sent
-			return nil, first
-		case err != nil && isTemporary(err), errors.Is(err, errRestarted), hasCode(err, "NOAUTH", "WRONGPASS"):
-			return nil, err
-		case hasCode(err, "MOVED", "ASK") && d.connected:
-			return nil, fmt.Errorf("%w: %w", errMoved, err)
+		case value == "OK": // the library adds the error of a later command to it
+			results[i] = result{value: value}
+		case err == nil && value == nil && first != nil:
+			results[i] = result{err: first, unsent: true}
 		default:
-			results[i] = result{value, err}
+			results[i] = result{value: value, err: err}
 		}
 	}
-	return results, nil
+	return results
 }
 
 var errMoved = errors.New("the key is at another node. " +
-	"For a Redis Cluster, wait until no slots move, and run the command again (an import with --overwrite)")
+	"For a Redis Cluster, wait until no slots move, and " + adviceRepeat)
 
 // isTemporary reports whether an error of a command may be gone at the next attempt.
 func isTemporary(err error) bool {
@@ -337,6 +366,9 @@ func asInt(value any) int64 {
 	n, _ := strconv.ParseInt(asText(value), 10, 64)
 	return n
 }
+
+// asTime returns a reply to TIME in ms since the epoch.
+func asTime(reply any) int64 { return asInt(element(reply, 0))*1000 + asInt(element(reply, 1))/1000 }
 
 // element returns the i-th element of an array, or nil if there is none.
 func element(array any, i int) any {

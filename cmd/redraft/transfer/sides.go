@@ -18,7 +18,7 @@ import (
 	redisspec "github.com/redraftdb/redraft/fsm/command"
 )
 
-// Options are what Import and Compare have in common.
+// Options are what Import, Add and Compare have in common.
 type Options struct {
 	Source Endpoint // a server, or any node of a Redis Cluster
 	Target Endpoint // any node of redraft
@@ -40,15 +40,32 @@ const (
 // sides are the two sides of an import or a comparison.
 type sides struct {
 	Options
-	masters  []*server // of the source
-	owners   []string  // the address of the master for each slot; nil unless the source is a Redis Cluster
-	target   *server
-	progress *progress
-	large    sync.Mutex // locked for work on a value above batchBytes, so that only one of them is in memory
+	masters   []*server // of the source
+	owners    []string  // the address of the master for each slot; nil unless the source is a Redis Cluster
+	target    *server
+	selection Selection
+	progress  *progress
+	large     sync.Mutex // locked for work on a value above batchBytes, so that only one of them is in memory
 }
 
 // open connects to both sides. The caller calls close, unless there is an error.
 func open(ctx context.Context, o Options) (*sides, error) {
+	s, err := openTarget(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if err = s.openSource(ctx); err == nil {
+		err = checkAllKeys(ctx, s.target)
+	}
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// openTarget is open for the target alone.
+func openTarget(ctx context.Context, o Options) (*sides, error) {
 	logging.Disable() // the library would print what it also returns as errors
 	s := &sides{Options: o, progress: &progress{out: o.Log}}
 	var err error
@@ -58,20 +75,20 @@ func open(ctx context.Context, o Options) (*sides, error) {
 	if s.target.clusterID == "" {
 		return nil, fmt.Errorf("%s is not a node of redraft; name one with --to", s.target.addr)
 	}
-	if err := s.findMasters(ctx); err != nil {
-		s.close()
-		return nil, fmt.Errorf("connecting to the other server: %w", o.Source.advise(err))
-	}
-	if err := s.checkAllKeys(ctx); err != nil {
-		s.close()
-		return nil, err
-	}
 	return s, nil
 }
 
-// checkAllKeys returns an error if a side is a node of a spread cluster in cluster mode. It shows only the keys of the groups that it leads.
-func (s *sides) checkAllKeys(ctx context.Context) error {
-	for _, node := range append([]*server{s.target}, s.masters...) {
+// openSource connects to the masters of the source.
+func (s *sides) openSource(ctx context.Context) error {
+	if err := s.findMasters(ctx); err != nil {
+		return fmt.Errorf("connecting to the other server: %w", s.Source.advise(err))
+	}
+	return checkAllKeys(ctx, s.masters...)
+}
+
+// checkAllKeys returns an error for a node of a spread cluster in cluster mode. It shows only the keys of the groups that it leads.
+func checkAllKeys(ctx context.Context, nodes ...*server) error {
+	for _, node := range nodes {
 		if node.clusterID == "" {
 			continue
 		}
@@ -121,7 +138,7 @@ func (s *sides) findMasters(ctx context.Context) error {
 	if err != nil || info["cluster_enabled"] != "1" || seed.clusterID != "" { // redraft counts as one server
 		return err
 	}
-	if s.owners, err = s.readOwners(ctx, seed); err != nil {
+	if s.owners, err = seed.readOwners(ctx); err != nil {
 		return err
 	}
 	seed.close()
@@ -143,15 +160,16 @@ func (s *sides) findMasters(ctx context.Context) error {
 }
 
 // readOwners asks a node of a Redis Cluster for the address of the master of each slot.
-func (s *sides) readOwners(ctx context.Context, node *server) ([]string, error) {
-	ranges, err := node.database(0).do(ctx, "CLUSTER", "SLOTS")
+func (s *server) readOwners(ctx context.Context) ([]string, error) {
+	ranges, err := s.database(0).do(ctx, "CLUSTER", "SLOTS")
 	if err != nil {
 		return nil, err
 	}
+	host, _, _ := net.SplitHostPort(s.addr)
 	owners := make([]string, slotCount)
 	for _, r := range asList(ranges) {
 		master := element(r, 2)
-		addr := net.JoinHostPort(cmp.Or(asText(element(master, 0)), s.Source.Host), asText(element(master, 1)))
+		addr := net.JoinHostPort(cmp.Or(asText(element(master, 0)), host), asText(element(master, 1)))
 		for slot := max(0, asInt(element(r, 0))); slot <= min(asInt(element(r, 1)), slotCount-1); slot++ {
 			owners[slot] = addr
 		}
@@ -162,15 +180,22 @@ func (s *sides) readOwners(ctx context.Context, node *server) ([]string, error) 
 	return owners, nil
 }
 
-// checkOwners returns an error if a slot has another master than at the start, or if checkAllKeys does. Keys may have been
-// missed then.
+// checkOwners returns an error if keys of either side may have been missed; see checkSource.
 func (s *sides) checkOwners(ctx context.Context) error {
-	if err := s.checkAllKeys(ctx); err != nil || s.owners == nil {
+	if err := checkAllKeys(ctx, s.target); err != nil {
 		return err
 	}
-	now, err := s.readOwners(ctx, s.masters[0])
+	return s.checkSource(ctx)
+}
+
+// checkSource returns an error if a slot of the source has another master than at the start, or if checkAllKeys does.
+func (s *sides) checkSource(ctx context.Context) error {
+	if err := checkAllKeys(ctx, s.masters...); err != nil || s.owners == nil {
+		return err
+	}
+	now, err := s.masters[0].readOwners(ctx)
 	if err == nil && !slices.Equal(now, s.owners) {
-		return errors.New("slots of the Redis Cluster have got another master; run the command again (an import with --overwrite)")
+		return errors.New("slots of the Redis Cluster have got another master; " + adviceRepeat)
 	}
 	return err
 }
@@ -197,20 +222,17 @@ type visitor func(ctx context.Context, p pair, keys []string) error
 // sourceCounts has the result of keyCounts for each master.
 type sourceCounts map[*server]map[int]int64
 
-// countSourceKeys counts the keys of the source, and checks that the target has their databases.
+// countSourceKeys counts the keys in the selected databases of the source, and checks that the target has these databases.
 func (s *sides) countSourceKeys(ctx context.Context) (c sourceCounts, keys int64, err error) {
 	c = sourceCounts{}
 	for _, m := range s.masters {
 		if c[m], err = m.keyCounts(ctx); err != nil {
 			return nil, 0, err
 		}
+		s.selection.restrict(c[m])
 		for db, n := range c[m] {
 			keys += n
-			if _, err := s.target.database(db).do(ctx, "DBSIZE"); strings.Contains(replyText(err), "cluster mode") {
-				return nil, 0, fmt.Errorf("%w; the source has keys in database %d: start the nodes without cluster-enabled", err, db)
-			} else if hasCode(err, "ERR") {
-				return nil, 0, fmt.Errorf("%w; the source has keys in database %d: create the cluster with a larger value of databases", err, db)
-			} else if err != nil {
+			if err := s.checkDatabase(ctx, db); err != nil {
 				return nil, 0, err
 			}
 		}
@@ -218,12 +240,27 @@ func (s *sides) countSourceKeys(ctx context.Context) (c sourceCounts, keys int64
 	return c, keys, nil
 }
 
-// scanSource visits all keys of all masters. afterPage, if not nil, is called by the goroutine of a master between its pages.
+// checkDatabase returns an error unless the target lets clients use a database.
+func (s *sides) checkDatabase(ctx context.Context, db int) error {
+	if db == 0 {
+		return nil
+	}
+	_, err := s.target.database(db).do(ctx, "DBSIZE")
+	switch {
+	case strings.Contains(replyText(err), "cluster mode"):
+		return fmt.Errorf("%w; the source has keys in database %d: name a plain-port, or start the nodes without cluster-enabled", err, db)
+	case hasCode(err, "ERR"):
+		return fmt.Errorf("%w; the source has keys in database %d: create the cluster with a larger value of databases", err, db)
+	}
+	return err
+}
+
+// scanSource visits all selected keys of all masters. afterPage, if not nil, is called by the goroutine of a master between its pages.
 func (s *sides) scanSource(ctx context.Context, c sourceCounts, visit visitor, afterPage func(context.Context, *server) error) error {
 	return inParallel(ctx, s.masters, len(s.masters), func(ctx context.Context, m *server) error {
 		for _, db := range slices.Sorted(maps.Keys(c[m])) {
 			err := scan(ctx, m.database(db), func(keys []string) error {
-				err := visitChunks(ctx, s.pair(m, db), keys, visit)
+				err := s.visitChunks(ctx, s.pair(m, db), keys, visit)
 				s.progress.visited(len(keys))
 				if err != nil || afterPage == nil {
 					return err
@@ -251,7 +288,7 @@ func (s *sides) scanTarget(ctx context.Context, c sourceCounts, counts map[int]i
 				if err != nil {
 					return err
 				}
-				return visitChunks(ctx, p, missing, visit)
+				return s.visitChunks(ctx, p, missing, visit)
 			})
 		})
 		if err != nil {
@@ -304,32 +341,10 @@ func scan(ctx context.Context, d database, page func(keys []string) error) error
 	}
 }
 
-// visitChunks visits keys in chunks, several at a time.
-func visitChunks(ctx context.Context, p pair, keys []string, visit visitor) error {
-	chunks := slices.Collect(slices.Chunk(keys, chunkKeys))
+// visitChunks visits those of the keys that are selected, in chunks, several at a time.
+func (s *sides) visitChunks(ctx context.Context, p pair, keys []string, visit visitor) error {
+	chunks := slices.Collect(slices.Chunk(s.selection.keysAmong(p.to.number, keys), chunkKeys))
 	return inParallel(ctx, chunks, parallelChunks, func(ctx context.Context, chunk []string) error { return visit(ctx, p, chunk) })
-}
-
-// inParallel calls do for each item, in at most limit goroutines at a time, and waits for them. The first error cancels the others,
-// and is returned.
-func inParallel[T any](ctx context.Context, items []T, limit int, do func(context.Context, T) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	running := make(chan struct{}, limit)
-	var all sync.WaitGroup
-	for _, item := range items {
-		if running <- struct{}{}; ctx.Err() != nil {
-			break
-		}
-		all.Go(func() {
-			if err := do(ctx, item); err != nil {
-				cancel(err)
-			}
-			<-running
-		})
-	}
-	all.Wait()
-	return context.Cause(ctx)
 }
 
 const (

@@ -120,7 +120,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft/observe":  nil,
 		"cmd/redraft/console":  {"cmd/redraft/observe"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
-		"cmd/redraft/transfer": {"fsm/command", "snapshot/meter"},
+		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm/command", "fsm/glob", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm/*"},
@@ -132,6 +132,8 @@ func allowedImports() map[string][]string {
 		"cmd/internal/linux":   nil,
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
+
+		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
 	}
 	maps.Copy(all, testImports())
 	maps.Copy(all, scriptImports())

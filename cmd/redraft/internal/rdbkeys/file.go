@@ -1,0 +1,108 @@
+// Package rdbkeys reads the keys of an RDB file as payloads for RESTORE. It reads the files of redraft, Redis and Valkey.
+//
+// The bytes of a value in a file are not always a complete payload. redraft writes the deadlines of fields and some state of streams
+// after the value, and a hash of Redis may refer to a template. So each key is decoded into a scratch database, and encoded again. Only
+// one key is in memory at a time.
+package rdbkeys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// A File is an open RDB file. It can be read several times, also after another file has got its name.
+type File struct {
+	file *os.File
+	size int64
+}
+
+// Open opens a regular file. It does not look at the content.
+func Open(path string) (*File, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // first, because opening a pipe waits for a writer
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &File{file, info.Size()}, nil
+}
+
+// Close closes the file.
+func (f *File) Close() { _ = f.file.Close() } // it was only read
+
+// A Visitor receives the content of a file. Only Key must be set. An error of a function ends the reading.
+type Visitor struct {
+	// Key is called for each key, whether it has expired or not.
+	Key func(Key) error
+	// Library is called for each library of functions.
+	Library func(name, code string)
+	// Unsupported is called for each key or library that redraft has no place for, and that is therefore left out.
+	Unsupported func(Unsupported) error
+	// ModuleData is called for data that a module keeps outside of keys. They are left out.
+	ModuleData func(module string)
+}
+
+// Unsupported describes a key or a library that redraft has no place for.
+type Unsupported struct {
+	IsKey  bool
+	DB     int    // of a key
+	Name   string // of a key
+	Reason error
+}
+
+// Read reads the file from its beginning. The checksum is at the end, so the visitor may get wrong data before Read returns an error.
+// Errors begin with the name of the file.
+func (f *File) Read(ctx context.Context, v Visitor) error {
+	d := newDecoder(io.NewSectionReader(f.file, 0, f.size), v)
+	if err := d.readAll(ctx); err != nil {
+		return fmt.Errorf("%s: %w", f.file.Name(), err)
+	}
+	if !d.in.Compressed() && d.in.Offset() < f.size {
+		return fmt.Errorf("%s: other data follow the RDB file at byte %d; %s", f.file.Name(), d.in.Offset(), adviceLoad)
+	}
+	return nil
+}
+
+// adviceLoad is for files with commands, which only a server can run.
+const adviceLoad = "start a server with this file, and import from that server"
+
+// A Key is a key of a file. It is valid only during the call of Visitor.Key.
+type Key struct {
+	DB       int
+	Name     []byte
+	Deadline int64 // ms since the epoch; 0 for none
+
+	scratch *keyspace.Database // has only this key
+}
+
+// Payload returns the value as DUMP does, without the fields that have expired by now, which is in ms since the epoch. It returns nil if
+// the key has expired, or all its fields have.
+func (k Key) Payload(now int64) []byte {
+	if k.Deadline != 0 && k.Deadline < now {
+		return nil
+	}
+	const step = 1 << 16 // limits the memory for the names of the fields
+	for more := true; more; {
+		more = k.scratch.ExpireFields(now, step, func([]byte, [][]byte, bool) {}) > 0
+	}
+	ref, found := k.scratch.Find(k.Name)
+	if !found {
+		return nil
+	}
+	version := snapshot.VersionFieldDeadlines
+	if ref.Type() == keyspace.TypeStream && !k.scratch.StreamAt(ref).Producers.IsZero() {
+		version = snapshot.VersionProducers
+	}
+	return k.scratch.AppendPayload(nil, ref, version)
+}

@@ -1,0 +1,212 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// AddOptions are the options of Add.
+type AddOptions struct {
+	Options
+	Selection Selection
+	// Files are the paths of RDB files. If there are any, they take the place of Source. If several have a key or a library, only the
+	// first one counts.
+	Files []string
+	// KeepExisting allows a target that holds keys or libraries.
+	KeepExisting bool
+}
+
+// Added is the result of Add.
+type Added struct {
+	Restored int64 // keys that were missing
+	Kept     int64 // keys that the target had already
+	// Uncertain counts the keys that existed when their write was repeated after a lost reply. Each was either restored or kept.
+	Uncertain int64
+	Expired   int64    // keys that were left out, because their deadlines or those of all their fields had passed
+	Skipped   int      // keys that redraft has no place for, with SkipUnsupported
+	Bytes     int64    // of the payloads of the restored keys
+	FirstKept []string // describes a few kept keys; safe to print
+
+	RestoredLibraries, KeptLibraries int
+}
+
+// A source has the keys and libraries for Add.
+type source interface {
+	// survey finds out what is selected. It writes nothing to the target.
+	survey(ctx context.Context) (contents, error)
+	// addKeys writes the selected keys to the target.
+	addKeys(ctx context.Context) error
+	close()
+}
+
+// contents describes what is selected in a source.
+type contents struct {
+	keys      int64 // only for the progress, so it may be too high
+	libraries librarySet
+}
+
+// An adder is the state of Add.
+type adder struct {
+	writer
+	clockOffset int64 // by how many ms the target's clock is ahead of this machine's
+	expired     atomic.Int64
+}
+
+// Add copies the keys and function libraries that the target lacks, in one pass. It never changes or deletes what the target has, so
+// clients may write meanwhile. It checks all files before it writes anything. After an error the target keeps what was copied, and Add
+// with KeepExisting completes it.
+func Add(ctx context.Context, o AddOptions) (Added, error) {
+	s, err := openTarget(ctx, o.Options)
+	if err != nil {
+		return Added{}, err
+	}
+	defer s.close()
+	s.selection = o.Selection
+	s.target.learnMembers(ctx)
+	a := &adder{writer: writer{sides: s}}
+	var from source = &serverSource{adder: a}
+	if len(o.Files) > 0 {
+		from = &fileSource{adder: a, paths: o.Files}
+	}
+	defer from.close()
+	return a.run(ctx, from, o.KeepExisting)
+}
+
+func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Added, err error) {
+	evicted, err := a.target.evictedKeys(ctx)
+	if err == nil && !keepExisting {
+		err = a.checkEmpty(ctx)
+	}
+	if err != nil {
+		return r, err
+	}
+	c, err := from.survey(ctx)
+	if err != nil {
+		return r, err
+	}
+	if r.RestoredLibraries, r.KeptLibraries, err = a.addLibraries(ctx, c.libraries); err != nil {
+		return r, err
+	}
+	a.readClock(ctx)
+	a.progress.begin("restoring", c.keys)
+	defer a.progress.end()
+	if err := from.addKeys(ctx); err != nil {
+		return r, fmt.Errorf("%w\n%d keys were restored and stay; to continue, run the command with --keep-existing", err, a.copied.Load())
+	}
+	r.Restored, r.Kept, r.Uncertain, r.Expired = a.copied.Load(), a.kept.Load(), a.uncertain.Load(), a.expired.Load()
+	r.Skipped, r.Bytes, r.FirstKept = a.skipped.len(), a.progress.bytes.Load(), a.firstKept
+	if err = a.checkEvictions(ctx, evicted); keepExisting && errors.Is(err, errEvicted) {
+		a.progress.say("warning: %v", err) // a cache that is in use evicts all the time
+		return r, nil
+	}
+	return r, err
+}
+
+// checkEmpty returns an error if the target holds keys or libraries.
+func (a *adder) checkEmpty(ctx context.Context) error {
+	a.target.learnOwners(ctx)
+	nodes := slices.Compact(slices.Sorted(slices.Values(a.target.slotOwners()))) // in cluster mode, each master counts only its keys
+	if len(nodes) == 0 {
+		nodes = []string{a.target.currentNode()}
+	}
+	var keys int64
+	for _, addr := range nodes {
+		reply, err := a.target.database(0).at(addr).do(ctx, "INFO", "keyspace")
+		if err != nil {
+			return err
+		}
+		keys += sumOf(parseKeyCounts(parseInfo(asText(reply))))
+	}
+	libraries, err := readLibraries(ctx, a.target)
+	if err == nil && (keys > 0 || len(libraries) > 0) {
+		return fmt.Errorf("%s holds %d keys and %d function libraries; with --keep-existing they stay, and only missing ones are added",
+			a.target.addr, keys, len(libraries))
+	}
+	return err
+}
+
+// readClock sets clockOffset. A wrong clock of this machine must not make keys count as expired.
+func (a *adder) readClock(ctx context.Context) {
+	if reply, err := a.target.database(0).do(ctx, "TIME"); err != nil {
+		a.progress.say("warning: the clock of this machine decides which keys have expired: %v", err)
+	} else {
+		a.clockOffset = asTime(reply) - time.Now().UnixMilli()
+	}
+}
+
+// now returns the time of the target, in ms since the epoch.
+func (a *adder) now() int64 { return time.Now().UnixMilli() + a.clockOffset }
+
+// addLibraries loads the libraries whose names the target lacks. It leaves out a library if another one has one of its functions.
+func (a *adder) addLibraries(ctx context.Context, from librarySet) (restored, kept int, err error) {
+	if len(from) == 0 {
+		return 0, 0, nil
+	}
+	existing, err := readLibraries(ctx, a.target)
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(from)) {
+		if _, exists := existing[name]; exists {
+			kept++
+			continue
+		}
+		switch _, err := a.target.database(0).do(ctx, "FUNCTION", "LOAD", from[name]); {
+		case err == nil:
+			restored++
+		case strings.HasPrefix(replyText(err), "ERR Library '"+name+"' already exists"):
+			kept++
+		case strings.HasSuffix(replyText(err), " already exists"), hasCode(err, "ERR") && a.SkipUnsupported:
+			a.progress.say("skipped the function library %q: %.200q", name, replyText(err))
+		default:
+			return 0, 0, fmt.Errorf("function library %q: %w", name, err)
+		}
+	}
+	return restored, kept, nil
+}
+
+// A serverSource is a running server, or all masters of a Redis Cluster.
+type serverSource struct {
+	*adder
+	counts sourceCounts
+}
+
+func (s *serverSource) survey(ctx context.Context) (c contents, err error) {
+	if err := s.openSource(ctx); err != nil {
+		return c, err
+	}
+	if s.counts, c.keys, err = s.countSourceKeys(ctx); err != nil {
+		return c, err
+	}
+	c.libraries, _, err = s.libraries(ctx)
+	return c, err
+}
+
+func (s *serverSource) addKeys(ctx context.Context) error {
+	visit := func(ctx context.Context, p pair, keys []string) error {
+		return s.dumpKeys(ctx, p, keys, s.writeUnexpired)
+	}
+	if err := s.scanSource(ctx, s.counts, visit, nil); err != nil {
+		return err
+	}
+	return s.checkSource(ctx)
+}
+
+func (s *serverSource) writeUnexpired(ctx context.Context, b batch) error {
+	now := s.now()
+	for i, d := range b.dumps {
+		if d.deadline != 0 && d.deadline < now {
+			s.expired.Add(1)
+			b.dumps[i] = dump{}
+		}
+	}
+	return s.write(ctx, b)
+}
+
+func (*serverSource) close() {} // sides.close closes the connections

@@ -1,0 +1,157 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"hash/maphash"
+	"maps"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
+)
+
+// A fileSource is some RDB files. It reads them twice: first to check them, and then to write their keys.
+type fileSource struct {
+	*adder
+	paths []string
+	files []*rdbkeys.File
+}
+
+func (s *fileSource) close() {
+	for _, f := range s.files {
+		f.Close()
+	}
+}
+
+func (s *fileSource) survey(ctx context.Context) (contents, error) {
+	for _, path := range s.paths {
+		f, err := rdbkeys.Open(path)
+		if err != nil {
+			return contents{}, err
+		}
+		s.files = append(s.files, f)
+	}
+	s.progress.begin("checking", 0)
+	defer s.progress.end()
+	counts, libraries := map[int]int64{}, librarySet{}
+	for _, f := range s.files {
+		if err := s.check(ctx, f, counts, libraries); err != nil {
+			return contents{}, fmt.Errorf("%w; nothing was written", err)
+		}
+	}
+	for _, db := range slices.Sorted(maps.Keys(counts)) {
+		if err := s.checkDatabase(ctx, db); err != nil {
+			return contents{}, err
+		}
+	}
+	return contents{sumOf(counts), libraries}, nil
+}
+
+// check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries to libraries.
+func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]int64, libraries librarySet) error {
+	return f.Read(ctx, rdbkeys.Visitor{
+		Key: func(k rdbkeys.Key) error {
+			if s.progress.visited(1); s.selection.hasKey(k.DB, k.Name) {
+				counts[k.DB]++
+			}
+			return nil
+		},
+		Library: func(name, code string) {
+			if _, seen := libraries[name]; !seen && s.selection.hasLibraries() {
+				libraries[name] = code
+			}
+		},
+		Unsupported: s.skip,
+		ModuleData: func(module string) {
+			s.progress.say("warning: the data of the module %s outside of keys are left out", module)
+		},
+	})
+}
+
+// skip reports something that redraft has no place for, or returns an error if the user does not allow that.
+func (s *fileSource) skip(u rdbkeys.Unsupported) error {
+	switch {
+	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.hasLibraries():
+	case !s.SkipUnsupported:
+		return fmt.Errorf("%w; to go on without it, add --skip-unsupported", u.Reason)
+	case !u.IsKey || s.countSkipped(u.DB, u.Name):
+		s.progress.say("skipped %v", u.Reason)
+	}
+	return nil
+}
+
+func (s *fileSource) addKeys(ctx context.Context) error {
+	pool, ctx := newWorkers(ctx, parallelChunks)
+	out, seen := &batcher{writer: &s.writer, workers: pool}, newSeenKeys()
+	for i, f := range s.files {
+		pool.fail(f.Read(ctx, rdbkeys.Visitor{Key: func(k rdbkeys.Key) error {
+			if !s.selection.hasKey(k.DB, k.Name) {
+				return nil
+			}
+			s.progress.visited(1)
+			key := string(k.Name)
+			if seen.check(k.DB, key, i < len(s.files)-1) {
+				return nil
+			}
+			if payload := k.Payload(s.now()); payload == nil {
+				s.expired.Add(1)
+			} else {
+				out.add(k.DB, key, dump{string(payload), k.Deadline})
+			}
+			return nil
+		}}))
+	}
+	out.flush()
+	return pool.wait()
+}
+
+// A batcher collects keys in batches, and lets workers write them. Only one goroutine may use it.
+type batcher struct {
+	writer  *writer
+	workers *workers
+	next    batch
+	bytes   int // of the keys and payloads in next
+}
+
+// add adds a key. A value above batchBytes gets a batch of its own, and add waits for it, so that only one such value is in memory.
+func (b *batcher) add(db int, key string, d dump) {
+	size := len(key) + len(d.payload)
+	if db != b.next.to.number || len(b.next.keys) == pageKeys || b.bytes+size > batchBytes {
+		b.flush()
+	}
+	b.next.to = b.writer.target.database(db)
+	b.next.keys, b.next.dumps, b.bytes = append(b.next.keys, key), append(b.next.dumps, d), b.bytes+size
+	if size > batchBytes {
+		b.flush()
+		b.workers.running.Wait()
+	}
+}
+
+// flush begins to write the keys that were added.
+func (b *batcher) flush() {
+	if full := b.next; len(full.keys) > 0 {
+		b.workers.start(func(ctx context.Context) error { return b.writer.write(ctx, full) })
+	}
+	b.next, b.bytes = batch{}, 0
+}
+
+// seenKeys has the keys of earlier files. Without it, a key of two files would count as restored and as kept, and either value could win.
+// It keeps only digests. They have 128 bits, because a collision would leave out a key.
+type seenKeys struct {
+	seeds   [2]maphash.Seed
+	digests map[[2]uint64]struct{}
+}
+
+func newSeenKeys() *seenKeys {
+	return &seenKeys{[2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, map[[2]uint64]struct{}{}}
+}
+
+// check reports whether the set has a key. With remember, it then adds the key.
+func (s *seenKeys) check(db int, key string, remember bool) bool {
+	digest := [2]uint64{maphash.String(s.seeds[0], key), maphash.String(s.seeds[1], key) + uint64(db)}
+	_, seen := s.digests[digest]
+	if remember {
+		s.digests[digest] = struct{}{}
+	}
+	return seen
+}

@@ -1,0 +1,173 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	redisspec "github.com/redraftdb/redraft/fsm/command"
+)
+
+// This file decides which node of redraft gets a command, and repeats writes that have failed.
+
+// routes is what is known about the nodes of a cluster. With the zero value, all commands go to the node that the user has named.
+type routes struct {
+	members []string // the nodes that take turns when one fails; the first gets the commands
+	leader  string   // the address to which that node has redirected
+	owners  []string // in cluster mode, after a redirection: the address of the master of each slot
+}
+
+// learnMembers lets the other members of the cluster get the commands when a node fails. It does nothing if the user may not list them.
+func (s *server) learnMembers(ctx context.Context) {
+	reply, _ := s.database(0).do(ctx, "RAFT", "MEMBERS")
+	members := []string{s.addr}
+	for _, m := range asList(reply) {
+		if addr := asText(mapValue(m, "client_addr")); addr != "" && addr != s.addr {
+			members = append(members, addr)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.routes.members = members
+}
+
+// currentNode returns the address that gets the commands which are not routed by a key.
+func (s *server) currentNode() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.routes.members) > 0 {
+		return cmp.Or(s.routes.leader, s.routes.members[0])
+	}
+	return cmp.Or(s.routes.leader, s.addr)
+}
+
+// reroute changes currentNode after an error of the node at addr. After MOVED from a node of redraft, it is the node that MOVED names.
+// After any other error it is a member again, which knows the new leader: the next one, if this one is down or has no majority.
+func (s *server) reroute(addr string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := &s.routes
+	r.leader = s.movedTo(err)
+	if len(r.members) > 0 && r.members[0] == addr && (!isReply(err) || hasCode(err, "CLUSTERDOWN", "LOADING")) {
+		r.members = append(r.members[1:], addr)
+	}
+}
+
+// movedTo returns the address in a MOVED from a node of redraft, or an empty string for any other error.
+func (s *server) movedTo(err error) string {
+	words := strings.Fields(replyText(err))
+	if s.clusterID == "" || len(words) != 3 || words[0] != "MOVED" {
+		return ""
+	}
+	i := max(0, strings.LastIndexByte(words[2], ':'))
+	return net.JoinHostPort(strings.Trim(words[2][:i], "[]"), words[2][i+1:]) // an IPv6 address may come with or without brackets
+}
+
+// isRepeatable reports whether a command that has failed should be sent again.
+func (s *server) isRepeatable(err error) bool { return isTemporary(err) || s.movedTo(err) != "" }
+
+// slotOwners returns routes.owners. The caller must not change them.
+func (s *server) slotOwners() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.routes.owners
+}
+
+// learnOwners asks for the masters of the slots. If the node does not tell, the commands only follow MOVED.
+func (s *server) learnOwners(ctx context.Context) {
+	owners, _ := s.readOwners(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.routes.owners = owners
+}
+
+// dialMember connects with TLS to a node that the cluster has named. The nodes may share a certificate, or each may have its own.
+func (s *server) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.options.TLSConfig.Clone()}
+	conn, err := dialer.DialContext(ctx, network, addr)
+	if _, wrongName := errors.AsType[x509.HostnameError](err); wrongName {
+		dialer.Config.ServerName = "" // stands for the host in addr
+		return dialer.DialContext(ctx, network, addr)
+	}
+	return conn, err
+}
+
+// A keyWrite is a command that changes one key, with its latest result.
+type keyWrite struct {
+	key     string
+	command command
+	result
+	uncertain bool // an attempt has failed, and may have been applied all the same
+}
+
+// writeEach sends each write to the node for its key, and sets its result. After a temporary failure it repeats only the writes that have
+// failed, so the results of the others stay true. It gives up when no write has ended for retryFor.
+func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
+	var giveUp time.Time
+	for attempt := 0; ; attempt++ {
+		var failed []*keyWrite
+		for addr, some := range d.byNode(writes) {
+			failed = append(failed, d.at(addr).tryWrites(ctx, some)...)
+		}
+		if len(failed) == 0 {
+			return nil
+		}
+		if attempt == 0 || len(failed) < len(writes) {
+			giveUp = time.Now().Add(retryFor)
+		}
+		writes = failed
+		moved := slices.ContainsFunc(failed, func(w *keyWrite) bool { return hasCode(w.err, "MOVED") })
+		if pause := attempt > 0 || !moved; time.Now().After(giveUp) || pause && !sleep(ctx, retryPause) {
+			return cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, failed[0].err))
+		}
+		if moved || d.slotOwners() != nil {
+			d.learnOwners(ctx)
+		}
+	}
+}
+
+// byNode groups writes by the address that gets them.
+func (s *server) byNode(writes []*keyWrite) map[string][]*keyWrite {
+	owners, addr, groups := s.slotOwners(), s.currentNode(), map[string][]*keyWrite{}
+	for _, w := range writes {
+		if owners != nil {
+			addr = owners[redisspec.Slot([]byte(w.key))]
+		}
+		groups[addr] = append(groups[addr], w)
+	}
+	return groups
+}
+
+// tryWrites sends writes once to d.node, and returns those that have to be repeated.
+func (d database) tryWrites(ctx context.Context, writes []*keyWrite) (failed []*keyWrite) {
+	commands := make([]command, len(writes))
+	for i, w := range writes {
+		commands[i] = w.command
+	}
+	for i, r := range d.send(ctx, commands) {
+		w := writes[i]
+		if w.result = r; r.err != nil && d.isRepeatable(r.err) {
+			w.uncertain = w.uncertain || mayBeApplied(r.err)
+			failed = append(failed, w)
+		}
+	}
+	if len(failed) > 0 {
+		d.reroute(d.node, failed[0].err)
+	}
+	return failed
+}
+
+// mayBeApplied reports whether a write may have been applied in spite of its error.
+func mayBeApplied(err error) bool {
+	if failure, ok := errors.AsType[*net.OpError](err); ok && failure.Op == "dial" {
+		return false
+	}
+	return !isReply(err) || hasCode(err, "UNCERTAIN")
+}

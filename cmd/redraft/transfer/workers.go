@@ -1,0 +1,57 @@
+package transfer
+
+import (
+	"context"
+	"sync"
+)
+
+// workers runs functions in a limited number of goroutines. The first error cancels the others.
+type workers struct {
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	limit   chan struct{} // has an element for each running function
+	running sync.WaitGroup
+}
+
+// newWorkers also returns the context of the functions. The caller has to call wait.
+func newWorkers(ctx context.Context, limit int) (*workers, context.Context) {
+	w := &workers{limit: make(chan struct{}, limit)}
+	w.ctx, w.cancel = context.WithCancelCause(ctx)
+	return w, w.ctx
+}
+
+// start waits until the limit allows it, and then calls do in a goroutine. After an error it does nothing.
+func (w *workers) start(do func(context.Context) error) {
+	if w.limit <- struct{}{}; w.ctx.Err() != nil {
+		<-w.limit
+		return
+	}
+	w.running.Go(func() {
+		w.fail(do(w.ctx))
+		<-w.limit
+	})
+}
+
+// fail cancels all functions, unless err is nil.
+func (w *workers) fail(err error) {
+	if err != nil {
+		w.cancel(err)
+	}
+}
+
+// wait waits for all functions, and returns the first error.
+func (w *workers) wait() error {
+	defer w.cancel(nil)
+	w.running.Wait()
+	return context.Cause(w.ctx)
+}
+
+// inParallel calls do for each item, in at most limit goroutines at a time, and waits for them. The first error cancels the others,
+// and is returned.
+func inParallel[T any](ctx context.Context, items []T, limit int, do func(context.Context, T) error) error {
+	w, _ := newWorkers(ctx, limit)
+	for _, item := range items {
+		w.start(func(ctx context.Context) error { return do(ctx, item) })
+	}
+	return w.wait()
+}
