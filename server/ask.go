@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
+	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
 // others is the cluster as package peers sees it.
@@ -50,6 +51,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
 		case groups.AskUnready:
 			return leaders.YesOrNo(!s.node.ServesClients()), nil
+		case survey.AskReport:
+			return s.survey.Answer(ctx)
 		case leaders.AskLost:
 			return s.leaders.AnswerLost(string(rest)), nil
 		case leaders.AskMayPass:

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
 // families has the families of commands that need parts of the server. Most of those parts need the command table in turn. So the table
@@ -79,6 +80,7 @@ func (s *Server) declareCommands() (rules session.Rules, err error) {
 // wireFamilies gives each family of commands the parts that it needs.
 func (s *Server) wireFamilies() {
 	f, node, o := &s.families, s.node, &s.options
+	s.survey = survey.Survey{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Describe: f.info.Describe}
 	f.acl = admin.ACL{Node: node, Groups: s.groups}
 	f.catalog = admin.Catalog{Node: node}
 	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Meet: o.Meet, Shutdown: o.Shutdown}
@@ -89,14 +91,14 @@ func (s *Server) wireFamilies() {
 	f.lolwut = admin.Lolwut{Node: node, Version: o.Version}
 	f.migrate = admin.Migrate{Node: node, Dialer: o.Network, ClusterTLS: s.ClusterTLS}
 	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Health: s.health, Shutdown: o.Shutdown}
-	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: o.Backups}
+	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: s.survey.WatchBackups(o.Backups)}
 	f.replication = admin.Replication{Node: node, Groups: s.groups, Leaders: s.leaders, Feed: s.feed.Hub, Migrator: s.migrator,
 		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
 	f.scripts = admin.Scripts{Node: node}
 	f.selfTest = admin.SelfTest{Node: node}
 	f.info = info.Reporter{
 		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Members: s.members, Sessions: s.sessions,
-		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port,
+		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port, Survey: &s.survey,
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 	}
 	f.info.History = &info.History{Node: node, Groups: s.groups, Sessions: s.sessions}

@@ -23,6 +23,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/member"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/internal/survey"
 	"github.com/redraftdb/redraft/server/listen"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/pubsub"
@@ -93,6 +94,7 @@ type Server struct {
 	feed     *feed.Feed         // Redis servers that replicate this node
 	migrator *migrator.Migrator // the Redis server that the cluster follows
 	health   *health.Checker
+	survey   survey.Survey // the facts of all nodes
 	longWork info.LongWork
 
 	listeners *listen.Set
@@ -136,6 +138,7 @@ func New(o Options) (*Server, error) {
 	s.node.Machine.OnClusterMap(func(m *clustermap.Map) {
 		s.families.cluster.Jobs.Update(m)
 		s.groups.MapApplied(m)
+		s.survey.MapApplied(m)
 	})
 	s.node.Machine.OnShared(s.groups.WakeController)
 	s.groups.AddGroup(s.groups.Root)

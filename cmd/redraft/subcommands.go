@@ -8,6 +8,7 @@ func subcommands() []cli.Command {
 		devCommand(),
 
 		// Watching a cluster.
+		statusCommand(),
 		pingCommand(),
 		topCommand(),
 

@@ -11,12 +11,21 @@ import (
 
 // Waits returns what the unfinished work in the cluster map waits for. It works on any node, and takes a node as up unless it is known
 // to be down.
-func (c *Controller) Waits() []placement.Wait {
+func (c *Controller) Waits() []placement.Wait { return c.waits(c.Map(), c.optimisticView()) }
+
+// HasPlans reports whether the leader of group 0 has a step to take now, other than an automatic balance. It works on any node, like Waits.
+func (c *Controller) HasPlans() bool {
+	m := c.Map()
+	return !placement.Plan(m, nodes(m, c.optimisticView()), false).IsEmpty()
+}
+
+// optimisticView returns the view of group 0, in which a node is up unless it is known to be down.
+func (c *Controller) optimisticView() View {
 	v := c.View(0)
 	for i := range v.Members {
 		v.Members[i].Up = !v.Members[i].Down
 	}
-	return c.waits(c.Map(), v)
+	return v
 }
 
 func (c *Controller) waits(m *clustermap.Map, v View) []placement.Wait {

@@ -75,6 +75,8 @@ type Migrator struct {
 	retryAfter time.Duration // the constant of that name, except in tests
 	received   atomic.Int64  // see ReceivedBytes
 
+	behind atomic.Pointer[time.Time] // since when; nil if Lag is 0
+
 	mu      sync.Mutex
 	up      bool
 	problem string
@@ -121,8 +123,10 @@ func (m *Migrator) setLink(up bool, problem string) (changed bool) {
 func (m *Migrator) Run(ctx context.Context) {
 	for await(ctx, m.wake) == nil {
 		for ctx.Err() == nil && m.isDue() {
+			m.fallBehind()
 			m.tryOnce(ctx)
 		}
+		m.resetLag()
 		m.setLink(false, "")
 	}
 }

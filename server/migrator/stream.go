@@ -41,7 +41,11 @@ func (a *attempt) stream(ctx context.Context, db int) error {
 	a.helpers.Go(panics.Guard(a.c.Fatal, func() { q.fail(a.readStream(ctx, r, db, q)) }))
 	for {
 		_ = a.acknowledge() // as in watch
+		if !q.isFull() {    // the reader has not had to wait for the cluster
+			a.resetLag()
+		}
 		b, err := q.take(ctx)
+		a.fallBehind()
 		if err == nil {
 			err = a.apply(ctx, b.end, b.db, b.items)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/controller"
@@ -101,6 +102,21 @@ func (m *member) ReadKeptCopy(ctx context.Context, group int, into *fsm.Machine)
 	kept, err := m.Node.ReadKeptCopy(ctx, group, machine)
 	return server.KeptCopy(kept), err
 }
+
+// Ask implements server.Cluster.
+func (m *member) Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error) {
+	answer, err := m.Node.Ask(ctx, group, id, request)
+	if errors.Is(err, link.ErrRemote) {
+		err = refusedError{err}
+	}
+	return answer, err
+}
+
+// A refusedError is an error with which another node has answered.
+type refusedError struct{ error }
+
+func (e refusedError) Unwrap() error { return e.error }
+func (refusedError) Refused() bool   { return true }
 
 // Disk implements server.Cluster.
 func (m *member) Disk(group int) server.DiskStatus {

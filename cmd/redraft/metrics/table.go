@@ -23,6 +23,9 @@ func table(o *observed) []section {
 		{"Snapshots and disk, once the node has loaded its data", attached, diskMetrics()},
 		{"Data groups, in a spread cluster", (*sample).isSpread, groupMetrics()},
 		{"Moves and relays, in a spread cluster", (*sample).isSpread, moveMetrics()},
+		{"Live migration, once the node has loaded its data", attached, migrationStateMetrics()},
+		{"The progress of a live migration, while one runs", (*sample).migrates, migrationProgressMetrics()},
+		{"The link of a live migration, on the leader only", func(s *sample) bool { return s.migrates() && s.leads() }, migrationLinkMetrics()},
 		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
 		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
 	}

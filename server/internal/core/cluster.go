@@ -57,7 +57,8 @@ type Cluster interface {
 	LeaderChanged(group int) <-chan struct{}
 	// RequestTransfer asks the leader of a term, which may be another node, to transfer the leadership to the voter with an id.
 	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
-	// Ask sends a request to HandleAsk of the server on the member with an id, and returns its answer.
+	// Ask sends a request to HandleAsk of the server on the member with an id, and returns its answer. If that node has answered with an
+	// error, the error has a method Refused() bool.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
 	// ClockLag returns by how many ms the machine's clock is behind: how many have passed on this node since it last changed.
 	ClockLag(group int) int64

@@ -64,6 +64,7 @@ func (rep *Reporter) sections() []section {
 		{title: "Migration", lines: migrationLines},
 		{title: "Raft", fields: raftFields(), lines: digestLines},
 		{title: "Groups", lines: groupLines, present: func(v *view) bool { return v.spread != nil }},
+		{title: "Overview", lines: overviewLines, costly: true},
 		{title: "Events", lines: eventLines, extra: true},
 	}
 }
@@ -89,8 +90,11 @@ func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply
 		caller.NoteInfo()
 	}
 	names, usual, all := wantedSections(args[1:])
-	caller.AwaitState()
-	v := rep.viewFor(caller)
+	v := &view{reporter: rep, caller: caller}
+	if usual || all || !slices.Equal(names, []string{"overview"}) { // that section alone must not wait for a leader or a machine
+		caller.AwaitState()
+		v = rep.viewFor(caller)
+	}
 	var b strings.Builder
 	for _, section := range rep.sections() {
 		implied := !section.costly && (all || usual && !section.extra)

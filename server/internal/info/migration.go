@@ -1,38 +1,54 @@
 package info
 
-import "github.com/redraftdb/redraft/server/internal/errs"
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// MigrationFigures describe a live migration. They are the fields of INFO migration with similar names.
+type MigrationFigures struct {
+	Running                        bool
+	Stage, Link, Error             string
+	Offset, Loaded, Total, Skipped int64
+	Lag                            time.Duration
+}
+
+// migrationFigures describes the migration from s. leads says whether this node leads.
+func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigures {
+	up, problem := rep.Migrator.Link()
+	f := MigrationFigures{Running: s.Following(), Stage: s.Stage.String(), Link: "down", Error: problem,
+		Offset: s.Offset, Loaded: s.Total, Total: s.Total, Skipped: s.Skipped, Lag: rep.Migrator.Lag()}
+	if s.Incomplete() {
+		f.Offset, f.Loaded = 0, s.Offset
+	}
+	switch {
+	case s.Stopped != "":
+		f.Stage, f.Error = "stopped", s.Stopped
+	case !leads:
+		f.Link, f.Error = "elsewhere", ""
+	case up:
+		f.Link = "up"
+	}
+	return f
+}
 
 // migrationLines writes the section of INFO about the source.
 func migrationLines(v *view, line func(name, value string)) {
 	s := v.reporter.Node.Machine.Source()
-	stage := s.Stage.String()
-	if s.Stopped != "" {
-		stage = "stopped"
-	}
-	if line("migration_stage", stage); !s.Following() {
+	f := v.reporter.migrationFigures(s, v.replication.leads)
+	if line("migration_stage", f.Stage); !f.Running {
 		return
 	}
-	offset, loaded := s.Offset, s.Total
-	if s.Incomplete() {
-		offset, loaded = 0, s.Offset
-	}
-	link := "down"
-	up, problem := v.reporter.Migrator.Link()
-	switch {
-	case s.Stopped != "":
-		problem = s.Stopped
-	case !v.replication.leads:
-		link, problem = "elsewhere", ""
-	case up:
-		link = "up"
-	}
 	line("migration_source", s.Addr)
-	line("migration_link", link)
+	line("migration_link", f.Link)
 	line("migration_leader", v.reporter.Node.LeaderAddr())
 	line("migration_replid", replID(errs.OneLine(s.ID)))
-	line("migration_offset", decimalOf(offset))
-	line("migration_loaded_bytes", decimalOf(loaded))
-	line("migration_total_bytes", decimalOf(s.Total))
-	line("migration_skipped_keys", decimalOf(s.Skipped))
-	line("migration_error", errs.OneLine(problem))
+	line("migration_offset", decimalOf(f.Offset))
+	line("migration_lag_ms", decimalOf(f.Lag.Milliseconds()))
+	line("migration_loaded_bytes", decimalOf(f.Loaded))
+	line("migration_total_bytes", decimalOf(f.Total))
+	line("migration_skipped_keys", decimalOf(f.Skipped))
+	line("migration_error", errs.OneLine(f.Error))
 }

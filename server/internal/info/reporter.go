@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/member"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
+	"github.com/redraftdb/redraft/server/internal/survey"
 	"github.com/redraftdb/redraft/server/migrator"
 	"github.com/redraftdb/redraft/server/replicas"
 	"github.com/redraftdb/redraft/server/stats"
@@ -28,6 +29,7 @@ type Reporter struct {
 	Migrator  *migrator.Migrator
 	LongWork  *LongWork
 	History   *History
+	Survey    *survey.Survey
 	Snapshots Snapshots
 	Port      func() int // returns the TCP port for clients, or 0
 

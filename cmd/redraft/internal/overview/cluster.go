@@ -7,15 +7,17 @@ package overview
 
 import "cmp"
 
-// A Cluster is the state of all nodes and groups, as one node has found it. The facts may be half a second old.
+// A Cluster is the state of all nodes and groups, as one node has found it. The facts are newer than the request.
 type Cluster struct {
 	ID       string   `json:"cluster_id"`
 	Headline string   `json:"headline"` // the most important thing to know, in a few words
 	Severity Severity `json:"severity"` // the highest of Problems; OK if there are none
-	// Writable is set if all groups with data accept writes.
+	// Writable is set if no problem is critical.
 	Writable bool `json:"writable"`
 	// Settled is set if all nodes are up and ready, have caught up and have their votes, and no slots or members are to move.
 	Settled bool `json:"settled"`
+	// Pending is the first reason why the cluster is not settled, in a few words.
+	Pending string `json:"pending"`
 	// MayFail is how many more nodes may fail, whichever they are, before a group loses its majority.
 	MayFail      int       `json:"may_fail"`
 	Mode         Mode      `json:"mode"`
@@ -71,7 +73,7 @@ type Node struct {
 }
 
 // Name returns the node's address for clients. While that is not known, it returns its address for other nodes, or its ID.
-func (n Node) Name() string { return cmp.Or(n.Addr, n.ClusterAddr, n.ID) }
+func (n Node) Name() string { return cmp.Or(n.Addr, n.ClusterAddr, n.ID, "this node") }
 
 // Role is the role of a node in group 0.
 type Role string
@@ -173,7 +175,7 @@ func (c *Cluster) Node(id string) *Node {
 
 // Name returns Node.Name of the node with an ID. It returns the ID if there is no such node.
 func (c *Cluster) Name(id string) string {
-	if n := c.Node(id); n != nil {
+	if n := c.Node(id); n != nil && id != "" {
 		return n.Name()
 	}
 	return id

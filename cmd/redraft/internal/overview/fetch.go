@@ -1,14 +1,77 @@
 package overview
 
 import (
+	"cmp"
 	"context"
+	"sync"
+	"time"
 
 	"github.com/redraftdb/redraft/server/resp/client"
 )
+
+// detailsTimeout is how long Fetch waits for the client ports of other nodes. RAFT READY alone takes a second while there is no leader.
+const detailsTimeout = 2 * time.Second
 
 // Connect opens a connection to the client port at addr, and logs in. The caller closes it.
 type Connect func(ctx context.Context, addr string) (*client.Conn, error)
 
 // Fetch asks the node at addr for the state of its cluster. Unlike Parse, it also works if that node has an earlier version, and it
-// gets the details of such nodes from their client ports.
-func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) { return Parse("") }
+// gets the details of such nodes from their client ports. It may call connect from several goroutines at once.
+func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) {
+	var f *facts
+	err := connect.use(ctx, addr, func(conn *client.Conn) error {
+		reply, err := conn.Do("INFO", "overview")
+		info, _ := reply.(string)
+		if f = parseFacts(info); err == nil && len(f.nodes) == 0 {
+			f, err = readEarlierFacts(conn)
+		}
+		return err
+	})
+	if err != nil {
+		return Cluster{}, err
+	}
+	if self := f.self(); self != nil {
+		self["addr"] = cmp.Or(self["addr"], printable(addr))
+	}
+	addDetails(ctx, f, connect, addr)
+	return f.judge(), nil
+}
+
+// use calls work with a connection to addr, whose commands fail when ctx ends.
+func (connect Connect) use(ctx context.Context, addr string, work func(*client.Conn) error) error {
+	conn, err := connect(ctx, addr)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }() // all replies have been read
+	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+	return work(conn)
+}
+
+// addDetails asks the nodes that are up, but have sent no report. asked is the address at which the asked node was reached.
+func addDetails(ctx context.Context, f *facts, connect Connect, asked string) {
+	ctx, cancel := context.WithTimeout(ctx, detailsTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	copies := make([]records, len(f.nodes))
+	for i, node := range f.nodes {
+		addr := node["addr"]
+		if node.is("self") {
+			addr = asked
+		}
+		if addr == "" || !node.is("up") || node.is("detailed") {
+			continue
+		}
+		asking.Go(func() {
+			// After an error, the node keeps the facts that the cluster port has told.
+			_ = connect.use(ctx, addr, func(conn *client.Conn) (err error) {
+				copies[i], err = readDetails(conn, node)
+				return err
+			})
+		})
+	}
+	asking.Wait()
+	for _, list := range copies {
+		f.copies = append(f.copies, list...)
+	}
+}

@@ -81,6 +81,9 @@ func allowedImports() map[string][]string {
 		"fsm/internal/types/strings": family("fsm/hll"),
 		"fsm/internal/types/zset":    family("fsm/geo"),
 
+		"cmd/redraft/internal/overview": {"fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
+		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
+
 		"fsm/command":          {"fsm/command/usage"},
 		"fsm/command/usage":    nil,
 		"fsm/reply":            nil,
@@ -224,6 +227,8 @@ func serverLayerImports() map[string][]string {
 		"server/internal/feed": {"fsm", "fsm/clustermap", "server/config", "server/internal/core", "server/internal/groups", "server/replicas"},
 		"server/internal/health": {"cluster/panics", "cluster/waitlock", "fsm/clustermap", "server/internal/core",
 			"server/internal/groups", "server/internal/leaders"},
+		"server/internal/survey": {"fsm/clustermap", "fsm/eviction", "server/internal/core", "server/internal/groups",
+			"server/internal/health", "server/internal/leaders", "server/placement", "server/resp"},
 		"server/internal/credentials": nil,
 		"server/internal/slotjobs":    {"fsm/clustermap", "fsm/reply", "fsm/slots"},
 		"server/internal/history":     nil,
@@ -239,7 +244,7 @@ func serverLayerImports() map[string][]string {
 			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups", "server/internal/history",
 			"server/internal/leaders", "server/internal/member", "server/internal/router", "server/internal/session", "server/migrator",
 			"server/mover", "server/pubsub", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking",
-			"snapshot/meter"},
+			"snapshot/meter", "fsm/eviction", "server/internal/survey"},
 		"server/internal/admin": {"server/internal/hotspots",
 			"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/glob",
 			"fsm/logitem", "fsm/ownership", "fsm/parameter", "fsm/reply", "fsm/slots", "fsm/watch", "server/commandinfo", "server/config",

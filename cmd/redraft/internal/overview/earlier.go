@@ -1,0 +1,202 @@
+package overview
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// This file gets the facts from the commands of versions that have no INFO overview.
+
+// ErrNotRedraft means that the server is not a node of redraft.
+var ErrNotRedraft = errors.New("the server is not a redraft node")
+
+var errOtherNode = errors.New("another node answers at this address")
+
+// readEarlierFacts returns the members and the groups that a node knows. The nodes have no details yet.
+func readEarlierFacts(conn *client.Conn) (*facts, error) {
+	info, err := readInfo(conn, "server", "raft", "groups")
+	if err != nil {
+		return nil, err
+	}
+	if _, ok := info["redraft_version"]; !ok {
+		return nil, ErrNotRedraft
+	}
+	f := &facts{cluster: record{"id": info["raft_cluster_id"], "mode": info["groups_mode"], "epoch": info["groups_epoch"]}}
+	if info["raft_node_id"] != "" { // otherwise it is starting
+		f.groups = records{{"group": "0", "slots": "0-16383", "leader": info["raft_leader_id"]}}
+		if f.nodes, err = readMembers(conn, info["raft_node_id"]); err != nil {
+			return nil, err
+		}
+	}
+	if f.self() == nil {
+		f.nodes = append(f.nodes, record{"id": info["raft_node_id"], "self": "1", "up": "1"})
+	}
+	if info["groups_mode"] == "" {
+		return f, nil
+	}
+	if err := readGroups(conn, f); err != nil {
+		return nil, err
+	}
+	return f, readMoves(conn, f)
+}
+
+func readMembers(conn *client.Conn, self string) (nodes records, err error) {
+	reply, err := conn.Do("RAFT", "MEMBERS")
+	for _, element := range elements(reply) {
+		m := recordOf(element)
+		up := flag(!m.is("down") && m.number("heard_ms_ago") >= 0)
+		nodes = append(nodes, record{"id": m["id"], "addr": m["client_addr"], "cluster_addr": m["addr"], "self": flag(m["id"] == self),
+			"voter": m["voter"], "up": up, "ready": up, "lag": m["lag"]})
+	}
+	return nodes, err
+}
+
+// readGroups sets the groups of a spread cluster, and their members.
+func readGroups(conn *client.Conn, f *facts) error {
+	reply, err := conn.Do("RAFT", "GROUPS")
+	f.groups = nil
+	for _, element := range elements(reply) {
+		g, voters, leaving := recordOf(element), texts(element, "voters"), texts(element, "leaving")
+		g["home"], g["leader"] = idOf(f, g["home"]), idOf(f, g["leader"])
+		f.groups = append(f.groups, g)
+		for _, name := range slices.Concat(texts(element, "members"), leaving) {
+			f.members = append(f.members, record{"group": g["group"], "node": idOf(f, name), "voter": flag(slices.Contains(voters, name)),
+				"leaving": flag(slices.Contains(leaving, name))})
+		}
+	}
+	return err
+}
+
+// readMoves adds the plans of a spread cluster.
+func readMoves(conn *client.Conn, f *facts) error {
+	reply, err := conn.Do("RAFT", "MOVES")
+	moves, draining, abandoned := recordOf(reply), texts(reply, "draining"), texts(reply, "abandoned")
+	f.cluster["planning"], f.cluster["move_failure"] = moves["balancing"], moves["failure"]
+	for _, node := range f.nodes {
+		node["draining"] = flag(slices.Contains(draining, node["addr"]))
+	}
+	for _, g := range f.groups {
+		g["abandoned"] = flag(slices.Contains(abandoned, g["group"]))
+	}
+	for _, text := range texts(reply, "waiting") {
+		f.waits = append(f.waits, record{"group": "0", "text": text})
+	}
+	return err
+}
+
+// idOf returns the ID of a node that RAFT GROUPS names by its address, or by its ID.
+func idOf(f *facts, name string) string {
+	if node := f.nodes.find("addr", name); node != nil && name != "" {
+		return node["id"]
+	}
+	return name
+}
+
+// readDetails adds to the record of a node what its report would have, and returns the records of its copies. After an error, the record
+// is unchanged.
+func readDetails(conn *client.Conn, node record) (records, error) {
+	info, err := readInfo(conn, "default")
+	if err != nil {
+		return nil, err
+	}
+	if id, isRedraft := info["raft_node_id"]; !isRedraft || id != "" && id != node["id"] {
+		return nil, errOtherNode
+	}
+	_, err = conn.Do("RAFT", "READY")
+	unready, refused := errors.AsType[client.Error](err)
+	if err != nil && !refused {
+		return nil, err
+	}
+	_, reason, _ := strings.Cut(printable(string(unready)), " ")
+	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write") // the user may lack the right; then they are not known
+	config := recordOf(parameters)
+	maps.Copy(node, info)
+	maps.Copy(node, record{"detailed": "1", "ready": flag(!refused), "not_ready": reason, "removed": flag(strings.Contains(reason, "removed")),
+		"replica": map[string]string{"yes": "1", "no": "0"}[config["replica"]], "evicts": flag(info["maxmemory_policy"] != "noeviction")})
+	return earlierCopies(node, earlierRefusal(node, config)), nil
+}
+
+// earlierRefusal returns the field refuses for the groups that a node leads.
+func earlierRefusal(node, config record) string {
+	switch least := config.number("min-replicas-to-write"); {
+	case node.is("disk_writes_refused"):
+		return "disk"
+	case node.is("memory_writes_refused"):
+		return "memory"
+	case !node.is("evicts") && node.number("maxmemory") > 0 && node.number("used_memory") > node.number("maxmemory"):
+		return "maxmemory"
+	case node.numberOr("min_slaves_good_slaves", least) < least:
+		return "replicas"
+	}
+	return ""
+}
+
+// earlierCopies returns the records of a node's copies, from its fields of INFO.
+func earlierCopies(node record, refuses string) (copies records) {
+	var keys int64
+	for name, value := range node {
+		number, isGroup := strings.CutPrefix(name, "group")
+		if c := parseRecord(value); strings.HasPrefix(name, "db") {
+			keys += c.number("keys")
+		} else if isGroup && number != "0" && c["role"] != "" && c["role"] != "none" {
+			copies = append(copies, record{"group": number, "node": node["id"], "role": c["role"], "applied": c["applied"],
+				"keys": c["keys"], "bytes": c["bytes"], "current": flag(c["role"] != "catching-up"), "refuses": refuses})
+		}
+	}
+	root := record{"group": "0", "node": node["id"], "role": node["raft_state"], "term": node["raft_term"], "leader": node["raft_leader_id"],
+		"applied": node["raft_applied_index"], "keys": fmt.Sprint(keys), "bytes": node["used_memory_dataset"], "current": node["raft_joined"],
+		"refuses": refuses}
+	if line, isSpread := node["group0"]; isSpread {
+		own := parseRecord(line)
+		root["keys"], root["bytes"] = own["keys"], own["bytes"]
+	}
+	return append(copies, root)
+}
+
+// readInfo returns the fields of sections of INFO.
+func readInfo(conn *client.Conn, sections ...string) (record, error) {
+	reply, err := conn.Do(append([]string{"INFO"}, sections...)...)
+	info, _ := reply.(string)
+	r := record{}
+	for line := range strings.SplitSeq(info, "\r\n") {
+		if name, value, ok := strings.Cut(line, ":"); ok {
+			r[name] = printable(value)
+		}
+	}
+	return r, err
+}
+
+// elements returns the elements of a reply, if it is an array.
+func elements(reply any) []any {
+	list, _ := reply.([]any)
+	return list
+}
+
+// recordOf returns the fields of a reply that is a map.
+func recordOf(reply any) record {
+	r := record{}
+	for list := elements(reply); len(list) >= 2; list = list[2:] {
+		r[fmt.Sprint(list[0])] = printable(fmt.Sprint(list[1]))
+	}
+	return r
+}
+
+// texts returns the elements of an array in a reply that is a map.
+func texts(reply any, name string) (list []string) {
+	for _, element := range elements(client.Field(reply, name)) {
+		list = append(list, printable(fmt.Sprint(element)))
+	}
+	return list
+}
+
+func flag(b bool) string {
+	if b {
+		return "1"
+	}
+	return "0"
+}

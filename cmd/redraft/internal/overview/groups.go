@@ -1,0 +1,156 @@
+package overview
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// behindEntries is the lowest lag at which a member counts as behind. Under load, a healthy follower lags by a few entries.
+const behindEntries = 1000
+
+// newGroup returns the group of a record.
+func newGroup(f *facts, r record) Group {
+	g := Group{Number: int(r.number("group")), Home: r["home"], Slots: r["slots"], SlotCount: countSlots(r["slots"]),
+		Incoming: r["incoming"], IncomingCount: countSlots(r["incoming"]), Keys: Unknown, Bytes: r.number("bytes"),
+		Abandoned: r.is("abandoned")}
+	g.Members = membersOf(f, g.Number)
+	g.Leader = leaderOf(f, &g, r["leader"])
+	for _, c := range f.copies.of(g.Number) {
+		if c.is("current") && (g.Keys == Unknown || c["node"] == g.Leader) {
+			g.Keys, g.Bytes = c.numberOr("keys", g.Keys), c.numberOr("bytes", g.Bytes)
+		}
+	}
+	if g.Leader != "" {
+		g.MayFail = max(0, count(g.Members, func(m Member) bool { return m.Voter && m.CaughtUp })-g.majority())
+	}
+	g.Settled = g.IncomingCount == 0 && !g.changesMembers() && (g.Number == 0 || len(f.waits.of(g.Number)) == 0)
+	g.Health, g.Severity = groupHealth(f, &g)
+	return g
+}
+
+func countSlots(text string) int {
+	set, _ := slots.Parse(text) // a text that cannot be read has no slots
+	return set.Len()
+}
+
+func (g *Group) voters() int { return count(g.Members, func(m Member) bool { return m.Voter }) }
+
+func (g *Group) votersUp() int {
+	return count(g.Members, func(m Member) bool { return m.Voter && m.Up })
+}
+
+func (g *Group) majority() int { return g.voters()/2 + 1 }
+
+// isNeeded reports whether clients depend on the group.
+func (g *Group) isNeeded() bool { return g.Number == 0 || g.SlotCount > 0 }
+
+// changesMembers reports whether a node joins or leaves a data group.
+func (g *Group) changesMembers() bool {
+	return g.Number != 0 && slices.ContainsFunc(g.Members, func(m Member) bool { return m.Leaving || !m.Voter })
+}
+
+// membersOf returns the members of a group, in the order of their addresses.
+func membersOf(f *facts, group int) []Member {
+	list, idField := f.members.of(group), "node"
+	if group == 0 {
+		list, idField = f.nodes, "id"
+	}
+	members, copies, followers := []Member{}, f.copies.of(group), f.followers.of(group)
+	for _, r := range list {
+		id := r[idField]
+		node, follower := f.node(id), followers.find("node", id)
+		m := Member{ID: id, Voter: r.is("voter"), Leaving: r.is("leaving"), Up: node.is("up")}
+		m.Lag = lagOf(id, copies, follower.numberOr("lag", r.numberOr("lag", Unknown)))
+		current := copies.find("node", id).is("current")
+		if !node.is("detailed") { // a member of a data group gets its vote when it has caught up
+			current = node.is("ready") && (group == 0 || m.Voter)
+		}
+		m.CaughtUp = m.Up && current && m.Lag < behindEntries && !follower.is("silent")
+		members = append(members, m)
+	}
+	slices.SortStableFunc(members, func(a, b Member) int { return compareAddrs(f.node(a.ID)["addr"], f.node(b.ID)["addr"]) })
+	return members
+}
+
+// lagOf returns the lag of a member. measured is what another member has found up to a second ago, or Unknown. The reports of the copies
+// are newer. But they are from slightly different moments, so under load a small difference between them means nothing.
+func lagOf(id string, copies records, measured int64) int64 {
+	own := copies.find("node", id)
+	if own == nil {
+		return measured
+	}
+	var lag int64
+	for _, other := range copies {
+		lag = max(lag, other.number("applied")-own.number("applied"))
+	}
+	if measured != Unknown && lag < behindEntries {
+		return min(lag, measured)
+	}
+	return lag
+}
+
+// leaderOf returns the ID of a group's leader, or an empty string. known is the leader as far as the asked node knows.
+func leaderOf(f *facts, g *Group, known string) string {
+	copies := f.copies.of(g.Number)
+	if g.votersUp() < g.majority() { // a leader may not have noticed that yet
+		return ""
+	}
+	var claim record
+	for _, c := range copies.where("role", "leader") {
+		if c.number("term") >= claim.number("term") {
+			claim = c
+		}
+	}
+	if claim != nil {
+		return claim["node"]
+	}
+	// The leader may have sent no report, because it has an earlier version, or only the asked node cannot reach it.
+	isEarlier := func(id string) bool { return f.node(id).is("up") && !f.node(id).is("detailed") }
+	for _, c := range copies {
+		confirmed := g.Number == 0 && f.node(c["node"]).is("ready")
+		if c["leader"] != "" && (confirmed || isEarlier(c["leader"])) {
+			return c["leader"]
+		}
+	}
+	if isEarlier(known) {
+		return known
+	}
+	return ""
+}
+
+func groupHealth(f *facts, g *Group) (string, Severity) {
+	outage := Warning
+	if g.isNeeded() {
+		outage = Critical
+	}
+	switch down := count(g.Members, func(m Member) bool { return !m.Up }); {
+	case g.Abandoned:
+		return "abandoned", outage
+	case g.voters() == 0 && !g.isNeeded():
+		return "new", OK
+	case g.Leader == "":
+		return "no leader", outage
+	case f.copyAt(g.Leader, g.Number)["refuses"] != "":
+		return "refuses writes", outage
+	case down > 0:
+		return fmt.Sprintf("%d of %d down", down, len(g.Members)), Warning
+	case g.changesMembers():
+		return "members change", Warning
+	case slices.ContainsFunc(g.Members, func(m Member) bool { return !m.CaughtUp }):
+		return "catching up", Warning
+	}
+	return "up", OK
+}
+
+// mayFail returns Cluster.MayFail. There must be a group.
+func mayFail(groups []Group) int {
+	least := groups[0].MayFail
+	for _, g := range groups {
+		if g.isNeeded() {
+			least = min(least, g.MayFail)
+		}
+	}
+	return least
+}

@@ -1,0 +1,180 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/server/placement"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// newNode returns the node of a record. j.Groups must be set.
+func newNode(j *judgement, r record) Node {
+	n := Node{ID: r["id"], Addr: r["addr"], ClusterAddr: r["cluster_addr"], Self: r.is("self"), Role: roleOf(j, r), Voter: r.is("voter"),
+		Up: r.is("up"), Ready: r.is("ready"), Draining: r.is("draining"), Lag: Unknown,
+		Detailed: r.is("detailed"), Version: r["redraft_version"], UptimeSeconds: r.number("uptime_in_seconds"),
+		ClockOffsetMillis: r.number("raft_clock_offset_ms"),
+		DiskFree:          r.number("disk_free_bytes"), DiskReserved: r.number("disk_reserved_bytes"),
+		Memory: r.number("used_memory"), MaxMemory: r.number("maxmemory"),
+		Clients: r.number("connected_clients"), CommandsPerSecond: r.number("instantaneous_ops_per_sec")}
+	if url := r["console"]; strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") {
+		n.ConsoleURL = url
+	}
+	for _, m := range memberships(j.Groups, n.ID) {
+		n.Lag = max(n.Lag, m.Lag)
+	}
+	n.Health, n.Severity = nodeHealth(j, &n)
+	return n
+}
+
+// compareAddrs orders addresses by their numbers, and names by their letters.
+func compareAddrs(a, b string) int {
+	x, _ := netip.ParseAddrPort(a) // the zero value for a name
+	y, _ := netip.ParseAddrPort(b)
+	return cmp.Or(x.Compare(y), cmp.Compare(a, b))
+}
+
+// memberships returns what a node is in each of its groups, beginning with group 0.
+func memberships(groups []Group, id string) (list []Member) {
+	for _, g := range groups {
+		if i := slices.IndexFunc(g.Members, func(m Member) bool { return m.ID == id }); i >= 0 {
+			list = append(list, g.Members[i])
+		}
+	}
+	return list
+}
+
+func roleOf(j *judgement, r record) Role {
+	switch {
+	case !r.is("voter") && r.is("replica"):
+		return Replica
+	case !r.is("voter"):
+		return NonVoter
+	case r["id"] == j.root().Leader:
+		return Leader
+	case !r.is("up"):
+		return Voter
+	case j.copyAt(r["id"], 0)["role"] == "candidate":
+		return Candidate
+	}
+	return Follower
+}
+
+func nodeHealth(j *judgement, n *Node) (string, Severity) {
+	switch r := j.node(n.ID); {
+	case !n.Up:
+		return "down", Critical
+	case r.is("removed"):
+		return "removed", Critical
+	case n.isDiskFull():
+		return "disk full", Critical
+	case r.is("loading"):
+		return "loading", Warning
+	case !n.Ready:
+		return "not ready", Warning
+	case isBehind(j, n):
+		return "behind", Warning
+	case n.Draining && len(memberships(j.Groups, n.ID)) > 1:
+		return "draining", OK
+	case n.Draining:
+		return "drained", OK
+	}
+	return "up", OK
+}
+
+func (n *Node) isDiskFull() bool { return n.DiskReserved > 0 && n.DiskFree <= n.DiskReserved }
+
+// isBehind reports whether a node lags in group 0, or in a data group that counts on it.
+func isBehind(j *judgement, n *Node) bool {
+	for _, g := range j.Groups {
+		lags := func(m Member) bool { return m.ID == n.ID && !m.CaughtUp && !m.Leaving && (m.Voter || g.Number == 0) }
+		if g.isNeeded() && g.Leader != "" && slices.ContainsFunc(g.Members, lags) {
+			return true
+		}
+	}
+	return false
+}
+
+// lacksVote reports whether a node is meant to have a vote in group 0, and has none. A spread cluster needs only some voters there.
+func lacksVote(j *judgement, n *Node) bool {
+	if n.Voter || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
+		return false
+	}
+	root, placed := j.root(), n.Draining || len(memberships(j.Groups, n.ID)) > 1
+	return j.Mode != Spread || !placed || root.voters() < placement.MaxVoters
+}
+
+// checkNodes adds the warnings about single nodes.
+func checkNodes(j *judgement) {
+	for _, check := range []func(*judgement, *Node){checkPresence, checkResources, checkFailures} {
+		for i := range j.Nodes {
+			check(j, &j.Nodes[i])
+		}
+	}
+}
+
+// checkPresence warns of a node that does not take its part in the cluster.
+func checkPresence(j *judgement, n *Node) {
+	switch r, name := j.node(n.ID), n.Name(); {
+	case !n.Up:
+		j.warn("node-down", n.ID, fmt.Sprintf("%s does not answer. Start it, or check the network to %s. "+
+			"If it is gone for good, use `redraft member replace`.", name, n.ClusterAddr))
+	case !j.Writable && !anyReady(j): // a critical problem says why
+	case !n.Ready:
+		j.warn("node-not-ready", n.ID, fmt.Sprintf("%s is not ready: %s. If that lasts, read its log.", name,
+			cmp.Or(r["not_ready"], "it is starting or stopping")))
+	case isBehind(j, n):
+		j.warn("node-behind", n.ID, name+" has not caught up. If that lasts, check its disk, its processor and its network.")
+	case lacksVote(j, n):
+		j.warn("no-vote", n.ID, fmt.Sprintf("%s has no vote. A new node gets one by itself. Otherwise run `redraft member promote %[1]s`, "+
+			"or give the node `replica yes` if it is to have none.", name))
+	case r["paused_actions"] == "write" || r["paused_actions"] == "all":
+		j.warn("paused", n.ID, "CLIENT PAUSE holds up the writes at "+name+". Wait, or send CLIENT UNPAUSE to that node.")
+	}
+}
+
+func anyReady(j *judgement) bool { return j.nodes.find("ready", "1") != nil }
+
+// checkResources warns of a node that is short of disk space or memory.
+func checkResources(j *judgement, n *Node) {
+	if n.DiskFree < n.DiskReserved+n.DiskReserved/4 {
+		j.warn("disk-short", n.ID, fmt.Sprintf("The disk of %s has %s free, and the next snapshot and the log need %s. "+
+			"Enlarge it, or delete keys.", n.Name(), meter.Size(n.DiskFree), meter.Size(n.DiskReserved)))
+	}
+	if n.MaxMemory > 0 && n.Memory > n.MaxMemory/10*9 && !j.node(n.ID).is("evicts") && j.copies.find("refuses", "maxmemory") == nil {
+		j.warn("memory-short", n.ID, fmt.Sprintf("%s uses %s, and writes are refused at %s. Raise maxmemory, or delete keys.",
+			n.Name(), meter.Size(n.Memory), meter.Size(n.MaxMemory)))
+	}
+}
+
+// checkFailures warns of a node that cannot write its snapshots, its backups or its archive.
+func checkFailures(j *judgement, n *Node) {
+	r := j.node(n.ID)
+	if r["rdb_last_bgsave_status"] == "err" {
+		j.warn("snapshot-failed", n.ID, "The last snapshot of "+n.Name()+" has failed. Read its log, and then send RAFT SNAPSHOT to it.")
+	}
+	if reason := r["backup_last_error"]; reason != "" {
+		j.warn("backup-failed", n.ID, fmt.Sprintf("The last backup of %s has failed: %s. Check its backup-dir.", n.Name(), reason))
+	}
+	if reason := r["archive_last_error"]; reason != "" {
+		j.warn("archive-failed", n.ID, fmt.Sprintf("%s cannot write its archive: %s. Check its archive-dir.", n.Name(), reason))
+	}
+}
+
+// checkClocks warns of clocks that differ, as the asked node has found them, and of leaders that write a wrong time into their logs.
+func checkClocks(j *judgement) {
+	wrong := strings.Split(j.self()["raft_wrong_clocks"], ",")
+	for _, n := range j.Nodes {
+		if n.Up && slices.Contains(wrong, n.Name()) {
+			j.warn("clock-wrong", n.ID, "The clock of "+n.Name()+" differs from the others. Check the synchronisation of time on that host.")
+		}
+		if offset := time.Duration(j.node(n.ID).number("raft_log_clock_offset_ms")) * time.Millisecond; offset.Abs() > time.Second {
+			j.warn("log-time-wrong", n.ID, fmt.Sprintf("The time in a log that %s leads is %v from the nodes' clocks, so keys may expire "+
+				"at the wrong time. Check the clocks of all hosts.", n.Name(), offset.Abs()))
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
+
+// This file finds the states in which commands are refused, except for a migration.
+
+// checkMembership reports whether the asked node can speak for a cluster. If not, it adds the problem.
+func checkMembership(j *judgement) bool {
+	switch self, root := j.self(), j.root(); {
+	case self.is("removed"):
+		j.fail("removed", "This node was removed from the cluster", "This node is no longer a member. Ask another node, and stop this one.")
+	case root.voters() == 0:
+		j.fail("starting", "Starting: loading data or joining the cluster", fmt.Sprintf(
+			"This node knows no cluster yet: %s. Wait, or ask another node.", cmp.Or(self["not_ready"], "it is starting")))
+	default:
+		return true
+	}
+	return false
+}
+
+// checkLeaders adds a problem for each group that clients need, and that has no leader.
+func checkLeaders(j *judgement) {
+	for _, g := range j.Groups {
+		if !g.isNeeded() || g.Leader != "" && !g.Abandoned {
+			continue
+		}
+		subject, lastResort := "The cluster", "`redraft recover`"
+		if j.Mode != Single {
+			subject = fmt.Sprintf("Group %d", g.Number)
+		}
+		if g.Number != 0 {
+			lastResort = "RAFT ABANDON"
+		}
+		switch headline := leaderlessHeadline(j); {
+		case g.Abandoned:
+			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
+		case g.votersUp() < g.majority():
+			j.fail("no-majority", headline, fmt.Sprintf("%s needs %d of its %d voters, and this node reaches %d. Start %s, or check the "+
+				"network. If they are lost for good, see %s.", subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g), lastResort))
+		default:
+			j.fail("no-leader", headline, subject+" is electing a leader. If that lasts, check the network between the cluster ports.")
+		}
+	}
+}
+
+func leaderlessHeadline(j *judgement) string {
+	root := j.root()
+	lost := count(j.Groups, func(g Group) bool { return g.SlotCount > 0 && (g.Leader == "" || g.Abandoned) })
+	switch all := count(j.Groups, func(g Group) bool { return g.SlotCount > 0 }); {
+	case lost == 0:
+		return "No leader in group 0: no node is ready, and commands that need that group are refused"
+	case lost < all || root.Leader != "":
+		return fmt.Sprintf("Some slots are not available: no leader in %d of %d groups", lost, all)
+	case root.votersUp() < root.majority():
+		return "No leader: writes are refused until a majority of the voters is up"
+	}
+	return "No leader: writes wait for the election"
+}
+
+// votersDown names the voters of a group that do not answer.
+func votersDown(j *judgement, g *Group) string {
+	var names []string
+	for _, m := range g.Members {
+		if m.Voter && !m.Up {
+			names = append(names, j.Name(m.ID))
+		}
+	}
+	return strings.Join(names, " or ")
+}
+
+// A refusal is a reason for which a leader refuses writes.
+type refusal struct{ kind, cause, advice string }
+
+// refusalOf explains a value of the field refuses.
+func refusalOf(name string) refusal {
+	switch name {
+	case "disk":
+		return refusal{"disk-full", "the disks are full", "Enlarge the disks, or delete keys."}
+	case "memory":
+		return refusal{"memory-full", "the memory is nearly full", "Delete keys, or give the nodes more memory. The leader's log names the limit."}
+	case "maxmemory":
+		return refusal{"maxmemory", "maxmemory is reached", "Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts them."}
+	case "replicas":
+		return refusal{"too-few-replicas", "too few replicas are up", "Start the nodes that are down, or lower min-replicas-to-write."}
+	}
+	return refusal{"refused", name, "Read the leader's log."} // from a later version
+}
+
+// checkRefusals adds a problem for each group whose leader refuses writes, or does not get to them.
+func checkRefusals(j *judgement) {
+	accepts := func(g Group) bool { return j.copyAt(g.Leader, g.Number)["refuses"] == "" }
+	headline := "Writes are refused: "
+	if count(j.Groups, func(g Group) bool { return g.SlotCount > 0 && accepts(g) }) > 0 {
+		headline = "Some writes are refused: "
+	}
+	for _, g := range j.Groups {
+		if !g.isNeeded() || accepts(g) {
+			continue
+		}
+		r, subject := refusalOf(j.copyAt(g.Leader, g.Number)["refuses"]), "The leader"
+		if j.Mode != Single {
+			subject = fmt.Sprintf("Group %d", g.Number)
+		}
+		j.fail(r.kind, headline+r.cause, fmt.Sprintf("%s refuses writes, because %s. %s", subject, r.cause, r.advice))
+	}
+	if busy := j.nodes.find("busy", "1"); busy != nil {
+		name := j.Name(busy["id"])
+		j.fail("busy", "Commands are refused at "+name+": a script takes long", name+" answers BUSY. Wait, or send SCRIPT KILL to it.")
+	}
+	if j.Writable && !anyReady(j) {
+		j.fail("not-ready", "No node is ready", fmt.Sprintf("There is a leader, but %s. If that lasts, read the leader's log.",
+			cmp.Or(j.self()["not_ready"], "no node is ready")))
+	}
+}

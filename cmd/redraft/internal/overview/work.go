@@ -1,0 +1,77 @@
+package overview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// checkPlacement describes the moves, the drains and the changes of groups in a spread cluster.
+func checkPlacement(j *judgement) {
+	if j.Mode == Single {
+		return
+	}
+	checkMoves(j)
+	for _, n := range j.Nodes {
+		if left := len(memberships(j.Groups, n.ID)) - 1; n.Draining && left > 0 {
+			j.Work = append(j.Work, Work{Kind: Drain, Node: n.ID, Text: fmt.Sprintf("Draining %s: %s left", n.Name(), plural(left, "group"))})
+		}
+	}
+	w := Work{Kind: Placement}
+	if len(j.waits) > 0 {
+		w.Waiting = j.waits[0]["text"]
+	}
+	switch changing := count(j.Groups, func(g Group) bool { return g.changesMembers() }); {
+	case j.Mode == Gathering:
+		w.Text = fmt.Sprintf("Gathering the slots in group 0: %s left", plural(len(j.Groups)-1, "data group"))
+	case changing > 0:
+		w.Text = "Changing the members of " + plural(changing, "group")
+	case j.cluster.is("planning") || w.Waiting != "":
+		w.Text = "Placing groups and slots"
+	default:
+		return
+	}
+	j.Work = append(j.Work, w)
+}
+
+// checkMoves describes the slots that are to move.
+func checkMoves(j *judgement) {
+	left := 0
+	for _, g := range j.Groups {
+		left += g.IncomingCount
+	}
+	if reason := j.cluster["move_failure"]; reason != "" {
+		j.warn("move-failed", "", "A move has failed since the last request: "+reason+". Remove the cause, and run `redraft spread`.")
+	}
+	if left == 0 {
+		return
+	}
+	w := Work{Kind: Moves, Text: "Moving slots", Total: max(int64(left), j.cluster.number("moves_total_slots")), Unit: "slots"}
+	w.Done = w.Total - int64(left)
+	for _, c := range j.copies {
+		w.Waiting = cmp.Or(w.Waiting, c["move_problem"])
+	}
+	j.Work = append(j.Work, w)
+}
+
+// checkNodeWork describes the long work of single nodes.
+func checkNodeWork(j *judgement) {
+	migrates := slices.ContainsFunc(j.Work, func(w Work) bool { return w.Kind == Migration })
+	for _, n := range j.Nodes {
+		r := j.node(n.ID)
+		add := func(kind WorkKind, text, done, total, unit string) {
+			j.Work = append(j.Work, Work{Kind: kind, Node: n.ID, Text: n.Name() + text, Done: r.number(done), Total: r.number(total), Unit: unit})
+		}
+		if r.number("master_sync_total_bytes") > 0 {
+			add(SnapshotTransfer, " receives a snapshot", "master_sync_read_bytes", "master_sync_total_bytes", "bytes")
+		}
+		if r.number("loading_total_bytes") > 0 && !migrates { // during a migration, all nodes show the leader's load
+			add(Load, " loads its data", "loading_loaded_bytes", "loading_total_bytes", "bytes")
+		}
+		if r.number("download_total_bytes") > 0 {
+			add(Backup, " sends a backup", "download_sent_bytes", "download_total_bytes", "bytes")
+		} else if r.is("backup_in_progress") || r.number("downloads") > 0 {
+			add(Backup, " writes a backup", "current_save_keys_processed", "current_save_keys_total", "keys")
+		}
+	}
+}

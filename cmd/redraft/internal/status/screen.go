@@ -1,0 +1,177 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+const (
+	unknown   = "-" // stands for a figure that is not known
+	textWidth = 100 // columns at which sentences are wrapped
+)
+
+// screen returns the state of a cluster as text for people.
+func screen(c *overview.Cluster) string {
+	parts := []string{c.Headline + "\n" + summary(c), nodeTable(c)}
+	if len(c.Groups) > 1 {
+		parts = append(parts, groupTable(c))
+	}
+	var work, problems []string
+	for _, w := range c.Work {
+		work = append(work, describeWork(w))
+	}
+	for _, p := range c.Problems {
+		problems = append(problems, string(p.Severity)+": "+p.Text)
+	}
+	if len(work) > 0 {
+		parts = append(parts, list("Running", work))
+	}
+	if len(problems) > 0 {
+		parts = append(parts, list("Needs attention", problems))
+	}
+	return strings.Join(parts, "\n")
+}
+
+// summary returns the line below the headline, or nothing if the node knows no cluster.
+func summary(c *overview.Cluster) string {
+	if len(c.Groups) == 0 {
+		return ""
+	}
+	up, keys := 0, int64(0)
+	for _, n := range c.Nodes {
+		if n.Up {
+			up++
+		}
+	}
+	for _, g := range c.Groups {
+		if g.Keys == overview.Unknown && g.SlotCount > 0 {
+			keys = overview.Unknown
+			break
+		}
+		keys += max(0, g.Keys)
+	}
+	return fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %d\n", up, len(c.Nodes), c.MayFail, figure(keys),
+		c.FeatureLevel)
+}
+
+func nodeTable(c *overview.Cluster) string {
+	rows := [][]string{{"NODE", "ROLE", "STATE", "LAG", "CLOCK", "DISK FREE", "MEMORY", "CLIENTS", "OPS/S", "VERSION"}}
+	for _, n := range c.Nodes {
+		details := []string{unknown, unknown, unknown, unknown, unknown, unknown}
+		if n.Detailed {
+			details = []string{offset(n.ClockOffsetMillis), diskFree(n), meter.Size(n.Memory), figure(n.Clients),
+				figure(n.CommandsPerSecond), n.Version}
+		}
+		rows = append(rows, append([]string{n.Name(), string(n.Role), n.Health, figure(n.Lag)}, details...))
+	}
+	return table(rows)
+}
+
+func diskFree(n overview.Node) string {
+	if n.DiskFree == 0 && n.DiskReserved == 0 { // the node has not opened its log yet
+		return unknown
+	}
+	return meter.Size(n.DiskFree)
+}
+
+func groupTable(c *overview.Cluster) string {
+	rows := [][]string{{"GROUP", "STATE", "SLOTS", "KEYS", "MEMORY", "LEADER", "OTHER MEMBERS"}}
+	for _, g := range c.Groups {
+		slots := strconv.Itoa(g.SlotCount)
+		if g.IncomingCount > 0 {
+			slots += fmt.Sprintf(" +%d", g.IncomingCount)
+		}
+		rows = append(rows, []string{strconv.Itoa(g.Number), g.Health, slots, figure(g.Keys), meter.Size(g.Bytes),
+			cmp.Or(c.Name(g.Leader), unknown), otherMembers(c, g)})
+	}
+	return table(rows)
+}
+
+// otherMembers names the members of a group besides its leader.
+func otherMembers(c *overview.Cluster, g overview.Group) string {
+	if g.Number == 0 {
+		return "all nodes"
+	}
+	var names []string
+	for _, m := range g.Members {
+		name := c.Name(m.ID)
+		switch {
+		case m.ID == g.Leader:
+			continue
+		case !m.Up:
+			name += " (down)"
+		case m.Leaving:
+			name += " (leaving)"
+		case !m.Voter:
+			name += " (joining)"
+		}
+		names = append(names, name)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
+}
+
+func describeWork(w overview.Work) string {
+	text, done, total := w.Text, figure(w.Done), figure(w.Total)+" "+w.Unit
+	if w.Unit == meter.Bytes {
+		done, total = meter.Size(w.Done), meter.Size(w.Total)
+	}
+	if w.Total > 0 {
+		text += fmt.Sprintf(", %d%% (%s of %s)", min(100, 100*w.Done/w.Total), done, total)
+	} else if w.Done > 0 {
+		text += ", " + done + " so far"
+	}
+	if w.Waiting != "" {
+		text += "; " + w.Waiting
+	}
+	return text
+}
+
+func figure(n int64) string {
+	if n == overview.Unknown {
+		return unknown
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// offset returns a difference of clocks with its sign.
+func offset(millis int64) string {
+	text := (time.Duration(millis) * time.Millisecond).String()
+	if millis > 0 {
+		return "+" + text
+	}
+	return text
+}
+
+// table returns rows with aligned columns.
+func table(rows [][]string) string {
+	var b strings.Builder
+	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+	for _, row := range rows {
+		_, _ = fmt.Fprintln(w, strings.Join(row, "\t")) // a Builder does not fail
+	}
+	_ = w.Flush()
+	return b.String()
+}
+
+// list returns a title with indented items, which are wrapped at textWidth.
+func list(title string, items []string) string {
+	lines := []string{title}
+	for _, item := range items {
+		line := " "
+		for i, word := range strings.Fields(item) {
+			if i > 0 && len(line)+1+len(word) > textWidth {
+				lines, line = append(lines, line), "   "
+			}
+			line += " " + word
+		}
+		lines = append(lines, line)
+	}
+	return strings.Join(lines, "\n") + "\n"
+}

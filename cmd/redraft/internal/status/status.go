@@ -1,0 +1,108 @@
+// Package status implements `redraft status`: it prints the judgement of package overview, and waits until all is well.
+package status
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// The exit statuses. 1 is that of an error, as for all subcommands.
+const (
+	ExitOK       = 0
+	ExitWarning  = 2
+	ExitCritical = 3
+	ExitTimeout  = 4 // all was not well at the end of Options.Wait
+)
+
+// pollInterval is the pause between two looks at the cluster.
+const pollInterval = 250 * time.Millisecond
+
+// Options say what Run does.
+type Options struct {
+	Fetch    func(context.Context) (overview.Cluster, error) // must have a timeout of its own
+	JSON     bool
+	Wait     time.Duration // how long to wait until all is well; 0 for one look
+	Out      io.Writer     // gets the state
+	Progress io.Writer     // gets a line whenever the reason for waiting changes
+}
+
+// Run prints the state of a cluster, and returns the exit status. It returns an error if its last look at the cluster has failed.
+func Run(ctx context.Context, o Options) (exit int, err error) {
+	c, err := o.await(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if o.JSON {
+		encoder := json.NewEncoder(o.Out)
+		encoder.SetIndent("", "  ")
+		err = encoder.Encode(c)
+	} else {
+		_, err = io.WriteString(o.Out, screen(&c))
+	}
+	return o.exitStatus(&c), err
+}
+
+func (o Options) exitStatus(c *overview.Cluster) int {
+	switch {
+	case o.Wait > 0 && obstacle(c) != "":
+		return ExitTimeout
+	case o.Wait > 0 || c.Severity == overview.OK:
+		return ExitOK
+	case c.Severity == overview.Warning:
+		return ExitWarning
+	}
+	return ExitCritical
+}
+
+// obstacle returns why all is not well, or an empty string.
+func obstacle(c *overview.Cluster) string {
+	if !c.Writable {
+		return c.Headline
+	}
+	return c.Pending
+}
+
+// await looks at the cluster until all is well or the time is over, and returns the last result. The node may be restarting, so most
+// errors are a reason to wait.
+func (o Options) await(ctx context.Context) (overview.Cluster, error) {
+	deadline, shown := time.Now().Add(o.Wait), ""
+	for {
+		c, err := o.Fetch(ctx)
+		reason := obstacle(&c)
+		if err != nil {
+			reason = err.Error()
+		}
+		switch {
+		case o.Wait == 0 || reason == "" || isPermanent(err):
+			return c, err
+		case !time.Now().Before(deadline):
+			_, _ = fmt.Fprintf(o.Progress, "gave up after %v: %s\n", o.Wait, reason)
+			return c, err
+		case reason != shown:
+			_, _ = fmt.Fprintln(o.Progress, "waiting:", reason)
+			shown = reason
+		}
+		select {
+		case <-ctx.Done():
+			return c, ctx.Err()
+		case <-time.After(min(pollInterval, time.Until(deadline))):
+		}
+	}
+}
+
+// isPermanent reports whether waiting does not help against an error.
+func isPermanent(err error) bool {
+	reply, _ := errors.AsType[client.Error](err)
+	code, _, _ := strings.Cut(string(reply), " ")
+	return slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"}, code) ||
+		errors.Is(err, overview.ErrNotRedraft) || errors.Is(err, client.ErrProtocol)
+}

@@ -1,0 +1,43 @@
+package metrics
+
+// This file has the part of the table about live migrations.
+
+func (s *sample) migrates() bool { return s.attached && s.Migration.Running }
+
+func migrationStateMetrics() []metric {
+	return []metric{
+		boolean("migration_running", "1 from REPLICAOF until the cut-over. The cluster refuses the writes of clients meanwhile.",
+			(*sample).migrates),
+	}
+}
+
+func migrationProgressMetrics() []metric {
+	return []metric{
+		{gauge, "migration_stage", "1 for the present stage, and 0 for the others: waiting, loading, streaming and stopped.",
+			[]string{"stage"}, migrationStage},
+		number(gauge, "migration_loaded_bytes", "How much of the old server's snapshot has been loaded.",
+			func(s *sample) int64 { return s.Migration.Loaded }),
+		number(gauge, "migration_snapshot_bytes", "Size of that snapshot; 0 if the old server does not tell it.",
+			func(s *sample) int64 { return s.Migration.Total }),
+		number(gauge, "migration_offset_bytes", "Up to where the old server's stream has been applied. Compare it with its master_repl_offset.",
+			func(s *sample) int64 { return s.Migration.Offset }),
+		number(gauge, "migration_skipped_keys", "Keys of the snapshot that were left out.",
+			func(s *sample) int64 { return s.Migration.Skipped }),
+	}
+}
+
+func migrationStage(s *sample, out series) {
+	for _, stage := range []string{"waiting", "loading", "streaming", "stopped"} {
+		out.add(oneIf(stage == s.Migration.Stage), stage)
+	}
+}
+
+func migrationLinkMetrics() []metric {
+	return []metric{
+		boolean("migration_link_up", "1 if the leader is connected to the old server.",
+			func(s *sample) bool { return s.Migration.Link == "up" }),
+		number(gauge, "migration_lag_seconds",
+			"For how long the link has been down, the snapshot has been loading, or writes have arrived faster than they are applied.",
+			func(s *sample) float64 { return s.Migration.Lag.Seconds() }),
+	}
+}

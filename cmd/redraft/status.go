@@ -1,0 +1,57 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/status"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+func statusCommand() cli.Command {
+	return cli.Command{
+		Name: "status", Usage: "[-h HOST] [-p PORT] [--json] [--wait DURATION]",
+		Summary: "show the whole cluster: nodes, groups, running work, and what needs attention",
+		Details: "Any node can be asked. The exit status is 0 if nothing needs attention, 1 after an error, 2 with warnings, and 3 if " +
+			"commands are refused. With --wait it is 0 as soon as all is well, and 4 if the time runs out.",
+		Define: func(flags *pflag.FlagSet) cli.Run {
+			o := status.Options{Out: os.Stdout, Progress: os.Stderr}
+			flags.BoolVar(&o.JSON, "json", false, "print JSON, for scripts")
+			flags.DurationVar(&o.Wait, "wait", 0,
+				"wait at most this long until writes work, all nodes are up, have caught up and have their votes, and nothing moves")
+			timeout := flags.Duration("timeout", 10*time.Second, "limit for one answer of the node")
+			where := remote.AddFlags(flags)
+			return func([]string) error { return runStatus(where, *timeout, o) }
+		},
+	}
+}
+
+func runStatus(where *remote.Flags, timeout time.Duration, o status.Options) error {
+	server, err := where.Server()
+	switch {
+	case err != nil:
+		return err
+	case o.Wait < 0:
+		return errors.New("--wait must not be negative")
+	case timeout <= 0:
+		return errors.New("--timeout must be positive")
+	}
+	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
+	o.Fetch = func(ctx context.Context) (overview.Cluster, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return overview.Fetch(ctx, connect, server.Addr)
+	}
+	exit, err := status.Run(context.Background(), o)
+	if err == nil && exit != status.ExitOK {
+		return &cli.ExitError{Status: exit}
+	}
+	return remote.Advise(err)
+}

@@ -1,0 +1,54 @@
+package info
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/eviction"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// overviewLines writes the section Overview, which describes all nodes.
+func overviewLines(v *view, line func(name, value string)) {
+	v.caller.Client().Untimed(func() string {
+		v.caller.HandOff()
+		for _, l := range v.reporter.Survey.Lines() {
+			line(l.Name, l.Value)
+		}
+		return ""
+	})
+}
+
+// Describe implements survey.Survey.Describe. The fields have the same names as in the other sections, so that a client can use those
+// of a node that is too old for a survey.
+func (rep *Reporter) Describe(line func(name, value string)) {
+	v := rep.viewWithoutLocks()
+	wanted := []string{"redraft_version", "uptime_in_seconds", "connected_clients", "instantaneous_ops_per_sec", "used_memory", "maxmemory",
+		"loading", "async_loading", "rdb_last_bgsave_status", "disk_free_bytes", "disk_reserved_bytes", "backup_in_progress",
+		"backup_last_error", "archive_last_error", "raft_clock_offset_ms", "raft_log_clock_offset_ms", "raft_wrong_clocks", "raft_feature_level"}
+	for _, section := range rep.sections() {
+		for _, f := range section.fields {
+			if slices.Contains(wanted, f.name) {
+				line(f.name, f.value(v))
+			}
+		}
+	}
+	paused, _ := rep.Sessions.Paused()
+	line("paused_actions", paused)
+	line("evicts", yesNo(rep.Node.Machine.EvictionPolicy() != eviction.NoEviction))
+	loadingLines(v, line)
+	syncLines(v, line)
+	migrationLines(v, line)
+}
+
+// viewWithoutLocks returns the part of a view that Describe needs. It locks no machine.
+func (rep *Reporter) viewWithoutLocks() *view {
+	v := &view{reporter: rep, now: time.Now(), rates: rep.Node.Stats.Throughput.Rates(), backups: rep.backupStatus()}
+	v.load, v.memory.used = rep.loadState(v.now), rep.Groups.UsedMemory()
+	if c := rep.Node.Cluster(); c != nil {
+		status := c.Status(core.RootGroup)
+		v.replication = replication{status: status, known: status.Joined, leads: rep.Node.Leads()}
+		v.storage = rep.Groups.Storage(c, status)
+	}
+	return v
+}

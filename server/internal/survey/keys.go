@@ -1,0 +1,60 @@
+package survey
+
+import (
+	"sync"
+
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// keyCount has the figures of a copy that need the lock of its machine.
+type keyCount struct {
+	known          bool
+	keys, expiring int
+	saved, toSave  int64 // keys of the snapshot that is being taken
+}
+
+// A keyCounter counts keys in the background, because a long command may hold the lock of a machine for minutes.
+type keyCounter struct {
+	mu       sync.Mutex
+	counts   map[int]keyCount // by group; it is replaced, and never changed
+	counting chan struct{}    // closed when counts has been set; nil while no count runs
+}
+
+// start begins a count unless one is running, and returns a channel that is closed at its end.
+func (k *keyCounter) start(node *core.Node, set *groups.Set) <-chan struct{} {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.counting == nil {
+		k.counting = make(chan struct{})
+		node.Go(func() {
+			counts := countKeys(set)
+			k.mu.Lock()
+			defer k.mu.Unlock()
+			close(k.counting)
+			k.counts, k.counting = counts, nil
+		})
+	}
+	return k.counting
+}
+
+// last returns the result of the last count that has ended.
+func (k *keyCounter) last() map[int]keyCount {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.counts
+}
+
+func countKeys(set *groups.Set) map[int]keyCount {
+	counts := map[int]keyCount{}
+	for _, g := range set.HostedGroups() {
+		stats := g.Machine.Stats()
+		count := keyCount{known: true, saved: stats.KeysSaved, toSave: stats.KeysToSave}
+		for _, db := range stats.Databases {
+			count.keys += db.Keys
+			count.expiring += db.Expires
+		}
+		counts[g.Number] = count
+	}
+	return counts
+}

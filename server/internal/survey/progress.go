@@ -1,0 +1,87 @@
+package survey
+
+import (
+	"context"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// This file measures the progress of moves, and of the backups that clients fetch.
+
+// moveTotal counts the slots that were planned to move since the cluster map last had no plan. The map has only those that are left.
+type moveTotal struct {
+	pending, total atomic.Int64
+}
+
+// MapApplied must be called with each new cluster map, by one goroutine at a time.
+func (s *Survey) MapApplied(m *clustermap.Map) { s.moves.note(int64(m.Moving().Len())) }
+
+func (t *moveTotal) note(pending int64) {
+	if before := t.pending.Swap(pending); pending == 0 {
+		t.total.Store(0)
+	} else if pending > before {
+		t.total.Add(pending - before)
+	}
+}
+
+// WatchBackups returns b, changed so that this node's report shows each backup from Open until it is closed. It returns nil for nil.
+func (s *Survey) WatchBackups(b core.Backups) core.Backups {
+	if b == nil {
+		return nil
+	}
+	return watchedBackups{b, &s.downloads}
+}
+
+type watchedBackups struct {
+	core.Backups
+	open *sync.Map
+}
+
+func (b watchedBackups) Open(ctx context.Context) (_ io.ReadCloser, size int64, err error) {
+	d := &download{open: b.open}
+	b.open.Store(d, nil)
+	if d.backup, size, err = b.Backups.Open(ctx); err != nil {
+		b.open.Delete(d)
+		return nil, 0, err
+	}
+	d.size.Store(size)
+	return d, size, nil
+}
+
+// A download is a backup that a client fetches.
+type download struct {
+	backup     io.ReadCloser
+	open       *sync.Map
+	sent, size atomic.Int64 // size is 0 while the snapshot is being taken
+}
+
+func (d *download) Read(p []byte) (int, error) {
+	n, err := d.backup.Read(p)
+	d.sent.Add(int64(n))
+	return n, err
+}
+
+func (d *download) Close() error {
+	d.open.Delete(d)
+	return d.backup.Close()
+}
+
+// describeBackups adds the progress of snapshots and downloads to a node's record.
+func (s *Survey) describeBackups(r record, counts map[int]keyCount) {
+	var saved, toSave, downloads, sent, size int64
+	for _, count := range counts {
+		saved, toSave = saved+count.saved, toSave+count.toSave
+	}
+	r["current_save_keys_processed"], r["current_save_keys_total"] = decimal(saved), decimal(toSave)
+	for key := range s.downloads.Range {
+		d := key.(*download)
+		downloads, sent, size = downloads+1, sent+d.sent.Load(), size+d.size.Load()
+	}
+	if downloads > 0 {
+		r["downloads"], r["download_sent_bytes"], r["download_total_bytes"] = decimal(downloads), decimal(sent), decimal(size)
+	}
+}

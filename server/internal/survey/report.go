@@ -1,0 +1,127 @@
+package survey
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"net/url"
+
+	"github.com/redraftdb/redraft/fsm/eviction"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+)
+
+// AskReport is the request for server.Server.HandleAsk that calls Answer.
+const AskReport = 'O'
+
+// A report is what a node says about itself. The node that has asked passes the records on, including fields that it does not know.
+type report struct {
+	Node      record   `json:"node"`
+	Copies    []record `json:"copies"`    // one for each group of which the node has a copy
+	Followers []record `json:"followers"` // one for each other member of the groups that it leads
+}
+
+// Answer returns this node's report for another node.
+func (s *Survey) Answer(ctx context.Context) ([]byte, error) { return json.Marshal(s.report(ctx)) }
+
+// report returns this node's report, after core.StateTimeout at most.
+func (s *Survey) report(ctx context.Context) report {
+	ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
+	defer cancel()
+	counted := s.counter.start(s.Node, s.Groups)
+	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
+	if err := s.Health.CheckReady(ctx); err != nil {
+		r.Node["ready"], r.Node["not_ready"] = flag(false), err.Error()
+	}
+	select {
+	case <-counted:
+	case <-ctx.Done():
+	}
+	counts := s.counter.last()
+	s.Describe(func(name, value string) { r.Node[name] = value })
+	s.describeBackups(r.Node, counts)
+	if c := s.Node.Cluster(); c != nil {
+		r.Node["removed"], r.Node["busy"] = flag(c.Removed(core.RootGroup)), flag(s.Node.Overdue() != nil)
+		r.Node["console"] = s.consoleURL()
+		s.addCopies(&r, counts)
+	}
+	return r
+}
+
+// addCopies sets r.Copies and r.Followers.
+func (s *Survey) addCopies(r *report, counts map[int]keyCount) {
+	m := s.Node.ClusterMap()
+	for i := range m.Groups {
+		g := s.Groups.CopyOf(m.Groups[i].Number)
+		if g == nil {
+			continue
+		}
+		r.Copies = append(r.Copies, s.describeCopy(g, counts[g.Number]))
+		if !g.Leads() {
+			continue
+		}
+		for _, other := range s.Node.Cluster().Members(g.Number) {
+			if other.Known && other.ID != s.Node.ID {
+				r.Followers = append(r.Followers, record{"group": decimal(g.Number), "node": other.ID, "lag": lagOf(other),
+					"silent": flag(other.Silent)})
+			}
+		}
+	}
+}
+
+// lagOf returns by how many entries a member is behind this node; empty if that is not known.
+func lagOf(m core.Member) string {
+	if !m.Known {
+		return ""
+	}
+	return decimal(max(0, -m.Ahead))
+}
+
+func (s *Survey) describeCopy(g *groups.Copy, count keyCount) record {
+	status := s.Node.Cluster().Status(g.Number)
+	r := record{"group": decimal(g.Number), "node": s.Node.ID, "role": status.State, "term": decimal(status.Term),
+		"leader": status.LeaderID, "applied": decimal(status.Applied), "bytes": decimal(g.Machine.Used()),
+		"current": flag(s.Node.Ready.Load() && s.Groups.Hosted(g.Number) == g && !g.Machine.Unloaded())}
+	if count.known {
+		r["keys"] = decimal(count.keys)
+	}
+	if g.Leads() {
+		r["refuses"] = refusal(g, count)
+	}
+	if mover := s.Groups.Controller.Load().Mover(g.Number); mover != nil {
+		r["move_problem"] = mover.Progress().Problem
+	}
+	return r
+}
+
+// refusal returns why a group that this node leads refuses writes, or an empty string.
+func refusal(g *groups.Copy, count keyCount) string {
+	policy := g.Machine.EvictionPolicy()
+	noVictims := policy == eviction.NoEviction || count.known && (count.keys == 0 || policy.Volatile() && count.expiring == 0)
+	switch {
+	case g.DisksFull():
+		return "disk"
+	case g.Capacity.Reached():
+		return "memory"
+	case g.OverMemory() && noVictims:
+		return "maxmemory"
+	case g.TooFewReplicas():
+		return "replicas"
+	}
+	return ""
+}
+
+// consoleURL returns the URL of the console on the host that this node announces to clients. It is empty if the console is off there.
+func (s *Survey) consoleURL() string {
+	c := s.Node.Config
+	host, _, err := net.SplitHostPort(s.Node.ClientAddr(s.Node.ID))
+	mode, loopback := c.Get("http-console"), host == "localhost" || net.ParseIP(host).IsLoopback()
+	if err != nil || c.Int("http-port") == 0 || mode == "no" || mode == "auto" && !loopback {
+		return ""
+	}
+	u := url.URL{Scheme: "http", Host: net.JoinHostPort(host, c.Get("http-port")), Path: "/"}
+	if c.Bool("http-tls") {
+		u.Scheme = "https"
+	}
+	return u.String()
+}

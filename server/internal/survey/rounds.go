@@ -1,0 +1,39 @@
+package survey
+
+import (
+	"sync"
+	"time"
+)
+
+// rounds lets requests share their work. Rounds may overlap, so a request never waits for an earlier round that a silent node holds up.
+type rounds struct {
+	mu    sync.Mutex
+	next  *round    // the round that has not begun yet; nil if there is none
+	began time.Time // of the last round
+}
+
+type round struct {
+	done  chan struct{} // closed when lines is set
+	lines []Line
+}
+
+// join returns the result of a call of collect that has begun after join was called. The first request of a round makes that call.
+func (r *rounds) join(collect func() []Line) []Line {
+	r.mu.Lock()
+	if shared := r.next; shared != nil {
+		r.mu.Unlock()
+		<-shared.done
+		return shared.lines
+	}
+	own, due := &round{done: make(chan struct{})}, r.began.Add(roundInterval)
+	defer close(own.done)
+	r.next = own
+	r.mu.Unlock()
+
+	time.Sleep(time.Until(due))
+	r.mu.Lock()
+	r.next, r.began = nil, time.Now()
+	r.mu.Unlock()
+	own.lines = collect()
+	return own.lines
+}

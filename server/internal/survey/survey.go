@@ -1,0 +1,108 @@
+// Package survey collects the facts of all nodes, for INFO overview. It judges nothing: cmd/redraft/internal/overview does that.
+//
+//  1. A request joins the next round. So every fact is newer than the request, and a node that has just stopped never counts as up.
+//  2. A round asks all members for their reports at once (report.go). Rounds begin at least roundInterval apart, however many clients ask.
+//  3. When all have answered, or after roundTimeout, the round adds this node's membership and cluster map (lines.go).
+//
+// No step needs a leader, or waits long for the lock of a machine.
+package survey
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/health"
+	"github.com/redraftdb/redraft/server/internal/leaders"
+)
+
+const (
+	roundInterval = 200 * time.Millisecond
+	// roundTimeout leaves time for the network after a report that has taken as long as it may.
+	roundTimeout = core.StateTimeout + 300*time.Millisecond
+)
+
+// A Survey asks the other nodes for their reports, and answers their requests. Once its exported fields are set, any goroutine may call
+// its methods.
+type Survey struct {
+	Node    *core.Node
+	Groups  *groups.Set
+	Leaders *leaders.View
+	Health  *health.Checker
+	// Describe calls field for the figures of this node that other sections of INFO have too. It must not lock a machine.
+	Describe func(field func(name, value string))
+
+	rounds    rounds
+	counter   keyCounter
+	moves     moveTotal
+	downloads sync.Map // has each open *download as a key
+}
+
+// Lines returns the lines of INFO overview, which the caller must not change. It takes a second at most.
+func (s *Survey) Lines() []Line { return s.rounds.join(s.collect) }
+
+// collect runs one round.
+func (s *Survey) collect() []Line {
+	ctx, cancel := context.WithTimeout(s.Node.Ctx, roundTimeout)
+	defer cancel()
+	c := s.Node.Cluster()
+	if c == nil {
+		return startingLines(s.report(ctx))
+	}
+	reports := map[string]*report{}
+	s.askMissing(ctx, s.members(), reports)
+	members := s.members() // this node has caught up for its own report, and may know more members now
+	s.askMissing(ctx, members, reports)
+	return s.lines(members, reports)
+}
+
+// members returns the members of group 0. It includes this node, even if that has not joined yet or was removed.
+func (s *Survey) members() []core.Member {
+	members := s.Node.Cluster().Members(core.RootGroup)
+	for _, m := range members {
+		if m.ID == s.Node.ID {
+			return members
+		}
+	}
+	return append(members, core.Member{ID: s.Node.ID})
+}
+
+// askMissing adds the reports of the members that reports lacks. That of a member that does not answer is empty.
+func (s *Survey) askMissing(ctx context.Context, members []core.Member, reports map[string]*report) {
+	var asking sync.WaitGroup
+	if len(reports) == 0 { // for the lag of earlier versions, and for what the plans wait for
+		asking.Go(panics.Guard(s.Node.Fatal, func() { s.Node.Cluster().AskMembers(ctx, core.RootGroup) }))
+	}
+	for _, m := range members {
+		if reports[m.ID] == nil {
+			r := new(report)
+			reports[m.ID] = r
+			asking.Go(panics.Guard(s.Node.Fatal, func() { *r = s.ask(ctx, m.ID) }))
+		}
+	}
+	asking.Wait()
+}
+
+// ask returns the report of the member with an id, or an empty one if it does not answer.
+func (s *Survey) ask(ctx context.Context, id string) (r report) {
+	if id == s.Node.ID {
+		return s.report(ctx)
+	}
+	c := s.Node.Cluster()
+	answer, err := c.Ask(ctx, core.RootGroup, id, []byte{AskReport})
+	var refusal interface{ Refused() bool }
+	switch {
+	case err == nil && json.Unmarshal(answer, &r) == nil && r.Node != nil:
+		return r
+	case err != nil && !errors.As(err, &refusal):
+		return report{}
+	}
+	// The node runs, but has an earlier version or is still starting.
+	answer, err = c.Ask(ctx, core.RootGroup, id, []byte{groups.AskUnready})
+	return report{Node: record{"ready": flag(err == nil && string(answer) == string(leaders.YesOrNo(false)))}}
+}
