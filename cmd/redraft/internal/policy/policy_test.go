@@ -135,8 +135,6 @@ func allowedImports() map[string][]string {
 		"cmd/internal/linux":   nil,
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
-
-		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
 	}
 	maps.Copy(all, testImports())
 	maps.Copy(all, scriptImports())
@@ -271,6 +269,7 @@ func nodeImports() map[string][]string {
 		"server/node/nodetest":         {"fsm/redistest", "server/config", "server/node"},
 		"cmd/redraft/internal/cli":     nil,
 		"cmd/redraft/internal/remote":  {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
+		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
 		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
 	}
 }
