@@ -16,6 +16,9 @@ DIFFERENTIAL_COMMANDS ?= 1000000
 REFERENCES ?= .cache/references
 SUITE      ?= redis-7.0 redis-8.6 valkey-9.1
 
+DOCDIR     ?= $(PREFIX)/share/doc/redraft
+NATIVE_BIN ?= $(BIN)
+
 DIST       ?= dist
 DIST_ARCHS ?= amd64 arm64
 DIST_IMAGE ?= yes
@@ -53,10 +56,8 @@ cluster: build ## start three nodes on 127.0.0.1:7001-7003, with HTTP on 8001-80
 	$(BIN) dev --nodes 3 --dir data/dev
 
 .PHONY: install
-install: $(BIN) ## install the binary, install_server.sh, its systemd unit and the sample configuration under PREFIX (/usr/local)
-	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/redraft
-	install -D -m 755 docs/deploy/install_server.sh $(DESTDIR)$(PREFIX)/share/redraft/install_server.sh
-	install -m 644 docs/deploy/redraft.conf docs/deploy/redraft@.service $(DESTDIR)$(PREFIX)/share/redraft
+install: $(BIN) ## install the binary, install_server.sh, the manual, the man page and the completions under PREFIX (/usr/local)
+	BIN='$(BIN)' NATIVE_BIN='$(NATIVE_BIN)' PREFIX=$(DESTDIR)$(PREFIX) DOCDIR=$(DESTDIR)$(DOCDIR) docs/deploy/install_files.sh
 
 # After `make`, `sudo make install` must not call Go, which is not in the PATH of sudo.
 $(BIN): go.mod go.sum $(shell find cmd cluster fsm server snapshot -name testdata -prune -o -type f ! -name '*_test.go' -print)

@@ -45,25 +45,29 @@ library_licenses() {
 	done
 }
 
-# build_tree installs the program for $arch into $tree, as `make install` does, and adds the documents.
-build_tree() {
-	GOOS=linux GOARCH=$arch make --no-print-directory install VERSION="$version" BIN="$work/$arch/redraft" DESTDIR= PREFIX="$tree"
-	install -m 644 LICENSE README.md docs/changelog.md docs/install.md docs/troubleshooting.md docs/tutorial.md "$work/library-licenses.txt" "$tree"
+# install_files VARIABLE... runs `make install` for $arch, which builds the program unless that exists.
+install_files() {
+	GOOS=linux GOARCH=$arch make -s install VERSION="$version" BIN="$work/$arch/redraft" NATIVE_BIN="$native" DESTDIR= "$@"
 }
 
+# build_archive puts the manual at the top of the archive, where it is in the repository.
 build_archive() {
+	install_files PREFIX="$tree" DOCDIR="$tree"
+	install -m 644 "$work/library-licenses.txt" "$tree"
 	tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -cf "$work/archive.tar" "$name"
 	gzip -n <"$work/archive.tar" >"$out/$name.tar.gz"
 }
 
 build_package() {
 	root=$work/$arch/package doc=$work/$arch/package/usr/share/doc/redraft
-	mkdir -p "$root/DEBIAN" "$doc"
-	cp -R "$tree/bin" "$tree/share" "$root/usr"
+	mkdir -p "$root/DEBIAN"
+	install_files PREFIX="$root/usr" DOCDIR="$doc"
+	gzip -9n "$root/usr/share/man/man1/redraft.1"
+	# Debian's zsh looks for site-functions only below /usr/local.
+	mv "$root/usr/share/zsh/site-functions" "$root/usr/share/zsh/vendor-completions"
 	install -D -m 644 docs/deploy/redraft@.service "$root/lib/systemd/system/redraft@.service"
 	cat LICENSE "$work/library-licenses.txt" >"$doc/copyright"
 	gzip -9n <docs/changelog.md >"$doc/changelog.gz"
-	install -m 644 docs/install.md docs/troubleshooting.md docs/tutorial.md "$doc"
 	install -m 755 docs/deploy/debian/postinst docs/deploy/debian/prerm docs/deploy/debian/postrm "$root/DEBIAN"
 	(cd "$root" && find lib usr -type f | sort | xargs md5sum >DEBIAN/md5sums)
 	kib=$(find "$root/lib" "$root/usr" -type f -printf '%s\n' | awk '{ n += int(($1 + 1023) / 1024) } END { print n }')
@@ -93,10 +97,11 @@ trap 'rm -rf "$work"' EXIT
 out=$work/out
 mkdir -p "$out" "$DIST"
 library_licenses >"$work/library-licenses.txt"
+native=$work/$("$GO" env GOHOSTARCH)/redraft
+GOOS='' GOARCH='' make -s build VERSION="$version" BIN="$native"
 for arch in $DIST_ARCHS; do
 	name=redraft-$version-linux-$arch
 	tree=$work/$name
-	build_tree
 	build_archive
 	build_package
 	[ "$DIST_IMAGE" = no ] || build_image

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"fmt"
 	"io/fs"
 	"net/netip"
 	"os"
@@ -54,93 +53,13 @@ func TestManualChecks(t *testing.T) {
 	}
 }
 
-// A manual is the Markdown files of a repository, and the files in docs/deploy.
-type manual struct {
-	root  fs.FS
-	names []string // the keys of files, in the order of the directories
-	files map[string]manualFile
-}
-
-// A manualFile is a file of the manual. Only Markdown files have links and anchors.
-type manualFile struct {
-	text    string
-	links   []string // the targets of relative links, as they are written
-	anchors []string
-}
-
 func readManual(t *testing.T, root fs.FS) manual {
 	t.Helper()
-	m := manual{root: root, files: map[string]manualFile{}}
-	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
-		isPage := path.Ext(name) == ".md"
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && slices.Contains([]string{".git", "data", "dist"}, name): // make writes the last two
-			return fs.SkipDir
-		case d.IsDir() || !isPage && !strings.HasPrefix(name, "docs/deploy/"):
-			return nil
-		}
-		text, err := fs.ReadFile(root, name)
-		file := manualFile{text: string(text)}
-		if isPage {
-			prose := regexp.MustCompile("(?ms)^ *```.*?^ *```").ReplaceAllString(file.text, "")
-			file.links, file.anchors = relativeLinks(prose), headingAnchors(prose)
-		}
-		m.names, m.files[name] = append(m.names, name), file
-		return err
-	})
+	m, err := loadManual(root)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return m
-}
-
-// relativeLinks returns the targets of the links, images and link definitions that have no scheme.
-func relativeLinks(prose string) (links []string) {
-	prose = regexp.MustCompile("`[^`]*`").ReplaceAllString(prose, "code")
-	for _, match := range regexp.MustCompile(`(?m)(?:\]\(|^\[[^\]]+\]: +)([^\s)]+)`).FindAllStringSubmatch(prose, -1) {
-		if !strings.Contains(match[1], ":") {
-			links = append(links, match[1])
-		}
-	}
-	return links
-}
-
-// headingAnchors returns the anchors that GitHub gives to the headings. A heading that is repeated gets a number.
-func headingAnchors(prose string) (anchors []string) {
-	punctuation := regexp.MustCompile(`[^\pL\pN _-]`)
-	seen := map[string]int{}
-	for _, match := range regexp.MustCompile(`(?m)^#+ (.*)$`).FindAllStringSubmatch(prose, -1) {
-		anchor := strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
-		if seen[anchor]++; seen[anchor] > 1 {
-			anchor = fmt.Sprintf("%s-%d", anchor, seen[anchor]-1)
-		}
-		anchors = append(anchors, anchor)
-	}
-	return anchors
-}
-
-// resolveLink returns the file and the anchor to which a link on a page leads.
-func resolveLink(page, link string) (file, anchor string) {
-	file, anchor, _ = strings.Cut(link, "#")
-	if file == "" {
-		return page, anchor
-	}
-	return path.Join(path.Dir(page), file), anchor
-}
-
-// brokenLinks returns "page: link" for each link whose file or anchor is missing.
-func (m manual) brokenLinks() (broken []string) {
-	for _, name := range m.names {
-		for _, link := range m.files[name].links {
-			file, anchor := resolveLink(name, link)
-			if _, err := fs.Stat(m.root, file); err != nil || anchor != "" && !slices.Contains(m.files[file].anchors, anchor) {
-				broken = append(broken, name+": "+link)
-			}
-		}
-	}
-	return broken
 }
 
 // unreachablePages returns the pages below docs to which no chain of links leads from the index.

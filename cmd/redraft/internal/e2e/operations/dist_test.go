@@ -5,6 +5,7 @@ package operations
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
@@ -12,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/policy"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestOperationsDist runs `make dist`, and installs what it has built. It builds for the architecture of this machine, and in the long form
@@ -62,32 +65,85 @@ func testOperationsDist(t *harness.T) {
 func checkArchive(h *host, dist, name, arch string) {
 	h.t.Helper()
 	archive := filepath.Join(dist, name+".tar.gz")
-	want := "LICENSE README.md bin/redraft changelog.md install.md library-licenses.txt share/redraft/install_server.sh " +
-		"share/redraft/redraft.conf share/redraft/redraft@.service troubleshooting.md tutorial.md"
-	if got := strings.Join(strings.Fields(h.must("tar -tf "+archive+" | grep -v '/$' | sed 's|^"+name+"/||'")), " "); got != want {
+	h.must("rm -rf /usr/local/redraft; mkdir /usr/local/redraft; tar -xf " + archive + " -C /usr/local/redraft --strip-components 1")
+	want := "CONTRIBUTING.md LICENSE README.md bin/redraft library-licenses.txt share/bash-completion/completions/redraft " +
+		"share/fish/vendor_completions.d/redraft.fish share/man/man1/redraft.1 share/redraft/install_server.sh " +
+		"share/redraft/redraft.conf share/redraft/redraft@.service share/zsh/site-functions/_redraft"
+	files := h.must("tar -tf " + archive + " | sed 's|^" + name + "/||' | grep -vE '/$|^(docs|fsm)/'")
+	if got := strings.Join(strings.Fields(files), " "); got != want {
 		h.t.Errorf("%s has %s, want %s", archive, got, want)
 	}
-	h.must("rm -rf /usr/local/redraft; mkdir /usr/local/redraft; tar -xf " + archive + " -C /usr/local/redraft --strip-components 1")
+	checkManual(h, "/usr/local/redraft")
 	h.must("cat /usr/local/redraft/library-licenses.txt", "github.com/hashicorp/raft@", "Mozilla Public License")
 	// e_machine of the ELF header is 62 for amd64 and 183 for arm64.
 	h.must("od -An -tu2 -j18 -N2 /usr/local/redraft/bin/redraft", map[string]string{"amd64": " 62\n", "arm64": " 183\n"}[arch])
 	if arch == runtime.GOARCH {
-		h.must("/usr/local/redraft/share/redraft/install_server.sh --yes --port 7000; redis-cli -p 7000 PING; systemctl stop redraft@7000",
-			"PONG")
-		h.must("rm /etc/systemd/system/redraft@.service")
+		checkShellFiles(h, "/usr/local/redraft", "redraft.1", "site-functions")
+		startThreeNodes(h, "/usr/local/redraft", 7000)
+		h.must("systemctl stop 'redraft@*'; cd /etc/systemd/system; rm -r redraft@* */redraft@* /usr/local/redraft")
 	}
 }
 
-// checkPackage installs a Debian package, sets up a node, installs the package again, and removes it.
+// checkPackage installs a Debian package, sets up three nodes, installs the package again, and removes it.
 func checkPackage(h *host, file, version string) {
 	h.t.Helper()
-	h.must("dpkg -i "+file+"; redraft --version", "install_server.sh", "redraft "+version+" ")
-	h.must("cd /; md5sum -c /var/lib/dpkg/info/redraft.md5sums | grep usr/bin/redraft", "OK")
+	const links = "find /etc/systemd /run/systemd -type l -name 'redraft*' | sort"
+	install := "dpkg --path-include='*' -i " + file // in many containers, dpkg is set up to leave out documents
+	h.must(install+"; redraft --version", "install_server.sh", "redraft "+version+" ")
+	h.must("cd /; md5sum -c /var/lib/dpkg/info/redraft.md5sums", "usr/bin/redraft: OK")
+	checkManual(h, "/usr/share/doc/redraft")
+	checkShellFiles(h, "/usr", "redraft.1.gz", "vendor-completions")
 	h.verifyUnit("redraft@6379.service") // the template alone
-	h.must("/usr/share/redraft/install_server.sh --yes; test ! -e /etc/systemd/system/redraft@.service; redis-cli SET k v", "OK")
-	h.must("dpkg -i "+file+"; redis-cli PING", "one at a time", "PONG")
-	h.must("dpkg --purge redraft; test ! -e /usr/bin/redraft; ls /etc/redraft/6379.conf /var/lib/redraft/6379/node.json")
+	startThreeNodes(h, "/usr", 6379)
+	h.must("test ! -e /etc/systemd/system/redraft@.service")
+	h.must(install+"; redis-cli PING; "+links, "one at a time", "PONG", "redraft@6379", "redraft@6380", "redraft@6381")
+	h.must("dpkg --remove redraft; test ! -e /usr/bin/redraft; test ! -e /usr/share/doc/redraft")
+	if left := h.must(links); left != "" {
+		h.t.Errorf("the package has left these links:\n%s", left)
+	}
 	h.mustFail("redis-cli PING", "refused")
+	h.must("dpkg --purge redraft; ls /etc/redraft/6379.conf /var/lib/redraft/6379/node.json")
+}
+
+// checkManual checks that a directory of the host has the manual and the chart, and that no link is dead or leaves the directory.
+func checkManual(h *host, dir string) {
+	h.t.Helper()
+	h.must("cmp README.md " + dir + "/README.md; diff -r docs/deploy/chart " + dir + "/docs/deploy/chart")
+	if broken, err := policy.BrokenLinks(os.DirFS(fmt.Sprintf("/proc/%d/root%s", h.pid, dir))); err != nil || len(broken) > 0 {
+		h.t.Errorf("%s has the dead links %q (error %v); docs/deploy/install_files.sh lists what is installed", dir, broken, err)
+	}
+}
+
+// checkShellFiles checks that the man page and the completions below a prefix are those of the program there.
+func checkShellFiles(h *host, prefix, manPage, zshDir string) {
+	h.t.Helper()
+	for subcommand, file := range map[string]string{
+		"man":             "man/man1/" + manPage,
+		"completion bash": "bash-completion/completions/redraft",
+		"completion zsh":  "zsh/" + zshDir + "/_redraft",
+		"completion fish": "fish/vendor_completions.d/redraft.fish",
+	} {
+		if h.must("zcat -f "+prefix+"/share/"+file) != h.must(prefix+"/bin/redraft "+subcommand, "redraft") {
+			h.t.Errorf("%s is not the output of redraft %s", file, subcommand)
+		}
+	}
+}
+
+// startThreeNodes sets up a cluster of three services from the files below a prefix, at consecutive ports, and uses it.
+func startThreeNodes(h *host, prefix string, first int) {
+	h.t.Helper()
+	for port := first; port < first+3; port++ {
+		h.must(fmt.Sprintf("cd /; %s/share/redraft/install_server.sh --yes --no-start --port %d", prefix, port))
+		if port != first {
+			h.must(fmt.Sprintf("echo join 127.0.0.1:%d >>/etc/redraft/%d.conf", first, port))
+		}
+		h.must(fmt.Sprintf("systemctl start redraft@%d", port))
+	}
+	script := fmt.Sprintf("redis-cli -p %d RAFT MEMBERS; redis-cli -p %d SET k hello; redis-cli -p %d GET k", first, first+1, first+2)
+	redistest.Eventually(h.t, "three voters to serve clients", func() error {
+		out, _ := h.run(script)
+		return hasInOrder(out, []string{"voter\n1", "voter\n1", "voter\n1", "OK", "hello"})
+	})
 }
 
 // checkImage loads an image from its file, and runs it if this machine can.

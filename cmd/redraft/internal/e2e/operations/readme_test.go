@@ -94,6 +94,8 @@ func testOperationsReadme(t *harness.T) {
 	await("redis-cli -p 7001 GET greeting", "welcome")
 
 	h.must("sudo make install")
+	checkManual(h, "/usr/local/share/doc/redraft")
+	checkShellFiles(h, "/usr/local", "redraft.1", "site-functions")
 	everyday := pageCommands(t, "docs/operations.md", "## Commands to remember")
 	h.must(strings.Join(everyday, "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
 
