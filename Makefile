@@ -37,6 +37,9 @@ STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.7.0
 ERRCHECK    := github.com/kisielk/errcheck@v1.20.0
 INEFFASSIGN := github.com/gordonklaus/ineffassign@v0.2.0
 
+HELM_VERSION := v4.3.2
+HELM         := .cache/helm-$(HELM_VERSION)/helm
+
 .PHONY: help
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 18
@@ -206,10 +209,10 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: references ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, and fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, the chart, and fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
-	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' 'faults-bugs differential' fuzz || \
-	  status=1; exit $$status
+	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' \
+	  'faults-bugs differential test-chart' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
@@ -225,6 +228,20 @@ test-long: references ## all tests in their long forms, with nodes as processes,
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
 	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
+
+# Helm takes minutes to build, so CI does without it. It builds faster without optimisation.
+$(HELM):
+	GOBIN=$(abspath $(@D)) $(GO_SHARED) install -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' helm.sh/helm/v4/cmd/helm@$(HELM_VERSION)
+
+CHART_TEST := REDRAFT_HELM=$(abspath $(HELM)) $(GO_TEST) -tags operations -count 1 -timeout 20m $(E2E)/kubernetes
+
+.PHONY: test-chart
+test-chart: $(HELM) ## the Helm chart: its objects, upgrades, and with root and Docker its pods through a rolling restart
+	$(CHART_TEST) -v
+
+.PHONY: manifest
+manifest: $(HELM) ## write docs/deploy/kubernetes.yaml from the Helm chart
+	$(CHART_TEST) -run TestChartManifest -rewrite
 
 .PHONY: references
 references: ## unpack Redis 8.6 and Valkey 9.1 from Debian's packages into REFERENCES (.cache/references)

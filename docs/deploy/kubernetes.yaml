@@ -1,12 +1,25 @@
-# Three nodes that form a cluster by themselves. docs/containers.md explains it.
+# Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
+# create the Secret as docs/kubernetes.md says.
 #
-# Set `image` to the place to which you have pushed the image. The secret is not in this file, so that no cluster runs with a known
-# one. Create it first:
-#
-#   printf 'cluster-secret %s\nrequirepass %s\n' $(openssl rand -hex 32) $(openssl rand -hex 16) > secret.conf
-#   kubectl create secret generic redraft --from-file=secret.conf
-#   kubectl apply -f docs/deploy/kubernetes.yaml
+# "make manifest" generates this file from the chart. Checksum of both: 101aaa3f0cae066f
+---
+# Source: redraft/templates/disruptionbudget.yaml
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: redraft
+  labels:
+    app.kubernetes.io/name: redraft
+    app.kubernetes.io/instance: "redraft"
+spec:
+  # A data group has three members, however many nodes there are.
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: redraft
 
+---
+# Source: redraft/templates/services.yaml
 # The name by which the nodes find each other. It has to show pods that are not ready: none is ready before the cluster exists.
 apiVersion: v1
 kind: Service
@@ -14,19 +27,26 @@ metadata:
   name: redraft-nodes
   labels:
     app.kubernetes.io/name: redraft
+    app.kubernetes.io/instance: "redraft"
+    app.kubernetes.io/component: nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: redraft
   ports:
+    - name: redis
+      port: 6379
+      targetPort: redis
     - name: cluster
       port: 16379
       targetPort: cluster
     - name: http
       port: 9121
       targetPort: http
+
 ---
+# Source: redraft/templates/services.yaml
 # The name for clients. It shows the nodes that are ready, and each of them serves reads and writes.
 apiVersion: v1
 kind: Service
@@ -34,7 +54,9 @@ metadata:
   name: redraft
   labels:
     app.kubernetes.io/name: redraft
+    app.kubernetes.io/instance: "redraft"
 spec:
+  type: ClusterIP
   selector:
     app.kubernetes.io/name: redraft
   sessionAffinity: ClientIP
@@ -42,25 +64,18 @@ spec:
     - name: redis
       port: 6379
       targetPort: redis
+
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: redraft
-  labels:
-    app.kubernetes.io/name: redraft
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: redraft
----
+# Source: redraft/templates/statefulset.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: redraft
   labels:
     app.kubernetes.io/name: redraft
+    app.kubernetes.io/instance: "redraft"
+  annotations:
+    redraft/bootstrap-expect: "3"
 spec:
   serviceName: redraft-nodes
   # At the first start this must be the number of --bootstrap-expect. Later it may be higher.
@@ -74,6 +89,7 @@ spec:
   template:
     metadata:
       labels:
+        app.kubernetes.io/instance: redraft
         app.kubernetes.io/name: redraft
     spec:
       automountServiceAccountToken: false
@@ -81,13 +97,12 @@ spec:
       # The wait of preStop, and 30 seconds for the shutdown.
       terminationGracePeriodSeconds: 330
       securityContext:
+        fsGroup: 65534
+        runAsGroup: 65534
         runAsNonRoot: true
         runAsUser: 65534
-        runAsGroup: 65534
-        fsGroup: 65534
         seccompProfile:
           type: RuntimeDefault
-      # Two nodes on one machine fail together. This is only a wish, so that the manifest also works on a single machine.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -99,24 +114,22 @@ spec:
                     app.kubernetes.io/name: redraft
       containers:
         - name: redraft
-          image: redraft
+          image: "redraft:latest"
           imagePullPolicy: IfNotPresent
           args:
             - /etc/redraft/secret.conf
             - --bootstrap-expect=3
             - --join=redraft-nodes:6379
-            - --replace-timeout=300000
             # With the name of the pod as its id, a node that has lost its volume is the same member as before.
             - --node-id=$(POD_NAME)
             - --announce-host=$(POD_NAME).redraft-nodes.$(POD_NAMESPACE).svc
             - --bind=0.0.0.0
             - --http-port=9121
-            # About 70 % of the memory limit below. Once the cluster exists, change it with CONFIG SET.
-            - --maxmemory=700mb
-            # The replies of Redis 8.6. This too counts only when the cluster is created.
-            - --redis-version=8.6
-            # The service leads to any node, and some libraries never write to one that calls itself a replica.
-            - --replica-role=master
+            # Replicated parameters, such as maxmemory, count only when the cluster is created. Later, change them with CONFIG SET.
+            - "--maxmemory=700mb"
+            - "--redis-version=8.6"
+            - "--replace-timeout=300000"
+            - "--replica-role=master"
           env:
             - name: POD_NAME
               valueFrom:
@@ -126,6 +139,13 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # For subcommands that run in the pod.
+            - name: REDISCLI_AUTH
+              valueFrom:
+                secretKeyRef:
+                  name: "redraft"
+                  key: password
+                  optional: true
           ports:
             - name: redis
               containerPort: 6379
@@ -137,12 +157,13 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [/redraft, ping, --safe-to-stop, --wait=5m]
+                command: [/redraft, ping, --safe-to-stop, --wait=300s]
           # /healthz answers from the start of the process, also while the node loads its data or waits for the others.
           livenessProbe:
             httpGet:
               path: /healthz
               port: http
+              scheme: HTTP
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -150,15 +171,15 @@ spec:
             httpGet:
               path: /readyz
               port: http
+              scheme: HTTP
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
           resources:
-            requests:
-              cpu: 500m
-              memory: 1Gi
             limits:
               memory: 1Gi
+            requests:
+              cpu: 500m
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -173,7 +194,7 @@ spec:
       volumes:
         - name: secret
           secret:
-            secretName: redraft
+            secretName: "redraft"
             defaultMode: 0440
   volumeClaimTemplates:
     - metadata:

@@ -319,7 +319,8 @@ func testImports() map[string][]string {
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	for topic := range strings.FieldsSeq("clients cluster interop limits membership monitoring operations program routing spread upgrade versions") {
+	const topics = "clients cluster interop kubernetes limits membership monitoring operations program routing spread upgrade versions"
+	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
 	return all
@@ -342,6 +343,7 @@ func libraryUsers() map[string][]string {
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests
 		"k8s.io/api":                          nil, // only for tests
+		"k8s.io/apimachinery":                 nil,
 		"sigs.k8s.io/yaml":                    nil,
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},

@@ -27,6 +27,7 @@ type Node struct {
 	WorkDir string      // empty for that of the test
 	Addr    string      // the address for clients
 	TLS     *tls.Config // for the test's clients; nil without TLS
+	Auth    string      // the password that Connect sends; empty for none
 	Log     string      // the file that gets the output
 	On      Machine     // where its process runs; nil for the machine of the test
 	Parent  *Node       // the program that starts this node, if the test does not
@@ -181,8 +182,17 @@ func (p *Node) Stop() {
 
 // Connect connects a client to the node. The connection times out after redistest.Timeout.
 func (p *Node) Connect() (*client.Conn, error) {
+	var dialer client.Dialer = p.T
 	if p.On != nil {
-		return connect(p.On, p.Addr, p.TLS)
+		dialer = p.On
 	}
-	return connect(p.T, p.Addr, p.TLS)
+	c, err := connect(dialer, p.Addr, p.TLS)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.Auth(p.Auth); err != nil {
+		_ = c.Close()
+		return nil, err
+	}
+	return c, nil
 }

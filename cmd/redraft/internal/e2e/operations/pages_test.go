@@ -243,7 +243,7 @@ func testPagesAskBeforeStops(t *harness.T) {
 			check(s.page, s.script)
 		}
 	}
-	for _, page := range []string{"docs/sharding.md", "docs/containers.md"} {
+	for _, page := range []string{"docs/sharding.md", "docs/containers.md", "docs/kubernetes.md"} {
 		blocks := regexp.MustCompile(`(?m)(^    .*\n)+`).FindAllString(t.ReadRepository(page), -1)
 		for _, block := range blocks {
 			check(page, block)
