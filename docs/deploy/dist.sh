@@ -47,7 +47,7 @@ library_licenses() {
 
 # install_files VARIABLE... runs `make install` for $arch, which builds the program unless that exists.
 install_files() {
-	GOOS=linux GOARCH=$arch make -s install VERSION="$version" BIN="$work/$arch/redraft" NATIVE_BIN="$native" DESTDIR= "$@"
+	GOOS=linux GOARCH=$arch make -s install BIN="$work/$arch/redraft" NATIVE_BIN="$native" DESTDIR= "$@"
 }
 
 # build_archive puts the manual at the top of the archive, where it is in the repository.
@@ -98,7 +98,10 @@ out=$work/out
 mkdir -p "$out" "$DIST"
 library_licenses >"$work/library-licenses.txt"
 native=$work/$("$GO" env GOHOSTARCH)/redraft
-GOOS='' GOARCH='' make -s build VERSION="$version" BIN="$native"
+GOOS='' GOARCH='' make -s build BIN="$native"
+own=$("$native" version | cut -d ' ' -f 2)
+[ "$own" = "$version" ] || [ "${version#"${own%-dev}"-dev.}" != "$version" ] ||
+	fail "the program has the version $own, not $version: change Version in server/node/options.go"
 for arch in $DIST_ARCHS; do
 	name=redraft-$version-linux-$arch
 	tree=$work/$name

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/policy"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/node"
 )
 
 // TestOperationsDist runs `make dist`, and installs what it has built. It builds for the architecture of this machine, and in the long form
@@ -89,7 +90,8 @@ func checkPackage(h *host, file, version string) {
 	h.t.Helper()
 	const links = "find /etc/systemd /run/systemd -type l -name 'redraft*' | sort"
 	install := "dpkg --path-include='*' -i " + file // in many containers, dpkg is set up to leave out documents
-	h.must(install+"; redraft --version", "install_server.sh", "redraft "+version+" ")
+	h.must(install+"; redraft --version", "install_server.sh", "redraft "+node.Version+" ")
+	h.must("dpkg-query --show redraft", strings.ReplaceAll(version, "-", "~"))
 	h.must("cd /; md5sum -c /var/lib/dpkg/info/redraft.md5sums", "usr/bin/redraft: OK")
 	checkManual(h, "/usr/share/doc/redraft")
 	checkShellFiles(h, "/usr", "redraft.1.gz", "vendor-completions")
