@@ -2,6 +2,7 @@
 #
 #   make image && docker-compose up -d
 #   redis-cli -p 7001                      # or 7002, or 7003; every node serves reads and writes
+#   http://127.0.0.1:8001/                 # the console; or 8002, or 8003
 #   docker-compose up -d --scale extra=2   # five nodes
 #
 # The nodes find each other by the name "redraft", which has the addresses of all containers. The first three are services of their
@@ -22,6 +23,8 @@ x-node: &node
     - --replica-role=master
     - --bind=0.0.0.0
     - --protected-mode=no
+    - --http-port=8080
+    - --http-console=yes
     - --requirepass=${REDRAFT_PASSWORD:-}
   environment:
     REDRAFT_CLUSTER_SECRET: ${REDRAFT_CLUSTER_SECRET:-change-me}
@@ -39,18 +42,22 @@ x-node: &node
     retries: 5
     start_period: 60s
 
+# Each entrypoint is that of the image, plus the address to which the other consoles link.
 services:
   node1:
     <<: *node
-    ports: ["127.0.0.1:${REDRAFT_PORT1:-7001}:6379"]
+    entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT1:-8001}/"]
+    ports: ["127.0.0.1:${REDRAFT_PORT1:-7001}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT1:-8001}:8080"]
     volumes: ["node1:/data"]
   node2:
     <<: *node
-    ports: ["127.0.0.1:${REDRAFT_PORT2:-7002}:6379"]
+    entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT2:-8002}/"]
+    ports: ["127.0.0.1:${REDRAFT_PORT2:-7002}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT2:-8002}:8080"]
     volumes: ["node2:/data"]
   node3:
     <<: *node
-    ports: ["127.0.0.1:${REDRAFT_PORT3:-7003}:6379"]
+    entrypoint: [/redraft, --dir=/data, "--http-console-url=http://127.0.0.1:${REDRAFT_HTTP_PORT3:-8003}/"]
+    ports: ["127.0.0.1:${REDRAFT_PORT3:-7003}:6379", "127.0.0.1:${REDRAFT_HTTP_PORT3:-8003}:8080"]
     volumes: ["node3:/data"]
   extra:
     <<: *node

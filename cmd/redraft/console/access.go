@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/redraftdb/redraft/cmd/redraft/console/internal/edit"
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
@@ -26,6 +27,10 @@ func failureOf(err error) failure {
 	switch {
 	case errors.As(err, &f):
 		return f
+	case errors.As(err, new(edit.Rejection)):
+		return failure{http.StatusConflict, err.Error()}
+	case observe.Refused(err, "ERR") && !strings.Contains(err.Error(), "max number of clients"):
+		return failure{http.StatusBadRequest, err.Error()}
 	case observe.NeedsLogin(err):
 		return failure{http.StatusUnauthorized, "Log in with the user and the password that clients use. For requirepass, the user is default."}
 	case observe.Refused(err, "DENIED"):
@@ -64,7 +69,7 @@ func (c *console) admit(r *http.Request) error {
 		return refuse("The console is off. CONFIG SET http-console auto switches it on for the node's machine.")
 	case mode != "yes" && !server.IP.IsLoopback():
 		return refuse("The console is off at this address. Use a loopback address, or set http-console yes.")
-	case isFromOtherSite(r):
+	case c.origins.Check(r) != nil || isFromOtherSite(r):
 		return refuse("Pages of other sites may only link to the console.")
 	case !c.HasNoPassword(loginOf(r).Name()):
 		return nil
@@ -78,7 +83,7 @@ func (c *console) admit(r *http.Request) error {
 }
 
 // isFromOtherSite reports whether a page of another origin has made the request, other than by a link. Browsers send the viewer's
-// password with such requests.
+// password with such requests. Unlike http.CrossOriginProtection, it also covers GET.
 func isFromOtherSite(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	if site == "" { // browsers send it only to loopback addresses and over HTTPS
@@ -99,14 +104,14 @@ func isFixedHost(host string) bool {
 	return err == nil || strings.EqualFold(host, "localhost")
 }
 
-// connect logs in at the node as the viewer. The connection is closed when ctx ends.
-func (c *console) connect(ctx context.Context, r *http.Request) (*observe.Conn, error) {
+// connect logs in at the node as the viewer. The connection is closed when the request ends.
+func connect(r *http.Request, dial func(ctx context.Context, client, server net.Addr) (net.Conn, error)) (*observe.Conn, error) {
 	client, server := addresses(r)
-	conn, err := c.Dial(ctx, client, server)
+	conn, err := dial(r.Context(), client, server)
 	if err != nil {
 		return nil, err
 	}
-	return observe.Open(ctx, conn, "redraft-console", loginOf(r))
+	return observe.Open(r.Context(), conn, "redraft-console", loginOf(r))
 }
 
 // A limit bounds how many requests of one kind are served at a time.

@@ -1,39 +1,72 @@
 package console
 
 import (
-	"fmt"
+	"cmp"
 	"html/template"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/cmd/redraft/console/internal/edit"
+	"github.com/redraftdb/redraft/cmd/redraft/console/internal/prompt"
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// A page is the data of the templates in assets/page.html.
+// A page is the data of the templates in assets.
 type page struct {
-	View    observe.View
+	View      observe.View
+	HasPrompt bool
+	Writes    bool // http-console-writes
+
+	// What the request asks for.
 	Query   observe.Query
-	Failure string // if it is set, the page shows nothing else
-	Status  observe.Cell
-	Sample  *observe.Sample // nil if the node has refused it
-	Charts  []observe.Chart // only on the overview
-	Table   observe.Table
+	Minutes int    // that the charts cover; 0 for all of the history
+	Done    string // a sentence about the change that has led here
+
+	Failure   string // if it is set, the page shows nothing else
+	Status    observe.Cell
+	Sample    *observe.Sample // nil if the node has refused it
+	Charts    []observe.Chart // only on the overview
+	ChartNote string
+	Table     observe.Table
+	Change    *change
+	Exchange  *exchange
+	Topics    map[string][]prompt.Topic // by group
+
+	// How the page is sent. The zero values mean a whole page, with status 200.
+	httpStatus int
+	template   string
+	redirect   string
 }
 
 func parseTemplates() *template.Template {
-	functions := template.FuncMap{"views": observe.Views, "link": link, "line": linePath, "area": areaPath,
+	functions := template.FuncMap{"views": observe.Views, "link": link, "line": linePath, "area": areaPath, "legend": slotLegend,
+		"printable": observe.Printable, "join": strings.Join, "canSave": edit.CanSave, "draft": edit.DraftOf,
 		"colour": func(series int) int { return series % seriesColours },
-		"window": func() string { return fmt.Sprintf("%.0f minutes", observe.Window.Minutes()) }}
-	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/page.html"))
+		"spans":  func() []int { return []int{2, 15, 60} }}
+	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
 }
 
-// seriesColours is the number of colours that the style sheet has for the lines of a chart.
-const seriesColours = 5
+// parse reads what a request asks for. It refuses a damaged request, whose readable part might name another key or database.
+func (p *page) parse(w http.ResponseWriter, r *http.Request) error {
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+	if err := r.ParseForm(); err != nil {
+		return failure{http.StatusBadRequest, "The request cannot be read: " + err.Error()}
+	}
+	if _, err := strconv.Atoi(cmp.Or(r.Form.Get("db"), "0")); err != nil {
+		return failure{http.StatusBadRequest, "The database must be a number."}
+	}
+	p.Query = parseQuery(r.Form)
+	p.Minutes, _ = strconv.Atoi(r.Form.Get("minutes"))
+	p.Done = map[string]string{"saved": "The value was saved.", "deleted": "The value was deleted."}[r.Form.Get("done")]
+	return nil
+}
 
 func parseQuery(v url.Values) observe.Query {
 	db, _ := strconv.Atoi(v.Get("db"))
-	return observe.Query{DB: db, Pattern: v.Get("match"), HasKey: v.Has("key"), Key: v.Get("key"), Cursor: v.Get("cursor")}
+	return observe.Query{DB: db, Pattern: v.Get("match"), Prefix: v.Get("prefix"), HasKey: v.Has("key"), Key: v.Get("key"),
+		Cursor: v.Get("cursor")}
 }
 
 // link returns the relative URL of a view with a query, which parseQuery reads.
@@ -41,6 +74,9 @@ func link(view string, q *observe.Query) string {
 	v := url.Values{"db": {strconv.Itoa(q.DB)}}
 	if q.Pattern != "" {
 		v.Set("match", q.Pattern)
+	}
+	if q.Prefix != "" {
+		v.Set("prefix", q.Prefix)
 	}
 	if q.HasKey {
 		v.Set("key", q.Key)
@@ -51,31 +87,29 @@ func link(view string, q *observe.Query) string {
 	return view + "?" + v.Encode()
 }
 
-// The size of a chart in the coordinates of its viewBox.
-const chartWidth, chartHeight = 1000, 200
-
-// linePath returns the SVG path of the lines of a series. A single point becomes a dot.
-func linePath(s observe.Series) string {
-	var b strings.Builder
-	for _, line := range s.Lines {
-		b.WriteString("M" + coordinates(line) + "h0")
+// ChangeLink returns the relative URL of the form "edit" or "delete", for the page's key or one of its elements.
+func (p *page) ChangeLink(form string, element *string) string {
+	address := link(form, &observe.Query{DB: p.Query.DB, HasKey: true, Key: p.Query.Key})
+	if element != nil {
+		address += "&element=" + url.QueryEscape(*element)
 	}
-	return b.String()
+	return address
 }
 
-// areaPath returns the SVG path of the area below the lines of a series.
-func areaPath(s observe.Series) string {
-	var b strings.Builder
-	for _, line := range s.Lines {
-		fmt.Fprintf(&b, "M%sV%dH%.0fZ", coordinates(line), chartHeight, line[0].X*chartWidth)
-	}
-	return b.String()
-}
+// A crumb is a link to a part of the prefix of the tree.
+type crumb struct{ Text, URL string }
 
-func coordinates(line []observe.Point) string {
-	var b strings.Builder
-	for _, p := range line {
-		fmt.Fprintf(&b, "%.0f,%.0f ", p.X*chartWidth, (1-p.Y)*chartHeight)
+// Crumbs returns links to the root of the tree, and to the first levels down to the page's prefix.
+func (p *page) Crumbs() []crumb {
+	const most = 16
+	crumbs := []crumb{{"all keys", link("tree", &observe.Query{DB: p.Query.DB})}}
+	for prefix, from := p.Query.Prefix, 0; from < len(prefix); {
+		to := len(prefix)
+		if at := strings.IndexAny(prefix[from:], observe.Separators); at >= 0 && len(crumbs) < most {
+			to = from + at + 1
+		}
+		crumbs = append(crumbs, crumb{observe.Printable(prefix[from:to]), link("tree", &observe.Query{DB: p.Query.DB, Prefix: prefix[:to]})})
+		from = to
 	}
-	return b.String()
+	return crumbs
 }

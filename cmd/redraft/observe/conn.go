@@ -1,8 +1,8 @@
-// Package observe reads the state of a node as an ordinary client, and describes it as tables and charts. The web console and
+// Package observe reads the state of a cluster as an ordinary client, and describes it as tables and charts. The web console and
 // `redraft top` draw these, so both show the same.
 //
 // [Open] logs in. [Conn.Sample] takes the figures of one moment, and a [History] makes charts of them. [Views] lists the other things
-// to look at. No command that the package sends changes data, and the node applies the user's ACL rules to each of them.
+// to look at. Only [Conn.Do] can change data. The node applies the user's ACL rules to each command.
 //
 // All texts in tables, charts and facts are printable: they contain no control characters, and are valid UTF-8.
 package observe
@@ -26,7 +26,7 @@ const (
 	replyTimeout = 5 * time.Second
 	replyBytes   = 8 << 20 // memory for all replies
 	valueCost    = 96      // bytes of memory for a value, besides its text
-	replyDepth   = 8       // arrays within arrays
+	replyDepth   = 16      // arrays within arrays
 	textBytes    = 4 << 20 // kept of a reply that is a text, such as that to INFO
 )
 
@@ -64,6 +64,7 @@ type command []string
 
 // A value is a reply in RESP2, or an element of one.
 type value struct {
+	kind ReplyKind
 	text string // a string or a number; only the beginning if the string is long
 	size int64  // length of the whole string
 	list []value
@@ -110,6 +111,9 @@ type Conn struct {
 	stop     func() bool // detaches the Conn from its context
 	budget   int64       // bytes that the replies of this round trip may still take
 	starting bool        // the last Sample has shown that the node has not caught up yet
+
+	past      *past // of the last Sample
+	skipsPast bool
 }
 
 // Open logs in on conn, and names the connection for CLIENT LIST. conn is closed if Open fails, and when ctx ends.
@@ -208,9 +212,9 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	n, err := strconv.ParseInt(text, 10, 64)
 	switch {
 	case kind == '+' || kind == ':':
-		return value{text: text}, nil
+		return value{kind: ReplyKind(kind), text: text}, nil
 	case kind == '-':
-		return value{err: Refusal(text)}, nil
+		return value{kind: ErrorReply, err: Refusal(text)}, nil
 	case err != nil || kind != '$' && kind != '*':
 		return v, errProtocol
 	case n < 0:
@@ -218,6 +222,7 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	case kind == '$':
 		return c.readString(n, min(n, keep))
 	}
+	v.kind = ArrayReply
 	for range n {
 		element, err := c.read(keep, depth+1)
 		if err != nil {
@@ -238,5 +243,5 @@ func (c *Conn) readString(size, keep int64) (value, error) {
 		return value{}, err
 	}
 	_, err := io.CopyN(io.Discard, c.in, size-keep+int64(len("\r\n")))
-	return value{text: string(b), size: size}, err
+	return value{kind: StringReply, text: string(b), size: size}, err
 }

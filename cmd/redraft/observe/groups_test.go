@@ -3,45 +3,26 @@ package observe
 import (
 	"slices"
 	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
 func TestGroups(t *testing.T) {
 	t.Parallel()
-	all := []string{"a", "b", "c"}
-	led := func(leader string) map[string]string { return map[string]string{"leader": leader} }
-	s := &Sample{info: map[string]string{"groups_mode": "spread"}, members: []member{{addr: "a"}, {addr: "b"}, {addr: "c", down: true}},
-		groups: []group{
-			{number: 0, members: all[:2], voters: all[:2], info: led("a")},
-			{number: 2, slots: "0-9,20", members: all, voters: all, info: led("a")},
-			{number: 5, slots: "10-19", incoming: "20", members: all, voters: all, info: led("c")},
-			{number: 6, members: all, voters: all[:2], info: led("b")},
-		}}
-	var health []string
-	for _, row := range s.Groups().Rows {
-		health = append(health, row.Cells[1].Text)
-	}
-	if want := []string{"up", "1 of 3 down", "no leader", "members change"}; !slices.Equal(health, want) {
-		t.Errorf("the health is %q, want %q", health, want)
-	}
-	if got := s.Status(); got.Tone != Bad {
-		t.Errorf("the status is %v although slots have no leader", got)
-	}
+	s := &Sample{info: map[string]string{"raft_node_id": "a"}, cluster: overview.Cluster{Mode: overview.Spread,
+		Nodes: []overview.Node{{ID: "a", Addr: "h:1"}},
+		Groups: []overview.Group{
+			{Number: 0, Health: "up", Leader: "b", Members: []overview.Member{{ID: "a"}}},
+			{Number: 2, Health: "up", Leader: "a", Slots: "0-9,20", SlotCount: 11, Members: []overview.Member{{ID: "a", Voter: true}, {ID: "b"}}},
+			{Number: 5, Health: "no leader", Slots: "10-19", SlotCount: 10, Incoming: "20", IncomingCount: 1, Keys: overview.Unknown},
+		}}}
+	expectRows(t, s.Groups().Rows, "0|up|0|0|0|0 B|b|follower|all nodes", "2|up|11|0|0|0 B|h:1|leader|h:1, b (no vote)",
+		"5|no leader|10|1|–|0 B||no copy|")
 	want := []SlotRange{{0, 9, 2, 1, false}, {20, 20, 2, 1, false}, {10, 19, 5, 2, false}, {20, 20, 5, 2, true}}
 	if got := s.Slots(); !slices.Equal(got, want) {
 		t.Errorf("the slots are %v, want %v", got, want)
 	}
-	if got := new(Sample).Groups(); got.Title != "" {
-		t.Errorf("a cluster that is not spread has the table %v", got)
-	}
-}
-
-// TestMissingCopyIsNotHealthy: all nodes are up, but a group has only two copies.
-func TestMissingCopyIsNotHealthy(t *testing.T) {
-	t.Parallel()
-	all := []string{"a", "b", "c"}
-	s := &Sample{members: []member{{addr: "a"}, {addr: "b"}, {addr: "c"}},
-		groups: []group{{number: 1, slots: "0-9", members: all, voters: all[:2], info: map[string]string{"leader": "a"}}}}
-	if got := s.Status(); got.Tone != Warning {
-		t.Errorf("the status is %v", got)
+	if s.cluster.Mode = overview.Single; s.Groups().Title != "" {
+		t.Errorf("a cluster that is not spread has the table %v", s.Groups())
 	}
 }

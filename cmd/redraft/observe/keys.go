@@ -135,8 +135,28 @@ func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []
 		if !more || time.Now().After(end) {
 			return &q, nil
 		}
-		time.Sleep(min(time.Since(began), 10*time.Millisecond))
+		pause(began)
 	}
+}
+
+// pause waits about as long as a step of a scan has taken.
+func pause(began time.Time) { time.Sleep(min(time.Since(began), 10*time.Millisecond)) }
+
+// measure returns keys with their memory. It leaves out those that are gone, whose names are cut, or that the user must not read.
+func (c *Conn) measure(names []value) (keys []keyInfo, err error) {
+	var commands []command
+	for _, name := range names {
+		commands = append(commands, command{"MEMORY", "USAGE", name.text})
+	}
+	sizes, err := c.pipeline(itemBytes, commands...)
+	for i, size := range sizes {
+		if size.err != nil && !isKeyDenied(size.err) {
+			return nil, size.err
+		} else if size.text != "" && !names[i].isCut() {
+			keys = append(keys, keyInfo{name: names[i], memory: size})
+		}
+	}
+	return keys, err
 }
 
 // browse lists a page of keys, or of the value of one key.
@@ -176,17 +196,9 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	var biggest []keyInfo
 	var seen, total int64
 	t.Next, err = c.scan(q, scanCount, bigKeysTime, func(names []value) (bool, error) {
-		var commands []command
-		for _, name := range names {
-			commands = append(commands, command{"MEMORY", "USAGE", name.text})
-		}
-		sizes, err := c.pipeline(itemBytes, commands...)
-		for i, size := range sizes {
-			if size.err != nil && !isKeyDenied(size.err) {
-				return false, size.err
-			} else if size.text != "" && !names[i].isCut() {
-				biggest, seen, total = append(biggest, keyInfo{name: names[i], memory: size}), seen+1, total+size.number()
-			}
+		keys, err := c.measure(names)
+		for _, k := range keys {
+			biggest, seen, total = append(biggest, k), seen+1, total+k.memory.number()
 		}
 		slices.SortStableFunc(biggest, func(a, b keyInfo) int { return cmp.Compare(b.memory.number(), a.memory.number()) })
 		biggest = biggest[:min(len(biggest), bigRows)]

@@ -84,3 +84,21 @@ func TestLargeElementsAndNames(t *testing.T) {
 		t.Errorf("got %.40q; want two keys, of which only the one with the whole name can be opened", rowTexts(table))
 	}
 }
+
+func TestJSON(t *testing.T) {
+	t.Parallel()
+	long, c := strings.Repeat("x", stringBytes), withData(t)
+	for text, want := range map[string]string{
+		`{"b":1e999,"a":["\n<\\` + "\u202e" + `"]} `: `{|  "b": 1e999,|  "a": [|    "\n<\\\u202e"|  ]|}`,
+		`["` + long + `"]`:                           `[|  "` + long + `"|]`,
+		`{"a":`:                                      "",
+		"12":                                         "",
+		strings.Repeat("[", 5000) + strings.Repeat("]", 5000): "",
+	} {
+		_, _ = c.Do(0, "SET", "k", text)
+		table, err := browse(c, Query{HasKey: true, Key: "k"})
+		if got := strings.Join(table.Rows[0].JSON, "|"); err != nil || got != want {
+			t.Errorf("%.40q: got %.80q, %v, want %.80q", text, got, err, want)
+		}
+	}
+}

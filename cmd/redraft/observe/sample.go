@@ -1,76 +1,87 @@
 package observe
 
 import (
-	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// A Sample is the state of a node and its cluster at one moment.
+// A Sample is the state of a cluster at one moment, as one node has found it. Package overview has judged it.
 type Sample struct {
-	at         time.Time
-	info       map[string]string // the fields of INFO
-	members    []member          // sorted by address; empty if they are not known
-	membersErr error             // why the members are not known
-	groups     []group           // empty unless the cluster is spread
-	groupsErr  error             // why the groups are not known
-	// readErr is why a linearizable read would fail. If it is nil, readTime is how long such a read has taken.
-	readErr  error
-	readTime time.Duration
+	info    map[string]string // fields of INFO
+	cluster overview.Cluster
+	past    *past
 }
 
-// A member is an element of the reply to RAFT MEMBERS.
-type member struct {
-	id, addr            string // addr is that for clients, or empty
-	voter, leader, down bool
-	lag, heard          int64 // entries, and ms since its last answer; each is -1 if unknown
-}
-
-// Sample asks the node for its state. That takes up to two seconds while there is no leader.
+// Sample asks the node for the state of its cluster. That may take seconds while nodes do not answer.
 func (c *Conn) Sample() (*Sample, error) {
-	began := time.Now()
-	ready, err := c.pipeline(itemBytes, command{"RAFT", "READY"})
+	request := command{"INFO", "server", "keyspace", "raft", "overview"}
+	now := time.Now()
+	withPast := !c.skipsPast && c.past.isOutdated(now)
+	if withPast {
+		request = append(request, "history")
+	}
+	info, err := c.do(replyBytes, request...)
 	if err != nil {
 		return nil, err
 	}
-	s := &Sample{readErr: ready[0].err, readTime: time.Since(began)}
-	info, err := c.do(textBytes, "INFO", "server", "clients", "memory", "persistence", "commandstats", "keyspace", "raft", "groups")
+	s := &Sample{info: pairs(info.text, "\r\n", ":")}
+	if withPast {
+		c.past = parsePast(s.info, now)
+	}
+	s.past, c.starting = c.past, s.info["raft_joined"] == "0"
+	if s.cluster, err = overview.Parse(info.text); errors.Is(err, overview.ErrNoOverview) {
+		s.cluster, err = c.earlierOverview()
+	}
 	if err != nil {
-		return nil, err
-	}
-	s.at, s.info = time.Now(), pairs(info.text, "\r\n", ":")
-	c.starting = s.info["raft_joined"] == "0"
-	members, err := c.pipeline(itemBytes, command{"RAFT", "MEMBERS"})
-	if err != nil {
-		return nil, err
-	}
-	s.membersErr = members[0].err
-	for _, m := range members[0].list {
-		flag := func(name string) bool { return m.field(name).text == "1" }
-		figure := func(name string) int64 { return number(cmp.Or(m.field(name).text, "-1")) } // older nodes lack some fields
-		s.members = append(s.members, member{m.field("id").text, m.field("client_addr").text, flag("voter"), flag("leader"), flag("down"),
-			figure("lag"), figure("heard_ms_ago")})
-	}
-	slices.SortStableFunc(s.members, func(a, b member) int { return cmp.Compare(a.addr, b.addr) })
-	if err := c.readGroups(s); err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *Sample) number(field string) int64 { return number(s.info[field]) }
+// SkipHistory makes later samples cheaper, for a caller that draws no charts.
+func (c *Conn) SkipHistory() { c.skipsPast = true }
 
-func (s *Sample) isSelf(m member) bool { return m.id == s.info["raft_node_id"] }
+// earlierOverview gets the state of the cluster from a node of an earlier version. It asks no other node.
+func (c *Conn) earlierOverview() (overview.Cluster, error) {
+	const self = "this node"
+	cluster, err := overview.Fetch(context.Background(), func(_ context.Context, addr string) (*client.Conn, error) {
+		if addr != self {
+			return nil, errors.ErrUnsupported
+		}
+		return client.New(borrowed{c.conn}), nil
+	}, self)
+	if refusal, ok := errors.AsType[client.Error](err); ok {
+		return cluster, Refusal(refusal)
+	} else if errors.Is(err, overview.ErrNotRedraft) { // the views of keys and clients work all the same
+		return overview.Cluster{Headline: "This server is not a node of redraft", Severity: overview.Warning}, nil
+	} else if err != nil {
+		c.Close()
+	}
+	return cluster, err
+}
 
-// name returns the member's address, or its ID while that is not known.
-func (m member) name() string { return Printable(cmp.Or(m.addr, m.id)) }
+// A borrowed connection stays open when it is closed.
+type borrowed struct{ net.Conn }
+
+func (borrowed) Close() error { return nil }
+
+// self returns the index of the node that was asked, or -1.
+func (s *Sample) self() int {
+	return slices.IndexFunc(s.cluster.Nodes, func(n overview.Node) bool { return n.Self })
+}
 
 // Name returns the address of the node; empty while it is not known.
 func (s *Sample) Name() string {
-	if i := slices.IndexFunc(s.members, s.isSelf); i >= 0 {
-		return s.members[i].name()
+	if i := s.self(); i >= 0 {
+		return Printable(s.cluster.Nodes[i].Name())
 	}
 	return ""
 }
@@ -79,136 +90,44 @@ func (s *Sample) Name() string {
 // down come last.
 func (s *Sample) Others() []string {
 	var up, down []string
-	self := slices.IndexFunc(s.members, s.isSelf)
-	for _, m := range slices.Concat(s.members[self+1:], s.members[:max(0, self)]) {
-		if m.addr != "" && m.down {
-			down = append(down, m.addr)
-		} else if m.addr != "" {
-			up = append(up, m.addr)
+	for _, n := range slices.Concat(s.cluster.Nodes[s.self()+1:], s.cluster.Nodes[:max(0, s.self())]) {
+		if n.Addr != "" && n.Up {
+			up = append(up, n.Addr)
+		} else if n.Addr != "" {
+			down = append(down, n.Addr)
 		}
 	}
 	return append(up, down...)
 }
 
-// Status returns the most important thing to know about the node and its cluster, in a few words.
-func (s *Sample) Status() Cell {
-	down := 0
-	for _, m := range s.members {
-		if m.down {
-			down++
-		}
-	}
-	switch {
-	case s.info["loading"] == "1" && s.number("loading_total_bytes") > 0:
-		return Cell{fmt.Sprintf("Loading data: %s %%, %s left", Printable(s.info["loading_loaded_perc"]),
-			formatSeconds(s.number("loading_eta_seconds"))), Warning}
-	case s.info["loading"] == "1" && (s.info["raft_joined"] != "1" || s.readErr == nil): // otherwise the error says more
-		return Cell{"Starting: loading data or joining the cluster", Warning}
-	case s.readErr != nil && s.Name() != "" && s.info["raft_leader_id"] == "":
-		return Cell{"No leader: an election needs a majority of the voters", Bad}
-	case s.readErr != nil:
-		return Cell{"Not ready: " + s.readErr.Error(), Bad}
-	case s.leaderless() > 0:
-		return Cell{fmt.Sprintf("Some slots are not available: no leader in %d of %d groups", s.leaderless(), len(s.groups)), Bad}
-	case s.info["disk_writes_refused"] == "1":
-		return Cell{"Writes are refused: the disks are full", Bad}
-	case down > 0:
-		return Cell{fmt.Sprintf("Available, with %d of %d nodes down", down, len(s.members)), Warning}
-	case slices.ContainsFunc(s.groups, lacksCopies):
-		return Cell{"Available, while groups wait for the copies of new members", Warning}
-	case s.membersErr != nil:
-		return Cell{"Available", Good}
-	}
-	return Cell{"Healthy", Good}
+// rated returns a text in the tone of a severity.
+func rated(text string, s overview.Severity) Cell {
+	return Cell{Printable(text), map[overview.Severity]Tone{overview.OK: Good, overview.Warning: Warning, overview.Critical: Bad}[s]}
 }
+
+// Status returns the most important thing to know about the cluster, in a few words.
+func (s *Sample) Status() Cell { return rated(s.cluster.Headline, s.cluster.Severity) }
 
 // A Fact is a figure with its name.
 type Fact struct{ Name, Value string }
 
-// Facts returns figures about the node that have no chart.
+// Facts returns figures about the cluster that have no chart.
 func (s *Sample) Facts() []Fact {
-	keys := int64(0)
+	var keys, up int64
 	for name, line := range s.info {
 		if strings.HasPrefix(name, "db") {
 			keys += number(pairs(line, ",", "=")["keys"])
 		}
 	}
+	for _, n := range s.cluster.Nodes {
+		if n.Up {
+			up++
+		}
+	}
 	return []Fact{
 		{"Keys", formatCount(keys)},
-		{"Clients", formatCount(s.number("connected_clients"))},
-		{"Term", formatCount(s.number("raft_term"))},
-		{"Disk free", formatBytes(float64(s.number("disk_free_bytes")))},
-		{"Uptime", formatSeconds(s.number("uptime_in_seconds"))},
+		{"Nodes up", fmt.Sprintf("%d of %d", up, len(s.cluster.Nodes))},
+		{"May fail", fmt.Sprint(s.cluster.MayFail)},
+		{"Term", formatCount(number(s.info["raft_term"]))},
 	}
-}
-
-// Nodes returns the members of the cluster, as the node sees them.
-func (s *Sample) Nodes() Table {
-	t := Table{Title: "Nodes", Columns: []Column{{"Node", Word}, {"Role", Label}, {"Health", Label}, {"Lag", Figure},
-		{"Last answer", Figure}, {"ID", Data}}}
-	if s.membersErr != nil {
-		t.Note = "The members are not known: " + s.membersErr.Error()
-	}
-	figure := func(n int64) Cell {
-		if n < 0 {
-			return Cell{unknown, Faint}
-		}
-		return plain(formatCount(n))
-	}
-	for _, m := range s.members {
-		heard := figure(-1)
-		if s.isSelf(m) {
-			heard = Cell{"this node", Faint}
-		} else if m.heard >= 0 {
-			heard = plain(formatSeconds(m.heard/1000) + " ago")
-		}
-		t.add(plain(m.name()), s.role(m), s.health(m), figure(m.lag), heard, Cell{Printable(m.id), Faint})
-	}
-	return t
-}
-
-func (s *Sample) role(m member) Cell {
-	switch {
-	case !m.voter:
-		return Cell{"non-voter", Faint}
-	case m.down:
-		return Cell{"voter", Faint}
-	case m.leader:
-		return Cell{"leader", Accent}
-	case s.isSelf(m) && s.info["raft_state"] == "candidate":
-		return Cell{"candidate", Warning}
-	}
-	return plain("follower")
-}
-
-// behindEntries is the lowest lag at which a member counts as behind. Under load, a healthy follower lags by a few entries.
-const behindEntries = 1000
-
-func (s *Sample) health(m member) Cell {
-	switch {
-	case m.down:
-		return Cell{"down", Bad}
-	case slices.Contains(strings.Split(s.info["disk_short_nodes"], ","), m.id):
-		return Cell{"disk full", Bad}
-	case s.isSelf(m) && s.readErr != nil:
-		return Cell{"not ready", Warning}
-	case m.heard < 0:
-		return Cell{"unknown", Faint}
-	case m.lag >= behindEntries:
-		return Cell{"behind", Warning}
-	}
-	return Cell{"up", Good}
-}
-
-// commands returns how many commands the node's clients have sent since its start, and their execution time in µs. Commands that this
-// package sends every second do not count, so that an idle node looks idle.
-func (s *Sample) commands() (calls, micros int64) {
-	own := []string{"auth", "info", "raft|ready", "raft|members", "raft|groups", "slowlog|get", "client|list"}
-	for field, line := range s.info {
-		if name, ok := strings.CutPrefix(field, "cmdstat_"); ok && !slices.Contains(own, name) {
-			f := pairs(line, ",", "=")
-			calls, micros = calls+number(f["calls"]), micros+number(f["usec"])
-		}
-	}
-	return calls, micros
 }

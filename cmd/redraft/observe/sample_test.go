@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
 // memberReply returns an element of the reply to RAFT MEMBERS. fields are in the form name=value.
@@ -16,20 +18,6 @@ func memberReply(fields string) string {
 		reply += bulk(w)
 	}
 	return reply
-}
-
-func sampleOf(t *testing.T, ready, info string, members ...string) *Sample {
-	t.Helper()
-	list := fmt.Sprintf("*%d\r\n", len(members))
-	for _, m := range members {
-		list += memberReply(m)
-	}
-	s, err := openScripted(t, map[string]string{"RAFT READY": ready + "\r\n", "RAFT MEMBERS": list,
-		"INFO": bulk(strings.ReplaceAll("raft_node_id:b "+info, " ", "\r\n"))}).Sample()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return s
 }
 
 // rowTexts returns each row of a table as a line.
@@ -44,39 +32,45 @@ func rowTexts(t Table) (lines []string) {
 	return lines
 }
 
+func expectRows(t *testing.T, rows []Row, want ...string) {
+	t.Helper()
+	if got := rowTexts(Table{Rows: rows}); !slices.Equal(got, want) {
+		t.Errorf("got the rows %q, want %q", got, want)
+	}
+}
+
+// TestNodes: the tables show the judgement of package overview, which has its own tests.
 func TestNodes(t *testing.T) {
 	t.Parallel()
-	s := sampleOf(t, "+OK", "raft_leader_id:a",
-		"id=c client_addr=h:3 voter=1 leader=0 down=1 lag=70000 applied=5 heard_ms_ago=61000",
-		"id=a client_addr=h:1 voter=1 leader=1 down=0 lag=0 applied=70005 heard_ms_ago=300",
-		"id=b client_addr=h:2 voter=1 leader=0 down=0 lag=2000 applied=68005 heard_ms_ago=0",
-		"id=old client_addr=h:4 voter=0 leader=0 applied=-1 heard_ms_ago=-1")
-	want := []string{"h:1|leader|up|0|0s ago|a", "h:2|follower|behind|2,000|this node|b",
-		"h:3|voter|down|70,000|1m 1s ago|c", "h:4|non-voter|unknown|–|–|old"}
-	if got := rowTexts(s.Nodes()); !slices.Equal(got, want) {
-		t.Errorf("got the nodes %q, want %q", got, want)
-	}
-	if got := s.Status().Text; got != "Available, with 1 of 4 nodes down" {
+	s := &Sample{cluster: overview.Cluster{Headline: "No leader", Severity: overview.Critical,
+		Nodes: []overview.Node{
+			{ID: "a", Addr: "h:1", Up: true, Role: overview.NonVoter, Health: "up", Lag: overview.Unknown},
+			{ID: "b", Addr: "h:2", Up: true, Self: true, Role: overview.Follower, Health: "behind", Lag: 2000, Detailed: true, Memory: 1024,
+				MaxMemory: 2048, DiskFree: 5, Clients: 6, ClockOffsetMillis: -7, UptimeSeconds: 61, Version: "1.2"},
+			{ID: "c", Addr: "h:3", Role: overview.Voter, Health: "down"}},
+		Work: []overview.Work{{Kind: overview.Moves, Text: "Moving", Done: 1000, Total: 4000, Unit: "slots", Waiting: "no room"},
+			{Kind: overview.Migration, Text: "Loading", Done: 2048, Unit: "bytes"}}}}
+	expectRows(t, s.Nodes().Rows, "h:1|non-voter|up|–|–|–|–|–|–|–|a", "h:2|follower|behind|2,000|1 KiB of 2 KiB|5 B|6|-7 ms|1m 1s|1.2|b",
+		"h:3|voter|down|0|–|–|–|–|–|–|c")
+	expectRows(t, s.Work().Rows, "moves|Moving (waiting: no room)|1,000 of 4,000 slots", "migration|Loading|2 KiB")
+	if got := s.Status(); got != (Cell{"No leader", Bad}) {
 		t.Errorf("got the status %q", got)
 	}
-	if got := s.Others(); !slices.Equal(got, []string{"h:4", "h:1", "h:3"}) {
+	if got := s.Others(); !slices.Equal(got, []string{"h:1", "h:3"}) {
 		t.Errorf("got the other members %q", got)
 	}
 }
 
-func TestStatus(t *testing.T) {
+// TestEarlierVersion: a node without INFO overview can be watched, over one connection.
+func TestEarlierVersion(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ ready, info, want string }{
-		{"+OK", "raft_leader_id:b", "Healthy"},
-		{"+OK", "raft_leader_id:b disk_writes_refused:1", "Writes are refused"},
-		{"-CLUSTERDOWN no leader", "raft_leader_id:", "No leader"},
-		{"-CLUSTERDOWN removed", "raft_leader_id:a", "Not ready: CLUSTERDOWN removed"},
-		{"-LOADING", "loading:1", "Starting"},
-		{"-LOADING stopped", "loading:1 raft_joined:1 raft_leader_id:b", "Not ready: LOADING stopped"},
-		{"-LOADING", "loading:1 loading_total_bytes:9 loading_loaded_perc:42.00 loading_eta_seconds:70", "Loading data: 42.00 %, 1m 10s left"},
-	} {
-		if got := sampleOf(t, c.ready, c.info, "id=b client_addr=h:2 voter=1").Status().Text; !strings.HasPrefix(got, c.want) {
-			t.Errorf("%s, %s: got the status %q, want %q", c.ready, c.info, got, c.want)
+	c := openScripted(t, map[string]string{
+		"INFO": bulk("redraft_version:0.1.0\r\nraft_node_id:a\r\nraft_leader_id:a\r\nraft_state:leader\r\nraft_joined:1\r\nraft_term:2"),
+		"RAFT MEMBERS": "*3\r\n" + memberReply("id=a client_addr=h:1 voter=1") + memberReply("id=b client_addr=h:2 voter=1") +
+			memberReply("id=c client_addr=h:3 voter=1 down=1")})
+	for range 2 {
+		if s, err := c.Sample(); err != nil || s.Name() != "h:1" || s.Status().Text != "Available, with 1 of 3 nodes down" {
+			t.Fatalf("got %+v, %v", s, err)
 		}
 	}
 }
@@ -88,41 +82,5 @@ func TestTimeline(t *testing.T) {
 	want := []string{formatTime(time.Unix(2, 0)) + `|snapshot|\x1b`, formatTime(time.Unix(1, 0)) + "|election|a, text=b: c"}
 	if got := rowTexts(table); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v, want %q", got, err, want)
-	}
-}
-
-func TestHistory(t *testing.T) {
-	t.Parallel()
-	var h History
-	start := time.Now()
-	for _, step := range []struct {
-		ms, calls      int
-		process        string
-		rate, executed string
-		lines          int // of the rate
-	}{
-		{0, 100, "a", unknown, unknown, 0},
-		{2000, 300, "a", "100", "5 µs", 1},
-		{2100, 900, "a", "100", "5 µs", 1},     // too soon
-		{3000, 300, "a", "0", unknown, 1},      // idle
-		{4000, 10, "a", unknown, unknown, 1},   // CONFIG RESETSTAT
-		{60000, 500, "a", unknown, unknown, 1}, // nobody has looked
-		{61000, 2500, "a", "2,000", "5 µs", 2},
-		{130000, 2500, "a", unknown, unknown, 1}, // the first line has left the window
-		{131000, 2600, "b", unknown, unknown, 0},
-	} {
-		h.Add(&Sample{at: start.Add(time.Duration(step.ms) * time.Millisecond), info: map[string]string{"run_id": step.process,
-			"cmdstat_get":  fmt.Sprintf("calls=%d,usec=%d", step.calls, 5*step.calls),
-			"cmdstat_info": fmt.Sprintf("calls=%d,usec=%[1]d", step.ms)}})
-		charts := h.Charts()
-		rate, executed := charts[0].Series[0], charts[1].Series[0]
-		if rate.Now != step.rate || executed.Now != step.executed || len(rate.Lines) != step.lines {
-			t.Errorf("after %+v: got %s a second in %d lines, and %s each", step, rate.Now, len(rate.Lines), executed.Now)
-		}
-		for _, p := range slices.Concat(rate.Lines...) {
-			if p.X < 0 || p.X > 1 || p.Y < 0 || p.Y > 1 {
-				t.Errorf("after %+v: the point %v is outside of the chart", step, p)
-			}
-		}
 	}
 }

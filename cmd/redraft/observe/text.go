@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -57,6 +58,17 @@ func formatCount(n int64) string {
 	}
 	return s
 }
+
+// countCell returns the cell of a number. A negative one is not known.
+func countCell(n int64) Cell {
+	if n < 0 {
+		return Cell{unknown, Faint}
+	}
+	return plain(formatCount(n))
+}
+
+// count returns the cell of a number that may be null.
+func (v value) count() Cell { return countCell(number(cmp.Or(v.text, "-1"))) }
 
 func formatRounded(f float64) string { return formatCount(int64(f + 0.5)) }
 

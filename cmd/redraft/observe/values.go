@@ -58,6 +58,9 @@ func readKey(c *Conn, q Query) (Table, error) {
 	if t.Rows, q.Cursor, err = kind.read(c, q.Key, q.Cursor, count, k.length.number()); q.Cursor != "" {
 		t.Next = &q
 	}
+	if t.Type = k.kind.text; t.Type == "stream" {
+		t.Details = consumerGroups(c, q.Key)
+	}
 	return t, err
 }
 
@@ -75,15 +78,25 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 	if err != nil {
 		return nil, "", err
 	}
-	return []Row{{Cells: []Cell{{formatCount(from), Faint}, plain(part.shown())}}}, indexCursor(from+stringBytes, length), nil
+	row := Row{Cells: []Cell{{formatCount(from), Faint}, plain(part.shown())}}
+	if from == 0 && length <= jsonBytes && beginsAsJSON(part.text) {
+		whole, _ := c.do(jsonBytes, "GETRANGE", key, "0", fmt.Sprint(jsonBytes)) // after an error, the page has the first part
+		if row.JSON = formatJSON(whole); row.JSON != nil {
+			return []Row{row}, "", nil
+		}
+	}
+	return []Row{row}, indexCursor(from+stringBytes, length), nil
 }
 
-// rowsOf returns a row for each width values.
+// rowsOf returns a row for each width values. The first of them names the element.
 func rowsOf(values []value, width int) (rows []Row) {
 	for group := range slices.Chunk(values[:len(values)-len(values)%width], width) {
-		var row Row
+		row := Row{JSON: formatJSON(group[width-1])}
+		if group[0].size <= itemBytes {
+			row.Element = &group[0].text
+		}
 		for _, v := range group {
-			row.Cells = append(row.Cells, plain(v.shown()))
+			row.Cells = append(row.Cells, plain(value{text: cut(v.text).text, size: v.size}.shown()))
 		}
 		rows = append(rows, row)
 	}
@@ -94,13 +107,16 @@ func rowsOf(values []value, width int) (rows []Row) {
 func byIndex(width int, verb string, options ...string) reader {
 	return func(c *Conn, key, cursor string, count, length int64) ([]Row, string, error) {
 		from := min(max(0, number(cursor)), length)
-		reply, err := c.do(itemBytes, append(command{verb, key, fmt.Sprint(from), fmt.Sprint(from + count - 1)}, options...)...)
+		reply, err := c.do(stringBytes, append(command{verb, key, fmt.Sprint(from), fmt.Sprint(from + count - 1)}, options...)...)
 		if err != nil {
 			return nil, "", err
 		}
 		rows := rowsOf(reply.list, width)
 		for i := range rows {
 			rows[i].Cells = slices.Insert(rows[i].Cells, 0, Cell{formatCount(from + int64(i)), Faint})
+			if width == 1 { // the elements of a list have no other name
+				rows[i].Element = new(fmt.Sprint(from + int64(i)))
+			}
 		}
 		return rows, indexCursor(from+count, length), nil
 	}
@@ -109,22 +125,11 @@ func byIndex(width int, verb string, options ...string) reader {
 // byScan returns a reader for a command like SCAN that returns width values for each element.
 func byScan(width int, verb string) reader {
 	return func(c *Conn, key, cursor string, count, _ int64) ([]Row, string, error) {
-		reply, err := c.do(itemBytes, verb, key, cmp.Or(cursor, "0"), "COUNT", fmt.Sprint(count))
+		reply, err := c.do(stringBytes, verb, key, cmp.Or(cursor, "0"), "COUNT", fmt.Sprint(count))
 		next := reply.at(0).text
 		if next == "0" {
 			next = ""
 		}
 		return rowsOf(reply.at(1).list, width), next, err
 	}
-}
-
-func readStream(c *Conn, key, cursor string, count, _ int64) (rows []Row, next string, err error) {
-	reply, err := c.do(itemBytes, "XRANGE", key, cmp.Or(cursor, "-"), "+", "COUNT", fmt.Sprint(count+1))
-	for i, entry := range reply.list {
-		if int64(i) == count {
-			return rows, entry.at(0).text, nil
-		}
-		rows = append(rows, Row{Cells: []Cell{plain(entry.at(0).shown()), plain(joined(entry.at(1).list))}})
-	}
-	return rows, "", err
 }

@@ -47,7 +47,14 @@ type Column struct {
 // A Row has a cell for each column.
 type Row struct {
 	Cells []Cell
-	Opens *Query // the key that the row is about; nil for none
+	Opens *Query // the key or the prefix that the row is about; nil for none
+	URL   string // of the console of the node that the row is about; empty for none
+
+	Share    *float64 // from 0 to 1, for a bar beside the last cell; nil for none
+	Children []Row    // in a tree
+	JSON     []string // the last cell as formatted lines, if it is JSON
+	// Element names a part of a value: a field, a member, an index or an ID. It need not be printable. It is nil if the name is cut.
+	Element *string
 }
 
 // A Table is a list with a title.
@@ -57,12 +64,17 @@ type Table struct {
 	Rows    []Row
 	Note    string // a sentence about the rows, or why there are none
 	Next    *Query // the following rows; nil if there are none
+
+	Partial bool    // the figures are those of a sample, as Note explains
+	Type    string  // as TYPE names it, if the rows are the value of a key
+	Details []Table // further tables about that key
 }
 
 // A Query selects keys, or a part of one key. Its strings are bytes, and need not be printable.
 type Query struct {
 	DB      int
 	Pattern string // as for SCAN; empty for all keys
+	Prefix  string // of the keys in the tree
 	HasKey  bool   // the query is for the value of Key, which may be the empty string
 	Key     string
 	Cursor  string // empty for the beginning
@@ -76,6 +88,8 @@ type View struct {
 	Live bool
 	// OnRequest is set if the view is so expensive that the user must ask for each Load.
 	OnRequest bool
+	// Tree is set if the view selects keys by Query.Prefix instead of a pattern, and has nested rows. It measures keys for seconds.
+	Tree bool
 	// Load reads the view's table. With an error, the table has its title and no rows.
 	Load func(*Conn, Query) (Table, error)
 }
@@ -89,6 +103,7 @@ func Views() []View {
 		{Name: "clients", Title: "Clients", Live: true, Load: clients},
 		{Name: "keys", Title: "Keys", Load: browse},
 		{Name: "bigkeys", Title: "Big keys", OnRequest: true, Load: bigKeys},
+		{Name: "tree", Title: "Tree", Tree: true, Load: keyTree},
 	}
 }
 

@@ -18,9 +18,11 @@ func seriesColour(i int) string {
 	return colours[i%len(colours)]
 }
 
-// drawCharts draws charts, two side by side, in at most height lines. If there is no room for the plots, it draws the present figures.
+// drawCharts draws charts, two side by side, in at most height lines. If room is short, it leaves out the last ones. If there is no room
+// for plots, it draws the present figures.
 func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	const around = 3 // title, legend and the empty line below
+	charts = charts[:min(len(charts), max(4, height/(around+tallestPlot/2)*2))]
 	plotHeight := min(height/((len(charts)+1)/2)-around, tallestPlot)
 	half := (width - len(gap)) / 2
 	if plotHeight < 2 || half < 2*axisWidth {
@@ -60,7 +62,7 @@ func drawChart(c observe.Chart, width, plotHeight int) []string {
 			}
 		}
 	}
-	lines := []string{styled(bold, c.Title), drawLegend(c)}
+	lines := []string{styled(bold, c.Title) + gap + styled(faint, c.Span), drawLegend(c)}
 	for y, row := range p {
 		label := map[int]string{0: c.Top, plotHeight - 1: c.Bottom}[y]
 		var b strings.Builder

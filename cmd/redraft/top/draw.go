@@ -65,10 +65,18 @@ func (m *model) draw() []string {
 	if m.current == 0 && m.sample != nil {
 		const forEvents = 7
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
-		if groups := m.sample.Groups(); groups.Title != "" {
-			lines = append(append(lines, drawTable(groups, -1, width, height-len(lines))...), "")
+		for _, t := range []observe.Table{m.sample.Problems(), m.sample.Work(), m.sample.Groups()} {
+			if len(t.Rows) > 0 {
+				lines = append(append(lines, drawTable(t, -1, width, height-len(lines))...), "")
+			}
+		}
+		if note := m.history.Note(); note != "" {
+			lines = append(lines, styled(faint, note))
 		}
 		lines = append(lines, drawCharts(m.history.Charts(), width, height-len(lines)-forEvents)...)
+	}
+	for _, t := range m.table.Details {
+		lines = append(append(lines, drawTable(t, -1, width, height/5)...), "")
 	}
 	selected := m.selected
 	if m.current == 0 {
@@ -85,7 +93,7 @@ func (m *model) draw() []string {
 func (m *model) drawHeader() []string {
 	var tabs, facts []string
 	for i, v := range observe.Views() {
-		tab := fmt.Sprintf(" %d %s ", i+1, v.Title)
+		tab := fmt.Sprintf("%d %s", i+1, v.Title)
 		if i == m.current {
 			tab = styled(reverse, tab)
 		}
@@ -97,18 +105,22 @@ func (m *model) drawHeader() []string {
 		}
 	}
 	status := styled(styleOf(m.status.Tone), "● "+m.status.Text)
-	return []string{styled(bold+";"+red, "redraft") + "  " + strings.Join(tabs, ""), "",
-		styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
+	menu := strings.Join(tabs, "  ")
+	if named := styled(bold+";"+red, "redraft") + gap + menu; ansi.StringWidth(named) <= m.width-2 {
+		menu = named
+	}
+	return []string{menu, "", styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
 }
 
 // drawHelp returns the last line: the keys that work now.
 func (m *model) drawHelp() string {
+	filter, text := m.filter()
 	if m.editing {
-		return "Pattern: " + observe.Printable(string(m.input)) + styled(reverse, " ")
+		return filter + ": " + observe.Printable(string(m.input)) + styled(reverse, " ")
 	}
 	keys := []string{"q quit", fmt.Sprintf("1-%d view", len(observe.Views())), "n next node"}
 	if !m.view().Live {
-		keys = []string{"q quit", "enter open", "/ pattern " + observe.Printable(m.query.Pattern), "+/- database", "r read"}
+		keys = []string{"q quit", "enter open", "/ " + strings.ToLower(filter) + " " + observe.Printable(text), "+/- database", "r read"}
 	} else if m.current != 0 {
 		keys = append(keys, "↑↓ scroll")
 	}

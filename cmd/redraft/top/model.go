@@ -140,12 +140,13 @@ func (m *model) press(key string) tea.Cmd {
 	return nil
 }
 
-// pressInBrowser handles the keystrokes that only the views Keys and Big keys have.
+// pressInBrowser handles the keystrokes that only the views about keys have.
 func (m *model) pressInBrowser(key string) tea.Cmd {
-	first := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern}
+	first := observe.Query{DB: m.query.DB, Pattern: m.query.Pattern, Prefix: m.query.Prefix}
 	switch {
 	case key == "/":
-		m.editing, m.input = true, []rune(m.query.Pattern)
+		_, text := m.filter()
+		m.editing, m.input = true, []rune(text)
 	case key == "+":
 		first.DB++
 		return m.start(first)
@@ -167,11 +168,22 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	return nil
 }
 
+// filter returns how the present view selects keys.
+func (m *model) filter() (name, text string) {
+	if m.view().Tree {
+		return "Prefix", m.query.Prefix
+	}
+	return "Pattern", m.query.Pattern
+}
+
 // edit handles a keystroke while the user types a pattern.
 func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
 	switch key.String() {
 	case "enter":
 		m.editing = false
+		if m.view().Tree {
+			return m.start(observe.Query{DB: m.query.DB, Prefix: string(m.input)})
+		}
 		return m.start(observe.Query{DB: m.query.DB, Pattern: string(m.input)})
 	case "esc":
 		m.editing = false

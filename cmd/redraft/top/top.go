@@ -107,6 +107,13 @@ func load(conn *observe.Conn, view observe.View, q observe.Query, request int) l
 	if err != nil {
 		table.Note = err.Error()
 	}
+	if table.Type == "string" && len(table.Rows) == 1 && table.Rows[0].JSON != nil { // a row for each line, so that the user can scroll
+		lines := table.Rows[0].JSON
+		table.Columns, table.Rows = []observe.Column{{Name: "JSON", Kind: observe.Data}}, nil
+		for _, line := range lines {
+			table.Rows = append(table.Rows, observe.Row{Cells: []observe.Cell{{Text: line}}})
+		}
+	}
 	return loaded{request, table}
 }
 

@@ -59,6 +59,7 @@ func TestKeys(t *testing.T) {
 		{tea.KeyDown, ""}, {tea.KeyEnter, "Length in elements: 70"}, {tea.KeyEnd, " 49   element"}, {tea.KeySpace, " 50   element"},
 		{'/', "Pattern:"}, {'q', "Pattern: q"}, {tea.KeyEnter, "No key was found"}, {'+', "Keys of database 1"}, {'-', "Keys of database 0"},
 		{'6', "Press r"}, {'r', "Keys measured: 2"}, {tea.KeyEnter, "Type: "},
+		{'7', "Memory by prefix"}, {'/', "Prefix:"}, {'l', ""}, {tea.KeyEnter, "100.0 %"}, {tea.KeyEnter, "Type: list"},
 	} {
 		if screen := hit(m, step.key); !strings.Contains(screen, step.want) {
 			t.Fatalf("step %d: the screen lacks %q:\n%s", i, step.want, screen)

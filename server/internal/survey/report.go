@@ -111,9 +111,13 @@ func refusal(g *groups.Copy, count keyCount) string {
 	return ""
 }
 
-// consoleURL returns the URL of the console on the host that this node announces to clients. It is empty if the console is off there.
+// consoleURL returns http-console-url, or else the URL of the console on the host that this node announces to clients. That is empty if
+// the console is off there.
 func (s *Survey) consoleURL() string {
 	c := s.Node.Config
+	if given := c.Get("http-console-url"); given != "" {
+		return given
+	}
 	host, _, err := net.SplitHostPort(s.Node.ClientAddr(s.Node.ID))
 	mode, loopback := c.Get("http-console"), host == "localhost" || net.ParseIP(host).IsLoopback()
 	if err != nil || c.Int("http-port") == 0 || mode == "no" || mode == "auto" && !loopback {

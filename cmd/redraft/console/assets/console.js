@@ -3,7 +3,7 @@
 const address = document.currentScript.dataset.stream;
 const main = document.querySelector("main"), notice = document.getElementById("notice");
 const silence = "The node does not answer. This page shows its last state, and goes on when the node is back.";
-let source, timer;
+let source, timer, pressing;
 
 // tell shows why the content is old. An empty text says that it is new.
 function tell(text) {
@@ -34,7 +34,7 @@ function connect() {
   retry(8, silence);
   source.onmessage = event => {
     const selecting = !getSelection().isCollapsed; // new content would end the selection
-    if (!selecting) main.innerHTML = event.data;
+    if (!selecting && !pressing) main.innerHTML = event.data;
     tell("");
     main.classList.toggle("old", selecting);
     retry(8, silence);
@@ -44,5 +44,7 @@ function connect() {
   source.addEventListener("refused", () => { source.close(); clearTimeout(timer); main.replaceChildren(); location.reload(); });
 }
 
+// A click is lost if its link is replaced while the button is down.
+for (const name of ["pointerdown", "pointerup", "pointermove", "pointercancel"]) addEventListener(name, e => pressing = e.buttons === 1);
 document.addEventListener("visibilitychange", connect);
 connect();

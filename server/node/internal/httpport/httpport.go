@@ -81,13 +81,17 @@ func New(running context.Context, o Options) *Port {
 
 // newConsole connects a console to the server, which closes the listeners when it ends.
 func newConsole(c *config.Config, srv *server.Server) http.Handler {
-	backend, views := server.ConsoleOf(srv), console.NewPairListener()
+	backend, views, prompt := server.ConsoleOf(srv), console.NewPairListener(), console.NewPairListener()
 	backend.Serve(views, 0)
+	backend.Serve(prompt, console.MaxPromptReply)
 	return console.New(console.Options{
 		Dial:          views.Dial,
 		Mode:          func() string { return c.Get("http-console") },
 		HasNoPassword: srv.HasNoPassword,
 		HasPlainPort:  func() bool { return c.Int("port") != 0 },
+		AllowsWrites:  func() bool { return c.Bool("http-console-writes") },
+		DialPrompt:    prompt.Dial,
+		Catalog:       backend,
 	})
 }
 

@@ -38,6 +38,9 @@ func testCompose(t *harness.T) {
 	if warnings := regexp.MustCompile(`.*level=(warning|error).*`).FindAllString(c.compose("logs", "--no-color"), -1); warnings != nil {
 		t.Logf("the first start has logged:\n%s", strings.Join(warnings, "\n")) // an overloaded machine causes some
 	}
+	for _, url := range c.consoles {
+		harness.ExpectConsolePage(t, url, 200, c.consoles...)
+	}
 	w := harness.StartWriters(c.nodes, 3)
 	for i, p := range c.nodes {
 		c.step(p.Name+" killed and started", func() { c.killAndStart(i, w) })
@@ -64,6 +67,7 @@ type composition struct {
 	project   string
 	env       []string
 	nodes     []*harness.Node // the test connects to these nodes, but does not start them
+	consoles  []string        // their URLs
 	clusterID string
 }
 
@@ -74,7 +78,9 @@ func newComposition(t *harness.T) *composition {
 	c.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+c.project, "COMPOSE_HTTP_TIMEOUT=300", "REDRAFT_IMAGE="+image,
 		"REDRAFT_CLUSTER_SECRET=of the test", "REDRAFT_PASSWORD=", "REDRAFT_REPLACE_TIMEOUT=10000")
 	for i, port := range t.FreePorts(3) {
-		c.env = append(c.env, fmt.Sprintf("REDRAFT_PORT%d=%d", i+1, port))
+		httpPort := t.FreePort()
+		c.env = append(c.env, fmt.Sprintf("REDRAFT_PORT%d=%d", i+1, port), fmt.Sprintf("REDRAFT_HTTP_PORT%d=%s", i+1, httpPort))
+		c.consoles = append(c.consoles, "http://127.0.0.1:"+httpPort+"/")
 		c.nodes = append(c.nodes, &harness.Node{T: t, Name: "node" + strconv.Itoa(i+1), Addr: "127.0.0.1:" + strconv.Itoa(port)})
 	}
 	c.run("make", "image", "IMAGE="+image)

@@ -19,7 +19,6 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/cmd/redraft/observe"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -104,10 +103,10 @@ func (b *browser) save(name, scheme string) {
 	}
 }
 
-// fillCharts lets half of the time of a chart pass, if pictures are wanted.
+// fillCharts lets half of the time of the shortest chart pass, if pictures are wanted.
 func fillCharts() {
 	if *imageDir != "" {
-		time.Sleep(observe.Window / 2)
+		time.Sleep(time.Minute + 5*time.Second)
 	}
 }
 
@@ -166,7 +165,7 @@ func lightLoad(ctx context.Context, p *harness.Node) {
 }
 
 // TestOperationsConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
-// reload. Then it browses keys, and kills the node of the console too.
+// reload. Then it browses and edits keys, uses the prompt, and kills the node of the console too.
 func TestOperationsConsole(t *testing.T) { harness.Loopback(t, testOperationsConsole) }
 
 func testOperationsConsole(t *harness.T) {
@@ -183,13 +182,17 @@ func testOperationsConsole(t *harness.T) {
 	nodes[old].Kill()
 	awaitOverview(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
 	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
-		"true,true,true,true")
+		"true,true,true,true,true,true")
 	b.expect("window.loadedOnce", "yes")
 	b.expect("performance.getEntriesByType('resource').every(r => r.name.startsWith(location.origin))", "true")
 	fillCharts()
 	b.save("console.png", "light")
 
 	browseKeys(b, watched)
+	watched.Must("CONFIG", "SET", "http-console-writes", "yes")
+	editValues(b, watched)
+	browseTree(b, watched)
+	usePrompt(b, watched)
 	b.click("nav a[href$=clients]")
 	b.see("#view", "redraft-console")
 	watched.Kill()
@@ -217,4 +220,39 @@ func browseKeys(b *browser, p *harness.Node) {
 	b.see("form.search", "Find big keys")
 	b.click("form.search button")
 	b.see("#view tbody tr", attack)
+}
+
+// TestOperationsConsoleWork keeps the overview of a follower open during a migration, and while slots move.
+func TestOperationsConsoleWork(t *testing.T) { harness.Loopback(t, testOperationsConsoleWork) }
+
+func testOperationsConsoleWork(t *harness.T) {
+	harness.RequireOperations(t)
+	b, old := startBrowser(t), t.StartRedis("--repl-diskless-sync-delay", "0")
+	c := &harness.SpreadCluster{T: t, Nodes: t.MonitoredCluster(harness.AvoidElections()...)}
+	b.do(chromedp.Navigate("http://" + c.Nodes[0].MonitoredAt()))
+	b.click("#nodes a[href*='" + c.Nodes[2].MonitoredAt() + "']")
+	b.see(".summary", c.Nodes[2].Addr, "Healthy")
+
+	old.Must("EVAL", "for i = 1, 5000 do redis.call('SET', i, string.rep(redis.sha1hex(i), 5)) end", "0")
+	c.Admin("REPLICAOF", "127.0.0.1", old.Port())
+	b.see(".summary", "Migrating from "+old.Addr, "writes are refused", "5,000")
+	b.see("#work", "migration", "applying its writes")
+	b.save("migration.png", "light")
+	c.Admin("REPLICAOF", "NO", "ONE")
+	b.see("#status", "Healthy")
+
+	c.Admin("CONFIG", "SET", "cluster-move-rate", "16kb")
+	c.Admin("RAFT", "SPREAD")
+	b.see("#work", "Moving slots", " of ")
+	b.expect("document.querySelector('#work progress').value < 1", "true")
+	b.see("#groups .legend", "group 0", "moving to group 1")
+	b.see("#status", "slots move")
+	if *imageDir != "" {
+		b.expect("document.querySelector('#work progress').value > 0", "true")
+	}
+	b.save("move.png", "dark")
+	c.Admin("CONFIG", "SET", "cluster-move-rate", "0")
+	b.see(".summary", "Healthy", "5,000")
+	b.see("#groups .legend", "group 1 group 2 group 3")
+	b.expect("document.querySelector('#work')", "null")
 }

@@ -1,0 +1,144 @@
+// Package edit changes and deletes values for the console, as an ordinary client.
+//
+// [Read] returns a value with a version. [Save] and [Delete] take that version, and change nothing if the value has another one by then.
+// They check it between WATCH and EXEC, so no other write comes in between. A form that is sent twice fails that check, too.
+package edit
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// MaxBytes is the length of the longest value that can be edited.
+const MaxBytes = 256 << 10
+
+// attempts is how often a change is tried while other parts of its key keep changing.
+const attempts = 5
+
+// A Rejection says in sentences why nothing was changed.
+type Rejection string
+
+func (r Rejection) Error() string { return string(r) }
+
+// The rejections.
+const (
+	ErrChanged  Rejection = "Somebody else has changed the value meanwhile. Your change was not made."
+	ErrGone     Rejection = "The value does not exist any more. Nothing was changed."
+	ErrBusy     Rejection = "Other clients change this key all the time. Your change was not made; try again, or use the prompt."
+	ErrTooLarge Rejection = "The console cannot edit values of more than 256 KiB. Use redis-cli."
+	ErrType     Rejection = "The console cannot make this change to a key of this type."
+)
+
+// A Target is a key, or one of its elements.
+type Target struct {
+	Key     string
+	Element *string // as in observe.Row; nil for the whole key
+}
+
+// A Value is the present state of a Target.
+type Value struct {
+	Type    string // of the key
+	Text    string // of a string or an element; the score in a sorted set
+	Cut     bool   // Text is only the beginning
+	Version string
+}
+
+// CheckEditable returns a Rejection if Save would not replace the value.
+func (v Value) CheckEditable(t Target) error {
+	switch {
+	case !CanSave(v.Type, t.Element != nil):
+		return ErrType
+	case v.Cut:
+		return ErrTooLarge
+	}
+	return nil
+}
+
+// CanSave reports whether Save works for a whole key of a type, or for one of its elements.
+func CanSave(keyType string, element bool) bool { return accessTo(keyType, element).save != nil }
+
+// Read returns the value of a target. The version of a whole key other than a string depends only on its type.
+func Read(c *observe.Conn, t Target) (Value, error) {
+	kind, err := c.Do(MaxBytes, "TYPE", t.Key)
+	if err != nil {
+		return Value{}, err
+	}
+	a := accessTo(kind.Text, t.Element != nil)
+	if kind.Text == "none" {
+		return Value{}, ErrGone
+	} else if a.read == nil {
+		return Value{}, ErrType
+	}
+	found, err := a.read(c, t)
+	if err == nil && found.Kind == observe.NullReply {
+		err = ErrGone
+	}
+	var length observe.Reply
+	if err == nil && a.length != "" {
+		length, err = c.Do(MaxBytes, a.length, t.Key)
+	}
+	version := sha256.Sum256(fmt.Appendln(nil, kind.Text, length.Text, found.Omitted, found.Text))
+	return Value{kind.Text, found.Text, found.Omitted > 0, fmt.Sprintf("%x", version)}, err
+}
+
+// Save replaces the value of a target. The key and a hash's field keep their times to live.
+func Save(c *observe.Conn, t Target, version, text string) error {
+	return change(c, t, version, func(old Value) ([]command, error) {
+		if err := old.CheckEditable(t); err != nil || text == old.Text {
+			return nil, err
+		}
+		return accessTo(old.Type, t.Element != nil).save(c, t, text)
+	})
+}
+
+// Delete deletes a target.
+func Delete(c *observe.Conn, t Target, version string) error {
+	return change(c, t, version, func(old Value) ([]command, error) { return accessTo(old.Type, t.Element != nil).remove(t), nil })
+}
+
+// change runs the commands that plan returns, if the target still has a version. After an error that is no Rejection, c may be within a
+// transaction, and must be closed.
+func change(c *observe.Conn, t Target, version string, plan func(old Value) ([]command, error)) error {
+	for range attempts {
+		if _, err := c.Do(0, "WATCH", t.Key); err != nil {
+			return err
+		}
+		old, err := Read(c, t)
+		if err != nil {
+			return err
+		} else if old.Version != version {
+			return ErrChanged
+		}
+		commands, err := plan(old)
+		if err == nil {
+			err = transact(c, commands)
+		}
+		if !errors.Is(err, ErrBusy) {
+			return err
+		}
+	}
+	return ErrBusy
+}
+
+// transact runs commands in a transaction. It sends them one by one: if MULTI were refused, a pipeline would run them without it.
+func transact(c *observe.Conn, commands []command) (err error) {
+	var last observe.Reply
+	for _, words := range slices.Concat([]command{{"MULTI"}}, commands, []command{{"EXEC"}}) {
+		if last, err = c.Do(0, words...); err != nil {
+			return err
+		}
+	}
+	if last.Kind == observe.NullReply {
+		return ErrBusy
+	}
+	for _, result := range last.Elements {
+		if result.Kind == observe.ErrorReply {
+			return observe.Refusal(result.Text)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package edit
+
+import (
+	"errors"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+	"github.com/redraftdb/redraft/fsm/redistest"
+)
+
+// FuzzDraft: every value must survive what a browser does to the text of a field.
+func FuzzDraft(f *testing.F) {
+	for _, value := range []string{"", "\na\\n\tü\n", "a\r\nb\rc", "\x00\xff\"'\\", "\ufffd", "\u202e\u0085"} {
+		f.Add(value)
+	}
+	browser := strings.NewReplacer("\r\n", "\r\n", "\r", "\r\n", "\n", "\r\n", "\x00", "\ufffd")
+	f.Fuzz(func(t *testing.T, value string) {
+		d := DraftOf(value)
+		d.Text = browser.Replace(strings.ToValidUTF8(d.Text, "\ufffd"))
+		if got, err := d.Value(); len(value) <= MaxBytes && (got != value || err != nil) {
+			t.Errorf("%q has become %q, %v", value, got, err)
+		}
+	})
+}
+
+// TestWriteBeforeExec: another client writes after the version was checked. TestConsoleEdits has the types, on real nodes.
+func TestWriteBeforeExec(t *testing.T) {
+	t.Parallel()
+	addr := redistest.StartTCP(t)
+	open := func() *observe.Conn {
+		conn, err := net.Dial("tcp", addr)
+		if err != nil {
+			t.Fatal(err)
+		}
+		c, err := observe.Open(t.Context(), conn, "test", observe.Login{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	for _, c := range []struct {
+		field  string
+		writes int
+		err    error
+		want   string
+	}{{"f", 1, ErrChanged, "theirs"}, {"other", 1, nil, "ours"}, {"other", attempts, ErrBusy, "old"}} {
+		ours, theirs, target := open(), open(), Target{"k", new("f")}
+		_, _ = ours.Do(0, "HSET", "k", "f", "old")
+		old, _ := Read(ours, target)
+		err := change(ours, target, old.Version, func(Value) (_ []command, err error) {
+			if c.writes--; c.writes >= 0 {
+				_, err = theirs.Do(0, "HSET", "k", c.field, "theirs")
+			}
+			return []command{{"HSET", "k", "f", "ours"}}, err
+		})
+		if now, _ := Read(theirs, target); !errors.Is(err, c.err) || now.Text != c.want {
+			t.Errorf("%+v: got %q, %v", c, now.Text, err)
+		}
+	}
+}

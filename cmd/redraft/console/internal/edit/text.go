@@ -1,0 +1,55 @@
+package edit
+
+import (
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// ErrEscape is the Rejection of a Draft with an invalid escape.
+const ErrEscape Rejection = `The text has an invalid escape. Write a byte as \xff, and a backslash as \\.`
+
+// A Draft is a value in a text field. Browsers change the ends of lines, and drop or replace some bytes. So a value that is not plain
+// text is written with the escapes of observe.Printable.
+type Draft struct {
+	Text    string
+	Escaped bool
+}
+
+// DraftOf returns a Draft whose Value is value, also after it has passed through a browser.
+func DraftOf(value string) Draft {
+	if strings.ContainsFunc(value, func(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) && r != '\n' && r != '\t' }) {
+		return Draft{observe.Printable(value), true}
+	}
+	return Draft{value, false}
+}
+
+// Value returns the bytes that a draft stands for. Browsers send each end of a line as CRLF; it stands for LF.
+func (d Draft) Value() (value string, err error) {
+	if value = strings.ReplaceAll(d.Text, "\r\n", "\n"); d.Escaped {
+		value, err = unescape(value)
+	}
+	if len(value) > MaxBytes {
+		return "", ErrTooLarge
+	}
+	return value, err
+}
+
+func unescape(text string) (string, error) {
+	var b strings.Builder
+	for text != "" {
+		r, multibyte, rest, err := strconv.UnquoteChar(text, 0)
+		switch {
+		case err != nil:
+			return "", ErrEscape
+		case multibyte:
+			b.WriteRune(r)
+		default:
+			b.WriteByte(byte(r))
+		}
+		text = rest
+	}
+	return b.String(), nil
+}

@@ -1,0 +1,47 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// seriesColours is the number of colours that the style sheet has for the lines of a chart, and for groups.
+const seriesColours = 8
+
+// slotLegend returns one range for each colour and kind of bar. The ranges of a group follow each other.
+func slotLegend(ranges []observe.SlotRange) []observe.SlotRange {
+	alike := func(a, b observe.SlotRange) bool { return a.Group == b.Group && a.Incoming == b.Incoming }
+	return slices.CompactFunc(slices.Clone(ranges), alike)
+}
+
+// The size of a chart in the coordinates of its viewBox.
+const chartWidth, chartHeight = 1000, 200
+
+// linePath returns the SVG path of the lines of a series. A single point becomes a dot.
+func linePath(s observe.Series) string {
+	var b strings.Builder
+	for _, line := range s.Lines {
+		b.WriteString("M" + coordinates(line) + "h0")
+	}
+	return b.String()
+}
+
+// areaPath returns the SVG path of the area below the lines of a series.
+func areaPath(s observe.Series) string {
+	var b strings.Builder
+	for _, line := range s.Lines {
+		fmt.Fprintf(&b, "M%sV%dH%.0fZ", coordinates(line), chartHeight, line[0].X*chartWidth)
+	}
+	return b.String()
+}
+
+func coordinates(line []observe.Point) string {
+	var b strings.Builder
+	for _, p := range line {
+		fmt.Fprintf(&b, "%.0f,%.0f ", p.X*chartWidth, (1-p.Y)*chartHeight)
+	}
+	return b.String()
+}

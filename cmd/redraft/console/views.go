@@ -1,0 +1,70 @@
+package console
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/observe"
+)
+
+// showView fills the page of one of observe.Views.
+func (c *console) showView(r *http.Request, p *page, conn *observe.Conn) error {
+	if p.View.OnRequest && r.Method != http.MethodPost {
+		return fillSummary(p, conn)
+	}
+	if p.View.OnRequest || p.View.Tree {
+		if err := c.searches.enter("The console is measuring keys for another page. Try again in ten seconds."); err != nil {
+			return err
+		}
+		defer c.searches.leave()
+	}
+	return fillView(p, conn)
+}
+
+// fillSummary reads the sample of a page, and the charts of the overview. An error reply takes the place of the headline.
+func fillSummary(p *page, conn *observe.Conn) (err error) {
+	isOverview := p.View.Name == ""
+	if !isOverview {
+		conn.SkipHistory()
+	}
+	p.Charts = nil
+	if p.Sample, err = conn.Sample(); endsPage(err) {
+		return err
+	} else if err != nil {
+		p.Status = observe.Cell{Text: err.Error(), Tone: observe.Warning}
+		return nil
+	}
+	if p.Status = p.Sample.Status(); isOverview {
+		fillCharts(p)
+	}
+	return nil
+}
+
+func fillCharts(p *page) {
+	var history observe.History
+	history.Add(p.Sample)
+	if p.ChartNote = history.Note(); p.Minutes == 0 {
+		p.Charts = history.Charts()
+	} else {
+		p.Charts = history.ChartsOfLast(time.Duration(p.Minutes) * time.Minute)
+	}
+}
+
+// fillView reads the summary and the view's table. An error reply becomes a note on the page.
+func fillView(p *page, conn *observe.Conn) (err error) {
+	if err = fillSummary(p, conn); err != nil {
+		return err
+	}
+	if p.Table, err = p.View.Load(conn, p.Query); err != nil {
+		p.Table.Note = err.Error()
+	}
+	if p.View.Live && endsPage(err) {
+		return err
+	}
+	return nil
+}
+
+// endsPage reports whether an error concerns the connection or the login, and not just one command.
+func endsPage(err error) bool {
+	return err != nil && (!observe.Refused(err) || observe.NeedsLogin(err))
+}

@@ -1,0 +1,101 @@
+package observe
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+)
+
+// A Chart shows how figures have changed.
+type Chart struct {
+	Title       string
+	Span        string // the time that it covers, such as "15 minutes"
+	Top, Bottom string // the figures at the upper and the lower edge
+	Series      []Series
+}
+
+// A Series is one figure of a chart.
+type Series struct {
+	Name  string
+	Now   string    // the newest value
+	Lines [][]Point // more than one if there are times without a value
+}
+
+// A Point is a place in a chart. X goes from 0, which is one Span ago, to 1, the newest sample. Y goes from 0 at the bottom to 1.
+type Point struct{ X, Y float64 }
+
+// An axis maps values to heights from 0 to 1.
+type axis struct {
+	bottom, top float64
+	height      func(v float64) float64
+}
+
+// linear returns a function that makes an axis from 0 to the smallest round number that is not below most. The round numbers are
+// least × a power of step × one of factors.
+func linear(least, step float64, factors ...float64) func(most float64) axis {
+	return func(most float64) axis {
+		for base := least; ; base *= step {
+			for _, f := range factors {
+				if top := base * f; top >= most {
+					return axis{0, top, func(v float64) float64 { return v / top }}
+				}
+			}
+		}
+	}
+}
+
+// logarithmic returns a function that makes an axis from least up by at least two powers of ten.
+func logarithmic(least float64) func(most float64) axis {
+	return func(most float64) axis {
+		decades := math.Ceil(math.Log10(max(most/least, 100)))
+		return axis{least, least * math.Pow(10, decades), func(v float64) float64 { return math.Log10(max(v/least, 1)) / decades }}
+	}
+}
+
+// A namedCurve becomes a Series.
+type namedCurve struct {
+	name   string
+	values curve
+}
+
+// A timeAxis makes charts that cover span, of curves with one value for each step.
+type timeAxis struct{ span, step time.Duration }
+
+// visible returns the values that are within the span.
+func (t timeAxis) visible(c curve) curve { return c[:min(len(c), int(t.span/max(1, t.step))+1)] }
+
+func (t timeAxis) chart(title string, format func(float64) string, axisUpTo func(most float64) axis, curves ...namedCurve) Chart {
+	most := 0.0
+	for _, c := range curves {
+		for _, v := range t.visible(c.values) {
+			if v > most { // unlike max, this ignores NaN
+				most = v
+			}
+		}
+	}
+	a := axisUpTo(most)
+	chart := Chart{Title: title, Span: fmt.Sprintf("%.0f minutes", t.span.Minutes()), Top: format(a.top), Bottom: format(a.bottom)}
+	for _, c := range curves {
+		s := Series{Name: c.name, Now: unknown, Lines: t.lines(c.values, a)}
+		if len(c.values) > 0 && !math.IsNaN(c.values[0]) {
+			s.Now = format(c.values[0])
+		}
+		chart.Series = append(chart.Series, s)
+	}
+	return chart
+}
+
+// lines returns a line for each run of known values, from left to right.
+func (t timeAxis) lines(c curve, a axis) (lines [][]Point) {
+	var line []Point
+	for age, v := range slices.Backward(t.visible(c)) {
+		if !math.IsNaN(v) {
+			line = append(line, Point{1 - float64(age)*t.step.Seconds()/t.span.Seconds(), a.height(v)})
+		}
+		if line != nil && (math.IsNaN(v) || age == 0) {
+			lines, line = append(lines, line), nil
+		}
+	}
+	return lines
+}

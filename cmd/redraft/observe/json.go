@@ -1,0 +1,48 @@
+package observe
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+)
+
+// Limits of JSON that is formatted. Indentation multiplies the size by the depth.
+const (
+	jsonBytes = 256 << 10
+	jsonDepth = 24
+)
+
+// beginsAsJSON reports whether a text could be the beginning of an object or an array.
+func beginsAsJSON(text string) bool {
+	text = strings.TrimSpace(text)
+	return strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")
+}
+
+// formatJSON returns an object or an array as indented, printable lines. It returns nil for any other value, and for one that is cut.
+// Numbers, escapes and the order of fields stay as they are.
+func formatJSON(v value) (lines []string) {
+	var indented bytes.Buffer
+	if v.isCut() || !beginsAsJSON(v.text) || isTooDeep(v.text) || json.Indent(&indented, []byte(v.text), "", "  ") != nil {
+		return nil
+	}
+	for line := range strings.SplitSeq(strings.TrimSpace(indented.String()), "\n") {
+		lines = append(lines, strings.ReplaceAll(Printable(line), `\\`, `\`))
+	}
+	return lines
+}
+
+func isTooDeep(text string) bool {
+	tokens := json.NewDecoder(strings.NewReader(text))
+	tokens.UseNumber()
+	for depth := 0; depth <= jsonDepth; {
+		switch token, err := tokens.Token(); {
+		case err != nil:
+			return false
+		case token == json.Delim('{') || token == json.Delim('['):
+			depth++
+		case token == json.Delim('}') || token == json.Delim(']'):
+			depth--
+		}
+	}
+	return true
+}

@@ -1,0 +1,75 @@
+package observe
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+)
+
+// Nodes returns the members of the cluster.
+func (s *Sample) Nodes() Table {
+	t := Table{Title: "Nodes", Columns: []Column{{"Node", Word}, {"Role", Label}, {"Health", Label}, {"Lag", Figure}, {"Memory", Figure},
+		{"Disk free", Figure}, {"Clients", Figure}, {"Clock", Figure}, {"Uptime", Figure}, {"Version", Word}, {"ID", Data}}}
+	tones := map[overview.Role]Tone{overview.Leader: Accent, overview.Candidate: Warning, overview.Voter: Faint, overview.NonVoter: Faint,
+		overview.Replica: Faint}
+	for _, n := range s.cluster.Nodes {
+		state := []Cell{plain(Printable(n.Name())), {string(n.Role), tones[n.Role]}, rated(n.Health, n.Severity), countCell(n.Lag)}
+		t.Rows = append(t.Rows, Row{Cells: slices.Concat(state, details(n), []Cell{{Printable(n.ID), Faint}}), URL: n.ConsoleURL})
+	}
+	return t
+}
+
+// details returns the cells for what a node has said about itself.
+func details(n overview.Node) []Cell {
+	memory := formatBytes(float64(n.Memory))
+	if n.MaxMemory > 0 {
+		memory += " of " + formatBytes(float64(n.MaxMemory))
+	}
+	cells := []Cell{plain(memory), plain(formatBytes(float64(n.DiskFree))), countCell(n.Clients),
+		plain(formatCount(n.ClockOffsetMillis) + " ms"), plain(formatSeconds(n.UptimeSeconds)), plain(Printable(n.Version))}
+	if !n.Detailed {
+		return slices.Repeat([]Cell{{unknown, Faint}}, len(cells))
+	}
+	return cells
+}
+
+// Problems returns what needs attention, the most severe first. Usually it has no rows.
+func (s *Sample) Problems() Table {
+	t := Table{Title: "Needs attention", Columns: []Column{{"Severity", Label}, {"Problem", Prose}}}
+	for _, p := range s.cluster.Problems {
+		t.add(rated(string(p.Severity), p.Severity), plain(Printable(p.Text)))
+	}
+	return t
+}
+
+// Work returns what is running, such as a migration or a move of slots. Usually it has no rows.
+func (s *Sample) Work() Table {
+	t := Table{Title: "Running", Columns: []Column{{"Kind", Label}, {"Work", Prose}, {"Progress", Figure}}}
+	for _, w := range s.cluster.Work {
+		text := plain(Printable(w.Text))
+		if w.Waiting != "" {
+			text = Cell{text.Text + " (waiting: " + Printable(w.Waiting) + ")", Warning}
+		}
+		row := Row{Cells: []Cell{{string(w.Kind), Accent}, text, plain(progress(w))}}
+		if w.Total > 0 {
+			row.Share = new(float64(w.Done) / float64(w.Total))
+		}
+		t.Rows = append(t.Rows, row)
+	}
+	return t
+}
+
+func progress(w overview.Work) string {
+	format, unit := formatRounded, " "+Printable(w.Unit)
+	if w.Unit == "bytes" {
+		format, unit = formatBytes, ""
+	}
+	switch {
+	case w.Total > 0:
+		return fmt.Sprintf("%s of %s%s", format(float64(w.Done)), format(float64(w.Total)), unit)
+	case w.Done > 0:
+		return format(float64(w.Done)) + unit
+	}
+	return ""
+}

@@ -1,0 +1,116 @@
+package observe
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A past is the content of INFO history. It does not change.
+type past struct {
+	read  time.Time
+	step  time.Duration // 0 if the node keeps no history
+	nodes []nodePast    // sorted by name
+}
+
+// A nodePast has the figures of one node, by their names in INFO.
+type nodePast struct {
+	name    string
+	figures map[string]curve
+}
+
+// A curve has the values of a figure for each step, the newest first. Those that are not known are NaN.
+type curve []float64
+
+func parsePast(info map[string]string, now time.Time) *past {
+	p := &past{read: now, step: time.Duration(number(info["history_step_ms"])) * time.Millisecond}
+	for field, line := range info {
+		if !strings.HasPrefix(field, "history_node") || p.step <= 0 {
+			continue
+		}
+		texts := pairs(line, ",", "=")
+		n := nodePast{Printable(cmp.Or(texts["addr"], texts["id"])), map[string]curve{}}
+		for name, text := range texts {
+			n.figures[name] = parseCurve(text)
+		}
+		p.nodes = append(p.nodes, n)
+	}
+	slices.SortFunc(p.nodes, func(a, b nodePast) int { return cmp.Compare(a.name, b.name) })
+	return p
+}
+
+func parseCurve(text string) (c curve) {
+	for _, word := range slices.Backward(strings.Fields(text)) {
+		v := float64(number(word))
+		if v < 0 {
+			v = math.NaN()
+		}
+		c = append(c, v)
+	}
+	return c
+}
+
+// isOutdated reports whether the node should be asked again. Steps end at multiples of their length, and the nodes need a moment to
+// measure. p may be nil.
+func (p *past) isOutdated(now time.Time) bool {
+	const moment = Interval / 2
+	return p == nil || !now.Add(-moment).Truncate(p.step).Equal(p.read.Add(-moment).Truncate(p.step))
+}
+
+// length returns the time that the longest curve covers.
+func (p *past) length() time.Duration { return time.Duration(len(p.sum("memory"))) * p.step }
+
+// sum returns the sum of figures over all nodes.
+func (p *past) sum(figures ...string) curve {
+	return p.combine(func(a, b float64) float64 { return a + b }, figures...)
+}
+
+// combine returns one curve for figures of all nodes. Values that are not known do not count.
+func (p *past) combine(join func(a, b float64) float64, figures ...string) (all curve) {
+	for _, n := range p.nodes {
+		for _, name := range figures {
+			for i, v := range n.figures[name] {
+				switch {
+				case i == len(all):
+					all = append(all, v)
+				case math.IsNaN(all[i]):
+					all[i] = v
+				case !math.IsNaN(v):
+					all[i] = join(all[i], v)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// rate returns the sum of a figure over all nodes, for one second.
+func (p *past) rate(figure string) curve {
+	c := p.sum(figure)
+	for i := range c {
+		c[i] /= p.step.Seconds()
+	}
+	return c
+}
+
+// per returns c divided by counts. A step without a count has no value.
+func (c curve) per(counts curve) curve {
+	c = c.where(counts)
+	for i := range c {
+		c[i] /= counts[i]
+	}
+	return c
+}
+
+// where returns c without the values of the steps whose count is 0.
+func (c curve) where(counts curve) curve {
+	c = slices.Clone(c[:min(len(c), len(counts))])
+	for i := range c {
+		if counts[i] == 0 {
+			c[i] = math.NaN()
+		}
+	}
+	return c
+}

@@ -1,0 +1,111 @@
+package observe
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Separators are the bytes that end a prefix in the tree of keys.
+const Separators = ":/"
+
+// The shape of the tree of keys.
+const (
+	treeLevels = 3 // on one page
+	nestedRows = 6 // of a prefix below the first level
+)
+
+// keyTree lists the keys with a prefix as a tree, with the largest branches first.
+func keyTree(c *Conn, q Query) (Table, error) {
+	if q.HasKey {
+		return readKey(c, q)
+	}
+	t := Table{Title: fmt.Sprintf("Memory by prefix in database %d", q.DB),
+		Columns: []Column{{"Prefix or key", Data}, {"Keys", Figure}, {"Memory", Figure}, {"Share", Figure}}}
+	if err := c.selectDB(q.DB); err != nil {
+		return t, err
+	}
+	counted, err := takeCensus(c, q.Prefix, censusKeys)
+	if err != nil {
+		return t, err
+	}
+	tr := tree{db: q.DB, memory: counted.memory}
+	root := tr.branch(q.Prefix, slices.Sorted(maps.Keys(counted.memory)))
+	tr.total = root.bytes
+	t.Rows, t.Partial = tr.rows(root, pageRows, treeLevels), counted.partial
+	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(int64(len(root.names))), formatBytes(float64(root.bytes)))
+	if t.Partial {
+		t.Note += " This is only a sample, taken across the slots: the real figures are larger, and rare prefixes may be missing."
+		if size, err := c.do(itemBytes, "DBSIZE"); err == nil {
+			t.Note += " The database has " + formatCount(size.number()) + " keys."
+		}
+	}
+	return t, nil
+}
+
+// A tree makes rows of measured keys.
+type tree struct {
+	db     int
+	memory map[string]int64
+	total  int64
+}
+
+// A branch is the keys with a prefix.
+type branch struct {
+	prefix string
+	names  []string // sorted
+	bytes  int64
+}
+
+func (t tree) branch(prefix string, names []string) branch {
+	b := branch{prefix: prefix, names: names}
+	for _, name := range names {
+		b.bytes += t.memory[name]
+	}
+	return b
+}
+
+// split divides a branch at the next separator. A key that has none is a branch of its own.
+func (t tree) split(parent branch) (branches []branch) {
+	for names := parent.names; len(names) > 0; {
+		prefix, n := names[0], 1
+		if at := strings.IndexAny(strings.TrimPrefix(prefix, parent.prefix), Separators); at >= 0 {
+			prefix = prefix[:min(len(prefix), len(parent.prefix)+at+1)]
+			for n < len(names) && strings.HasPrefix(names[n], prefix) {
+				n++
+			}
+		}
+		branches, names = append(branches, t.branch(prefix, names[:n])), names[n:]
+	}
+	slices.SortFunc(branches, func(a, b branch) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.prefix, b.prefix)) })
+	return branches
+}
+
+// rows returns the largest branches of a parent, up to limit, and one row for the rest.
+func (t tree) rows(parent branch, limit, levels int) (rows []Row) {
+	if levels == 0 {
+		return nil
+	}
+	branches, restKeys, restBytes := t.split(parent), len(parent.names), parent.bytes
+	for _, b := range branches[:min(len(branches), limit)] {
+		row := t.row(plain(cut(b.prefix).shown()+"*"), len(b.names), b.bytes)
+		if len(b.names) == 1 {
+			row.Cells[0].Text, row.Opens = keyInfo{name: cut(b.names[0])}.title(), &Query{DB: t.db, HasKey: true, Key: b.names[0]}
+		} else {
+			row.Opens, row.Children = &Query{DB: t.db, Prefix: b.prefix}, t.rows(b, nestedRows, levels-1)
+		}
+		rows, restKeys, restBytes = append(rows, row), restKeys-len(b.names), restBytes-b.bytes
+	}
+	if restKeys > 0 {
+		rows = append(rows, t.row(Cell{formatCount(int64(len(branches)-limit)) + " more", Faint}, restKeys, restBytes))
+	}
+	return rows
+}
+
+func (t tree) row(name Cell, keys int, bytes int64) Row {
+	share := float64(bytes) / float64(max(1, t.total))
+	return Row{Share: &share, Cells: []Cell{name, plain(formatCount(int64(keys))), plain(formatBytes(float64(bytes))),
+		plain(fmt.Sprintf("%.1f %%", 100*share))}}
+}
