@@ -42,7 +42,9 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 	if len(request) > 0 {
 		switch rest := request[1:]; request[0] {
 		case admin.AskRemove:
-			return nil, s.families.cluster.RemoveDrained(ctx, string(rest))
+			return nil, s.families.members.AnswerRemove(ctx, string(rest))
+		case admin.AskMembers:
+			return s.families.members.Answer(ctx, rest)
 		case info.AskKeys:
 			return s.families.info.AnswerKeys(string(rest))
 		case info.AskHistory:

@@ -22,6 +22,7 @@ type families struct {
 	debug       admin.Debug
 	hotKeys     admin.HotKeys
 	lolwut      admin.Lolwut
+	members     admin.Members
 	migrate     admin.Migrate
 	persistence admin.Persistence
 	raft        admin.Raft
@@ -83,15 +84,17 @@ func (s *Server) wireFamilies() {
 	s.survey = survey.Survey{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Describe: f.info.Describe}
 	f.acl = admin.ACL{Node: node, Groups: s.groups}
 	f.catalog = admin.Catalog{Node: node}
-	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Meet: o.Meet, Shutdown: o.Shutdown}
+	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Members: &f.members, Meet: o.Meet, Shutdown: o.Shutdown}
 	f.slotKeys = admin.SlotKeys{Node: node}
 	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
 	f.debug = admin.Debug{Node: node, Groups: s.groups, Sessions: s.sessions}
 	f.hotKeys = admin.HotKeys{Node: node}
 	f.lolwut = admin.Lolwut{Node: node, Version: o.Version}
+	f.members = admin.Members{Node: node, Health: s.health}
 	f.migrate = admin.Migrate{Node: node, Dialer: o.Network, ClusterTLS: s.ClusterTLS}
 	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Health: s.health, Shutdown: o.Shutdown}
-	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Backups: s.survey.WatchBackups(o.Backups)}
+	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Members: &f.members,
+		Backups: s.survey.WatchBackups(o.Backups)}
 	f.replication = admin.Replication{Node: node, Groups: s.groups, Leaders: s.leaders, Feed: s.feed.Hub, Migrator: s.migrator,
 		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
 	f.scripts = admin.Scripts{Node: node}

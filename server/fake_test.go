@@ -24,6 +24,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/controller"
+	"github.com/redraftdb/redraft/server/internal/admin"
 	"github.com/redraftdb/redraft/server/internal/dial"
 	"github.com/redraftdb/redraft/server/topology"
 )
@@ -58,6 +59,7 @@ type fakeCluster struct {
 	status      Status
 	members     []Member
 	admin       error
+	askLeader   func(request []byte) ([]byte, error)
 	done        []string
 }
 
@@ -179,8 +181,14 @@ func (f *fakeCluster) AwaitRetry(ctx context.Context, _, _ int) error {
 	}
 }
 
-// Ask fails: the subscribers at one fakeCluster do not count at another.
-func (f *fakeCluster) Ask(context.Context, int, string, []byte) ([]byte, error) {
+// Ask passes requests about members to askLeader. All others fail: the subscribers at one fakeCluster do not count at another.
+func (f *fakeCluster) Ask(_ context.Context, _ int, _ string, request []byte) ([]byte, error) {
+	f.mu.Lock()
+	ask := f.askLeader
+	f.mu.Unlock()
+	if ask != nil && request[0] == admin.AskMembers {
+		return ask(request)
+	}
 	return nil, &fakeError{}
 }
 

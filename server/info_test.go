@@ -158,6 +158,7 @@ func TestRaftCommands(t *testing.T) {
 		t.Errorf("RAFT DIGEST returned %s, but INFO shows %s", one, two["raft_digest"])
 	}
 	n.cluster.set(func(f *fakeCluster) { f.admin = &fakeError{} })
+	c.expect("config set request-timeout 10", "+OK")
 	c.expect("raft remove n2", "-"+errs.NotLead)
 	if help := c.do("raft help"); !strings.Contains(help, "CONSISTENCY") {
 		t.Errorf("got %q, want a reply that contains %q", help, "CONSISTENCY")
@@ -185,18 +186,6 @@ func TestRaftCommandsWithAddresses(t *testing.T) {
 	c.expect("raft remove b:7002", "-"+errs.SeveralMembers+"n2, n3")
 	if got, want := strings.Join(n.cluster.done, ","), "remove n2,promote n2,demote n3,transfer n2"; got != want {
 		t.Errorf("the calls of the cluster are %s, want %s", got, want)
-	}
-}
-
-// TestRaftCommandsOfAFollower: a follower must refuse commands about the membership with an error that names the leader's
-// address.
-func TestRaftCommandsOfAFollower(t *testing.T) {
-	t.Parallel()
-	_, f := follower(t)
-	f.cluster.set(func(f *fakeCluster) { f.admin = &fakeError{} })
-	c := f.dial()
-	for _, line := range []string{"raft add n2 10.0.0.2:17002", "raft remove n2", "raft promote n2", "raft demote n2", "raft transfer n2"} {
-		c.expect(line, "-ERR this node does not lead the group; ask the leader at 127.0.0.1:7001")
 	}
 }
 

@@ -30,8 +30,8 @@ func (i *injector) transfer() {
 	if i.chance(50) {
 		words = append(words, i.nodes[i.rnd.IntN(len(i.nodes))].ID)
 	}
-	if n := i.leader(); n != nil {
-		_, err := n.Ask(changePatience, words...)
+	if n := i.administered(); n != nil {
+		_, err := n.Ask(waitTimeout, words...)
 		i.note("%v at %s: %v", words, n.ID, err)
 	}
 }
@@ -56,16 +56,30 @@ func (i *injector) replaceOne() {
 	i.recordError(i.renew(n))
 }
 
-// change asks the leader for a change of the membership until it is acknowledged or the time is over.
+// administered returns the node that gets a command about the members: the leader, or any node, which forwards it. It returns nil if
+// nobody leads, or if the chosen node does not run.
+func (i *injector) administered() *node.Node {
+	n := i.leader()
+	if n != nil && i.chance(50) {
+		n = i.nodes[i.rnd.IntN(len(i.nodes))]
+	}
+	if n == nil || !n.Answers() {
+		return nil
+	}
+	return n
+}
+
+// change asks for a change of the membership until it is acknowledged or the time is over. It waits for each answer: a node that is still
+// looking for the leader could otherwise make the change after the cluster has been healed.
 func (i *injector) change(verb string, n *node.Node) bool {
 	err := errors.New("nobody leads")
 	for till := time.Now().Add(changePatience); time.Now().Before(till); time.Sleep(50 * time.Millisecond) {
-		leads := i.leader()
-		if leads == nil {
+		at := i.administered()
+		if at == nil {
 			continue
 		}
-		if _, err = leads.Ask(time.Until(till), "RAFT", verb, n.ID); err == nil {
-			i.note("%s %s at %s", verb, n.ID, leads.ID)
+		if _, err = at.Ask(waitTimeout, "RAFT", verb, n.ID); err == nil {
+			i.note("%s %s at %s", verb, n.ID, at.ID)
 			return true
 		}
 	}

@@ -46,7 +46,7 @@ func sentinelCommands() []*command.Spec {
 // refusedCommands returns the subcommands that configure or coordinate Redis Sentinels.
 func refusedCommands() (specs []*command.Spec) {
 	const (
-		members  = "this port describes the cluster of this node; RAFT ADD and RAFT REMOVE at the leader change its members"
+		members  = "this port describes the cluster of this node; RAFT ADD and RAFT REMOVE at the port for clients change its members"
 		settings = "the settings are parameters of the node, such as sentinel-master-name and heartbeat-timeout"
 	)
 	for _, r := range []struct{ name, advice string }{

@@ -27,6 +27,7 @@ type Cluster struct {
 	Node     *core.Node
 	Groups   *groups.Set
 	Leaders  *leaders.View
+	Members  *Members
 	Shutdown func(save, now bool) error // stops the process; see server.Options
 	// Meet joins this node and another one; see server.Options. It may be nil.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -205,8 +206,8 @@ func (cl *Cluster) removeNode(ctx context.Context, id string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*cl.Node.Settings.RequestTimeout())
 	defer cancel()
 	for isMember() {
-		if failure := cl.askToRemove(ctx, id); failure != nil && (err == nil || ctx.Err() == nil) {
-			err = failure
+		if text := cl.Members.change(ctx, memberRequest{verb: forgetMember, node: id}); text != "" && (err == nil || ctx.Err() == nil) {
+			err = errors.New(strings.TrimPrefix(text, "ERR "))
 		}
 		select {
 		case <-time.After(goalPause):
@@ -234,31 +235,9 @@ func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
 	return steps
 }
 
-// AskRemove is the first byte of a request for server.Server.HandleAsk that calls RemoveDrained. The ID follows.
-const AskRemove = 'R'
-
-// RemoveDrained removes a node from group 0, which this node leads, unless a data group needs it.
-func (cl *Cluster) RemoveDrained(ctx context.Context, id string) error {
-	c := cl.Node.Cluster()
-	if c == nil || !isDrained(cl.Node.ClusterMap(), id) {
-		return errors.New("the node has not left its groups")
-	}
-	return c.RemoveMember(ctx, core.RootGroup, id)
-}
-
 // isDrained reports whether a node is in no data group, and will not be added to one.
 func isDrained(m *clustermap.Map, id string) bool {
 	return !m.IsSpread() || m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], func(g clustermap.Group) bool { return g.Hosts(id) })
-}
-
-// askToRemove asks the leader of group 0, which may be this node, to remove a member.
-func (cl *Cluster) askToRemove(ctx context.Context, id string) error {
-	c := cl.Node.Cluster()
-	if c.Leads(core.RootGroup) {
-		return cl.RemoveDrained(ctx, id)
-	}
-	_, err := c.Ask(ctx, core.RootGroup, c.Status(core.RootGroup).LeaderID, append([]byte{AskRemove}, id...))
-	return err
 }
 
 // clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not been removed

@@ -43,14 +43,14 @@ func (rf *Raft) failoverCommand(caller session.Caller, args [][]byte, out reply.
 		out.Error(text)
 		return
 	}
-	rf.administer(caller, out, func(ctx context.Context, c core.Cluster) error {
-		if f.timeout > 0 { // it can only shorten the wait
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(rf.Node.Ctx, min(f.timeout, rf.Node.Settings.RequestTimeout()))
-			defer cancel()
-		}
-		return c.TransferLeadership(ctx, core.RootGroup, id)
-	})
+	timeout := rf.Node.Settings.RequestTimeout()
+	if f.timeout > 0 { // it can only shorten the wait
+		timeout = min(timeout, f.timeout)
+	}
+	caller.HandOff()
+	ctx, cancel := context.WithTimeout(rf.Node.Ctx, timeout)
+	defer cancel()
+	okOrError(out, changeError(rf.Node, rf.Node.Cluster().TransferLeadership(ctx, core.RootGroup, id)))
 }
 
 func parseFailover(args [][]byte) (f failover, text string) {

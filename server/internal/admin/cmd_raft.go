@@ -2,10 +2,10 @@ package admin
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,7 +15,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/consistency"
-	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
@@ -34,6 +33,7 @@ type Raft struct {
 	Groups  *groups.Set
 	Leaders *leaders.View
 	Health  *health.Checker
+	Members *Members
 	Backups core.Backups // nil means that BACKUP is refused
 
 	salvaging atomic.Bool // SALVAGE is running
@@ -56,15 +56,15 @@ func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
 				Complexity: "O(N) where N is the number of groups", Flags: look | command.NoAuth | command.NoMulti,
 				Level: fsm.LevelSafeguards, Handler: session.Handler(rf.raftSafeToStop)},
 			{Name: "add", Usage: "id host:port", Summary: "Add a node with this ID, and its address for other nodes",
-				Complexity: "O(1)", Flags: change, Handler: session.Handler(rf.raftAdd)},
+				Complexity: "O(1)", Flags: change, Handler: rf.changeMembers(addMember)},
 			{Name: "remove", Usage: "node", Summary: "Remove a node permanently; node is its address or its ID", Complexity: "O(1)",
-				Flags: change, Handler: session.Handler(rf.raftRemove)},
+				Flags: change, Handler: rf.changeMembers(removeMember)},
 			{Name: "promote", Usage: "node", Summary: "Make a node a voter", Complexity: "O(1)", Flags: change,
-				Handler: session.Handler(rf.raftPromote)},
+				Handler: rf.changeMembers(promoteMember)},
 			{Name: "demote", Usage: "node", Summary: "Make a voter a node without a vote", Complexity: "O(1)", Flags: change,
-				Handler: session.Handler(rf.raftDemote)},
+				Handler: rf.changeMembers(demoteMember)},
 			{Name: "transfer", Usage: "[node]", Summary: "Transfer leadership to a node, or to the most up-to-date one",
-				Complexity: "O(1)", Flags: change, Handler: session.Handler(rf.raftTransfer)},
+				Complexity: "O(1)", Flags: change, Handler: rf.changeMembers(transferLeadership)},
 			{Name: "snapshot", Summary: "Take a snapshot on this node and wait for it",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: change, Handler: snapshot},
 			{Name: "backup", Usage: "<BEGIN | NEXT>", Summary: "Begin a backup and return its size, or return its next bytes",
@@ -78,77 +78,28 @@ func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
 		}, rf.raftGroupCommands(), []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
 }
 
-func (rf *Raft) raftAdd(caller session.Caller, args [][]byte, out reply.Sink) {
-	rf.administer(caller, out, func(ctx context.Context, c core.Cluster) error {
-		return c.AddMember(ctx, core.RootGroup, string(args[2]), string(args[3]))
-	})
-}
-
-func (rf *Raft) raftRemove(caller session.Caller, args [][]byte, out reply.Sink) {
-	rf.administerMember(caller, out, string(args[2]), func(c core.Cluster, ctx context.Context, group int, id string) error {
-		if c.Leads(group) {
-			caller.HandOff() // CheckRemove asks other nodes
-			if err := rf.Health.CheckRemove(id); err != nil {
-				return err
-			}
-		}
-		return c.RemoveMember(ctx, group, id)
-	})
-}
-
-func (rf *Raft) raftPromote(caller session.Caller, args [][]byte, out reply.Sink) {
-	rf.administerMember(caller, out, string(args[2]), core.Cluster.Promote)
-}
-
-func (rf *Raft) raftDemote(caller session.Caller, args [][]byte, out reply.Sink) {
-	rf.administerMember(caller, out, string(args[2]), core.Cluster.Demote)
-}
-
-func (rf *Raft) raftTransfer(caller session.Caller, args [][]byte, out reply.Sink) {
-	to := ""
-	if len(args) > 2 {
-		to = string(args[2])
-	}
-	rf.administerMember(caller, out, to, core.Cluster.TransferLeadership)
-}
-
-// A memberChange is a method of core.Cluster that concerns one member, such as Promote.
-type memberChange func(c core.Cluster, ctx context.Context, group int, id string) error
-
-// administerMember is administer for a change that concerns one member. node is the member's ID, or one of its addresses.
-func (rf *Raft) administerMember(caller session.Caller, out reply.Sink, node string, change memberChange) {
-	if rf.Node.Leads() { // any other node refuses the change, and may not know the newest members
-		id, text := rf.findMember(node)
-		if text != "" {
-			out.Error(text)
+// changeMembers returns the handler of a subcommand that changes the members or the leader.
+func (rf *Raft) changeMembers(verb memberVerb) session.Handler {
+	return func(caller session.Caller, args [][]byte, out reply.Sink) {
+		if rf.Node.Cluster() == nil {
+			out.Error(errs.NotJoined)
 			return
 		}
-		node = id
-	}
-	rf.administer(caller, out, func(ctx context.Context, c core.Cluster) error { return change(c, ctx, core.RootGroup, node) })
-}
-
-// findMember returns the ID of a member, or an error text. node is the member's address for clients, its address for other nodes, or its
-// ID. A word without a colon counts as an ID, and is not checked.
-func (rf *Raft) findMember(node string) (id, text string) {
-	var ids, names []string
-	for _, m := range rf.Node.Cluster().Members(core.RootGroup) {
-		client := rf.Node.ClientAddr(m.ID)
-		switch {
-		case node == m.ID || !strings.Contains(node, ":"):
-			return node, ""
-		case node == m.Addr || node == client:
-			ids = append(ids, m.ID)
+		request := memberRequest{verb: verb}
+		if len(args) > 2 {
+			request.node = string(args[2])
 		}
-		names = append(names, cmp.Or(client, m.Addr))
+		if len(args) > 3 {
+			request.addr = string(args[3])
+		}
+		const waits = 3 // for a leader, for its answer, and for this node to see the change
+		okOrError(out, caller.Client().Untimed(func() string {
+			caller.HandOff()
+			defer caller.Client().Deadline.End()
+			timeout := min(rf.Node.Settings.RequestTimeout(), math.MaxInt64/waits)
+			return rf.Members.change(caller.Client().Deadline.Begin(waits*timeout), request)
+		}))
 	}
-	switch len(ids) {
-	case 0:
-		return "", errs.NoSuchMember + strings.Join(names, ", ")
-	case 1:
-		return ids[0], ""
-	}
-	return "", errs.SeveralMembers + strings.Join(ids, ", ")
 }
 
 // raftDigest makes every node record the digest of its data at the index of the same entry. INFO raft on each node then shows
@@ -313,35 +264,4 @@ func writeProgress(out reply.Sink, m core.Member) {
 	out.Int(applied)
 	out.Text("heard_ms_ago")
 	out.Int(heard)
-}
-
-// administer makes a change that only the leader can make, and replies with the outcome.
-func (rf *Raft) administer(caller session.Caller, out reply.Sink, change func(ctx context.Context, c core.Cluster) error) {
-	c := rf.Node.Cluster()
-	if c == nil {
-		out.Error(errs.NotJoined)
-		return
-	}
-	err := change(caller.Client().Begin(), c)
-	caller.Client().Deadline.End()
-	if err == nil {
-		out.Status("OK")
-		return
-	}
-	switch o := errs.OutcomeOf(err); {
-	case o == forward.NotApplied:
-		out.Error(rf.notLeaderError())
-	case o == forward.RefusedFull:
-		out.Error(errs.MovingOn)
-	default:
-		out.Error("ERR " + err.Error())
-	}
-}
-
-// notLeaderError returns the error for an administrative command that this node cannot execute, because it is not the leader.
-func (rf *Raft) notLeaderError() string {
-	if addr := rf.Node.LeaderAddr(); addr != "" {
-		return "ERR this node does not lead the group; ask the leader at " + addr
-	}
-	return errs.NotLead
 }

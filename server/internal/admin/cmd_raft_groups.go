@@ -178,7 +178,7 @@ func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Grou
 
 // findNode is findMember, but it also returns an error text for an ID that no member has.
 func (rf *Raft) findNode(node string) (id, text string) {
-	if id, text = rf.findMember(node); text != "" {
+	if id, text = findMember(rf.Node, node); text != "" {
 		return "", text
 	}
 	var names []string

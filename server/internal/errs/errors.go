@@ -175,6 +175,7 @@ const (
 	DrainLast      = "ERR no other node could take the slots: add a node, or send RAFT GATHER"
 	NoSuchMember   = "ERR no node of the cluster has this address; the nodes are "                     // followed by their addresses
 	SeveralMembers = "ERR several nodes have this address; see RAFT MEMBERS, and give one of the IDs " // followed by them
+	MemberName     = "ERR the ID or the address is too long"
 	NotLead        = "ERR this node does not lead the group; no leader is known"
 	Snapshot       = "ERR Background save already in progress"
 	PatternLong    = "ERR the pattern takes too long to compare with all channels"

@@ -241,7 +241,7 @@ func serverLayerImports() map[string][]string {
 			"server/internal/leaders", "server/internal/member", "server/internal/router", "server/internal/session", "server/migrator",
 			"server/mover", "server/pubsub", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking",
 			"snapshot/meter", "fsm/eviction", "server/internal/survey"},
-		"server/internal/admin": {"server/internal/hotspots",
+		"server/internal/admin": {"fsm/wire", "server/internal/hotspots",
 			"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/glob",
 			"fsm/logitem", "fsm/ownership", "fsm/parameter", "fsm/reply", "fsm/slots", "fsm/watch", "server/commandinfo", "server/config",
 			"server/consistency", "server/controller", "server/deadline", "server/forward", "server/internal/core", "server/stats",
