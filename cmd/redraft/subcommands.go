@@ -1,6 +1,9 @@
 package main
 
-import "github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+import (
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
+)
 
 // subcommands returns the first arguments with which redraft does not run a node, in the order of the help.
 func subcommands() []cli.Command {
@@ -13,6 +16,10 @@ func subcommands() []cli.Command {
 		topCommand(),
 
 		// Changing its members.
+		member.Command(),
+		member.SpreadCommand(),
+		member.DrainCommand(),
+		member.GatherCommand(),
 		recoverCommand(),
 
 		// Data.

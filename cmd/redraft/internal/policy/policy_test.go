@@ -269,6 +269,9 @@ func nodeImports() map[string][]string {
 			"server/resp"},
 		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/link", "server/config", "server/resp/client"},
 		"server/node/nodetest":         {"fsm/redistest", "server/config", "server/node"},
+		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
+			"server/placement", "server/resp/client"},
+
 		"cmd/redraft/internal/cli":     nil,
 		"cmd/redraft/internal/remote":  {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
 		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},

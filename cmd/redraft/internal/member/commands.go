@@ -1,0 +1,129 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Sentences that several commands have in their help.
+const (
+	aboutNames = " A node is named by its address, its host, its id, or at least four characters with which only its id begins."
+	aboutWaits = " The command waits until the work is done. After Ctrl-C or a timeout, run it again."
+)
+
+// Command returns `redraft member`.
+func Command() cli.Command {
+	return cli.Command{Name: "member", Usage: "SUBCOMMAND [flags]", Summary: "list, remove and replace nodes, and change votes or the leader",
+		Sub: []cli.Command{
+			{Name: "list", Usage: "[flags]", Summary: "list the nodes with their ids, roles and groups", Define: defineList},
+			{Name: "remove", Usage: "[flags] NODE...", Summary: "remove nodes for good", MaxArgs: cli.AnyArgs,
+				Details: "A node that runs hands over its slots, groups and leadership first. Stop it afterwards." + aboutNames + aboutWaits,
+				Define:  change(1, func(ctx context.Context, o *Operator, args []string) (string, error) { return o.Remove(ctx, args...) })},
+			{Name: "replace", Usage: "[flags] OLD [NEW]", Summary: "let a new node take the place of a running or dead one", MaxArgs: 2,
+				Details: "Start NEW with an empty directory and --join, before or after this command. Without NEW, the new node has the " +
+					"address of OLD: start it when the command says so." + aboutNames + aboutWaits,
+				Define: change(1, func(ctx context.Context, o *Operator, args []string) (string, error) {
+					return o.Replace(ctx, args[0], optional(args, 1))
+				})},
+			{Name: "promote", Usage: "[flags] NODE", Summary: "give a node a vote", MaxArgs: 1,
+				Details: "The node has to catch up first." + aboutNames, Define: change(1, withNode((*Operator).Promote))},
+			{Name: "demote", Usage: "[flags] NODE", Summary: "take a node's vote away", MaxArgs: 1,
+				Details: "The node keeps its data, and serves clients." + aboutNames, Define: change(1, withNode((*Operator).Demote))},
+			{Name: "transfer", Usage: "[flags] [NODE]", Summary: "make a node the leader, or any other voter", MaxArgs: 1,
+				Details: "In a spread cluster this concerns group 0." + aboutNames, Define: change(0, withNode((*Operator).Transfer))},
+		}}
+}
+
+// SpreadCommand returns `redraft spread`.
+func SpreadCommand() cli.Command {
+	return cli.Command{Name: "spread", Usage: "[flags]", Summary: "shard the cluster, or balance its slots again",
+		Details: "Each node gets a group with an equal share of the slots. Most commands then need all their keys in one slot." + aboutWaits,
+		Define:  change(0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
+}
+
+// DrainCommand returns `redraft drain`.
+func DrainCommand() cli.Command {
+	return cli.Command{Name: "drain", Usage: "[flags] NODE", Summary: "move a node's slots and groups to the other nodes", MaxArgs: 1,
+		Details: "The node stays a member, and serves clients." + aboutNames + aboutWaits, Define: change(1, withNode((*Operator).Drain))}
+}
+
+// GatherCommand returns `redraft gather`.
+func GatherCommand() cli.Command {
+	return cli.Command{Name: "gather", Usage: "[flags]", Summary: "move all slots back into one group",
+		Details: "Every node needs the memory for all keys." + aboutWaits,
+		Define:  change(0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Gather(ctx) })}
+}
+
+// An action is the work of a command. It returns the text for the standard output.
+type action func(ctx context.Context, o *Operator, args []string) (string, error)
+
+func withNode(method func(*Operator, context.Context, string) (string, error)) action {
+	return func(ctx context.Context, o *Operator, args []string) (string, error) {
+		return method(o, ctx, optional(args, 0))
+	}
+}
+
+// optional returns an argument, or an empty string if there are too few.
+func optional(args []string, i int) string {
+	if i < len(args) {
+		return args[i]
+	}
+	return ""
+}
+
+func defineList(flags *pflag.FlagSet) cli.Run {
+	asJSON := flags.Bool("json", false, "print JSON")
+	return define(flags, lookTimeout, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.List(ctx, *asJSON) })
+}
+
+// change returns the Define of a command that changes the cluster.
+func change(minArgs int, act action) func(*pflag.FlagSet) cli.Run {
+	return func(flags *pflag.FlagSet) cli.Run { return define(flags, time.Hour, minArgs, act) }
+}
+
+// define declares the flags that all commands have.
+func define(flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action) cli.Run {
+	flags.DurationVar(&timeout, "timeout", timeout, "stop waiting after this `duration`; 0 for no limit")
+	target := remote.AddFlags(flags)
+	return func(args []string) error {
+		server, err := target.Server()
+		switch {
+		case err != nil:
+			return err
+		case len(args) < minArgs || slices.Contains(args, ""): // an unset variable of a script must not change the meaning
+			return errors.New("name a node by its address or its id; `redraft member list` shows them")
+		case timeout < 0:
+			return errors.New("--timeout must not be negative")
+		}
+		return run(server, timeout, args, act)
+	}
+}
+
+// run runs an action until it ends, the time is over, or a signal arrives.
+func run(server remote.Server, timeout time.Duration, args []string, act action) error {
+	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer cancel()
+	if timeout > 0 {
+		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done after %v", timeout))
+		defer cancel()
+	}
+	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
+	result, err := act(ctx, NewOperator(connect, server.Addr, os.Stderr), args)
+	if err != nil {
+		return remote.Advise(err)
+	}
+	_, err = fmt.Println(result)
+	return err
+}

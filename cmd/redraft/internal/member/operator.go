@@ -1,0 +1,147 @@
+// Package member has the subcommands that change the shape of a cluster: `redraft member`, `spread`, `drain` and `gather`.
+//
+// They are ordinary clients. Each is a sequence of goals. A goal looks at the cluster as package overview describes it, sends a RAFT command
+// if one is needed, and says what it still waits for. It is checked again until it is reached. All progress is in the cluster, and every
+// command that is sent does no harm if it is executed twice. So a subcommand can continue at another node, or be run again.
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+)
+
+const (
+	// pollInterval is the pause between two checks of a goal. The facts of an overview may be as old, so the next one shows a change.
+	pollInterval = 500 * time.Millisecond
+	// refusalPatience is how long a refusal must last before it ends a subcommand. Many are over after an election.
+	refusalPatience = 3 * time.Second
+)
+
+// An Operator changes one cluster. Its methods return a sentence about the result when the work is done. If ctx ends before, the error
+// says what they were waiting for. Only one goroutine may use it.
+type Operator struct {
+	contacts contacts
+	progress progress
+	cluster  *overview.Cluster // the newest state
+}
+
+// NewOperator returns an Operator for the cluster of the node at addr. It writes lines about its progress to log.
+func NewOperator(connect overview.Connect, addr string, log io.Writer) *Operator {
+	return &Operator{contacts: contacts{connect: connect, addrs: []string{addr}}, progress: progress{out: log}}
+}
+
+// A goal returns nil if it is reached. After a waiting or a refusal it is checked again. Any other error ends the subcommand.
+type goal func(c *overview.Cluster) error
+
+// A waiting says why a goal is not reached yet.
+type waiting string
+
+func (w waiting) Error() string { return string(w) }
+
+func waitFor(format string, args ...any) error {
+	return waiting("waiting for " + fmt.Sprintf(format, args...))
+}
+
+// A refusal says why a change must not be made now. It ends the subcommand if it lasts for refusalPatience.
+type refusal string
+
+func (r refusal) Error() string { return "refused: " + string(r) }
+
+// reach reaches one goal after the other.
+func (o *Operator) reach(ctx context.Context, goals ...goal) error {
+	for _, g := range goals {
+		if err := o.reachOne(ctx, g); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *Operator) reachOne(ctx context.Context, g goal) error {
+	var refused stopwatch
+	last := waitFor("an answer")
+	for {
+		c, err := o.contacts.look(ctx)
+		if err == nil {
+			o.cluster = c
+			err = g(c)
+		}
+		_, waits := errors.AsType[waiting](err)
+		_, refuses := errors.AsType[refusal](err)
+		switch {
+		case err == nil:
+			return nil
+		case ctx.Err() != nil: // err is probably only its consequence
+		case refused.while(refuses) >= refusalPatience, !waits && !refuses:
+			return err
+		default:
+			if last = err; waits {
+				o.progress.update(err.Error())
+			}
+		}
+		select {
+		case <-time.After(pollInterval):
+		case <-ctx.Done():
+			return fmt.Errorf("%w (%w). What has begun goes on in the cluster; run the command again to finish it", context.Cause(ctx), last)
+		}
+	}
+}
+
+// request sends a subcommand of RAFT for a goal. It never returns nil, because only the next look at the cluster shows the effect.
+func (o *Operator) request(ctx context.Context, doing string, words ...string) error {
+	if err := o.contacts.raft(ctx, words...); err != nil {
+		return err
+	}
+	o.progress.say(doing)
+	return waiting(doing)
+}
+
+// resolve returns the member that a name stands for.
+func (o *Operator) resolve(ctx context.Context, name string) (n overview.Node, err error) {
+	err = o.reach(ctx, func(c *overview.Cluster) (err error) {
+		n, err = find(c, name)
+		return err
+	})
+	return n, err
+}
+
+// about returns a goal that concerns one member. It fails if that has gone.
+func about(member overview.Node, g func(c *overview.Cluster, n *overview.Node) error) goal {
+	return func(c *overview.Cluster) error {
+		if n := c.Node(member.ID); n != nil {
+			return g(c, n)
+		}
+		return fmt.Errorf("%s was removed from the cluster meanwhile", member.Name())
+	}
+}
+
+// finish reaches the last goals of a subcommand, and returns its result together with what the cluster can bear now.
+func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (string, error) {
+	if err := o.reach(ctx, goals...); err != nil {
+		return "", err
+	}
+	if len(o.cluster.Nodes) == 1 {
+		return result + ". The cluster has one node, which must not fail.", nil
+	}
+	return fmt.Sprintf("%s. The cluster has %d nodes, and %d may fail.", result, len(o.cluster.Nodes), o.cluster.MayFail), nil
+}
+
+// A stopwatch measures how long a condition has held.
+type stopwatch struct{ since time.Time }
+
+// while returns the time since the first of the consecutive calls with true, or 0.
+func (s *stopwatch) while(condition bool) time.Duration {
+	if !condition {
+		s.since = time.Time{}
+		return 0
+	}
+	if s.since.IsZero() {
+		s.since = time.Now()
+	}
+	return time.Since(s.since)
+}

@@ -1,0 +1,46 @@
+package member
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+)
+
+const (
+	updateInterval   = time.Second      // the shortest time between two lines about a wait
+	reminderInterval = 30 * time.Second // after this time the same line is written again
+)
+
+// progress writes lines about what a subcommand does, for a terminal as well as for a log.
+type progress struct {
+	out  io.Writer
+	last string
+	at   time.Time
+}
+
+// say writes a line, unless it has just written the same one.
+func (p *progress) say(line string) {
+	if line != p.last || time.Since(p.at) >= reminderInterval {
+		p.last, p.at = line, time.Now()
+		_, _ = fmt.Fprintln(p.out, printable(line)) // the work does not depend on a reader
+	}
+}
+
+// update is say for a line that may be left out, because a newer one follows.
+func (p *progress) update(line string) {
+	if time.Since(p.at) >= updateInterval {
+		p.say(line)
+	}
+}
+
+// printable replaces the characters that could control a terminal.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return '?'
+	}, text)
+}

@@ -1,0 +1,61 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+)
+
+// Remove removes members for good, and waits until their groups have replaced them. Those that run are drained first.
+func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) {
+	var ids, removed []string
+	for _, name := range names {
+		n, err := o.resolveLeaving(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		ids, removed = append(ids, n.ID), append(removed, n.Name())
+	}
+	return o.finish(ctx, "Removed "+strings.Join(removed, ", "), o.removed(ctx, ids...), placed())
+}
+
+// resolveLeaving is resolve for a node that an earlier run may have removed. Such a node has only an Addr.
+func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.Node, error) {
+	n, err := o.resolve(ctx, name)
+	switch {
+	case !errors.Is(err, errNoMember):
+		return n, err
+	case !o.contacts.recallsRemoval(ctx, o.cluster, name):
+		return n, fmt.Errorf("%w. If it was removed already, `redraft status --wait 10m` waits for the rest", err)
+	}
+	o.progress.say(name + " was removed already")
+	return overview.Node{Addr: name}, nil
+}
+
+// removed returns the goal that some nodes are no members. Those that are down go first, because that only helps the majorities.
+func (o *Operator) removed(ctx context.Context, ids ...string) goal {
+	return func(c *overview.Cluster) error {
+		left := filter(c.Nodes, func(n overview.Node) bool { return slices.Contains(ids, n.ID) })
+		if len(left) == 0 {
+			return nil
+		}
+		if err := cmp.Or(checkVotersWithout(c, ids...), checkLeave(c, ids...)); err != nil {
+			return err
+		}
+		next := left[max(0, slices.IndexFunc(left, func(n overview.Node) bool { return !n.Up }))]
+		if next.Up {
+			if err := o.leaveGroups(ctx, c, left...); err != nil {
+				return err
+			}
+		}
+		if c.Groups[0].Leader == next.ID { // otherwise clients would have to wait for an election
+			return o.handOver(ctx, c, ids...)
+		}
+		return o.request(ctx, "removing "+next.Name(), "REMOVE", next.ID)
+	}
+}

@@ -1,0 +1,78 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+)
+
+// Replace lets a new node take the place of a member, which may run or be dead. It waits for the new node to join. If successor is empty,
+// the new node has the address of the old one.
+func (o *Operator) Replace(ctx context.Context, name, successor string) (string, error) {
+	old, err := o.resolveLeaving(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	if n, err := find(o.cluster, successor); successor == "" || successor == name || err == nil && n.ID == old.ID {
+		return o.replaceInPlace(ctx, old)
+	}
+	next, err := o.awaitSuccessor(ctx, successor, "start it with an empty directory and `join`")
+	if err != nil {
+		return "", err
+	}
+	if next.Draining || next.Role == overview.Replica && old.ID != "" && (old.Voter || len(groupsOf(o.cluster, old.ID)) > 0) {
+		return "", fmt.Errorf("refused: %s is drained or a read-only replica, and cannot take the place of %s", next.Name(), old.Name())
+	}
+	// The successor comes first, so that it gets the slots, and the cluster never has fewer copies.
+	return o.finish(ctx, next.Name()+" has replaced "+old.Name(), about(next, inService), o.removed(ctx, old.ID), placed())
+}
+
+// replaceInPlace replaces a member by a node with the same address, which can join only when the member is removed.
+func (o *Operator) replaceInPlace(ctx context.Context, old overview.Node) (string, error) {
+	addr := old.Name()
+	if old.Up && o.contacts.recallsRemoval(ctx, o.cluster, addr) { // this is the successor of an earlier run
+		o.progress.say("the node at " + addr + " has replaced another one already. To replace it again, stop it first")
+	} else if err := o.reach(ctx, o.removed(ctx, old.ID)); err != nil {
+		return "", err
+	}
+	next, err := o.awaitSuccessor(ctx, addr, "stop the old node if it runs, and start the new one with an empty directory and `join`")
+	if err != nil {
+		return "", err
+	}
+	goals := []goal{about(next, inService), placed()}
+	if o.cluster.Mode == overview.Spread && takesGroups(next) { // the slots of the old node have moved to the others meanwhile
+		goals = slices.Concat(goals[:1], o.balanced(ctx))
+	}
+	return o.finish(ctx, "A new node has replaced "+addr, goals...)
+}
+
+// awaitSuccessor waits until a member with a name has caught up. advice says how to start it.
+func (o *Operator) awaitSuccessor(ctx context.Context, name, advice string) (n overview.Node, err error) {
+	err = o.reach(ctx, func(c *overview.Cluster) (err error) {
+		switch n, err = find(c, name); {
+		case errors.Is(err, errNoMember):
+			return waitFor("a new node at %s: %s", name, advice)
+		case err == nil && !hasCaughtUp(c, n.ID):
+			return catchingUp(c, &n)
+		}
+		return err
+	})
+	return n, err
+}
+
+// inService returns nil if a new node has its vote, or in a spread cluster its first data group.
+func inService(c *overview.Cluster, n *overview.Node) error {
+	switch {
+	case !hasCaughtUp(c, n.ID):
+		return catchingUp(c, n)
+	case n.Role == overview.Replica:
+	case c.Mode == overview.Spread && len(groupsOf(c, n.ID)) == 0:
+		return waitFor("%s to add its home group", n.Name())
+	case c.Mode != overview.Spread && !n.Voter:
+		return waitFor("%s to get its vote. A node that was demoted needs `redraft member promote`", n.Name())
+	}
+	return nil
+}
