@@ -22,6 +22,9 @@ func handbookSteps(t *harness.T) (steps []pageStep) {
 	return steps
 }
 
+// withPassword is the line that the handbook assumes before each block.
+const withPassword = "export REDISCLI_AUTH=PASSWORD\n"
+
 // handbookReader follows the handbook on four hosts.
 type handbookReader struct {
 	t         *harness.T
@@ -35,7 +38,7 @@ func (r *handbookReader) follow(page string, headings ...string) {
 	r.t.Helper()
 	for _, s := range pageSteps(r.t, page, headings...) {
 		r.followed[s.page+s.heading] = true
-		s.script = "export REDISCLI_AUTH=PASSWORD\n" + strings.ReplaceAll(s.script, "CLUSTER-ID", r.clusterID)
+		s.script = withPassword + strings.ReplaceAll(s.script, "CLUSTER-ID", r.clusterID)
 		s.runOn(r.t, r.hosts)
 	}
 }
@@ -74,13 +77,13 @@ func testOperationsHandbook(t *harness.T) {
 	}
 	r.follow("docs/operations.md", "Find the leader", "Change a parameter", "Restart", "Watch")
 	r.follow("docs/load-balancer.md", "Use the leader")
-	r.follow("docs/membership.md", "Add a node")
+	r.follow("docs/membership.md", "List the nodes", "Add a node")
 	r.awaitMembers(4)
-	r.follow("docs/membership.md", "Remove a node")
+	r.follow("docs/membership.md", "Take or give a vote", "Remove a node")
 	r.awaitMembers(3)
 
 	old := regexp.MustCompile(`raft_node_id:(\w+)`).FindStringSubmatch(r.cli("-h 192.0.2.3 INFO raft"))[1]
-	r.follow("docs/membership.md", "Replace a node")
+	r.replaceInPlace()
 	r.awaitMembers(3)
 	if members := r.cli("RAFT MEMBERS"); strings.Contains(members, old) {
 		t.Errorf("the replaced node %s is still a member:\n%s", old, members)
@@ -95,11 +98,31 @@ func testOperationsHandbook(t *harness.T) {
 	r.loseMajority()
 	r.follow("docs/recovery.md", "Too few voters are left")
 	r.awaitMembers(3)
+	r.hosts[3].must("find /var/lib/redraft/6379 -mindepth 1 -delete; systemctl start redraft@6379")
+	r.follow("docs/membership.md", "Replace a node")
+	r.awaitMembers(3)
 	for _, s := range handbookSteps(t) {
 		if !r.followed[s.page+s.heading] {
 			t.Errorf("the test does not follow the section %q of %s", s.heading, s.page)
 		}
 	}
+}
+
+// replaceInPlace follows the section whose second block keeps running until the third has started the new node.
+func (r *handbookReader) replaceInPlace() {
+	steps := pageSteps(r.t, "docs/membership.md", "At the same address")
+	stop, replace, start := steps[0], steps[1], steps[2]
+	r.followed[stop.page+stop.heading] = true
+	await := func(texts ...string) {
+		redistest.Eventually(r.t, "the output of "+replace.script, func() error {
+			return hasInOrder(r.hosts[0].must("cat /run/replace.log"), texts)
+		})
+	}
+	stop.runOn(r.t, r.hosts)
+	r.hosts[0].must("exec >/run/replace.log 2>&1; (" + withPassword + replace.script + "echo succeeded) &")
+	await(replace.output...)
+	start.runOn(r.t, r.hosts)
+	await("succeeded")
 }
 
 // fillDisks writes keys of a megabyte until the cluster refuses them.

@@ -23,6 +23,8 @@ type host struct {
 	addr   string // its IP address
 	pid    int    // of its first process; all others end with that one
 	source string // the absolute path of the repository
+
+	machine *machine
 }
 
 // newHosts starts n hosts, with the addresses 192.0.2.1, 192.0.2.2 and so on. It skips the test without root.
@@ -52,7 +54,7 @@ func newHosts(t *harness.T, n int) []*host {
 		if line, _ := bufio.NewReader(out).ReadString('\n'); line != "booted\n" {
 			t.Fatalf("a host did not boot: %s", line)
 		}
-		h := &host{t, m.host(), cmd.Process.Pid, source}
+		h := &host{t, m.host(), cmd.Process.Pid, source, m}
 		t.Cleanup(h.review)
 		hosts = append(hosts, h)
 	}
