@@ -34,6 +34,6 @@ generate zsh/site-functions/_redraft completion zsh
 generate fish/vendor_completions.d/redraft.fish completion fish
 
 # The files keep their paths, so the links need no change.
-manual_files | while read -r file; do
-	install -D -m 644 "$file" "$DOCDIR/$file"
-done
+manual_files | tar -cf "$output" --mode=644 -T -
+mkdir -p "$DOCDIR"
+tar -xf "$output" --no-same-owner -C "$DOCDIR"
