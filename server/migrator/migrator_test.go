@@ -102,6 +102,26 @@ func TestRefusedProposalsAreReported(t *testing.T) {
 	}
 }
 
+// TestLag: the lag grows while the snapshot is missing, while writes are not applied, and while the link is down.
+func TestLag(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, Settings{})
+	lags := func() bool { return r.migrator.Lag() > 20*time.Millisecond }
+	isLevel := func() bool { return r.migrator.Lag() == 0 }
+	r.await("a lag without a snapshot", lags)
+	s := r.streaming(0)
+	r.await("no lag after the snapshot", isLevel)
+	r.full.Store(true)
+	s.say(resp("INCR n"))
+	r.await("a lag while the write is refused", lags)
+	r.full.Store(false)
+	r.await("no lag after the write", isLevel)
+	s.hangUp()
+	r.await("a lag without a link", lags)
+	r.deposed.Store(true)
+	r.await("no lag at a follower", isLevel)
+}
+
 func TestCutSnapshotIsNotServed(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, Settings{})

@@ -45,13 +45,14 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	return f, readMoves(conn, f)
 }
 
+// readMembers returns the records of the nodes. RAFT MEMBERS may be seconds old, so none is ready until readDetails has asked it.
 func readMembers(conn *client.Conn, self string) (nodes records, err error) {
 	reply, err := conn.Do("RAFT", "MEMBERS")
 	for _, element := range elements(reply) {
 		m := recordOf(element)
 		up := flag(!m.is("down") && m.number("heard_ms_ago") >= 0)
 		nodes = append(nodes, record{"id": m["id"], "addr": m["client_addr"], "cluster_addr": m["addr"], "self": flag(m["id"] == self),
-			"voter": m["voter"], "up": up, "ready": up, "lag": m["lag"]})
+			"voter": m["voter"], "up": up, "lag": m["lag"], "not_ready": "its client port does not answer"})
 	}
 	return nodes, err
 }

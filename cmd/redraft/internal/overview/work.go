@@ -40,8 +40,9 @@ func checkMoves(j *judgement) {
 	for _, g := range j.Groups {
 		left += g.IncomingCount
 	}
-	if reason := j.cluster["move_failure"]; reason != "" {
-		j.warn("move-failed", "", "A move has failed since the last request: "+reason+". Remove the cause, and run `redraft spread`.")
+	// The cluster map keeps a failure even after a later attempt has succeeded.
+	if reason := j.cluster["move_failure"]; reason != "" && (left > 0 || len(j.waits) > 0) {
+		j.warn("move-failed", "", "A move has failed: "+reason+". If the moves do not advance, remove that cause.")
 	}
 	if left == 0 {
 		return

@@ -32,7 +32,9 @@ func testMetricNames(t *harness.T) {
 	if strings.Contains(single, "redraft_group_") {
 		t.Error("a cluster that is not spread has metrics of data groups")
 	}
-	text := single + spread
+	lead.MustAll("FLUSHALL", "REPLICAOF 127.0.0.1 "+t.FreePort())
+	migrating := lead.ScrapeText()
+	text := single + spread + migrating
 	names := regexp.MustCompile(`\b(redraft|process|go)_[a-z_]+`)
 	for file, least := range map[string]int{
 		"docs/deploy/alerts.yml": 15, "docs/deploy/grafana.json": 40, "docs/reference/metrics.md": 60, "docs/monitoring.md": 1,
@@ -51,6 +53,7 @@ func testMetricNames(t *harness.T) {
 	}
 	promtool(t, single, "check", "metrics")
 	promtool(t, spread, "check", "metrics")
+	promtool(t, migrating, "check", "metrics")
 }
 
 // awaitReports returns the text of a leader's /metrics when a follower has reported its status.
