@@ -30,7 +30,7 @@ groups:
           description: Read the end of the node's log, and start the node again.
 
       - alert: RedraftNodeNotReady
-        expr: redraft_ready == 0
+        expr: redraft_ready == 0 unless on (job, instance) redraft_migration_stage{stage="loading"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -133,7 +133,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has no leader, so its slots are not available."
-          description: RAFT GROUPS lists its members. Start those that are down, and check the network between them.
+          description: redraft status lists its members. Start those that are down, and check the network between them.
 
       - alert: RedraftMoveStuck
         expr: |
@@ -143,7 +143,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} slots are to move, and none has moved for 15 minutes."
-          description: Send RAFT MOVES to the leader of the source, and read the field problem.
+          description: redraft status says what the moves wait for.
 
       - alert: RedraftClockWrong
         expr: abs(redraft_clock_offset_seconds) > 1
@@ -160,3 +160,39 @@ groups:
         annotations:
           summary: "The time in the log at {{ $labels.instance }} is {{ $value }} seconds from the nodes' clocks."
           description: Keys may expire at the wrong time. Check the clocks of all hosts.
+
+      - alert: RedraftMigrationRunning
+        expr: max by (job) (redraft_migration_running) == 1
+        for: 1m
+        labels: {severity: info}
+        annotations:
+          summary: The cluster follows a Redis server, and refuses the writes of its own clients.
+          description: Cut over when it has caught up. If nobody meant to migrate, send REPLICAOF NO ONE.
+
+      - alert: RedraftMigrationLinkDown
+        expr: |
+          max by (job) (redraft_migration_link_up) == 0
+          unless on (job) redraft_migration_stage{stage="stopped"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The migration has no link to the old server.
+          description: redraft status has the error. Check that server, the network and masterauth.
+
+      - alert: RedraftMigrationStopped
+        expr: max by (job) (redraft_migration_stage{stage="stopped"}) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The migration has stopped, and the cluster still refuses writes.
+          description: redraft status has the cause. Remove it, and send REPLICAOF again.
+
+      - alert: RedraftMigrationLag
+        expr: |
+          max by (job) (redraft_migration_lag_seconds and redraft_migration_link_up == 1) > 30
+          and on (job) redraft_migration_stage{stage="streaming"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The migration has been behind the old server for {{ $value | humanizeDuration }}."
+          description: Do not cut over. Check the nodes' disks, or lower the rate of writes at the old server.

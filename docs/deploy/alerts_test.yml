@@ -226,3 +226,42 @@ tests:
         exp_samples:
           - {labels: '{alertname="RedraftClockWrong", job="redraft", instance="a"}', value: 1}
           - {labels: '{alertname="RedraftLogTimeWrong", job="redraft", instance="b"}', value: 1}
+
+  - name: A migration that loads its snapshot is only reported as running, although it lags and its nodes are not ready.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_migration_running{job="loading", instance="a"}', values: 1x30}
+      - {series: 'redraft_migration_stage{job="loading", instance="a", stage="loading"}', values: 1x30}
+      - {series: 'redraft_migration_stage{job="loading", instance="a", stage="streaming"}', values: 0x30}
+      - {series: 'redraft_migration_link_up{job="loading", instance="a"}', values: 1x30}
+      - {series: 'redraft_migration_lag_seconds{job="loading", instance="a"}', values: 0+60x30}
+      - {series: 'redraft_ready{job="loading", instance="a"}', values: 0x30}
+      - {series: 'redraft_migration_running{job="done", instance="a"}', values: 1x10 0x20}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMigrationRunning", job="loading"}', value: 1}
+
+  - name: A migration that is down, stopped or slow has one alert for that. A short break or lag has none.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_migration_stage{job="down", instance="a", stage="streaming"}', values: 1x30}
+      - {series: 'redraft_migration_stage{job="down", instance="a", stage="stopped"}', values: 0x30}
+      - {series: 'redraft_migration_link_up{job="down", instance="a"}', values: 0x30}
+      - {series: 'redraft_migration_lag_seconds{job="down", instance="a"}', values: 0+60x30}
+      - {series: 'redraft_migration_stage{job="stopped", instance="a", stage="stopped"}', values: 1x30}
+      - {series: 'redraft_migration_link_up{job="stopped", instance="a"}', values: 0x30}
+      - {series: 'redraft_migration_stage{job="slow", instance="a", stage="streaming"}', values: 1x30}
+      - {series: 'redraft_migration_link_up{job="slow", instance="a"}', values: 1x30}
+      - {series: 'redraft_migration_lag_seconds{job="slow", instance="a"}', values: 0+60x30}
+      - {series: 'redraft_migration_stage{job="brief", instance="a", stage="streaming"}', values: 1x30}
+      - {series: 'redraft_migration_link_up{job="brief", instance="a"}', values: 1x19 0}
+      - {series: 'redraft_migration_lag_seconds{job="brief", instance="a"}', values: 1x17 60x3}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftMigrationLinkDown", job="down"}', value: 1}
+          - {labels: '{alertname="RedraftMigrationStopped", job="stopped"}', value: 1}
+          - {labels: '{alertname="RedraftMigrationLag", job="slow"}', value: 1}

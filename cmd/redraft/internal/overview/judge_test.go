@@ -89,6 +89,8 @@ func TestAvailableClusters(t *testing.T) {
 		{"between two steps", spread + "cluster:planning=1", "", "Placing groups and slots", 0},
 		{"joining", spread + "member1:group=1,node=a", "", "Changing the members of 1 group", 0},
 		{"draining", spread + "node2:draining=1", "", "Draining c:1: 1 group left", 0},
+		{"five voters are enough", spread + "node2:voter=0 node3:id=d,up=1,ready=1,voter=1 node4:id=e,up=1,ready=1,voter=1 " +
+			"node5:id=f,up=1,ready=1,voter=1", "", "", 0},
 		{"drained", spread + "node0:draining=1", "", "", 0},
 	} {
 		c := mustParse(t, test.changes)

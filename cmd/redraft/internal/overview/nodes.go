@@ -72,6 +72,8 @@ func nodeHealth(j *judgement, n *Node) (string, Severity) {
 		return "removed", Critical
 	case n.isDiskFull():
 		return "disk full", Critical
+	case r.is("busy"):
+		return "busy", Critical
 	case r.is("loading"):
 		return "loading", Warning
 	case !n.Ready:

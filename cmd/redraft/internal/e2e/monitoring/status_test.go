@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -54,18 +53,29 @@ func testOverviewOfFailures(t *harness.T) {
 		t.Errorf("just after a crash, got %+v", c)
 	}
 
-	resume, began := lead.Stall(), time.Now()
-	var pinging sync.WaitGroup
-	pinging.Go(func() {
-		time.Sleep(100 * time.Millisecond)
-		if _, err := asked.Ask("PING"); err != nil || time.Since(began) > 150*time.Millisecond {
-			t.Errorf("PING has waited until %v: %v", time.Since(began), err)
-		}
-	})
-	if c := overviewAt(asked); c.Writable || c.Problems[0].Kind != "no-majority" || time.Since(began) > 1050*time.Millisecond {
-		t.Errorf("without a majority, got after %v: %+v", time.Since(began), c)
+	viewer, err := asked.Connect()
+	if err != nil {
+		t.Fatal(err)
 	}
-	pinging.Wait()
+	defer func() { _ = viewer.Close() }()
+	talk := asked.Talk()
+	talk("PING", "PONG") // the first command of a connection waits for the leader
+	if _, err := viewer.Do("PING"); err != nil {
+		t.Fatal(err)
+	}
+	resume, began := lead.Stall(), time.Now()
+	if err := viewer.Send("INFO", "overview"); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(100 * time.Millisecond)
+	if talk("PING", "PONG"); time.Since(began) > 150*time.Millisecond {
+		t.Errorf("PING has waited until %v", time.Since(began))
+	}
+	info, err := viewer.Receive()
+	c, _ = overview.Parse(fmt.Sprint(info))
+	if took := time.Since(began); !strings.HasPrefix(c.Headline, "No leader: writes are refused") || took > 1050*time.Millisecond {
+		t.Errorf("without a majority, got after %v: %+v, %v", took, c, err)
+	}
 	resume()
 	other.Start().Ready()
 	awaitOverview(asked, "Healthy")
@@ -110,11 +120,12 @@ func testOverviewOfBackup(t *harness.T) {
 func TestOverviewOfSpreadCluster(t *testing.T) { harness.Simulated(t, testOverviewOfSpreadCluster) }
 
 func testOverviewOfSpreadCluster(t *harness.T) {
-	cluster := t.StartUnspread(6)
-	asked := cluster.Nodes[5]
+	size := harness.Size(4, 6)
+	cluster := t.StartUnspread(size)
+	asked := cluster.Nodes[size-1]
 	cluster.Fill(100)
 	cluster.Admin("RAFT", "SPREAD")
-	if c := awaitOverview(asked, "Healthy"); len(c.Groups) != 7 || c.Groups[0].SlotCount != 0 || c.MayFail != 1 {
+	if c := awaitOverview(asked, "Healthy"); len(c.Groups) != size+1 || c.Groups[0].SlotCount != 0 || c.MayFail != 1 {
 		t.Fatalf("after RAFT SPREAD, got %+v", c)
 	}
 	cluster.Admin("RAFT", "DRAIN", asked.Addr)
@@ -122,7 +133,7 @@ func testOverviewOfSpreadCluster(t *harness.T) {
 	for _, g := range c.Groups {
 		keys += g.Keys
 	}
-	if keys != 100 || len(c.Groups) != 6 {
+	if keys != 100 || len(c.Groups) != size {
 		t.Fatalf("after RAFT DRAIN, got %+v", c)
 	}
 	for _, m := range c.Groups[1].Members[:2] {
