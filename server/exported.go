@@ -42,6 +42,8 @@ type (
 	Figures = info.Figures
 	// MachineFigures are the figures of the machines of all copies.
 	MachineFigures = info.MachineFigures
+	// MigrationFigures describe a live migration.
+	MigrationFigures = info.MigrationFigures
 	// CommandFigures are the counters of one command or subcommand.
 	CommandFigures = info.CommandFigures
 	// SpreadFigures describe the groups and the moves of a spread cluster, as one node sees them.
@@ -120,6 +122,11 @@ func (s *Server) MachineFigures() MachineFigures {
 // machine.
 func (s *Server) Figures(machine MachineFigures) Figures {
 	return s.families.info.Figures(machine)
+}
+
+// MigrationOf returns the present figures of a server's live migration. It does not lock the machine.
+func MigrationOf(s *Server) MigrationFigures {
+	return s.families.info.MigrationFigures()
 }
 
 // ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The

@@ -113,6 +113,8 @@ type sample struct {
 	safe    bool // to stop
 	version string
 
+	migration server.MigrationFigures
+
 	attached bool // the following fields are set
 	raft     cluster.Status
 	disk     cluster.DiskStatus
@@ -126,7 +128,7 @@ func (m *Metrics) sample() *sample {
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.safe = <-safe
-	s.Figures = m.server.Figures(s.machine)
+	s.Figures, s.migration = m.server.Figures(s.machine), server.MigrationOf(m.server)
 	if node := m.node.Load(); node != nil {
 		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)
 	}

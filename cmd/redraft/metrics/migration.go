@@ -2,7 +2,7 @@ package metrics
 
 // This file has the part of the table about live migrations.
 
-func (s *sample) migrates() bool { return s.attached && s.Migration.Running }
+func (s *sample) migrates() bool { return s.attached && s.migration.Running }
 
 func migrationStateMetrics() []metric {
 	return []metric{
@@ -16,28 +16,28 @@ func migrationProgressMetrics() []metric {
 		{gauge, "migration_stage", "1 for the present stage, and 0 for the others: waiting, loading, streaming and stopped.",
 			[]string{"stage"}, migrationStage},
 		number(gauge, "migration_loaded_bytes", "How much of the old server's snapshot has been loaded.",
-			func(s *sample) int64 { return s.Migration.Loaded }),
+			func(s *sample) int64 { return s.migration.Loaded }),
 		number(gauge, "migration_snapshot_bytes", "Size of that snapshot; 0 if the old server does not tell it.",
-			func(s *sample) int64 { return s.Migration.Total }),
+			func(s *sample) int64 { return s.migration.Total }),
 		number(gauge, "migration_offset_bytes", "Up to where the old server's stream has been applied. Compare it with its master_repl_offset.",
-			func(s *sample) int64 { return s.Migration.Offset }),
+			func(s *sample) int64 { return s.migration.Offset }),
 		number(gauge, "migration_skipped_keys", "Keys of the snapshot that were left out.",
-			func(s *sample) int64 { return s.Migration.Skipped }),
+			func(s *sample) int64 { return s.migration.Skipped }),
 	}
 }
 
 func migrationStage(s *sample, out series) {
 	for _, stage := range []string{"waiting", "loading", "streaming", "stopped"} {
-		out.add(oneIf(stage == s.Migration.Stage), stage)
+		out.add(oneIf(stage == s.migration.Stage), stage)
 	}
 }
 
 func migrationLinkMetrics() []metric {
 	return []metric{
 		boolean("migration_link_up", "1 if the leader is connected to the old server.",
-			func(s *sample) bool { return s.Migration.Link == "up" }),
+			func(s *sample) bool { return s.migration.Link == "up" }),
 		number(gauge, "migration_lag_seconds",
 			"For how long the link has been down, the snapshot has been loading, or writes have arrived faster than they are applied.",
-			func(s *sample) float64 { return s.Migration.Lag.Seconds() }),
+			func(s *sample) float64 { return s.migration.Lag.Seconds() }),
 	}
 }

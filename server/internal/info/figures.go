@@ -43,8 +43,6 @@ type Figures struct {
 	Backups              core.BackupStatus
 	BackupsOn, ArchiveOn bool
 
-	Migration MigrationFigures
-
 	Storage groups.Storage // zero before core.Node.Attach
 	Spread  *SpreadFigures // nil unless the cluster is spread
 }
@@ -76,7 +74,6 @@ func (rep *Reporter) Figures(machine MachineFigures) Figures {
 		Commands: rep.commandFigures(), Errors: maps.Collect(rep.Node.Stats.Errors.ByKind()),
 		Backups: rep.backupStatus(), BackupsOn: rep.backupsOn(), ArchiveOn: rep.Node.Config.Get("archive-dir") != "",
 	}
-	f.Migration = rep.migrationFigures(rep.Node.Machine.Source(), rep.Node.Leads())
 	f.RedisVersion = rep.Node.Machine.Dialect().Release
 	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()
 	if c := rep.Node.Cluster(); c != nil {

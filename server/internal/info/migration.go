@@ -15,6 +15,11 @@ type MigrationFigures struct {
 	Lag                            time.Duration
 }
 
+// MigrationFigures returns the present figures. It does not lock the machine.
+func (rep *Reporter) MigrationFigures() MigrationFigures {
+	return rep.migrationFigures(rep.Node.Machine.Source(), rep.Node.Leads())
+}
+
 // migrationFigures describes the migration from s. leads says whether this node leads.
 func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigures {
 	up, problem := rep.Migrator.Link()
