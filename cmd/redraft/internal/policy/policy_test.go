@@ -81,9 +81,6 @@ func allowedImports() map[string][]string {
 		"fsm/internal/types/strings": family("fsm/hll"),
 		"fsm/internal/types/zset":    family("fsm/geo"),
 
-		"cmd/redraft/internal/overview": {"fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
-		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
-
 		"fsm/command":          {"fsm/command/usage"},
 		"fsm/command/usage":    nil,
 		"fsm/reply":            nil,
@@ -272,8 +269,12 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 
-		"cmd/redraft/internal/cli":     nil,
-		"cmd/redraft/internal/remote":  {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
+		"cmd/redraft/internal/cli":    nil,
+		"cmd/redraft/internal/remote": {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
+
+		"cmd/redraft/internal/overview": {"fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
+		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
+
 		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
 		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
 	}
