@@ -139,6 +139,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	expect := n.options.Discovery.Expect
 	n.log.Info("looking for the other nodes, to join their cluster or to found one with them", "expect", expect)
 	waiting := n.newRoundWaiter("this node belongs to no cluster yet")
+	defer n.showWait("", nil)
 	for {
 		before, asked := n.dir.Identity().Founding, n.clocks.elapsed()
 		answers := n.askAll(ctx)
@@ -160,10 +161,19 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		case slices.ContainsFunc(answers, knowsLeader):
 			return n.joiner.Join(ctx)
 		}
+		n.showWait(fmt.Sprintf("the node waits for a leader, or for the %d empty nodes of bootstrap-expect", expect), failuresOf(answers))
 		if err := waiting.pause(ctx, d.Waiting); err != nil {
 			return err
 		}
 	}
+}
+
+// failuresOf joins the errors of the nodes that have not answered.
+func failuresOf(answers []founding.Answer) (err error) {
+	for _, a := range answers {
+		err = errors.Join(err, a.Err)
+	}
+	return err
 }
 
 // saveToken gives the directory its token: step 1 in package founding. A directory with any data counts as one that has met a cluster.

@@ -39,6 +39,18 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 		Started: started,
 		Log:     b.log,
 		OnStep:  b.options.onRecoveryStep,
+		OnWait: func(what string, cause error) {
+			if number == 0 {
+				n.showWait(what, cause)
+			}
+		},
+	}
+}
+
+// showWait calls Options.OnWait, if there is one.
+func (n *Node) showWait(what string, cause error) {
+	if n.options.OnWait != nil {
+		n.options.OnWait(what, cause)
 	}
 }
 

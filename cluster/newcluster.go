@@ -91,6 +91,7 @@ func (n *Node) awaitClaim(ctx context.Context, watch *recall.Watch, empty bool) 
 	n.log.Error("a running cluster has a member at this address, so this node does not serve a new cluster. To replace that cluster, "+
 		"stop all its nodes, and start this one again. To return to it, start this node with an empty directory, and without --restore",
 		event.Recovery.Attr(), "leader", claim.Leader, "member", claim.Member)
+	n.showWait("the node serves no new cluster, because a running one has a member at its address", nil)
 	<-ctx.Done()
 	return fmt.Errorf("a running cluster has a member at this address: %w", context.Cause(ctx))
 }

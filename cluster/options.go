@@ -111,6 +111,9 @@ type Options struct {
 	Stopping func() bool
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)
+	// OnWait, if not nil, is told why Open waits for other nodes. what is a sentence without addresses, or "" when the wait is over. cause
+	// is the last failure, and may be nil.
+	OnWait func(what string, cause error)
 	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
 	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
 	// not create a cluster, the data are ignored. ChooseFirstData may be nil.

@@ -44,6 +44,8 @@ type Client struct {
 	Log     *slog.Logger
 	// OnStep, which must be set, is called after each step of a recovery. An error ends it there, like a crash.
 	OnStep func(name string) error
+	// OnWait, if not nil, is told why Join or Recover waits; see cluster.Options.OnWait.
+	OnWait func(what string, cause error)
 
 	recovering recoveringNodes // other nodes
 	confirmed  uint64          // see Confirmed
@@ -83,6 +85,7 @@ func (c *Client) Join(ctx context.Context) error {
 		}
 	}
 	waiting := newWaitLog(time.Now(), joinPatience)
+	defer c.showWait("", nil)
 	for pause := joinRetryMin; ; pause = min(2*pause, c.longestPause(joinRetryMax)) {
 		response, err := c.requestJoin(ctx)
 		if err == nil {
@@ -107,6 +110,7 @@ func (c *Client) Join(ctx context.Context) error {
 			return fmt.Errorf("joining: %w", permanent)
 		}
 		c.logJoinFailure(ctx, waiting, err)
+		c.showWait("the node cannot join its cluster", err)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():

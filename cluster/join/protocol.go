@@ -148,6 +148,9 @@ func (c *Client) NewRequest(kind string, applied uint64) *Request {
 	}
 }
 
+// ErrNoLeader is the error of Send if the node that was asked knows no leader.
+var ErrNoLeader = errors.New("the cluster has no leader at the moment")
+
 // Send sends a request to the node at addr, or to the leader that this node names. An error may be a refusal; see Permanent.
 func (c *Client) Send(ctx context.Context, addr string, request *Request) (*Response, error) {
 	body, err := json.Marshal(request)
@@ -178,7 +181,7 @@ func (c *Client) Send(ctx context.Context, addr string, request *Request) (*Resp
 		case response.Leader.ID == c.NodeID:
 			return nil, errStillLeader
 		case response.Leader.Addr == "" || response.Leader.Addr == addr:
-			return nil, errors.New("the cluster has no leader at the moment")
+			return nil, ErrNoLeader
 		}
 		addr = response.Leader.Addr
 	}

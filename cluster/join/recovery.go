@@ -114,6 +114,7 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 	members := c.knownMembers(loss)
 	began := time.Now()
 	waiting := newWaitLog(began, 0)
+	defer c.showWait("", nil)
 	for pause := recoveryRetryMin; ; pause = min(2*pause, c.longestPause(recoveryRetryMax)) {
 		response, err := c.requestRecovery(ctx, members)
 		if err == nil {
@@ -128,6 +129,7 @@ func (c *Client) awaitConfirmation(ctx context.Context, loss *datadir.Loss) (*Re
 		if c.cannotRecover(members) && (waited || errors.Is(err, errNoMembersKnown)) {
 			return nil, c.cannotRecoverError(loss, len(members) == 0)
 		}
+		c.showWait("the node has lost data, and waits for a majority of the other voters", err)
 		if due, _ := waiting.note(time.Now(), err); due {
 			c.Log.Warn("this node has lost data and waits for the others to have a leader: see that a majority of the voters runs, "+
 				"this one not counted, and can be reached from here", "error", err)

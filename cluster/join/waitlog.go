@@ -55,3 +55,10 @@ func (c *Client) logJoinFailure(ctx context.Context, w *waitLog, err error) {
 		c.Log.Info("this node waits for the cluster that it is to join, and keeps trying again", "reason", err)
 	}
 }
+
+// showWait calls OnWait, if there is one.
+func (c *Client) showWait(what string, cause error) {
+	if c.OnWait != nil {
+		c.OnWait(what, cause)
+	}
+}

@@ -147,6 +147,8 @@ func probe(c *client.Conn, ready bool) error {
 	answer, err := c.Do("PING")
 	switch {
 	case refusesClient(err):
+	case hasCode(err, "LOADING"):
+		return withWaitReason(c, err)
 	case errors.Is(err, io.EOF):
 		return errors.New("the node closed the connection")
 	case err != nil:
@@ -156,6 +158,15 @@ func probe(c *client.Conn, ready bool) error {
 	}
 	fmt.Println("PONG")
 	return nil
+}
+
+// withWaitReason adds to the error LOADING why the node cannot join, if it says so. The reply to PING never has that reason.
+func withWaitReason(c *client.Conn, loading error) error {
+	status, _ := c.Do("RAFT", "STATUS") // nil after an error
+	if reason := replyField[string](status, "wait_reason"); reason != "" {
+		return fmt.Errorf("%w (%s)", loading, reason)
+	}
+	return loading
 }
 
 // refusesClient reports whether an error reply to PING means that the node runs, and does not admit this client. In protected mode, a node

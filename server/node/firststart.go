@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
 	"strings"
@@ -86,15 +85,17 @@ const (
 // awaitMaster waits while this node is the only member of an empty cluster, and the node in replicaof does not answer. Clients get
 // -LOADING meanwhile. Otherwise they could write to a cluster that the operator does not want, and the node could not join any more.
 //
-// If that node answers and belongs to another cluster, awaitMaster calls end to restart this node. The next start gives up the empty
+// If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start gives up the empty
 // cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
-func awaitMaster(ctx context.Context, o *setup.Options, m *member, machine *fsm.Machine, end context.CancelCauseFunc, log *slog.Logger) {
+func (in *instance) awaitMaster(ctx context.Context, m *member) {
+	o, log := in.options, in.log
 	if !hasMaster(o) || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
 		return
 	}
+	defer in.showWait("", nil)
 	last, logged := "", time.Time{}
 	for isAlone(m.Node) {
-		if held := contents(machine); held != "" {
+		if held := contents(in.machine); held != "" {
 			log.Warn("this node is the only member of a cluster that holds "+held+", so it goes on alone. To give these data up and join, "+
 				"start it with an empty directory", "replicaof", o.Config.Get("join"), "dir", o.Config.Get("dir"))
 			return
@@ -102,7 +103,7 @@ func awaitMaster(ctx context.Context, o *setup.Options, m *member, machine *fsm.
 		err := m.CheckJoin(ctx)
 		switch {
 		case errors.Is(err, link.ErrCluster):
-			end(masterRestart{})
+			in.end(masterRestart{})
 			return
 		case err == nil || errors.Is(err, joining.ErrOwnAddress):
 			return
@@ -111,6 +112,7 @@ func awaitMaster(ctx context.Context, o *setup.Options, m *member, machine *fsm.
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
 				"error", resp.OneLine(err.Error()))
 		}
+		in.showWait("the node cannot join its cluster", err)
 		select {
 		case <-ctx.Done():
 			return

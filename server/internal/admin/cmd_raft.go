@@ -158,7 +158,7 @@ func (rf *Raft) raftReady(caller session.Caller, _ [][]byte, out reply.Sink) {
 	c := rf.Node.Cluster()
 	switch {
 	case c == nil:
-		out.Error(errs.NotJoined)
+		out.Error(rf.Node.Start.Explain(errs.NotJoined))
 		return
 	case c.Removed(core.RootGroup):
 		out.Error(errs.Removed)

@@ -17,6 +17,26 @@ type Start struct {
 	ConfiguredRenames *command.Renames // its lines of rename-command; see Node.Renames
 	CaughtUp          chan struct{}    // closed after Node.Ready is set
 	attached          atomic.Pointer[attachment]
+	waitReason        atomic.Pointer[string]
+}
+
+// SetWaitReason sets the result of WaitReason.
+func (s *Start) SetWaitReason(reason string) { s.waitReason.Store(&reason) }
+
+// WaitReason says in one line why the node cannot join its cluster yet. It is empty unless the node waits for other nodes.
+func (s *Start) WaitReason() string {
+	if reason := s.waitReason.Load(); reason != nil {
+		return *reason
+	}
+	return ""
+}
+
+// Explain appends WaitReason, if there is one, to the text of an error.
+func (s *Start) Explain(text string) string {
+	if reason := s.WaitReason(); reason != "" {
+		return text + " (" + reason + ")"
+	}
+	return text
 }
 
 // attachment holds the Cluster, so that an atomic pointer can refer to it.

@@ -92,17 +92,19 @@ func IsShortage(text string) bool {
 // InvitesRetry reports whether an error comes from the cluster, and makes client libraries send commands again by themselves.
 func InvitesRetry(text string) bool {
 	switch text {
-	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Loading, Installing, NotJoined, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
+	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Installing, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
 		return true
 	}
-	return false
+	return strings.HasPrefix(text, Loading) || strings.HasPrefix(text, NotJoined) // the reason why the node cannot join may follow
 }
 
 // IsUncertain reports whether a write with this error may have been applied.
 func IsUncertain(text string) bool { return strings.HasPrefix(text, "UNCERTAIN ") }
 
 // IsOutcome reports whether an error tells what became of a request to the cluster, and is no reply of a command.
-func IsOutcome(text string) bool { return text == Uncertain || InvitesRetry(text) && text != Loading }
+func IsOutcome(text string) bool {
+	return text == Uncertain || InvitesRetry(text) && !strings.HasPrefix(text, Loading)
+}
 
 // NotApplied returns an error for which InvitesRetry is true with a code that no client library repeats.
 func NotApplied(text string) string {

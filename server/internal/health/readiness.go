@@ -31,7 +31,7 @@ func (ch *Checker) CheckReady(ctx context.Context) error {
 	case ch.Node.Stopping.Load():
 		return errors.New("the node is shutting down")
 	case c == nil:
-		return errors.New("the node is loading its data, or waits to join a cluster")
+		return errors.New(ch.Node.Start.Explain("the node is loading its data, or waits to join a cluster"))
 	case c.Removed(core.RootGroup):
 		return errors.New("the node was removed from the cluster")
 	case c.Status(core.RootGroup).LeaderID == "":

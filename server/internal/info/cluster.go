@@ -140,6 +140,7 @@ func raftFields() []field {
 		{"raft_node_id", func(v *view) string { return status(v).NodeID }},
 		{"raft_cluster_id", func(v *view) string { return status(v).ClusterID }},
 		{"raft_joined", func(v *view) string { return yesNo(v.replication.known) }},
+		{"raft_wait_reason", func(v *view) string { return v.reporter.Node.Start.WaitReason() }},
 		{"raft_state", func(v *view) string { return status(v).State }},
 		{"raft_voter", func(v *view) string { return yesNo(status(v).Voter) }},
 		{"raft_leader_id", func(v *view) string { return status(v).LeaderID }},

@@ -150,7 +150,7 @@ func (a *authentication) awaitPassword(user, password []byte) string {
 	case u != nil && u.CheckPassword(password) && !(u.NoPass() && u.Name() == acl.Default): // the default user begins without a password
 		return ""
 	case c == nil:
-		return errs.Loading
+		return a.node.Start.Explain(errs.Loading)
 	case c.Status(core.RootGroup).LeaderID == "":
 		return ""
 	}

@@ -153,7 +153,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	s := c.s
 	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {
-		return resp.AppendError(nil, errs.Loading)
+		return resp.AppendError(nil, s.node.Start.Explain(errs.Loading))
 	}
 	if text := s.client.Untimed(s.auth.awaitCluster); text != "" {
 		return resp.AppendError(nil, text)

@@ -223,8 +223,10 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	case ready: // only since authGate has run
 	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
 		return ""
-	case c == nil:
+	case c == nil && e.Spec.Group == "connection": // liveness probes compare the whole reply to PING
 		return errs.Loading
+	case c == nil:
+		return s.node.Start.Explain(errs.Loading)
 	case outlasts:
 	case e.Route == commands.OnSession && !e.Spec.Is(command.Admin) && !e.Writes():
 		return ""

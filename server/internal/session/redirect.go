@@ -112,7 +112,7 @@ func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) stri
 	all := &r.destinations
 	switch {
 	case r.node.Cluster() == nil:
-		return errs.Loading
+		return r.node.Start.Explain(errs.Loading)
 	case all.by == nil:
 		all.by = r.node.ClusterMap()
 	}

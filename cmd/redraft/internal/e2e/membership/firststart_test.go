@@ -32,6 +32,12 @@ func testFollowerWaitsForMaster(t *harness.T) {
 	}
 	master.Start()
 	redistest.Eventually(t, "the follower to ask for the secret", follower.Logs("--cluster-secret SECRET"))
+	redistest.Eventually(t, "the reason for a client without the password", func() error {
+		if _, err := follower.Ask("RAFT", "READY"); !strings.Contains(fmt.Sprint(err), "a different cluster secret") {
+			return fmt.Errorf("RAFT READY: %v", err)
+		}
+		return nil
+	})
 	master.Stop()
 	master.Args = append(master.Args, secure...)
 	master.Start()

@@ -116,6 +116,8 @@ func testRestoreBesideCluster(t *harness.T) {
 		t.Fatalf("a write to the restored node: %v, %v, want LOADING", answer, err)
 	}
 	redistest.Eventually(t, "the advice", first.Logs("stop all its nodes"))
+	first.AwaitInfo("raft_wait_reason",
+		"the node serves no new cluster, because a running one has a member at its address; its log has the details")
 	if _, _, status := t.Execute(nil, t.Program(), "ping", "--port", first.Port(), "--ready"); status == 0 {
 		t.Error("the restored node is ready")
 	}

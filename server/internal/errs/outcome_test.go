@@ -1,0 +1,12 @@
+package errs
+
+import "testing"
+
+// TestReasonKeepsClass: a pipeline must be guarded against repetition also if the error says why the node cannot join.
+func TestReasonKeepsClass(t *testing.T) {
+	for _, text := range []string{Loading, NotJoined} {
+		if long := text + " (a reason)"; !InvitesRetry(long) || IsOutcome(long) != IsOutcome(text) {
+			t.Errorf("%q is not treated like the error without a reason", long)
+		}
+	}
+}
