@@ -4,12 +4,21 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
-// TestCLIPage: docs/reference/cli.md must be what the program prints as its help.
+// TestCLIPage: docs/reference/cli.md must end with what the program prints as its help.
 func TestCLIPage(t *testing.T) {
 	const path = "../../docs/reference/cli.md"
-	want := cliPage(t)
+	const introEnd = "-run CLIPage -rewrite`.\n"
+	page, err := os.ReadFile(path)
+	intro, _, found := strings.Cut(string(page), introEnd)
+	if !found {
+		t.Fatalf("%s does not say where its generated part begins (%v)", path, err)
+	}
+	want := intro + introEnd + cliReference()
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -20,28 +29,18 @@ func TestCLIPage(t *testing.T) {
 	}
 }
 
-// cliPage returns the text of docs/reference/cli.md. It leaves out the parameters, which have a page of their own.
-func cliPage(t *testing.T) string {
-	help := func(args ...string) string {
-		text, status := printed(t, args...)
-		if status != 0 || text == "" {
-			t.Fatalf("redraft %s: status %d, output %q", strings.Join(args, " "), status, text)
-		}
-		return text
+// cliReference returns the generated part of the page. It leaves out the parameters, which have a page of their own.
+func cliReference() string {
+	section := func(title, text string) string { return "\n## " + title + "\n\n```text\n" + text + "```\n" }
+	page := section("redraft", shortHelp())
+	for _, s := range append(cli.SharedFlags(subcommands()), cmdline.FlagHelp(), environmentHelp()) {
+		page += section(s.Title, cli.List(s.Items))
 	}
-	section := func(command, text string) string { return "\n## " + command + "\n\n```text\n" + text + "```\n" }
-
-	overview, _, found := strings.Cut(help("help"), "\nParameters,")
-	if !found {
-		t.Fatal("the help does not list the parameters")
-	}
-	page := "# Command line\n\n" +
-		"Besides the flags below, a node takes every [parameter](../configuration.md) as a flag, as in `redraft --port 7000`.\n\n" +
-		"This page is generated from the help of the program: `go test ./cmd/redraft -run CLIPage -rewrite`.\n" +
-		section("redraft", overview)
-	for _, sub := range subcommands() {
-		if sub.Name != "help" { // its help is the overview
-			page += section("redraft "+sub.Name, help("help", sub.Name))
+	for _, c := range cli.All(subcommands()) {
+		_, shared := c.FlagSections()
+		page += section("redraft "+c.Name, strings.TrimSuffix(c.Help(), shared.String()))
+		if title := strings.ToLower(shared.Title); title != "" {
+			page += "\nIt takes the [" + title + "](#" + strings.ReplaceAll(title, " ", "-") + ").\n"
 		}
 	}
 	return page

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -48,14 +49,18 @@ func testFlushIsLogged(t *harness.T) {
 	}
 }
 
-// TestHostIsNoRequestForHelp: -h names the host in redis-cli. A script that uses it must fail, and not succeed without a backup.
+// TestHostIsNoRequestForHelp: -h names the host in redis-cli. Where it cannot, a script must fail, and not succeed with help.
 func TestHostIsNoRequestForHelp(t *testing.T) { harness.Loopback(t, testHostIsNoRequestForHelp) }
 
 func testHostIsNoRequestForHelp(t *harness.T) {
-	for _, args := range []string{"backup -h 127.0.0.2 b.rdb", "ping -h 127.0.0.2", "ping -host 127.0.0.2", "compare -h127.0.0.2",
-		"restore --to-latest -h 127.0.0.2"} {
+	for _, args := range []string{"-h 127.0.0.2 ping", "check -h127.0.0.2", "recover -h 127.0.0.2", "restore --to-latest -h 127.0.0.2"} {
 		t.ExpectRun(1, args, "-h does not name a host")
 	}
+	port := strconv.Itoa(t.FreePorts(1)[0])
+	for _, args := range []string{"backup -h 127.0.0.2 b.rdb", "ping -h 127.0.0.2", "ping -h127.0.0.2"} {
+		t.ExpectRun(1, args+" -p "+port, "127.0.0.2:"+port)
+	}
+	t.ExpectRun(1, "ping -host 127.0.0.2", "did you mean --host?")
 	for _, args := range []string{"check -h", "check --help x", "help check"} {
 		if out := t.ExpectRun(0, args, "redraft check FILE…", "undamaged"); strings.Contains(out, "redraft import") {
 			t.Errorf("%s prints the help of other subcommands:\n%s", args, out)

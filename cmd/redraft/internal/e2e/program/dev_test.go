@@ -43,6 +43,7 @@ func testDev(t *harness.T) {
 		p.Ready()
 	}
 	harness.AwaitVoters(t, nodes[0], 3)
+	redistest.Eventually(t, "dev to be ready", dev.Logs("try: redis-cli -p "+nodes[0].Port()+" SET greeting hello"))
 	nodes[1].Must("SET", "key", "value")
 	dev.Stop()
 	for _, line := range []string{"node1 | ", "node3 | ", "dev   | " + t.Program() + " --port"} {
@@ -162,6 +163,7 @@ func testPing(t *harness.T) {
 	if _, errs, status = t.Execute(nil, t.Program(), "ping", "--port", lonely.Port()); status != 1 || !strings.Contains(errs, "LOADING") {
 		t.Errorf("ping of a node that has not joined: status %d\n%s", status, errs)
 	}
+	t.ExpectRun(1, "ping -p "+lonely.Port(), "another node cannot be reached")
 	if role, err := lonely.Ask("INFO", "replication"); err != nil || strings.Contains(role.(string), "role:master") ||
 		strings.Contains(role.(string), "master_link_status:up") {
 		t.Errorf("INFO replication of a node that has not joined: %v, %v", role, err)
@@ -174,6 +176,8 @@ func testPing(t *harness.T) {
 	// -p and -a are the flags of redis-cli.
 	t.ExpectRun(0, "ping -p "+p.Port()+" -a pass --ready", "READY")
 	t.ExpectRun(1, "ping -p "+p.Port()+" -a wrong", "WRONGPASS")
+	t.ExpectRun(0, "ping --ready -u redis://default:pass@"+p.Addr, "READY")
+	t.ExpectRun(1, "ping -u redis://wrong@"+p.Addr, "WRONGPASS")
 	t.ExpectRun(1, "top -p "+p.Port()+" -a pass", "not a terminal")
 }
 

@@ -1,0 +1,21 @@
+package program
+
+import (
+	"os/exec"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// TestBashCompletion: the script must get its candidates from the program. It is called as bash does after a tab.
+func TestBashCompletion(t *testing.T) { harness.Loopback(t, testBashCompletion) }
+
+func testBashCompletion(t *harness.T) {
+	const script = `eval "$("$0" completion bash)"
+		COMP_WORDS=("$0" ping --cac) COMP_CWORD=2
+		_redraft "$0" --cac ping
+		echo "${COMPREPLY[@]}"`
+	if out, err := exec.Command("bash", "-c", script, t.Program()).CombinedOutput(); string(out) != "--cacert --cacertdir\n" {
+		t.Errorf("got %q, %v", out, err)
+	}
+}

@@ -1,0 +1,97 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/transfer"
+)
+
+func parse(t *testing.T, line string) *Flags {
+	t.Helper()
+	set := pflag.NewFlagSet("test", pflag.ContinueOnError)
+	f := AddFlags(set)
+	f.AddAddress("to", "127.0.0.1:6379")
+	if err := set.Parse(strings.Fields(line)); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+func TestServer(t *testing.T) {
+	t.Setenv(PasswordVariable, "env")
+	for line, want := range map[string]string{
+		"":                                ":env@127.0.0.1:6379 false",
+		"-h ::1 -p 7 --user u -a p --tls": "u:p@[::1]:7 true",
+		"-s /socket":                      ":env@/socket false",
+		"-u rediss://u:p%40@h:7":          "u:p@@h:7 true",
+		"-u redis://p@h":                  ":p@h:6379 false",
+		"-u redis://u@h -a p":             "u:p@h:6379 false",
+		"-u redis://u:@h":                 "u:env@h:6379 false",
+		"--to h:7":                        ":env@h:7 false",
+		"--to redis://u:p@h -a other":     "u:p@h:6379 false",
+
+		"-u redis://:sesame@h -p 7":       "--uri and --port both name the server",
+		"--to h:7 -s /socket":             "--to and --socket both name the server",
+		"-u redis://:sesame@h -a sesame2": "--uri and --pass have different passwords",
+		"-u redis://u:sesame@h --user v":  "--uri and --user name different users",
+		"-u redis://:sesame%@h":           "--uri: write the address",
+		"--to sesame":                     "--to has to be host:port",
+		"-p 65536":                        "--port must be",
+		"--socket=":                       "--socket needs a path",
+		"--insecure":                      "need --tls",
+		"--tls --cacert /no/such":         "/no/such",
+	} {
+		s, err := parse(t, line).Server()
+		if got := fmt.Sprintf("%s:%s@%v %v", s.User, s.Password, s, s.Secure()); err == nil && got != want {
+			t.Errorf("%q: got %s, want %s", line, got, want)
+		}
+		if err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "sesame")) {
+			t.Errorf("%q: got %v, want %s", line, err, want)
+		}
+	}
+}
+
+// TestTarget: --tls and the password in the environment must not reach a target that is named as in earlier versions.
+func TestTarget(t *testing.T) {
+	t.Setenv(PasswordVariable, "env")
+	for line, want := range map[string]bool{"--tls": false, "--tls --to redis://h": false, "--tls -p 7": true} {
+		e, err := parse(t, line).Target(transfer.Endpoint{Secure: true}, "NO_SUCH_VARIABLE")
+		if err != nil || e.Secure != want || (e.Password == "env") != want {
+			t.Errorf("%q: %+v, %v", line, e, err)
+		}
+	}
+}
+
+// TestConnectIsCanceled: Connect must not outlast its context if the server, here at a Unix socket, does not answer AUTH.
+func TestConnectIsCanceled(t *testing.T) {
+	t.Chdir(t.TempDir())
+	l, err := net.Listen("unix", "socket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() {
+		if conn, err := l.Accept(); err == nil {
+			defer conn.Close()
+			_, _ = conn.Read(make([]byte, 1))
+			cancel()
+			<-t.Context().Done()
+		}
+	}()
+	s, err := parse(t, "-s socket -a p").Server()
+	if err == nil {
+		_, err = s.Connect(ctx)
+	}
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
