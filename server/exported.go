@@ -8,7 +8,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/topology"
@@ -135,10 +134,6 @@ func MigrationOf(s *Server) MigrationFigures {
 func (s *Server) ShowLoad(m *meter.Meter) (hide func()) {
 	return s.longWork.ShowLoad(m)
 }
-
-// ShowWait says why the node cannot join its cluster yet, or with "" that it waits no more. Errors, CheckReady and INFO show the reason
-// to all clients, also to those without a password.
-func (s *Server) ShowWait(reason string) { s.node.Start.SetWaitReason(errs.OneLine(reason)) }
 
 // ShowReceive is like ShowLoad, for a snapshot that the leader sends and the fields master_sync_*.
 func (s *Server) ShowReceive(m *meter.Meter) (hide func()) {

@@ -48,6 +48,9 @@ type Options struct {
 	ConfigFile string
 	// Supervisor is process_supervised in INFO, such as "systemd"; empty if there is none.
 	Supervisor string
+	// WaitReason, if not nil, says in one line why the node cannot join its cluster yet, or returns "". Any goroutine may call it. Errors,
+	// CheckReady and INFO show the reason, also to clients without a password.
+	WaitReason func() string
 	// Shutdown is called for the command SHUTDOWN. save asks for a snapshot first, and now to stop without waiting for another
 	// leader. It makes the process exit, but returns at once. An error is the reply to the client.
 	Shutdown func(save bool, now bool) error
@@ -178,6 +181,7 @@ func (s *Server) applyConfig() error {
 		return err
 	}
 	s.limits.update()
+	s.node.Start.WhyWaiting = s.options.WaitReason
 	return s.loadConfiguredAccess()
 }
 

@@ -87,7 +87,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))
 	c.JoinSettings, c.CheckJoinSettings = joinSettings(o.Config), in.checkJoinSettings
 	c.Fatal = in.end
-	c.OnWait = in.showWait
+	c.OnWait = in.wait.Set
 	c.Stopping = func() bool { return in.ctx.Err() != nil }
 	c.WallClock = o.WallClock
 	c.OnBound = func(string) {
@@ -98,11 +98,6 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.OnCommit = func(took time.Duration, _, _ int) { server.ConsoleOf(in.server).NoteCommit(took) }
 	in.http.Metrics.Observe(&c)
 	return c
-}
-
-// showWait tells clients why the node waits for other nodes; see cluster.Options.OnWait.
-func (in *instance) showWait(what string, cause error) {
-	in.server.ShowWait(joining.Reason(what, cause))
 }
 
 // reportFailures returns a function that calls find, and passes its errors to onWaiting. Both may be nil.

@@ -92,7 +92,7 @@ func (in *instance) awaitMaster(ctx context.Context, m *member) {
 	if !hasMaster(o) || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
 		return
 	}
-	defer in.showWait("", nil)
+	defer in.wait.Set("", nil)
 	last, logged := "", time.Time{}
 	for isAlone(m.Node) {
 		if held := contents(in.machine); held != "" {
@@ -112,7 +112,7 @@ func (in *instance) awaitMaster(ctx context.Context, m *member) {
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
 				"error", resp.OneLine(err.Error()))
 		}
-		in.showWait("the node cannot join its cluster", err)
+		in.wait.Set("the node cannot join its cluster", err)
 		select {
 		case <-ctx.Done():
 			return

@@ -19,6 +19,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/node/internal/httpport"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
@@ -42,6 +43,7 @@ type instance struct {
 	ready   atomic.Bool   // the node has caught up, and serves all commands
 	dialed  atomic.Uint32 // counts the calls of dial
 	invited sync.Map      // IDs of the clusters whose node this one is asking to join; see invite
+	wait    joining.Wait  // why the node cannot join
 }
 
 // run runs the instance until it is asked to stop, or fails.
@@ -117,6 +119,7 @@ func (in *instance) build(events *event.Journal) (err error) {
 		RunID:         randomHex(20),
 		ConfigFile:    o.ConfigFile,
 		Supervisor:    given.Process.Supervisor,
+		WaitReason:    in.wait.Reason,
 		SharedProcess: !given.Process.Exclusive,
 		Shutdown: func(save, now bool) error {
 			in.end(&shutdownRequest{why: "a client sent SHUTDOWN", save: save, now: now})

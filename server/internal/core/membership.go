@@ -16,17 +16,14 @@ type Start struct {
 	ConfiguredAccess  *fsm.Access      // the users of the configuration; see Node.Access
 	ConfiguredRenames *command.Renames // its lines of rename-command; see Node.Renames
 	CaughtUp          chan struct{}    // closed after Node.Ready is set
+	WhyWaiting        func() string    // see WaitReason; may be nil
 	attached          atomic.Pointer[attachment]
-	waitReason        atomic.Pointer[string]
 }
-
-// SetWaitReason sets the result of WaitReason.
-func (s *Start) SetWaitReason(reason string) { s.waitReason.Store(&reason) }
 
 // WaitReason says in one line why the node cannot join its cluster yet. It is empty unless the node waits for other nodes.
 func (s *Start) WaitReason() string {
-	if reason := s.waitReason.Load(); reason != nil {
-		return *reason
+	if s.WhyWaiting != nil {
+		return s.WhyWaiting()
 	}
 	return ""
 }

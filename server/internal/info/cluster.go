@@ -140,7 +140,6 @@ func raftFields() []field {
 		{"raft_node_id", func(v *view) string { return status(v).NodeID }},
 		{"raft_cluster_id", func(v *view) string { return status(v).ClusterID }},
 		{"raft_joined", func(v *view) string { return yesNo(v.replication.known) }},
-		{"raft_wait_reason", func(v *view) string { return v.reporter.Node.Start.WaitReason() }},
 		{"raft_state", func(v *view) string { return status(v).State }},
 		{"raft_voter", func(v *view) string { return yesNo(status(v).Voter) }},
 		{"raft_leader_id", func(v *view) string { return status(v).LeaderID }},
@@ -162,6 +161,7 @@ func raftFields() []field {
 		{"raft_feature_level", func(v *view) string { level, _ := v.reporter.Node.Machine.FeatureLevels(); return decimalOf(level) }},
 		{"raft_digest_index", func(v *view) string { index, _ := v.reporter.Node.Machine.Digest(); return decimalOf(index) }},
 		{"raft_digest", func(v *view) string { _, hex := v.reporter.Node.Machine.Digest(); return hex }},
+		{"raft_wait_reason", func(v *view) string { return v.reporter.Node.Start.WaitReason() }},
 	}
 }
 

@@ -264,8 +264,9 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/console/internal/prompt": {"cmd/redraft/observe", "fsm/command"},
 		"server/node/internal/httpport": {setup, "cmd/redraft/console", "cmd/redraft/metrics", "server", "server/config", "server/listen",
 			"server/resp"},
-		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/join", "cluster/link", "server/config", "server/resp/client"},
-		"server/node/nodetest":         {"fsm/redistest", "server/config", "server/node"},
+		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/join", "cluster/link", "server/config",
+			"server/resp/client"},
+		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 

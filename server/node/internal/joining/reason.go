@@ -4,22 +4,35 @@ import (
 	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Reason turns the arguments of cluster.Options.OnWait into one line for clients. Anybody may read it without a password, so it takes
-// no text from cause, which has addresses and the replies of other servers.
-func Reason(what string, cause error) string {
+// Wait keeps the reason why a node waits for other nodes. The zero value has none. Any goroutine may call its methods.
+type Wait struct{ reason atomic.Pointer[string] }
+
+// Set implements cluster.Options.OnWait. Anybody may read the reason without a password, so it takes no text from cause, which has
+// addresses and the replies of other servers.
+func (w *Wait) Set(what string, cause error) {
 	if what == "" {
-		return ""
+		w.reason.Store(nil)
+		return
 	}
 	if kind := describeCause(cause); kind != "" {
 		what += ": " + kind
 	}
-	return what + "; its log has the details"
+	w.reason.Store(new(what + "; its log has the details"))
+}
+
+// Reason returns the reason as one line, or "".
+func (w *Wait) Reason() string {
+	if reason := w.reason.Load(); reason != nil {
+		return *reason
+	}
+	return ""
 }
 
 // describeCause names the kind of a failure, or returns "". If several nodes were asked, a mistake in the setup wins over a node that is
