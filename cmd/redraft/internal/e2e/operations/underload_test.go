@@ -81,12 +81,14 @@ func startLoadedCluster(t *harness.T, program string) *loadedCluster {
 		c.nodes = append(c.nodes, &harness.Node{T: t, Name: h.addr, Addr: h.addr + ":6379", On: loggedIn{h.machine}})
 	}
 	pageSteps(t, "docs/tutorial.md", "1.")[0].runOn(t, c.hosts)
-	for _, s := range pageSteps(t, "docs/tutorial.md", "2.", "3.", "4.") {
+	for _, h := range c.hosts[:3] {
+		h.must("install " + program + " /usr/local/bin/redraft")
+	}
+	for _, s := range pageSteps(t, "docs/tutorial.md", "2.", "3.") {
 		s.runOn(t, c.hosts[:3])
 	}
 	for _, h := range c.hosts[:3] {
-		h.must("install " + program + " /usr/local/bin/redraft; systemctl restart redraft@6379; sudo make install")
-		h.must("redraft status -a PASSWORD --wait 1m")
+		h.must("systemctl restart redraft@6379; sudo make install; redraft status -a PASSWORD --wait 1m")
 	}
 	c.writers = harness.StartWriters(c.nodes, 3)
 	c.writers.Await(t, 1000)
