@@ -103,6 +103,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.slow.begin(l.Index, began)
 	applied := a.machine.Apply(l.Index, l.Term, head.Timestamp, head.Seed, items, a.sinks(b, &head, len(items)))
 	a.slow.end()
+	a.group.undo.applied(l.Index, head.Timestamp)
 	now := time.Now()
 	a.sinceSnapshot.nanos.Add(int64(now.Sub(began)))
 	clear(a.items)

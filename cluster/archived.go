@@ -79,12 +79,44 @@ func archivedEntry(e *raft.Log) archive.Entry {
 
 func (l appliedLog) Skipped() []string { return l.group.machine.Skipped() }
 
+// Confirm returns the group's present time in ms since the epoch, and an index that covers all that was acknowledged until then.
+func (l appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64, err error) {
+	g := l.group
+	timestamp = g.machine.Clock() + g.clockLag()
+	err = g.node.WaitLinearizable(ctx, g.number, false)
+	return g.progress.index(), timestamp, err
+}
+
 // Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
 type Archive interface {
 	// Archived returns the index of the last entry that the archive no longer needs from the log. It must not wait.
 	Archived() uint64
 	// Flush copies the applied entries now. It returns when they are in the archive, when that has failed, or when ctx ends.
 	Flush(ctx context.Context)
+}
+
+// GroupArchive is the Archive of a data group.
+type GroupArchive interface {
+	Archive
+	// Close is called before the node gives up its copy of the group. It returns when the last entries are copied, or when ctx ends.
+	Close(ctx context.Context)
+}
+
+// openArchive gives a data group its archive, before its goroutines start.
+func (g *group) openArchive() {
+	if open := g.options.OpenArchive; open != nil && g.number != 0 {
+		g.options.Archive = open(g.number, appliedLog{g})
+	}
+}
+
+// closeArchive undoes openArchive.
+func (g *group) closeArchive() {
+	const timeout = 5 * time.Second
+	if a, ok := g.options.Archive.(GroupArchive); ok {
+		ctx, cancel := context.WithTimeout(g.ctx, timeout)
+		defer cancel()
+		a.Close(ctx)
+	}
 }
 
 const (

@@ -18,6 +18,7 @@
 //	storage      the log, term and vote, and snapshots on disk; and package datadir, the directory around them
 //	transport    the messages of Raft between nodes, and package link, their connections
 //	archive      the applied entries in files; archived.go has what it needs of a node
+//	undo.go      what a node keeps to go back to just before a flush; history.go, how another process reads that
 //	reporter.go  the log lines about elections and members; outages.go has those about silent nodes, and loads.go those about long work
 //	diskspace    what happens before the disks are full
 //

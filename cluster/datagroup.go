@@ -169,6 +169,7 @@ func (n *Node) closeGroup(number int, remove func() error) error {
 	defer n.hosted.end(number)
 	if g, err := n.group(number); err == nil {
 		n.hosted.remove(g)
+		g.closeArchive()
 		if err := g.stop(); err != nil {
 			g.log.Warn("the stores of a group that is dropped could not be closed", "error", err)
 		}

@@ -83,6 +83,7 @@ type group struct {
 	// The disk.
 	snapshotter *snapshotter
 	space       *spaceMonitor
+	undo        *groupUndo
 	committed   *committed.Storage // the stores as other nodes' messages see them
 }
 
@@ -111,6 +112,7 @@ func newGroup(base groupBase) *group {
 	g.reads = newReads(g)
 	g.lease = newLeaseHolder(g)
 	g.snapshotter = newSnapshotter(g)
+	g.undo = newGroupUndo(g)
 	g.skipper = &entrySkipper{group: g}
 	g.applier = &applier{group: g, machine: machine, slow: slowEntry{group: g}}
 	return g
@@ -125,6 +127,7 @@ func (g *group) start() {
 	g.spawn(g.proposer.Run)
 	g.spawn(g.snapshotter.run)
 	g.spawn(g.space.run)
+	g.spawn(func() { g.undo.Run(g.ctx) })
 	g.spawn(newHousekeeping(g).run)
 	if !g.options.leaseClockStops {
 		g.spawn(func() { g.lease.Run(g.ctx) })
@@ -227,6 +230,7 @@ func (g *group) stop() error {
 	g.goroutines.wait()
 	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
 	defer g.snapshotter.inProgress.Unlock()
+	g.undo.close()
 	return errors.Join(err, g.stores.close())
 }
 

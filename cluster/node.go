@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -34,6 +35,7 @@ type Node struct {
 	joiner          *join.Client
 	moved           movedNodes
 	clocks          *memberClocks
+	undo            *undo.Store
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
 
 	trailing atomic.Int64 // set by KeepLog
@@ -96,6 +98,7 @@ func newNode(o Options) (*Node, error) {
 	n.snapshotTurn = make(chan struct{}, 1)
 	n.hosted.init()
 	n.clocks = newMemberClocks(n)
+	n.undo = openUndo(n)
 	root := n.rootBase()
 	n.joiner = root.newJoiner(n.findMember(), time.Now())
 	return n, nil
@@ -166,6 +169,7 @@ func (n *Node) runGroup(base groupBase) error {
 	if err != nil {
 		return err
 	}
+	g.openArchive()
 	n.hosted.add(g)
 	g.start()
 	return nil

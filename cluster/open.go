@@ -91,12 +91,20 @@ func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
 		Log:           g.log,
 		Verify:        g.loads.verify,
-		OnNewest:      g.options.OnSnapshot,
+		OnNewest:      g.snapshotCompleted,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
 		SpaceShort:    g.space.isShort,
 		BugUseDamaged: bug == bugDamagedSnapshot,
 		BugKeepFailed: bug == bugFullDisks,
+	}
+}
+
+// snapshotCompleted is called with the file of the newest snapshot, before older snapshots and entries are removed.
+func (g *group) snapshotCompleted(path string) {
+	g.undo.snapshotCompleted()
+	if report := g.options.OnSnapshot; report != nil {
+		report(path)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -175,6 +176,11 @@ type Options struct {
 	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
 	// usual, while the disk has space. nil: there is no archive.
 	Archive Archive
+	// OpenArchive returns the archive of a data group that is being opened. Archive is only that of group 0. OpenArchive must not wait.
+	// nil: data groups have no archive.
+	OpenArchive func(group int, applied archive.Log) GroupArchive
+	// UndoLimits returns how much the node keeps to undo flushes; see FlushReporter. nil: it keeps nothing.
+	UndoLimits func() UndoLimits
 	// IsSpread reports whether data groups may have data. Then no group's time skips forward, since all groups must keep the same time.
 	// It must not block. nil: they have none.
 	IsSpread func() bool

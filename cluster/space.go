@@ -25,7 +25,7 @@ const (
 
 // spaceMonitor keeps a node's disk from getting full. Package diskspace has the calculations.
 //
-// As the spare space shrinks:
+// As the spare space shrinks, the node first removes what it keeps to undo flushes. Then:
 //
 //  1. A snapshot is taken as soon as the log since the last one takes more than the spare space (snapshotPays). Only the newest
 //     snapshot is kept then.
@@ -101,6 +101,7 @@ func (s *spaceMonitor) segmentBytes() int64 { return s.usage.Load().Segment }
 // or for the rest of the snapshot, as far as its size is known. The latter takes the room for the next segment, and is right all
 // the same: only a complete snapshot lets the log be truncated, which frees more than one segment.
 func (s *spaceMonitor) allowsSnapshot() bool {
+	s.group.node.undo.Release(s.isShortNow)
 	u := s.measure()
 	return u.Free > u.Segment*(1+u.OtherGroups) || u.Snapshot > 0 && u.Free > u.Snapshot+minFree
 }
@@ -114,6 +115,11 @@ func (s *spaceMonitor) minDisk(u *diskspace.Usage) int64 {
 // isShort reports whether there is so little space that snapshots are taken early.
 func (s *spaceMonitor) isShort() bool {
 	return s.usage.Load().Spare() < s.group.snapshotter.snapshotBytes()
+}
+
+// isShortNow is isShort after a new measurement.
+func (s *spaceMonitor) isShortNow() bool {
+	return s.measure().Spare() < s.group.snapshotter.snapshotBytes()
 }
 
 // snapshotPays reports whether a snapshot would free more than what is spare.
@@ -166,16 +172,20 @@ func (s *spaceMonitor) run() {
 
 // check measures the disk, frees space if it is short, updates the leader's limits, and wakes the proposals that wait.
 func (s *spaceMonitor) check(now time.Time) {
-	g, u := s.group, s.measure()
+	g := s.group
+	g.node.undo.Release(s.isShortNow)
+	u := s.measure()
 	if s.isShort() {
 		if err := g.snapshots.RemoveOld(g.lastSnapshotIndex()); err != nil {
 			g.log.Warn("an older snapshot cannot be removed", "error", err)
 		}
 		g.snapshotter.compactIfIdle()
+		g.node.undo.Release(s.isShortNow) // it may have links to what was just removed
 		u = s.measure()
 	}
 	s.updateLimits(now, u)
 	s.logStages(now, u)
 	g.snapshotter.notifyIfDue()
 	s.admission.Checked()
+	g.undo.tick(now, u.Total)
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -38,13 +39,15 @@ func databaseCommands() []*command.Spec {
 
 func dbsizeCommand(ctx *commandContext) { ctx.Out.Int(int64(ctx.DB.Len())) }
 
-func flushdbCommand(ctx *commandContext) { ctx.flush(ctx.DBNumber, ctx.DBNumber+1) }
+func flushdbCommand(ctx *commandContext) {
+	ctx.flush(fmt.Sprintf("FLUSHDB of database %d", ctx.DBNumber), ctx.DBNumber, ctx.DBNumber+1)
+}
 
-func flushallCommand(ctx *commandContext) { ctx.flush(0, len(ctx.state.Databases)) }
+func flushallCommand(ctx *commandContext) { ctx.flush(CommandFlushAll, 0, len(ctx.state.Databases)) }
 
 // flush deletes all keys of the databases from from to to, which is excluded. The garbage collector frees their memory
-// later.
-func (ctx *commandContext) flush(from, to int) {
+// later. name is for Flush.Command.
+func (ctx *commandContext) flush(name string, from, to int) {
 	wanted, named := slots.All(), ctx.partial && !ctx.Scripted && len(ctx.Args) > 1
 	var err error
 	if last := len(ctx.Args) - 1; named {
@@ -64,12 +67,17 @@ func (ctx *commandContext) flush(from, to int) {
 		ctx.spendAwaited()
 	}
 	done, keeps := wanted.Intersect(st.ownership.Owned), from == 0 && st.keysIn(st.ownership.Owned.Minus(wanted)) > 0
+	note, before := Flush{Command: name, Part: from == 0 && (st.Guarded || named)}, st.keys()
 	if keeps {
 		done, from = ctx.flushSlots(wanted), 1
 	} else if from == 0 && st.Guarded {
 		ctx.machine.changeOwnership(func(o *Ownership) { o.Flush() }) // in the stage Given the command was refused
 	}
 	ctx.Result.Changes += ctx.machine.flushDatabases(from, to)
+	if note.Keys = before - st.keys(); note.Part {
+		note.Slots = done
+	}
+	ctx.machine.flushed.add(note)
 	if keeps {
 		ctx.Result.Changes = 0 // so that replicas get the changes instead of the command
 	} else if ctx.Result.Changes == 0 {
@@ -135,6 +143,9 @@ func swapdbCommand(ctx *commandContext) {
 	}
 	ctx.spendAwaited()
 	ctx.machine.swapDatabases(int(a), int(b))
+	if dbs := ctx.state.Databases; a != b {
+		ctx.machine.flushed.add(Flush{Command: fmt.Sprintf("SWAPDB %d %d", a, b), Keys: uint64(dbs[a].Len() + dbs[b].Len())})
+	}
 	ctx.Result.Changes++
 	ctx.Out.Status("OK")
 }

@@ -210,7 +210,7 @@ func (l *Loader) readAux(name string, value []byte) error {
 	case name == auxOwnership:
 		o, err := ownership.Decode(value)
 		if err == nil && o.Owned != slots.All() {
-			err = errors.New("the snapshot is that of one group of a spread cluster, and has only a part of the data")
+			err = errors.New("the snapshot is that of one group of a spread cluster, or an incomplete export, and has only a part of the data")
 		}
 		return err
 	case name == auxLevel:

@@ -57,6 +57,7 @@ type Machine struct {
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
 	pipeline pipeline        // see pipeline.go
+	flushed  flushNote       // see flushed.go
 	author   *logitem.Origin // the client whose command runs, nil if the tracker need not know
 
 	// Hooks and clients of this node. They are not replicated.
@@ -148,6 +149,17 @@ func NewDataMachine(group int) *Machine {
 	return m
 }
 
+// NewSibling returns an empty machine for a group, whose scripts can call the same commands as those of m.
+func (m *Machine) NewSibling(group int) (sibling *Machine) {
+	if group == 0 {
+		sibling = New()
+	} else {
+		sibling = NewDataMachine(group)
+	}
+	sibling.SetCommandTable(m.callable)
+	return sibling
+}
+
 // SetCommandTable sets the table of all commands that clients can send, including those of the server. Scripts find the commands
 // that they call in it. It must be the same on all nodes, and be set before anything is applied.
 func (m *Machine) SetCommandTable(table *command.Table) { m.callable = table }
@@ -209,7 +221,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.worked, m.watchers.Budget = 0, watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
-	m.timing.stale = true
+	m.timing.stale, m.flushed = true, flushNote{}
 	applied = len(items)
 	for i, item := range items {
 		overBudget := m.pipeline.next()
@@ -229,6 +241,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		item, m.growth = unwrapGrowth(item)
 		item, m.shortage = unwrapShortage(item)
+		m.flushed.running = i
 		m.timing.start(out)
 		budget := m.state.itemWork()
 		m.writer.Budget = budget

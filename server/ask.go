@@ -45,6 +45,9 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return nil, s.families.members.AnswerRemove(ctx, string(rest))
 		case admin.AskMembers:
 			return s.families.members.Answer(ctx, rest)
+		case core.AskLogFlush:
+			s.node.LogFlush(string(rest))
+			return nil, nil
 		case info.AskKeys:
 			return s.families.info.AnswerKeys(string(rest))
 		case info.AskHistory:

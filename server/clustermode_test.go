@@ -160,11 +160,14 @@ func TestClusterModeAtFollower(t *testing.T) {
 }
 
 // The subcommands of CLUSTER must not spread a cluster that RAFT SPREAD would refuse to.
-func TestClusterToolsKeepTheArchiveComplete(t *testing.T) {
+func TestClusterToolsCheckBeforeSpreading(t *testing.T) {
 	t.Parallel()
-	leader, _ := startUsualShard(t, "archive-dir", t.TempDir())
+	leader, _ := startUsualShard(t)
+	if _, err := leader.cluster.Propose(t.Context(), 0, [][]byte{fsm.FollowSource("127.0.0.1:1")}, nil); err != nil {
+		t.Fatal(err)
+	}
 	leader.dial().expect("cluster setslot 0 migrating "+topology.Node{ID: "n2"}.Name(),
-		"-ERR a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
+		"-ERR the cluster cannot be spread while it follows a Redis server: finish with REPLICAOF NO ONE first")
 	if leader.cluster.m.ClusterMap().IsSpread() {
 		t.Error("the cluster is spread")
 	}

@@ -22,11 +22,14 @@ const (
 	Membership Kind = "membership" // a node was added or removed, or its vote or address has changed
 	Snapshot   Kind = "snapshot"   // a snapshot was taken, loaded, sent or installed
 	Recovery   Kind = "recovery"   // a node has lost data, or is back after that
+	Flush      Kind = "flush"      // databases were emptied or swapped, or that can no longer be undone
 )
 
 const (
 	key  = "event" // of the attribute
 	kept = 100     // events in a Journal
+	// keptFlushes is how many of them may be flushes. Clients can cause any number of these, which must not displace the others.
+	keptFlushes = 40
 )
 
 // Attr returns the attribute that makes a line an event. It has to be given with the line itself, not with slog.Logger.With. The
@@ -75,7 +78,15 @@ func (j *Journal) Each(f func(number uint64, at time.Time, kind, text string)) {
 func (j *Journal) add(at time.Time, kind, text string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if len(j.records) == kept {
+	var flushes []int
+	for i, r := range j.records {
+		if r.kind == string(Flush) {
+			flushes = append(flushes, i)
+		}
+	}
+	if kind == string(Flush) && len(flushes) == keptFlushes {
+		j.records = slices.Delete(j.records, flushes[0], flushes[0]+1)
+	} else if len(j.records) == kept {
 		j.records = slices.Delete(j.records, 0, 1)
 	}
 	j.records = append(j.records, record{j.count, at, kind, text})

@@ -26,6 +26,7 @@ func subcommands() []cli.Command {
 		backupCommand(),
 		restoreCommand(),
 		checkCommand(),
+		exportCommand(),
 		importCommand(),
 		compareCommand(),
 

@@ -22,6 +22,10 @@ func backupParameters() []*parameter.Spec {
 			Help: "directory to which this node writes the entries that it has applied, for point-in-time recovery; empty for none"},
 		{Name: "archive-keep", Kind: parameter.Int, Default: "7", Max: 36500, Usage: "days",
 			Help: "how far back the archive reaches at least; older files are deleted; 0 to delete nothing"},
+		{Name: "undo-keep", Kind: parameter.Int, Default: "24", Max: 876000, Usage: "hours",
+			Help: "how long this node keeps the files that undo a FLUSHALL, FLUSHDB or SWAPDB; 0 to keep none"},
+		{Name: "undo-disk-percent", Kind: parameter.Int, Default: "25", Max: 100, Usage: "percent",
+			Help: "share of the disk that the files for undo may take; beyond it, and when the disk is short, the oldest are deleted"},
 	}
 }
 

@@ -100,7 +100,7 @@ type Config struct {
 	NodeID          string
 	Incarnation     uint64 // new at each start, and not 0
 	ReadOnlyReplica bool   // the node was started as one
-	Archives        bool   // the node has an archive-dir
+	Archives        bool   // Deprecated: it has no effect, because a spread cluster has an archive too.
 	MaxItem         int    // bytes of an item; a longer one goes in parts
 	Cluster         Cluster
 	Root            *fsm.Machine // the machine of group 0

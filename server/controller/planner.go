@@ -106,7 +106,6 @@ func hostedBy(m *clustermap.Map, id string) (numbers []int) {
 
 var (
 	errLevel     = fmt.Errorf("the cluster needs feature level %d to be spread: upgrade all nodes first", fsm.LevelGroups)
-	errArchive   = errors.New("a spread cluster has no point-in-time recovery: restart the nodes without archive-dir first")
 	errFollowing = errors.New("the cluster cannot be spread while it follows a Redis server: finish with REPLICAOF NO ONE first")
 )
 
@@ -117,8 +116,6 @@ func (c *Controller) CheckSpread() error {
 		return errLevel
 	case c.Root.Source().Following():
 		return errFollowing
-	case c.Archives && !c.Map().IsSpread():
-		return errArchive
 	case len(unknown) > 0:
 		return fmt.Errorf("this node has copies of groups %v, which the cluster map has never had: see its log", unknown)
 	}

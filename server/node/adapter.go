@@ -30,6 +30,8 @@ var (
 	_ server.Cluster   = (*member)(nil)
 	_ server.Poller    = (*member)(nil)
 	_ core.DataLimiter = (*member)(nil)
+
+	_ cluster.FlushReporter = (*fsm.Machine)(nil)
 )
 
 func newMember(n *cluster.Node) *member {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
@@ -22,6 +23,7 @@ const archiveTimeout = 5 * time.Second
 type nodeBackups struct {
 	*backup.Service
 	dump *backup.Dump
+	node *atomic.Pointer[cluster.Node] // nil until start
 }
 
 var _ server.Backups = nodeBackups{}
@@ -48,7 +50,13 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.S
 		Fatal: fatal,
 		Log:   log,
 	})
-	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)}
+	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log), new(atomic.Pointer[cluster.Node])}
+}
+
+// start begins the work for a node whose stores are open.
+func (b nodeBackups) start(n *cluster.Node) error {
+	b.node.Store(n)
+	return b.Start(n)
 }
 
 // scheduleWarnings returns a warning if the configuration sets a schedule for backups, but no directory.
@@ -63,13 +71,17 @@ func scheduleWarnings(c *config.Config) []string {
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
 	if c.Get("archive-dir") != "" {
-		o.Archive = b.Service
+		o.Archive, o.OpenArchive = b.Service, b.OpenArchive
 	}
 }
 
 // Status implements server.Backups.
 func (b nodeBackups) Status() server.BackupStatus {
 	s := b.Service.Status()
+	var undo cluster.UndoStatus
+	if n := b.node.Load(); n != nil {
+		undo = n.UndoStatus()
+	}
 	return server.BackupStatus{
 		DumpFile:      b.dump.State(),
 		BackupRunning: s.Backups.Running,
@@ -79,14 +91,13 @@ func (b nodeBackups) Status() server.BackupStatus {
 		ArchiveGaps:   s.Archive.Gaps,
 		LastBase:      s.Bases.Newest,
 		ArchiveErr:    errors.Join(s.Archive.Err, s.Bases.Err),
+		UndoFlushes:   undo.Flushes,
+		UndoBytes:     undo.Bytes,
 	}
 }
 
 // NoteSpread implements server.Backups.
-func (b nodeBackups) NoteSpread() {
-	b.dump.Withdraw()
-	b.WarnOfArchive()
-}
+func (b nodeBackups) NoteSpread() { b.dump.Withdraw() }
 
 // close archives the last entries.
 func (b nodeBackups) close(log *slog.Logger) error {

@@ -71,7 +71,10 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 		InitialItems:     func() [][]byte { return firstdata.Items(c, srv) },
 		IsSpread:         func() bool { return machine.ClusterMap().IsSpread() },
 		Contents:         func() string { return contents(machine) },
-		Log:              log,
+		UndoLimits: func() cluster.UndoLimits {
+			return cluster.UndoLimits{Age: time.Duration(c.Int("undo-keep")) * time.Hour, Percent: c.Int("undo-disk-percent")}
+		},
+		Log: log,
 	}
 }
 

@@ -166,7 +166,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 		return err
 	}
 	gates.awaitsMaster.Store(false)
-	if err := in.backups.Start(in.node); err != nil {
+	if err := in.backups.start(in.node); err != nil {
 		return err
 	}
 	in.server.Attach(member)

@@ -59,6 +59,9 @@ func (f *Offline) Close() { _ = closeServer(f.cluster.Log, f.server) } // withou
 // Machine returns the state of group 0. It is empty until Recover or Create fills it.
 func (f *Offline) Machine() *fsm.Machine { return f.machine }
 
+// NewMachine returns another, empty machine, to which the entries of a group can be applied.
+func (f *Offline) NewMachine(group int) *fsm.Machine { return f.machine.NewSibling(group) }
+
 // Survey finds out how much this node and the other members have left. It changes nothing.
 func (f *Offline) Survey(ctx context.Context) (*cluster.Survey, error) {
 	survey, err := cluster.TakeSurvey(ctx, f.cluster)

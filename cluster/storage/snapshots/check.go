@@ -114,6 +114,21 @@ func LinkNewest(from, to string) (index, term uint64, err error) {
 	return 0, 0, nil
 }
 
+// StateFile is the file of a snapshot that has the state of the machine after an entry. It never changes.
+type StateFile struct {
+	Path  string // within the directory of the group
+	Index uint64
+}
+
+// StateFiles lists the complete snapshots of the group in dir, the newest first. It does not read them.
+func StateFiles(dir string) (files []StateFile, err error) {
+	all, err := list(dir)
+	for _, s := range all {
+		files = append(files, StateFile{filepath.Join(Dir, s.name, stateFile), s.index})
+	}
+	return files, err
+}
+
 // Members returns the membership in the newest snapshot of the group in dir whose meta.json can be read, nil if there is none.
 func Members(dir string) []raft.Server {
 	all, _ := list(dir) // what cannot be read says nothing

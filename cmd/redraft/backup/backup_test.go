@@ -70,7 +70,7 @@ func TestWrite(t *testing.T) {
 	dir := t.TempDir()
 	path, first := filepath.Join(dir, "b.rdb"), testBackup(t, "c1", 5)
 	info, err := Write(path, bytes.NewReader(first))
-	if want := (Info{path, "c1", 5, time.UnixMilli(5000).UTC(), int64(len(first)), 0}); err != nil || info != want {
+	if want := (Info{path, "c1", 5, time.UnixMilli(5000).UTC(), int64(len(first)), 0, false}); err != nil || info != want {
 		t.Fatalf("wrote %+v, want %+v; error %v", info, want, err)
 	}
 	if about, err := os.Stat(path); err != nil || about.Mode().Perm() != 0o600 {
@@ -185,7 +185,7 @@ func newTestService(t *testing.T, dir string, n *testNode) *Service {
 		KeepArchive:     func() time.Duration { return 48 * time.Hour }})
 	must(t, s.Start(n))
 	s.backups.init(s, "backup", dir, n)
-	s.bases.init(s, "base", dir, n)
+	s.archives[0] = newGroupArchive(s, dir, 0, n)
 	return s
 }
 
@@ -211,8 +211,8 @@ func TestNoBackupOfAPart(t *testing.T) {
 	if wantIndexes(t, &s.backups); !errors.Is(s.Status().Backups.Err, n.part) {
 		t.Errorf("the status is %+v", s.Status())
 	}
-	s.maintainArchive(now, archive.Status{First: 1}, n)
-	wantIndexes(t, &s.bases, 5)
+	s.archives[0].maintain(now, archive.Status{First: 1})
+	wantIndexes(t, &s.archives[0].bases, 5)
 }
 
 func TestSchedule(t *testing.T) {
@@ -260,8 +260,8 @@ func TestBases(t *testing.T) {
 	at := func(hours time.Duration, first, last uint64, want ...uint64) {
 		t.Helper()
 		n.index = last
-		s.maintainArchive(start.Add(hours*time.Hour), archive.Status{First: first, Last: last}, n)
-		wantIndexes(t, &s.bases, want...)
+		s.archives[0].maintain(start.Add(hours*time.Hour), archive.Status{First: first, Last: last})
+		wantIndexes(t, &s.archives[0].bases, want...)
 	}
 	at(0, 1, 10, 10)
 	at(1, 11, 20, 10)     // the entries follow the base
@@ -273,7 +273,7 @@ func TestBases(t *testing.T) {
 	at(49, 25, 60, 10, 30, 50) // the base of hour 0 is needed for hour 1
 	at(50, 25, 50, 30, 50)
 
-	all, err := s.bases.list(false)
+	all, err := s.archives[0].bases.list(false)
 	must(t, err)
 	must(t, os.Truncate(all[1].Path, int64(len(testBackup(t, "c1", 50))-1)))
 	at(80, 25, 50, 30, 50) // a damaged base replaces nothing
@@ -284,19 +284,19 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
 	for n.index = 1; n.index <= 2; n.index++ {
-		must(t, s.bases.write(start, s.openBase))
+		must(t, s.archives[0].bases.write(start, s.archives[0].openBase))
 	}
-	s.maintainArchive(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")}, n)
-	wantIndexes(t, &s.bases, 2)
+	s.archives[0].maintain(start.Add(100*time.Hour), archive.Status{Err: errors.New("the disk is full")})
+	wantIndexes(t, &s.archives[0].bases, 2)
 }
 
 // TestBaseAfterLostArchive: an archive that begins again, because its files are gone, needs a base at once.
 func TestBaseAfterLostArchive(t *testing.T) {
 	dir, n, start := t.TempDir(), &testNode{id: "a", index: 10}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
-	s.maintainArchive(start, archive.Status{First: 5, Last: 10}, n)
+	s.archives[0].maintain(start, archive.Status{First: 5, Last: 10})
 	must(t, os.RemoveAll(dir))
 	n.index = 20
-	s.maintainArchive(start.Add(time.Second), archive.Status{First: 5, Last: 20}, n)
-	wantIndexes(t, &s.bases, 20)
+	s.archives[0].maintain(start.Add(time.Second), archive.Status{First: 5, Last: 20})
+	wantIndexes(t, &s.archives[0].bases, 20)
 }

@@ -9,7 +9,10 @@
 //	dump.go     dump.rdb in the data directory
 //	service.go  what a node does by itself: it runs the archive, and reports how that and the backups go
 //	series.go   backups on a schedule, and the bases of the archive; which of them are deleted
-//	restore.go  point-in-time recovery
+//	archives.go the archive of each group; reach.go, the proof that an idle group's archive lacks nothing
+//	catalog.go  finds backups, archives and the files of nodes; entries.go reads their entries, and flushes.go lists their flushes
+//	restore.go  brings the machine of one group to a point in time
+//	rebuild.go  does that for all groups; state.go writes the result to one file
 package backup
 
 import (
@@ -34,6 +37,7 @@ const (
 	auxIndex   = "redraft-index"
 	auxClock   = "redraft-clock"
 	auxGroups  = "redraft-groups"
+	auxExport  = "redraft-export"
 
 	auxOwnership = "redraft-ownership"
 )
@@ -43,7 +47,7 @@ const (
 	headerBytes   = 9
 	checksumBytes = 8
 	// infoBytes is how much of a backup's beginning is read for its Info.
-	infoBytes = 4 << 10
+	infoBytes = 64 << 10
 )
 
 var errNoBackup = errors.New("it is not a backup that redraft has written")
@@ -58,17 +62,22 @@ type Info struct {
 	// Groups is 0 unless the cluster was spread. Then it is the number of groups in the backup, Index is that of group 0, and Time is the
 	// latest of all groups.
 	Groups int
+
+	exported bool // by State.Export, so it may have only a part of a state
 }
 
 // ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error for all other files.
-func ReadInfo(path string) (Info, error) {
+func ReadInfo(path string) (Info, error) { return readInfo(path, "") }
+
+// readInfo is ReadInfo. With the id of a cluster, it also takes a snapshot, which names none.
+func readInfo(path, cluster string) (Info, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return Info{}, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	r := snapshot.NewReader(io.LimitReader(f, infoBytes), snapshot.Limits{String: infoBytes})
-	fields := map[string]string{}
+	fields := map[string]string{auxCluster: cluster}
 	for fields[auxClock] == "" { // it comes after the others
 		e, err := r.Next()
 		if unreadable := (*fs.PathError)(nil); errors.As(err, &unreadable) {
@@ -86,7 +95,8 @@ func ReadInfo(path string) (Info, error) {
 	}
 	groups, _ := strconv.Atoi(fields[auxGroups]) // 0 if it is missing
 	size, err := f.Seek(0, io.SeekEnd)
-	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC(), Size: size, Groups: groups}, err
+	return Info{Path: path, Cluster: fields[auxCluster], Index: index, Time: time.UnixMilli(clock).UTC(), Size: size, Groups: groups,
+		exported: fields[auxExport] != ""}, err
 }
 
 // labeled reads a snapshot as a backup: with the field auxCluster after the header, and with a new checksum.

@@ -6,150 +6,25 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"maps"
 	"math"
 	"os"
-	"path/filepath"
-	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
-	"github.com/redraftdb/redraft/cluster/archive"
 )
 
 // TimeLayout is how the time of an entry is shown. time.RFC3339 parses it.
 const TimeLayout = "2006-01-02T15:04:05.000Z07:00"
 
-// A Catalog lists the backups and the archives of one cluster.
-type Catalog struct {
-	Cluster string
-	bases   []Info   // the newest first
-	dirs    []string // that have files of the archive
-	damaged []error  // of files whose beginning cannot be read, so that they may belong to any cluster
-}
-
-// Find looks for backups and archives. Each path is a backup, or a directory that is searched with all that is below it. If the files
-// are of several clusters, id has to name one; otherwise it may be empty.
-func Find(paths []string, id string) (*Catalog, error) {
-	found := &finder{catalogs: map[string]*Catalog{}}
-	for _, path := range paths {
-		path, err := filepath.EvalSymlinks(path)
-		if err == nil {
-			err = filepath.WalkDir(path, func(file string, d fs.DirEntry, err error) error {
-				if err == nil && d.IsDir() && d.Name() == "lost+found" { // at the top of a file system; only root can read it
-					return fs.SkipDir
-				}
-				if err != nil || d.IsDir() {
-					return err
-				}
-				return found.add(file, file == path)
-			})
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	ids := slices.Sorted(maps.Keys(found.catalogs))
-	if id == "" && len(ids) == 1 {
-		id = ids[0]
-	}
-	switch c := found.catalogs[id]; {
-	case c != nil:
-		c.damaged = found.damaged
-		slices.SortStableFunc(c.bases, func(a, b Info) int { return cmp.Or(cmp.Compare(b.Index, a.Index), b.Time.Compare(a.Time)) })
-		return c, nil
-	case len(ids) == 0 && len(found.damaged) > 0:
-		return nil, fmt.Errorf("all backups and archives are damaged, for example %w", found.damaged[0])
-	case len(ids) == 0:
-		return nil, fmt.Errorf("there is no backup and no archive in %s", strings.Join(paths, ", "))
-	}
-	for i, id := range ids {
-		ids[i] = found.catalogs[id].describe()
-	}
-	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
-}
-
-// IsArchiveFile reports whether path has the name of a file with entries of an archive.
-func IsArchiveFile(path string) bool {
-	_, ok := archive.ParseName(path)
-	return ok
-}
-
-// finder collects the files that Find comes across.
-type finder struct {
-	catalogs map[string]*Catalog // by the id of the cluster
-	damaged  []error             // see Catalog
-}
-
-func (f *finder) of(id string) *Catalog {
-	if f.catalogs[id] == nil {
-		f.catalogs[id] = &Catalog{Cluster: id}
-	}
-	return f.catalogs[id]
-}
-
-// addEntries records a file of an archive.
-func (f *finder) addEntries(file archive.File) error {
-	h, err := file.Header()
-	if errors.Is(err, fs.ErrPermission) {
-		return err
-	}
-	if err == nil {
-		if c, dir := f.of(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
-			c.dirs = append(c.dirs, dir)
-		}
-	} else if file.Last != 0 { // a partial file may be empty or renamed; the archive's Reader reports its damage
-		f.noteDamage(err)
-	}
-	return nil
-}
-
-// noteDamage records the error of a file, unless a running node has deleted that.
-func (f *finder) noteDamage(err error) {
-	if !errors.Is(err, fs.ErrNotExist) {
-		f.damaged = append(f.damaged, err)
-	}
-}
-
-// add records a file. If the user has named it, it has to be a backup.
-func (f *finder) add(path string, named bool) error {
-	if file, ok := archive.ParseName(path); ok && !named {
-		return f.addEntries(file)
-	}
-	if !named && !strings.HasSuffix(path, ".rdb") {
-		return nil
-	}
-	info, err := ReadInfo(path)
-	if err == nil {
-		c := f.of(info.Cluster)
-		c.bases = append(c.bases, info)
-	} else if named && errors.Is(err, errNoBackup) {
-		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
-	} else if named || errors.Is(err, fs.ErrPermission) {
-		return err
-	} else if kind, _, _ := strings.Cut(filepath.Base(path), "-"); kind == kindBackup || kind == kindBase {
-		f.noteDamage(err)
-	}
-	return nil
-}
-
-// describe returns the id, and what helps to tell the cluster from others.
-func (c *Catalog) describe() string {
-	if len(c.bases) == 0 {
-		return c.Cluster + " (no backups)"
-	}
-	byTime := func(a, b Info) int { return a.Time.Compare(b.Time) }
-	return fmt.Sprintf("%s (backups from %s to %s)", c.Cluster,
-		slices.MinFunc(c.bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(c.bases, byTime).Time.Format(TimeLayout))
-}
-
-// Target says which state is wanted. At most one field is set. The zero value is the latest state that the catalog has.
+// Target says which state is wanted. At most one of Index and Time is set. The zero value is the latest state that the catalog has.
 type Target struct {
 	Index uint64    // all entries up to this one
 	Time  time.Time // all entries with a timestamp up to this one
+	Group int       // whose log Index refers to
 }
+
+func (t Target) isLatest() bool { return t.Index == 0 && t.Time.IsZero() }
 
 // limits returns the highest index and timestamp that are wanted.
 func (t Target) limits() (index uint64, timestamp int64) {
@@ -159,7 +34,7 @@ func (t Target) limits() (index uint64, timestamp int64) {
 	return math.MaxUint64, t.Time.UnixMilli()
 }
 
-// Replay brings a Machine to the state of a target.
+// Replay brings the Machine of one group to the state of a target. Target.Group says which group that is.
 type Replay struct {
 	Catalog *Catalog
 	Target  Target
@@ -172,6 +47,8 @@ type Replay struct {
 	// Applied is called after each entry, and Warn for each damaged file.
 	Applied func(index uint64)
 	Warn    func(error)
+
+	flush *cluster.KeptFlush // if it is set, the entry at Target.Index is applied only up to this flush
 }
 
 // Result describes the state that Run has reached.
@@ -179,6 +56,9 @@ type Result struct {
 	Base  Info      // the zero value if the archive was applied from the first entry on
 	Index uint64    // of the last entry
 	Time  time.Time // its timestamp
+	Group int
+
+	reach int64 // up to this timestamp the group is known to have no further entry
 }
 
 // Run loads the newest undamaged base that is not after the target, and applies the entries from there up to the target. It returns
@@ -187,32 +67,46 @@ func (r *Replay) Run(ctx context.Context) (Result, error) {
 	for _, err := range r.Catalog.damaged {
 		r.Warn(err)
 	}
-	base := r.loadBase(ctx)
-	result := Result{Base: base, Index: base.Index}
-	if err := ctx.Err(); err != nil {
-		return result, err
+	return r.run(ctx)
+}
+
+// run is Run without the warnings about the catalog.
+func (r *Replay) run(ctx context.Context) (Result, error) {
+	files := r.Catalog.groups[r.Target.Group]
+	if files == nil {
+		return Result{}, errors.New("there are no files of this group")
 	}
-	entries, err := archive.NewReader(r.Catalog.Cluster, r.Catalog.dirs, base.Index+1, r.Warn)
+	entries := newGroupReader(files, r.Warn)
+	defer entries.close()
+	base := r.loadBase(ctx, entries.bases)
+	result := Result{Base: base, Index: base.Index, Group: r.Target.Group}
+	err := ctx.Err()
 	if err != nil {
 		return result, err
 	}
-	defer entries.Close()
 	if base.Groups > 0 && r.Target.Index != base.Index {
-		if _, err := entries.Next(); !errors.Is(err, io.EOF) || r.Target != (Target{}) {
+		if _, err := entries.read(base.Index + 1); !errors.Is(err, io.EOF) || !r.Target.isLatest() {
 			return result, fmt.Errorf("the cluster was spread, so no archive continues its backup %s: load that file with "+
-				"`redraft --restore FILE`. For a time at which the cluster was not spread, name only the archive with --from", base.Path)
+				"`redraft --restore FILE`, or name only archives with --from", base.Path)
 		}
 	}
 	result.Index, err = r.apply(ctx, entries, base.Index)
 	result.Time = time.UnixMilli(r.Machine.Clock()).UTC()
+	result.reach = max(r.Machine.Clock(), entries.reach(result.Index))
+	if _, wanted := r.Target.limits(); errors.Is(err, io.EOF) && wanted <= entries.reach(result.Index) {
+		err = nil
+	}
 	return result, r.explain(result, err)
 }
 
-// loadBase loads a base. It returns the zero value if there is none that fits.
-func (r *Replay) loadBase(ctx context.Context) Info {
+// loadBase loads one of the bases. It returns the zero value if there is none that fits.
+func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
 	index, timestamp := r.Target.limits()
-	for _, base := range r.Catalog.bases {
-		if base.Index > index || base.Time.UnixMilli() > timestamp {
+	if r.flush != nil {
+		index--
+	}
+	for _, base := range bases {
+		if base.Index > index || base.Time.UnixMilli() > timestamp || base.Groups > 0 && r.Catalog.hasLogsOfGroups() {
 			continue
 		}
 		err := r.load(ctx, base)
@@ -239,15 +133,23 @@ func (r *Replay) load(ctx context.Context, base Info) error {
 
 // apply applies the entries after the one at last, and returns the index of the last one that it has applied. It returns io.EOF if
 // the archive ends before the target is known to be reached.
-func (r *Replay) apply(ctx context.Context, entries *archive.Reader, last uint64) (uint64, error) {
+func (r *Replay) apply(ctx context.Context, entries *groupReader, last uint64) (uint64, error) {
 	index, timestamp := r.Target.limits()
-	skipped := slices.Concat(entries.Skipped(), r.Skip)
+	skipped, err := entries.skipped(last + 1)
+	if err != nil {
+		return last, err
+	}
+	skipped = append(skipped, r.Skip...)
+	machine := r.Machine
+	if r.flush != nil {
+		machine = beforeFlush{machine, r.flush}
+	}
 	for last < index && ctx.Err() == nil {
-		e, err := entries.Next()
+		e, err := entries.read(last + 1)
 		if err != nil {
 			return last, err
 		}
-		if late, err := cluster.ApplyArchived(r.Machine, e, skipped, timestamp); late || err != nil {
+		if late, err := cluster.ApplyArchived(machine, e, skipped, timestamp); late || err != nil {
 			return last, err
 		}
 		last = e.Index
@@ -264,18 +166,31 @@ func (r *Replay) explain(reached Result, err error) error {
 		return err
 	case r.Machine.Clock() == 0 && err == nil:
 		return errors.New("the target is before the first write of the cluster: choose a later one, and check the zone of a time")
+	case err != nil && len(r.Catalog.groups[reached.Group].histories) > 0 && !(ended && r.Target.isLatest()):
+		if ended {
+			return fmt.Errorf("the files end with %s, before the target", at)
+		}
+		return fmt.Errorf("%w: choose a later target, or add the directory of another node or an archive", err)
 	case reached.Index == 0:
 		if ended {
 			err = errors.New("there are no entries")
 		}
 		return fmt.Errorf("no undamaged backup is old enough for the target, and the archive does not begin with the cluster: %w. "+
 			"The files are of cluster %s", err, r.Catalog.describe())
-	case err == nil || ended && r.Target == Target{}:
+	case err == nil || ended && r.Target.isLatest():
 		return nil
 	case ended:
 		return fmt.Errorf("the archive ends with %s, before the target: add the archives of other nodes with --from, "+
 			"or use --to-latest to get all that is there", at)
 	}
-	return fmt.Errorf("%w. The last state before that is %s: add the archives of other nodes with --from, or use --to-index %d",
-		err, at, reached.Index)
+	return fmt.Errorf("%w. The last state before that is %s: add the archives of other nodes with --from, or use --to-index %s",
+		err, at, EntryName(reached.Group, reached.Index))
+}
+
+// EntryName returns how users name an entry: INDEX in group 0, and GROUP/INDEX in a data group.
+func EntryName(group int, index uint64) string {
+	if group == 0 {
+		return strconv.FormatUint(index, 10)
+	}
+	return fmt.Sprintf("%d/%d", group, index)
 }

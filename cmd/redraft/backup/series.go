@@ -15,7 +15,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
@@ -56,6 +55,7 @@ type seriesFile struct {
 // others may call status.
 type series struct {
 	service       *Service
+	ctx           context.Context // ends the work
 	kind, dir     string
 	cluster, node string // node is escaped, for names of files
 
@@ -69,7 +69,7 @@ type series struct {
 }
 
 func (r *series) init(s *Service, kind, dir string, n Node) {
-	r.service, r.kind, r.dir, r.cluster, r.node = s, kind, dir, n.ClusterID(), url.PathEscape(n.ID())
+	r.service, r.ctx, r.kind, r.dir, r.cluster, r.node = s, s.ctx, kind, dir, n.ClusterID(), url.PathEscape(n.ID())
 }
 
 func (r *series) status() SeriesStatus {
@@ -91,7 +91,7 @@ func (r *series) attempt(now time.Time, work func() error) {
 	}
 	err := work()
 	r.change(func(s *SeriesStatus) { *s = SeriesStatus{Newest: r.newest.began, Err: err} })
-	if err == nil || r.service.ctx.Err() != nil {
+	if err == nil || r.ctx.Err() != nil {
 		r.pause = 0
 		return
 	}
@@ -142,7 +142,7 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err != nil {
 		return err
 	}
-	from, _, err := open(r.service.ctx)
+	from, _, err := open(r.ctx)
 	if err != nil {
 		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
 	}
@@ -193,63 +193,4 @@ func (s *Service) backUpIfDue(now time.Time) {
 		}
 		return err
 	})
-}
-
-// maintainArchive writes a base if the archive needs one, and prunes the archive. A base is needed if there is none, if the archive has a
-// gap after the newest one, or if that is old. A base of another node in the same directory counts.
-func (s *Service) maintainArchive(now time.Time, entries archive.Status, applied archive.Log) {
-	r := &s.bases
-	_, last := applied.Range()
-	if _, err := os.Stat(r.newest.Path); errors.Is(err, fs.ErrNotExist) { // the disk may have been emptied or replaced
-		r.newest = seriesFile{}
-	}
-	needsBase := func() bool {
-		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
-		return entries.First != 0 && last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
-	}
-	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that only fails may need the space
-		return
-	}
-	r.attempt(now, func() error {
-		bases, err := r.list(false)
-		if err == nil && needsBase() {
-			err = r.write(now, s.openBase)
-		}
-		if !now.Before(r.pruneAt) { // also after an error, which may be a full disk
-			r.pruneAt = now.Add(pruneInterval)
-			err = errors.Join(err, s.prune(now, bases))
-		}
-		return err
-	})
-}
-
-// prune finds the newest undamaged base that is older than Options.KeepArchive, and deletes the bases and entries before it. No restore to
-// a time within that period needs them. bases are in the order of list.
-func (s *Service) prune(now time.Time, bases []seriesFile) error {
-	keep, log := s.options.KeepArchive(), s.options.Log
-	if keep == 0 {
-		return nil
-	}
-	for i, base := range slices.Backward(bases) {
-		if now.Sub(base.began) < keep || now.Sub(base.Time) < keep {
-			continue
-		}
-		files, err := archive.List(s.bases.dir)
-		if err != nil || i == 0 && !slices.ContainsFunc(files, func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }) {
-			return err // nothing precedes it, so it need not be read
-		}
-		if err := verify(base.Path); err != nil {
-			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)
-			continue
-		}
-		if err := remove(bases[:i]); err != nil {
-			return err
-		}
-		removed, err := archive.Prune(s.bases.dir, s.bases.cluster, base.Index, base.began.Add(-clockSlack))
-		if i+removed > 0 {
-			log.Info("old files of the archive were deleted", "files", i+removed, "oldest_base", base.Path)
-		}
-		return err
-	}
-	return nil
 }

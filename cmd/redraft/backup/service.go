@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,11 +66,12 @@ type Status struct {
 // Service makes the backups of a node, and keeps its archive. Its methods may be called from any goroutine.
 type Service struct {
 	options Options
-	node    atomic.Pointer[Node]           // nil until Start
-	writer  atomic.Pointer[archive.Writer] // nil until Start, and without an archive
+	node    atomic.Pointer[Node] // nil until Start
 	backups series
-	bases   series
-	warned  sync.Once // see WarnOfArchive
+
+	mu       sync.Mutex            // guards archives and gaps, and orders OpenArchive and Close
+	archives map[int]*groupArchive // by the number of the group
+	gaps     uint64                // of the archives that were forgotten
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -77,7 +80,7 @@ type Service struct {
 
 // NewService returns a Service that does nothing until Start.
 func NewService(o Options) *Service {
-	s := &Service{options: o}
+	s := &Service{options: o, archives: map[int]*groupArchive{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -91,37 +94,56 @@ func (s *Service) Start(n Node) error {
 	s.node.Store(&n)
 	if dir := s.options.BackupDir; dir != "" {
 		s.backups.init(s, kindBackup, filepath.Join(dir, n.ClusterID()), n)
-		s.repeat(s.backUpIfDue)
+		s.running.Go(panics.Guard(s.options.Fatal, func() {
+			for awaitCheck(s.ctx) {
+				s.backUpIfDue(time.Now())
+			}
+		}))
 	}
-	if dir := s.options.ArchiveDir; dir != "" {
-		s.bases.init(s, kindBase, filepath.Join(dir, n.ClusterID()), n)
-		w := archive.NewWriter(s.bases.dir, n.ClusterID(), n.ID(), applied, s.options.Log)
-		s.writer.Store(w)
-		s.running.Go(panics.Guard(s.options.Fatal, func() { w.Run(s.ctx) }))
-		s.repeat(func(now time.Time) { s.maintainArchive(now, w.Status(), applied) })
+	if s.options.ArchiveDir != "" {
+		s.OpenArchive(0, applied)
 	}
 	return nil
 }
 
-// repeat calls f on a goroutine of its own, until Close.
-func (s *Service) repeat(f func(now time.Time)) {
-	s.running.Go(func() {
-		defer panics.Catch(s.options.Fatal, nil)
-		for {
-			select {
-			case <-time.After(periodic.UntilNextMultiple(checkInterval)):
-				f(time.Now())
-			case <-s.ctx.Done():
-				return
-			}
-		}
-	})
+// awaitCheck waits until the next check is due. It returns false if ctx ends first.
+func awaitCheck(ctx context.Context) bool {
+	select {
+	case <-time.After(periodic.UntilNextMultiple(checkInterval)):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// archiveDir returns the directory of the cluster's archive.
+func (s *Service) archiveDir() string {
+	return filepath.Join(s.options.ArchiveDir, (*s.node.Load()).ClusterID())
+}
+
+// archive returns the archive of a group, or nil.
+func (s *Service) archive(group int) *groupArchive {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.archives[group]
+}
+
+// forget removes the archive of a data group, which has ended.
+func (s *Service) forget(a *groupArchive) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.group != 0 && s.archives[a.group] == a {
+		delete(s.archives, a.group)
+		s.gaps += a.writer.Status().Gaps
+	}
 }
 
 // Close archives the entries that were applied so far, and gives up a backup that is being written. It returns an error if ctx
 // ends before that is done. The node has to be open until then.
 func (s *Service) Close(ctx context.Context) error {
+	s.mu.Lock()
 	s.cancel()
+	s.mu.Unlock()
 	ended := make(chan struct{})
 	go func() {
 		s.running.Wait()
@@ -139,7 +161,7 @@ func (s *Service) Close(ctx context.Context) error {
 // holds only files, and fails when ctx ends. The caller has to close it. In a spread cluster, the size is an upper bound.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	var first *clustermap.Map
-	r, size, err := s.open(ctx, func() error {
+	r, size, err := s.open(ctx, 0, func() error {
 		m := s.options.Map()
 		if first = cmp.Or(first, m); m.IsSpread() || m.Epoch != first.Epoch {
 			return errSpread
@@ -152,23 +174,15 @@ func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	return r, size, err
 }
 
-var errSpread = errors.New("the cluster is spread, and the archive has only group 0, so that this time cannot be restored from it")
+var errSpread = errors.New("the cluster is spread")
 
-// WarnOfArchive is called while the cluster is spread. It logs one error if the node has an archive.
-func (s *Service) WarnOfArchive() {
-	if s.options.ArchiveDir != "" {
-		s.warned.Do(func() { s.options.Log.Error(errSpread.Error() + ": use backup-dir, or send RAFT GATHER") })
-	}
-}
+// WarnOfArchive does nothing.
+//
+// Deprecated: a spread cluster has an archive of each group; see OpenArchive.
+func (s *Service) WarnOfArchive() {}
 
-// openBase is Open for a base of the archive. A base may be taken while a migration is loading, because the entries after it have the rest
-// of the data.
-func (s *Service) openBase(ctx context.Context) (io.ReadCloser, int64, error) {
-	return s.open(ctx, func() error { return nil })
-}
-
-// open implements Open. It calls check before and after the snapshot is taken.
-func (s *Service) open(ctx context.Context, check func() error) (io.ReadCloser, int64, error) {
+// open returns the backup of one group. It calls check before and after the snapshot is taken.
+func (s *Service) open(ctx context.Context, group int, check func() error) (io.ReadCloser, int64, error) {
 	started := s.node.Load()
 	if started == nil {
 		return nil, 0, errors.New("this node has not joined a cluster yet")
@@ -176,20 +190,20 @@ func (s *Service) open(ctx context.Context, check func() error) (io.ReadCloser, 
 	n := *started
 	soon, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	if err := n.WaitLinearizable(soon, 0, false); err != nil {
+	if err := n.WaitLinearizable(soon, group, false); err != nil {
 		return nil, 0, fmt.Errorf("this node may lack acknowledged writes; check that it reaches a majority of the voters: %w", err)
 	}
 	if err := check(); err != nil {
 		return nil, 0, err
 	}
-	from, size, err := n.OpenSnapshot(ctx, 0)
+	from, size, err := n.OpenSnapshot(ctx, group)
 	if err != nil {
 		return nil, 0, err
 	}
 	if err := check(); err != nil {
 		return nil, 0, errors.Join(err, from.Close())
 	}
-	r, size := label(cancelable{from, ctx}, size, n.ClusterID())
+	r, size := label(cancelable{from, ctx}, size, logName(n.ClusterID(), group))
 	return r, size, nil
 }
 
@@ -211,18 +225,26 @@ func (s *Service) Archived() uint64 { return s.Status().Archive.Last }
 
 // Flush archives the applied entries now. It returns when that is done or has failed, or when ctx ends.
 func (s *Service) Flush(ctx context.Context) {
-	if w := s.writer.Load(); w != nil {
-		w.Flush(ctx)
+	if a := s.archive(0); a != nil {
+		a.Flush(ctx)
 	}
 }
 
-// Status returns the present state. It never waits for a disk.
+// Status returns the present state. It never waits for a disk. The indexes and the newest base are those of group 0. Gaps and errors are
+// those of all groups.
 func (s *Service) Status() Status {
-	status := Status{Backups: s.backups.status(), Bases: s.bases.status()}
-	if w := s.writer.Load(); w != nil {
-		if status.Archive = w.Status(); status.Archive.Err == nil && s.options.Map().IsSpread() {
-			status.Archive.Err = errSpread
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status := Status{Backups: s.backups.status()}
+	for _, group := range slices.Sorted(maps.Keys(s.archives)) {
+		entries, bases := s.archives[group].writer.Status(), s.archives[group].bases.status()
+		if group == 0 {
+			status.Archive, status.Bases = entries, bases
+			continue
 		}
+		status.Archive.Gaps += entries.Gaps
+		status.Archive.Err, status.Bases.Err = cmp.Or(status.Archive.Err, entries.Err), cmp.Or(status.Bases.Err, bases.Err)
 	}
+	status.Archive.Gaps += s.gaps
 	return status
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,11 +83,12 @@ func readHead(r io.Reader) (p *part, err error) {
 // keepsField reports whether an auxiliary field of group 0 is copied into the backup of a spread cluster.
 func keepsField(name string) bool {
 	own, isOwn := strings.CutPrefix(name, "redraft-")
-	return !isOwn || slices.Contains([]string{"format", "index", "term", "clock", "seed", "level", "library", "script"}, own) ||
+	return !isOwn || slices.Contains([]string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source"}, own) ||
 		strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
 }
 
-// IsOfOneGroup reports whether a file is the snapshot of a group that has only some slots. It returns false if the file cannot be read.
+// IsOfOneGroup reports whether a file has only some slots: it is the snapshot of one group, or an incomplete export. It returns false if
+// the file cannot be read.
 func IsOfOneGroup(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -240,9 +242,10 @@ func (s *Service) openPart(ctx context.Context, number int) (*part, error) {
 	return p, nil
 }
 
-// write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts.
-func (all parts) write(w io.Writer, cluster string) error {
-	root, clock, groups := all.root(), int64(0), map[int]bool{}
+// write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts. Without group
+// 0, the first part takes its place. more are further fields.
+func (all parts) write(w io.Writer, cluster string, more ...[2]string) error {
+	root, clock, groups := cmp.Or(all.root(), all[0]), int64(0), map[int]bool{}
 	for _, p := range all {
 		clock, groups[p.group] = max(clock, p.clock), true
 	}
@@ -251,7 +254,7 @@ func (all parts) write(w io.Writer, cluster string) error {
 	out.Header()
 	out.Aux(auxCluster, []byte(cluster))
 	out.Aux(auxGroups, strconv.AppendInt(nil, int64(len(groups)), 10))
-	for _, field := range root.fields {
+	for _, field := range slices.Concat(more, root.fields) {
 		if field[0] == auxClock {
 			field[1] = strconv.FormatInt(clock, 10)
 		}

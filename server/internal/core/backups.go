@@ -29,4 +29,7 @@ type BackupStatus struct {
 	ArchiveGaps uint64    // since the start
 	LastBase    time.Time // when the newest base of the archive was begun; zero if none is known
 	ArchiveErr  error     // of the last attempt to write entries or a base
+
+	UndoFlushes int   // entries with a flush that this node can undo
+	UndoBytes   int64 // of the disk that this takes
 }

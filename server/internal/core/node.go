@@ -45,6 +45,8 @@ type Node struct {
 	Fatal    func(error)     // gets panics; see SetFatal
 	done     goroutines
 
+	announcing atomic.Int32 // requests of AnnounceFlush that are on their way
+
 	Hub      *pubsub.Hub
 	Peers    *peers.Exchange // the subscribers at the other nodes
 	Tracking *tracking.Table

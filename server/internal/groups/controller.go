@@ -18,7 +18,6 @@ func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context)
 		NodeID:          s.node.ID,
 		Incarnation:     s.node.Incarnation,
 		ReadOnlyReplica: s.node.Config.Bool("replica"),
-		Archives:        s.node.Config.Get("archive-dir") != "",
 		MaxItem:         core.SmallItem,
 		Cluster:         c,
 		Root:            s.node.Machine,

@@ -42,5 +42,7 @@ func backupFields() []field {
 		{"archive_gaps", func(v *view) string { return decimalOf(v.backups.ArchiveGaps) }},
 		{"archive_last_status", func(v *view) string { return okErr(v.backups.ArchiveErr != nil) }},
 		{"archive_last_error", func(v *view) string { return text(v.backups.ArchiveErr) }},
+		{"undo_flushes", func(v *view) string { return decimalOf(v.backups.UndoFlushes) }},
+		{"undo_bytes", func(v *view) string { return decimalOf(v.backups.UndoBytes) }},
 	}
 }

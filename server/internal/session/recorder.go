@@ -1,7 +1,9 @@
 package session
 
 import (
+	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -156,17 +158,20 @@ func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
 	}
 }
 
-// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal, so that a restore can stop before its entry.
-// text is the error of the proposal, if there was one.
+// logWholeDatabaseWrite makes a command with the flag WholeDatabase an event, right after its proposal. text is the error of the proposal,
+// if there was one.
 func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
-	outcome := slog.Uint64("index", r.client.WroteAt(core.RootGroup))
+	index := r.client.WroteAt(core.RootGroup)
+	outcome, where := slog.Uint64("index", index), fmt.Sprintf("in entry %d", index)
 	if text != "" {
-		outcome = slog.String("error", text)
-	} else if r.node.ClusterMap().IsSpread() { // each group has an entry of its own, and no restore stops there
-		outcome = slog.Bool("spread", true)
+		outcome, where = slog.String("error", text), "with an error"
+	} else if r.node.ClusterMap().IsSpread() { // the members of each group log its entry
+		outcome, where = slog.Bool("spread", true), "in a spread cluster"
 	}
-	r.node.Log.Info("a client has sent a command that deletes or swaps databases", "command", e.Spec.Name, "client", r.conn.Remote,
-		"user", r.client.Rights.User, outcome)
+	client, user := r.conn.Remote, r.client.Rights.User
+	r.node.AnnounceFlush(fmt.Sprintf("a client has sent a command that deletes or swaps databases: %s from %s as user %.100s, %s",
+		strings.ToUpper(e.Spec.Name), client, user, where),
+		slog.String("command", e.Spec.Name), slog.String("client", client), slog.String("user", user), outcome)
 }
 
 // recordSlow records a slow command for LATENCY and the slow log, each if its own threshold is reached.

@@ -125,12 +125,12 @@ func psync(p *harness.Node, id, offset string) (*client.Conn, []string) {
 	return c, strings.Fields(line)
 }
 
-// TestSpreadEndsStreamAndArchive: replicas and the archive get only group 0, so they must not seem to work in a spread cluster.
-func TestSpreadEndsStreamAndArchive(t *testing.T) {
-	harness.Loopback(t, testSpreadEndsStreamAndArchive)
+// TestSpreadEndsStream: replicas get only group 0, so they must not seem to work in a spread cluster. The archive goes on.
+func TestSpreadEndsStream(t *testing.T) {
+	harness.Loopback(t, testSpreadEndsStream)
 }
 
-func testSpreadEndsStreamAndArchive(t *harness.T) {
+func testSpreadEndsStream(t *harness.T) {
 	harness.SkipIfShort(t)
 	archive := t.TempDir()
 	c := t.StartUnspread(1)
@@ -139,7 +139,6 @@ func testSpreadEndsStreamAndArchive(t *harness.T) {
 	before := p.AppliedIndex()
 	replica, position := psync(p, "?", "-1")
 
-	archiving.ExpectError("archive-dir", "RAFT", "SPREAD")
 	c.Spread()
 	_ = replica.SetDeadline(time.Now().Add(redistest.Timeout))
 	if _, err := io.Copy(io.Discard, replica); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -147,9 +146,8 @@ func testSpreadEndsStreamAndArchive(t *harness.T) {
 	}
 	p.ExpectError("redraft backup", "SYNC")
 	p.ExpectError("spread cluster", "REPLICAOF", "127.0.0.1", "1")
-	archiving.AwaitInfo("archive_last_status", "err")
+	archiving.AwaitInfo("archive_last_status", "ok")
 	archiving.AwaitArchived()
-	t.MustRefuse("the cluster was spread", t.NewNode("late").RestoreArgs("--to-latest", "--from", archive)...)
 	t.MustRun(t.NewNode("early").RestoreArgs("--to-index", before, "--from", archive)...)
 
 	p.Must("SET", "written", "while spread")

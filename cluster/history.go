@@ -1,0 +1,65 @@
+package cluster
+
+import (
+	"errors"
+	"io/fs"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/internal/undo"
+	"github.com/redraftdb/redraft/cluster/storage"
+	"github.com/redraftdb/redraft/cluster/storage/snapshots"
+)
+
+// This file lets another process read the past of a group from a data directory, while the node runs.
+
+type (
+	// A History is a directory with snapshots and a log of one group: its stores, or what the node keeps to undo some flushes.
+	History = undo.History
+	// A KeptFlush says where in the log of a History a flush is.
+	KeptFlush = undo.Flush
+)
+
+const (
+	// HistoryFile is the name of a file that each History has.
+	HistoryFile = undo.AppliedFile
+	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
+	HistoryDelay = spaceInterval + 400*time.Millisecond
+)
+
+// ReadHistory describes the History in dir.
+func ReadHistory(dir string) (History, error) { return undo.ReadHistory(dir) }
+
+// HistorySnapshots lists the snapshots in a History. The node may remove them at any time.
+func HistorySnapshots(h History) ([]snapshots.StateFile, error) { return snapshots.StateFiles(h.Dir) }
+
+// HistoryLog reads the entries of a History. It holds their files, so the node may truncate its log meanwhile.
+type HistoryLog struct{ log *storage.Reader }
+
+// OpenHistoryLog opens the log of a History. The caller has to call Close.
+func OpenHistoryLog(h History) (*HistoryLog, error) {
+	const attempts = 5
+	for i := 1; ; i++ {
+		log, err := storage.OpenReader(h.Dir)
+		if err == nil {
+			return &HistoryLog{log}, nil
+		}
+		if i == attempts || !errors.Is(err, fs.ErrNotExist) { // otherwise the node has just removed a segment
+			return nil, err
+		}
+	}
+}
+
+// Read returns an entry from History.First to History.Last. Others may never have been committed.
+func (l *HistoryLog) Read(index uint64) (archive.Entry, error) {
+	var e raft.Log
+	if err := l.log.Read(index, &e); err != nil {
+		return archive.Entry{}, err
+	}
+	return archivedEntry(&e), nil
+}
+
+// Close closes the files.
+func (l *HistoryLog) Close() { _ = l.log.Close() } // they were only read

@@ -1,0 +1,94 @@
+package undo
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// A set is a directory with links to one snapshot, and to the log from there up to some flushes. AppliedFile is written last and
+// removed first, so a set without it is unfinished.
+type set struct {
+	dir     string
+	applied Applied
+	flushes int
+	newest  int64 // the timestamp of the last flush
+	bytes   int64 // of the disk; see measure
+}
+
+// linkSnapshot links a file at a path below the directory of a group's stores.
+func (s *set) linkSnapshot(stores, path string) error {
+	dir := filepath.Dir(filepath.Join(s.dir, path))
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := os.Link(filepath.Join(stores, path), filepath.Join(s.dir, path)); err != nil {
+		return err
+	}
+	return errors.Join(fileutil.SyncDir(dir), fileutil.SyncDir(filepath.Dir(dir)))
+}
+
+// record adds flushes whose entries the set has. skipped names the entries that the group has skipped.
+func (s *set) record(flushes []Flush, skipped []string) error {
+	var lines []byte
+	for _, f := range flushes {
+		line, err := json.Marshal(f)
+		if err != nil {
+			return err
+		}
+		lines = append(append(lines, line...), '\n')
+	}
+	file, err := os.OpenFile(filepath.Join(s.dir, flushesFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(lines)
+	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	last, applied := flushes[len(flushes)-1], s.applied
+	applied.Last, applied.Skipped = last.Index, skipped
+	if err := fileutil.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
+		return err
+	}
+	s.applied, s.flushes, s.newest = applied, s.flushes+len(flushes), last.Time
+	return nil
+}
+
+func (s *set) remove() error {
+	if err := os.Remove(filepath.Join(s.dir, AppliedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return os.RemoveAll(s.dir)
+}
+
+// measure finds out how much space each of the sets takes, which are ordered from old to new. A file that the node still uses itself
+// takes none. A file of several sets counts for the newest, which is removed last.
+func measure(sets []*set) {
+	type file struct {
+		owner        *set
+		bytes        int64
+		links, found uint64
+	}
+	files := map[uint64]file{} // by inode
+	for _, s := range sets {
+		s.bytes = 0
+		_ = filepath.Walk(s.dir, func(_ string, info fs.FileInfo, err error) error {
+			if err == nil && !info.IsDir() { // what cannot be read is not counted
+				stat := info.Sys().(*syscall.Stat_t)
+				files[stat.Ino] = file{s, info.Size(), uint64(stat.Nlink), files[stat.Ino].found + 1}
+			}
+			return nil
+		})
+	}
+	for _, f := range files {
+		if f.found >= f.links {
+			f.owner.bytes += f.bytes
+		}
+	}
+}

@@ -1,0 +1,150 @@
+package undo
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/event"
+)
+
+const (
+	// dirName is the directory of the sets, in the data directory.
+	dirName = "undo"
+	// setFormat makes the name of a set from the number of the group, the index of the first flush, and the id of the cluster.
+	setFormat = "flush-%d-%d-%s"
+	// maxSets bounds the work of measure.
+	maxSets = 1000
+	// negligibleBytes is how much space the sets may take when it is short. So a set stays while the node uses all its large files itself.
+	negligibleBytes = 64 << 10
+)
+
+// Limits say how much a node keeps. If one of them is 0, it keeps nothing.
+type Limits struct {
+	Age     time.Duration // of a flush
+	Percent int64         // of the size of the disk
+}
+
+// Status says what a node keeps.
+type Status struct {
+	Flushes int   // each group counts its own
+	Bytes   int64 // that would be free without them
+}
+
+// Options configure a Store. All are required.
+type Options struct {
+	DataDir string
+	Limits  func() Limits
+	Now     func() time.Time
+	Log     *slog.Logger
+}
+
+// Store has the sets of all groups of a node. They stay when the node gives up a group. Any goroutine may call its methods.
+type Store struct {
+	options Options
+	dir     string
+	status  atomic.Pointer[Status]
+
+	mu   sync.Mutex // held while the sets change on disk
+	sets []*set     // ordered by their last flushes
+}
+
+// Open reads the sets in a data directory, and removes those that a crash has left unfinished. It only logs errors: the node can run
+// without its sets.
+func Open(o Options) *Store {
+	s := &Store{options: o, dir: filepath.Join(o.DataDir, dirName)}
+	files, _ := os.ReadDir(s.dir) // it is created with the first set
+	for _, f := range files {
+		if n, _ := fmt.Sscanf(f.Name(), setFormat, new(int), new(uint64), new(string)); n < 3 || !f.IsDir() {
+			continue // somebody else's
+		}
+		one := &set{dir: filepath.Join(s.dir, f.Name())}
+		h, err := ReadHistory(one.dir)
+		if err != nil || len(h.Flushes) == 0 {
+			o.Log.Warn("unfinished or damaged files for undo are removed", "dir", one.dir, "error", errors.Join(err, one.remove()))
+			continue
+		}
+		one.applied, one.flushes, one.newest = h.Applied, len(h.Flushes), h.Flushes[len(h.Flushes)-1].Time
+		s.sets = append(s.sets, one)
+	}
+	s.update()
+	return s
+}
+
+// Status returns at once.
+func (s *Store) Status() Status { return *s.status.Load() }
+
+// update orders the sets, and publishes their status. The caller holds mu.
+func (s *Store) update() {
+	slices.SortStableFunc(s.sets, func(a, b *set) int { return cmp.Compare(a.newest, b.newest) })
+	status := new(Status)
+	for _, one := range s.sets {
+		status.Flushes += one.flushes
+		status.Bytes += one.bytes
+	}
+	s.status.Store(status)
+}
+
+// keeps reports whether the limits allow a flush with a timestamp.
+func (s *Store) keeps(timestamp int64) bool {
+	l := s.options.Limits()
+	return l.Age > 0 && l.Percent > 0 && s.options.Now().Sub(time.UnixMilli(timestamp)) < l.Age
+}
+
+// keptUpTo returns the index of the last flush of a group that is in a set, or 0. The caller holds mu.
+func (s *Store) keptUpTo(cluster string, group int) (index uint64) {
+	for _, one := range s.sets {
+		if one.applied.Cluster == cluster && one.applied.Group == group {
+			index = max(index, one.applied.Last)
+		}
+	}
+	return index
+}
+
+// Trim removes the oldest sets until the rest is within the limits. disk is the size of the disk in bytes, or 0 if that is unknown. Trim
+// does nothing while a set is being written.
+func (s *Store) Trim(disk int64) {
+	if s.Status().Flushes == 0 || !s.mu.TryLock() {
+		return
+	}
+	defer s.mu.Unlock()
+	measure(s.sets)
+	s.update()
+	s.removeWhile("undo-keep has passed, or undo is off", func() bool { return !s.keeps(s.sets[0].newest) })
+	s.removeWhile("there are too many newer ones", func() bool { return len(s.sets) > maxSets })
+	share := disk / 100 * s.options.Limits().Percent
+	s.removeWhile("the files took more than undo-disk-percent", func() bool { return disk > 0 && s.Status().Bytes > share })
+}
+
+// Release removes the oldest sets for as long as isShort reports that the node needs their space.
+func (s *Store) Release(isShort func() bool) {
+	if s.Status().Flushes == 0 || !isShort() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	measure(s.sets)
+	s.update()
+	s.removeWhile("the disk is short of space", func() bool { return s.Status().Bytes > negligibleBytes && isShort() })
+}
+
+// removeWhile removes the oldest set while there is one, and more reports true. The caller holds mu.
+func (s *Store) removeWhile(reason string, more func() bool) {
+	for len(s.sets) > 0 && more() {
+		oldest := s.sets[0]
+		s.sets = s.sets[1:]
+		s.update()
+		s.options.Log.Info(fmt.Sprintf("this node can no longer undo the flushes%s up to entry %d: %s",
+			event.Of(oldest.applied.Group), oldest.applied.Last, reason), event.Flush.Attr())
+		if err := oldest.remove(); err != nil {
+			s.options.Log.Warn("files for undo cannot be removed; the next start tries again", "dir", oldest.dir, "error", err)
+		}
+	}
+}

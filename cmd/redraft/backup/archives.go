@@ -1,0 +1,226 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/panics"
+)
+
+// groupDirPrefix and the number name the archive of a data group. It is within that of group 0.
+const groupDirPrefix = "group-"
+
+// logName returns what the files of a group have in the place of the cluster's id. To earlier versions, a data group is another cluster.
+func logName(cluster string, group int) string {
+	if group == 0 {
+		return cluster
+	}
+	return cluster + "/" + strconv.Itoa(group)
+}
+
+// parseLogName is the reverse of logName.
+func parseLogName(name string) (cluster string, group int) {
+	cluster, number, _ := strings.Cut(name, "/")
+	if group, _ = strconv.Atoi(number); group <= 0 {
+		return name, 0
+	}
+	return cluster, group
+}
+
+// groupArchive keeps the archive of one group: its entries, its bases, and its reach. It implements cluster.GroupArchive.
+type groupArchive struct {
+	service *Service
+	group   int
+	applied archive.Log
+	writer  *archive.Writer
+	bases   series
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	done   chan struct{} // closed when run has returned
+}
+
+// newGroupArchive returns the archive of a group. dir is the directory of the cluster's archive.
+func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *groupArchive {
+	n, log := *s.node.Load(), s.options.Log
+	if group != 0 {
+		dir, log = filepath.Join(dir, groupDirPrefix+strconv.Itoa(group)), log.With("group", group)
+	}
+	a := &groupArchive{service: s, group: group, applied: applied, done: make(chan struct{})}
+	a.ctx, a.cancel = context.WithCancel(s.ctx)
+	a.bases.init(s, kindBase, dir, n)
+	a.bases.ctx, a.bases.cluster = a.ctx, logName(n.ClusterID(), group)
+	a.writer = archive.NewWriter(dir, a.bases.cluster, n.ID(), applied, log)
+	return a
+}
+
+// OpenArchive begins to archive a group. It is for cluster.Options.OpenArchive, and needs Options.ArchiveDir and Start.
+func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchive {
+	a := newGroupArchive(s, s.archiveDir(), group, applied)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ctx.Err() != nil {
+		close(a.done)
+		return a
+	}
+	previous := s.archives[group]
+	s.archives[group] = a
+	s.running.Go(panics.Guard(s.options.Fatal, func() {
+		defer close(a.done)
+		if previous != nil { // its disk hangs
+			<-previous.done
+		}
+		a.run()
+		s.forget(a)
+	}))
+	return a
+}
+
+// run works until ctx ends, and then archives the last entries.
+func (a *groupArchive) run() {
+	// A new member of a data group often begins with a snapshot. That is no gap in its archive.
+	for a.group != 0 && a.isEmpty() {
+		if !awaitCheck(a.ctx) && a.isEmpty() {
+			return
+		}
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	fatal := a.service.options.Fatal
+	running.Go(panics.Guard(fatal, func() { a.writer.Run(a.ctx) }))
+	running.Go(panics.Guard(fatal, func() {
+		for awaitCheck(a.ctx) {
+			a.maintain(time.Now(), a.writer.Status())
+		}
+	}))
+	running.Go(panics.Guard(fatal, func() {
+		for awaitCheck(a.ctx) {
+			a.noteReach()
+		}
+	}))
+}
+
+func (a *groupArchive) isEmpty() bool {
+	_, last := a.applied.Range()
+	return last == 0
+}
+
+// Archived implements cluster.Archive.
+func (a *groupArchive) Archived() uint64 { return a.writer.Status().Last }
+
+// Flush implements cluster.Archive.
+func (a *groupArchive) Flush(ctx context.Context) { a.writer.Flush(ctx) }
+
+// Close implements cluster.GroupArchive.
+func (a *groupArchive) Close(ctx context.Context) {
+	a.cancel()
+	select {
+	case <-a.done:
+	case <-ctx.Done():
+	}
+}
+
+// openBase is Service.Open for a base. A base may be taken while a migration is loading, because the entries after it have the rest of the
+// data.
+func (a *groupArchive) openBase(ctx context.Context) (io.ReadCloser, int64, error) {
+	return a.service.open(ctx, a.group, func() error { return nil })
+}
+
+// maintain writes a base if the archive needs one, and prunes the archive. A base is needed if there is none, if the archive has a
+// gap after the newest one, or if that is old. A base of another node in the same directory counts.
+func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
+	r := &a.bases
+	_, last := a.applied.Range()
+	if _, err := os.Stat(r.newest.Path); errors.Is(err, fs.ErrNotExist) { // the disk may have been emptied or replaced
+		r.newest = seriesFile{}
+	}
+	needsBase := func() bool {
+		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
+		return entries.First != 0 && last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
+	}
+	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that only fails may need the space
+		return
+	}
+	r.attempt(now, func() error {
+		bases, err := r.list(false)
+		if err == nil && needsBase() {
+			err = r.write(now, a.openBase)
+		}
+		if !now.Before(r.pruneAt) { // also after an error, which may be a full disk
+			r.pruneAt = now.Add(pruneInterval)
+			if a.group == 0 {
+				a.service.pruneFormerGroups(now, r.dir)
+			}
+			err = errors.Join(err, a.prune(now, bases))
+		}
+		return err
+	})
+}
+
+// prune finds the newest undamaged base that is older than Options.KeepArchive, and deletes the bases and entries before it. No restore to
+// a time within that period needs them. bases are in the order of list.
+func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
+	keep, log := a.service.options.KeepArchive(), a.service.options.Log
+	if keep == 0 {
+		return nil
+	}
+	for i, base := range slices.Backward(bases) {
+		if now.Sub(base.began) < keep || now.Sub(base.Time) < keep {
+			continue
+		}
+		files, err := archive.List(a.bases.dir)
+		if err != nil || i == 0 && !slices.ContainsFunc(files, func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }) {
+			return err // nothing precedes it, so it need not be read
+		}
+		if err := verify(base.Path); err != nil {
+			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)
+			continue
+		}
+		if err := remove(bases[:i]); err != nil {
+			return err
+		}
+		removed, err := archive.Prune(a.bases.dir, a.bases.cluster, base.Index, base.began.Add(-clockSlack))
+		if i+removed > 0 {
+			log.Info("old files of the archive were deleted", "files", i+removed, "oldest_base", base.Path)
+		}
+		return err
+	}
+	return nil
+}
+
+// pruneFormerGroups deletes the archives of data groups in dir to which no node has written within Options.KeepArchive.
+func (s *Service) pruneFormerGroups(now time.Time, dir string) {
+	keep := s.options.KeepArchive()
+	groups, _ := os.ReadDir(dir) // the archive of group 0 reports errors
+	for _, g := range groups {
+		number, isGroup := strings.CutPrefix(g.Name(), groupDirPrefix)
+		if group, err := strconv.Atoi(number); keep == 0 || !isGroup || err != nil || s.archive(group) != nil {
+			continue
+		}
+		path := filepath.Join(dir, g.Name())
+		files, err := os.ReadDir(path)
+		isRecent := func(f fs.DirEntry) bool {
+			info, err := f.Info()
+			return err != nil || now.Sub(info.ModTime()) < keep+clockSlack
+		}
+		if err != nil || isRecent(g) || slices.ContainsFunc(files, isRecent) {
+			continue
+		}
+		if err := os.RemoveAll(path); err != nil {
+			s.options.Log.Warn("the archive of a group that this node has left cannot be deleted", "error", err)
+		} else {
+			s.options.Log.Info("the archive of a group that this node has left was deleted", "dir", path)
+		}
+	}
+}

@@ -1,0 +1,215 @@
+package backup
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/archive"
+)
+
+// A Catalog lists the files from which states of one cluster can be rebuilt.
+type Catalog struct {
+	Cluster string
+	groups  map[int]*groupFiles // by number; there is always group 0
+	damaged []error             // of files whose beginning cannot be read, so that they may belong to any cluster
+}
+
+// groupFiles are the files of one group.
+type groupFiles struct {
+	name      string   // see logName
+	bases     []Info   // for group 0, backups too
+	dirs      []string // that have files of the archive
+	reaches   []reach
+	histories []cluster.History
+}
+
+// Find looks for backups and archives. Each path is a backup, or a directory that is searched with all that is below it. If the files
+// are of several clusters, id has to name one; otherwise it may be empty.
+func Find(paths []string, id string) (*Catalog, error) { return new(finder).find(paths, id) }
+
+// FindWithNodes is Find that also uses the data directories of nodes, which may be running.
+func FindWithNodes(paths []string, id string) (*Catalog, error) {
+	return (&finder{nodes: true}).find(paths, id)
+}
+
+// finder collects the files that Find comes across.
+type finder struct {
+	nodes    bool                // see FindWithNodes
+	catalogs map[string]*Catalog // by the id of the cluster
+	damaged  []error             // see Catalog
+}
+
+// of returns the files with a result of logName.
+func (f *finder) of(name string) *groupFiles {
+	id, group := parseLogName(name)
+	if f.catalogs[id] == nil {
+		f.catalogs[id] = &Catalog{Cluster: id, groups: map[int]*groupFiles{0: {name: id}}}
+	}
+	groups := f.catalogs[id].groups
+	if groups[group] == nil {
+		groups[group] = &groupFiles{name: name}
+	}
+	return groups[group]
+}
+
+// walk records the files at and below a path.
+func (f *finder) walk(path string) error {
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return err
+	}
+	return filepath.WalkDir(path, func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // a running node has removed it
+			return nil
+		case err != nil:
+			return err
+		case !d.IsDir():
+			return f.add(file, file == path)
+		case d.Name() == "lost+found": // at the top of a file system; only root can read it
+			return fs.SkipDir
+		case f.nodes && file != path && isSetAside(d.Name()):
+			return fs.SkipDir
+		}
+		return nil
+	})
+}
+
+// isSetAside reports whether a directory has stores that a node no longer uses, such as group-0.damaged-TIME.
+func isSetAside(name string) bool {
+	stores, _, marked := strings.Cut(name, ".")
+	return marked && (stores == "raft" || strings.HasPrefix(stores, groupDirPrefix))
+}
+
+func (f *finder) find(paths []string, id string) (*Catalog, error) {
+	f.catalogs = map[string]*Catalog{}
+	for _, path := range paths {
+		if err := f.walk(path); err != nil {
+			return nil, err
+		}
+	}
+	ids := slices.Sorted(maps.Keys(f.catalogs))
+	if id == "" && len(ids) == 1 {
+		id = ids[0]
+	}
+	switch c := f.catalogs[id]; {
+	case c != nil:
+		c.damaged = f.damaged
+		return c, nil
+	case len(ids) == 0 && len(f.damaged) > 0:
+		return nil, fmt.Errorf("all backups and archives are damaged, for example %w", f.damaged[0])
+	case len(ids) == 0 && f.nodes:
+		return nil, fmt.Errorf("%s has no files of a node, and no archive: name the directory that CONFIG GET dir shows. "+
+			"A node of an earlier version has to be upgraded first", strings.Join(paths, ", "))
+	case len(ids) == 0:
+		return nil, fmt.Errorf("there is no backup and no archive in %s", strings.Join(paths, ", "))
+	}
+	for i, id := range ids {
+		ids[i] = f.catalogs[id].describe()
+	}
+	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
+}
+
+// IsArchiveFile reports whether path has the name of a file with entries of an archive.
+func IsArchiveFile(path string) bool {
+	_, ok := archive.ParseName(path)
+	return ok
+}
+
+// addEntries records a file of an archive.
+func (f *finder) addEntries(file archive.File) error {
+	h, err := file.Header()
+	if errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	if err == nil {
+		if c, dir := f.of(h.Cluster), filepath.Dir(file.Path); !slices.Contains(c.dirs, dir) {
+			c.dirs = append(c.dirs, dir)
+		}
+	} else if file.Last != 0 { // a partial file may be empty or renamed; the archive's Reader reports its damage
+		f.noteDamage(err)
+	}
+	return nil
+}
+
+// addHistory records the stores of a group, or what a node keeps to undo flushes.
+func (f *finder) addHistory(dir string) error {
+	switch h, err := cluster.ReadHistory(dir); {
+	case errors.Is(err, fs.ErrPermission):
+		return err
+	case err != nil:
+		f.noteDamage(err)
+	default:
+		g := f.of(logName(h.Cluster, h.Group))
+		g.histories = append(g.histories, h)
+	}
+	return nil
+}
+
+// noteDamage records the error of a file, unless a running node has deleted that.
+func (f *finder) noteDamage(err error) {
+	if !errors.Is(err, fs.ErrNotExist) {
+		f.damaged = append(f.damaged, err)
+	}
+}
+
+// add records a file. If the user has named it, it has to be a backup.
+func (f *finder) add(path string, named bool) error {
+	switch file, isEntries := archive.ParseName(path); {
+	case named || strings.HasSuffix(path, ".rdb"):
+		return f.addBackup(path, named)
+	case isEntries:
+		return f.addEntries(file)
+	case f.nodes && filepath.Base(path) == cluster.HistoryFile:
+		return f.addHistory(filepath.Dir(path))
+	case strings.HasSuffix(path, reachSuffix):
+		if r, ok := readReach(path); ok {
+			g := f.of(r.Log)
+			g.reaches = append(g.reaches, r)
+		}
+	}
+	return nil
+}
+
+// addBackup is add for an RDB file.
+func (f *finder) addBackup(path string, named bool) error {
+	info, err := ReadInfo(path)
+	if info.exported {
+		if named {
+			return fmt.Errorf("%s is an export, which no archive continues: use `redraft import`, or `redraft --restore FILE`", path)
+		}
+	} else if err == nil {
+		c := f.of(info.Cluster)
+		c.bases = append(c.bases, info)
+	} else if named && errors.Is(err, errNoBackup) {
+		return fmt.Errorf("%w: name the directory of an archive, or load a dump.rdb with `redraft --restore FILE`", err)
+	} else if named || errors.Is(err, fs.ErrPermission) {
+		return err
+	} else if kind, _, _ := strings.Cut(filepath.Base(path), "-"); kind == kindBackup || kind == kindBase {
+		f.noteDamage(err)
+	}
+	return nil
+}
+
+// describe returns the id, and what helps to tell the cluster from others.
+func (c *Catalog) describe() string {
+	bases := c.groups[0].bases
+	if nodes := c.groups[0].histories; len(nodes) > 0 {
+		return fmt.Sprintf("%s (%s)", c.Cluster, nodes[0].Dir)
+	}
+	if len(bases) == 0 {
+		return c.Cluster + " (no backups)"
+	}
+	byTime := func(a, b Info) int { return a.Time.Compare(b.Time) }
+	return fmt.Sprintf("%s (backups from %s to %s)", c.Cluster,
+		slices.MinFunc(bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(bases, byTime).Time.Format(TimeLayout))
+}
+
+// hasLogsOfGroups reports whether there are files that can take the place of the backup of a spread cluster.
+func (c *Catalog) hasLogsOfGroups() bool { return len(c.groups) > 1 || len(c.groups[0].histories) > 0 }

@@ -1,0 +1,168 @@
+package backup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cluster/archive"
+)
+
+// groupReader reads the files of one group. It takes each entry from a node's own files if it can, and otherwise from an archive.
+type groupReader struct {
+	files     *groupFiles
+	warn      func(error)
+	histories []*openHistory
+	bases     []Info // of the archive and of the histories, the newest first
+
+	archive     *archive.Reader // nil until it is needed
+	archiveNext uint64          // the entry that it reads next
+}
+
+// openHistory is a History whose log is opened when it is needed.
+type openHistory struct {
+	cluster.History
+	log *cluster.HistoryLog
+	err error // why it is no longer used
+}
+
+// isStores reports whether h is the stores of a group, and not what is kept to undo flushes.
+func (h *openHistory) isStores() bool { return h.Flushes == nil }
+
+func (h *openHistory) open() {
+	if h.log == nil && h.err == nil {
+		h.log, h.err = cluster.OpenHistoryLog(h.History)
+	}
+}
+
+// read returns an entry. ok is false if h does not have it, or if h.err is set.
+func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
+	if index < h.First || index > h.Last {
+		return e, false
+	}
+	if h.open(); h.err == nil {
+		e, h.err = h.log.Read(index)
+	}
+	return e, h.err == nil
+}
+
+// newGroupReader looks at the histories again, because their nodes may have gone on. The caller has to call close.
+func newGroupReader(files *groupFiles, warn func(error)) *groupReader {
+	r := &groupReader{files: files, warn: warn, bases: slices.Clone(files.bases)}
+	for _, found := range files.histories {
+		h := &openHistory{History: found}
+		if h.isStores() {
+			if now, err := cluster.ReadHistory(h.Dir); err == nil && now.Cluster == h.Cluster {
+				h.History = now
+			}
+			h.open() // now, because the node may truncate its log while a snapshot is loaded
+		}
+		r.histories = append(r.histories, h)
+		r.addSnapshots(h.History)
+	}
+	slices.SortStableFunc(r.bases, func(a, b Info) int { return cmp.Or(cmp.Compare(b.Index, a.Index), b.Time.Compare(a.Time)) })
+	return r
+}
+
+func (r *groupReader) addSnapshots(h cluster.History) {
+	snapshots, err := cluster.HistorySnapshots(h)
+	if err != nil {
+		r.warn(err)
+	}
+	for _, s := range snapshots {
+		if info, err := readInfo(filepath.Join(h.Dir, s.Path), r.files.name); err == nil {
+			info.Index = s.Index
+			r.bases = append(r.bases, info)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			r.warn(err)
+		}
+	}
+}
+
+// read returns an entry, or io.EOF if all files end before it. It is fastest for ascending indexes.
+func (r *groupReader) read(index uint64) (archive.Entry, error) {
+	for _, h := range r.histories {
+		if e, ok := h.read(index); ok {
+			return e, nil
+		}
+	}
+	if err := r.seekArchive(index); err != nil {
+		return archive.Entry{}, err
+	}
+	e, err := r.archive.Next()
+	if err == nil {
+		r.archiveNext++
+	} else if errors.Is(err, io.EOF) {
+		err = r.whyMissing(index)
+	}
+	return e, err
+}
+
+// whyMissing returns why no history has an entry: io.EOF if they all end before it.
+func (r *groupReader) whyMissing(index uint64) error {
+	err := io.EOF
+	for _, h := range r.histories {
+		switch {
+		case index < h.First:
+			err = fmt.Errorf("the log no longer has entry %d", index)
+		case index <= h.Last:
+			return fmt.Errorf("entry %d in %s: %v", index, h.Dir, h.err) // without %w, so that it does not look like the end
+		}
+	}
+	return err
+}
+
+func (r *groupReader) seekArchive(index uint64) (err error) {
+	if r.archive != nil {
+		if r.archiveNext == index {
+			return nil
+		}
+		r.archive.Close()
+	}
+	r.archiveNext = index
+	r.archive, err = archive.NewReader(r.files.name, r.files.dirs, index, r.warn)
+	return err
+}
+
+// skipped returns the names of the entries that the group has skipped. first is the entry that will be read next.
+func (r *groupReader) skipped(first uint64) ([]string, error) {
+	if err := r.seekArchive(first); err != nil {
+		return nil, err
+	}
+	names := r.archive.Skipped()
+	if len(r.histories) > 0 { // the one that reaches furthest agrees with the majority
+		names = append(names, slices.MaxFunc(r.histories, func(a, b *openHistory) int { return cmp.Compare(a.Last, b.Last) }).Skipped...)
+	}
+	return names, nil
+}
+
+// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if none is known. The
+// stores of a node count as current.
+func (r *groupReader) reach(last uint64) (timestamp int64) {
+	for _, one := range r.files.reaches {
+		if one.Index <= last {
+			timestamp = max(timestamp, one.Time)
+		}
+	}
+	if slices.ContainsFunc(r.histories, (*openHistory).isStores) {
+		timestamp = max(timestamp, time.Now().UnixMilli())
+	}
+	return timestamp
+}
+
+func (r *groupReader) close() {
+	for _, h := range r.histories {
+		if h.log != nil {
+			h.log.Close()
+		}
+	}
+	if r.archive != nil {
+		r.archive.Close()
+	}
+}

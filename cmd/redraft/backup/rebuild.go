@@ -1,0 +1,228 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// The groups of a spread cluster have no common index. The same point in all of them is a time:
+//
+//  1. Each group is brought to its last entry that is not after the time. One group at a time is in memory.
+//  2. Each slot is taken from the group that owns it then.
+//  3. A slot that moves may have no owner: its source has given it, and its target has not taken it yet. Nobody can write to it in between.
+//     So it is taken from the source, as it was when it was given. That needs the target's log too, to prove that it has not taken it.
+//  4. It may also have two owners, if the target's clock is behind. The target's clock then jumps beyond the time, and the source counts.
+
+// maxBehind is how much earlier than the others the files of a group may end, if the latest state is wanted. Those of a group that ends
+// earlier still are out of date: their node has left the group, or its archive has failed.
+const maxBehind = time.Minute
+
+// Rebuild makes an earlier state of a whole cluster from the files of a Catalog.
+type Rebuild struct {
+	Catalog *Catalog
+	// NewMachine returns an empty machine for a group.
+	NewMachine func(group int) *fsm.Machine
+	// Dir is an empty directory for a snapshot of each group. The caller removes it when the State is written.
+	Dir string
+	// Skip names entries that are left out, as cluster.Options.SkipEntries does.
+	Skip []string
+	// Reading and Warn are those of Replay. Applied is called after each entry, with the machine's clock.
+	Reading func(base Info, r io.Reader, size int64) io.Reader
+	Applied func(group int, index uint64, timestamp int64)
+	Warn    func(error)
+}
+
+// groupState is a state of one group, in a file.
+type groupState struct {
+	Result
+	path      string
+	ownership *fsm.Ownership
+	slots     slots.Set  // that may be taken from it
+	handovers []handover // since the base, the oldest first
+}
+
+// A handover is an attempt whose slots a group has given. The group still had their keys after the entry at index.
+type handover struct {
+	fsm.Attempt
+	index uint64
+}
+
+// To rebuilds the state at a target. An index names an entry of one group, and the other groups are brought to its time.
+func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
+	s := r.newState()
+	first, err := r.replay(ctx, target, nil)
+	switch {
+	case err != nil && target.Group != 0:
+		return nil, fmt.Errorf("group %d: %w", target.Group, err)
+	case err != nil:
+		return nil, err
+	}
+	if s.groups = append(s.groups, first); target.Group == 0 && first.slots == slots.All() && !target.isLatest() {
+		return s, nil
+	}
+	if target.Index != 0 {
+		target = Target{Time: first.Time}
+	}
+	for _, target.Group = range slices.Sorted(maps.Keys(r.Catalog.groups)) {
+		if target.Group != first.Group {
+			r.add(ctx, s, target, nil)
+		}
+	}
+	if target.isLatest() {
+		if err := r.dropOutdated(s); err != nil {
+			return nil, err
+		}
+	}
+	_, limit := target.limits()
+	rank := func(g *groupState) int64 {
+		if g.Time.UnixMilli() > limit {
+			return 0
+		}
+		return g.Time.UnixMilli()
+	}
+	slices.SortStableFunc(s.groups, func(a, b *groupState) int { return cmp.Compare(rank(b), rank(a)) })
+	r.addMovingSlots(ctx, s)
+	return s, ctx.Err()
+}
+
+// Before rebuilds the state just before a flush. It has the groups that the flush has reached, each before its first step. A later step
+// adds the slots that have arrived in between.
+func (r *Rebuild) Before(ctx context.Context, f *Flush) (*State, error) {
+	s := r.newState()
+	s.needsSlots, s.needsRoot = f.steps[0].Part, slices.ContainsFunc(f.steps, (*flushStep).isInRoot)
+	var flushed slots.Set // later steps have lost the keys of these slots
+	for _, step := range f.steps {
+		if s.group(step.group) == nil || !step.Slots.Intersect(s.missing()).IsEmpty() {
+			if g := r.add(ctx, s, Target{Index: step.Index, Group: step.group}, &step.KeptFlush); g != nil {
+				g.slots = g.slots.Minus(flushed)
+			}
+		}
+		flushed = flushed.Union(step.Slots)
+	}
+	if len(s.groups) == 0 {
+		return nil, s.failures[0]
+	}
+	return s, ctx.Err()
+}
+
+func (r *Rebuild) newState() *State {
+	for _, err := range r.Catalog.damaged {
+		r.Warn(err)
+	}
+	return &State{cluster: r.Catalog.Cluster, needsSlots: true, needsRoot: true}
+}
+
+// add adds the state of a group to s. After an error it returns nil. That matters only if the group had slots; see State.Check.
+func (r *Rebuild) add(ctx context.Context, s *State, target Target, flush *cluster.KeptFlush) *groupState {
+	g, err := r.replay(ctx, target, flush)
+	if err != nil {
+		s.failures = append(s.failures, fmt.Errorf("group %d: %w", target.Group, err))
+		return nil
+	}
+	s.groups = append(s.groups, g)
+	return g
+}
+
+// replay brings a new machine of a group to a target, and writes its snapshot. flush is that of Replay.
+func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.KeptFlush) (_ *groupState, err error) {
+	runtime.GC() // the memory of the last machine is free for this one
+	m, g := r.NewMachine(target.Group), new(groupState)
+	replay := Replay{Catalog: r.Catalog, Target: target, Machine: m, Skip: r.skipIn(target.Group), Reading: r.Reading, Warn: r.Warn,
+		flush: flush, Applied: func(index uint64) {
+			g.noteHandover(m.Ownership(), index)
+			r.Applied(target.Group, index, m.Clock())
+		}}
+	if g.Result, err = replay.run(ctx); err != nil {
+		return nil, err
+	}
+	g.ownership, g.slots = m.Ownership(), m.Ownership().Owned
+	g.noteHandover(g.ownership, g.Index)
+	g.path, err = writeSnapshot(m, r.Dir)
+	return g, err
+}
+
+// skipIn returns the names in Skip that belong to a group, without its number.
+func (r *Rebuild) skipIn(group int) (names []string) {
+	for _, name := range r.Skip {
+		if name, ok := strings.CutPrefix(name, fmt.Sprint(group, "/")); ok || group == 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (g *groupState) noteHandover(o *fsm.Ownership, index uint64) {
+	if n := len(g.handovers); o.Stage == ownership.Given && (n == 0 || g.handovers[n-1].Number != o.Outgoing.Number) {
+		g.handovers = append(g.handovers, handover{o.Outgoing, index})
+	}
+}
+
+// writeSnapshot writes a snapshot of a machine to a new file in dir. It does not sync it.
+func writeSnapshot(m *fsm.Machine, dir string) (path string, err error) {
+	write, release, err := m.Snapshot()
+	if err != nil {
+		return "", err
+	}
+	defer release()
+	file, err := os.CreateTemp(dir, "group")
+	if err != nil {
+		return "", err
+	}
+	return file.Name(), errors.Join(write(file), file.Close())
+}
+
+// addMovingSlots adds the slots that a source has given, and that their target has not taken.
+func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
+	for _, source := range slices.Clone(s.groups) {
+		wanted := s.missing()
+		for _, h := range slices.Backward(source.handovers) {
+			moving := h.Slots.Intersect(wanted)
+			wanted = wanted.Minus(moving) // earlier handovers of them are out of date
+			if target := s.group(h.To); moving.IsEmpty() || target == nil || mayHaveTaken(target.ownership, h.Attempt) {
+				continue
+			}
+			if g := r.add(ctx, s, Target{Index: h.index, Group: h.From}, nil); g != nil {
+				g.slots = moving
+			}
+		}
+	}
+}
+
+// mayHaveTaken reports whether the target of an attempt may have taken its slots. It remembers only the last attempt of each source.
+func mayHaveTaken(target *fsm.Ownership, a fsm.Attempt) bool {
+	last := target.ArrivalFrom(a.From)
+	return last != nil && (last.Number > a.Number || last.Number == a.Number && last.Outcome == ownership.Taken)
+}
+
+// dropOutdated removes the groups whose files end long before those of the others. It returns an error if a backup is newer than all.
+func (r *Rebuild) dropOutdated(s *State) error {
+	newest := slices.MaxFunc(s.groups, func(a, b *groupState) int { return cmp.Compare(a.reach, b.reach) }).reach
+	for _, b := range r.Catalog.groups[0].bases {
+		if b.Groups > 0 && b.Time.UnixMilli() > newest && r.Catalog.hasLogsOfGroups() {
+			return fmt.Errorf("the backup %s is newer than the archives: load it with `redraft --restore FILE`, or name only the archives", b.Path)
+		}
+	}
+	s.groups = slices.DeleteFunc(s.groups, func(g *groupState) bool {
+		outdated := newest-g.reach > maxBehind.Milliseconds()
+		if outdated {
+			s.failures = append(s.failures, fmt.Errorf("group %d: its files end at %s, long before those of other groups",
+				g.Group, time.UnixMilli(g.reach).UTC().Format(TimeLayout)))
+		}
+		return outdated
+	})
+	return nil
+}

@@ -1,0 +1,133 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A State is what a Rebuild has found of an earlier state of a cluster.
+type State struct {
+	cluster  string
+	groups   []*groupState // each slot is taken from the first that has it
+	failures []error       // of the groups that are left out
+
+	needsSlots, needsRoot bool // a flush may concern only database 0, or only other databases
+}
+
+// group returns the first state of a group, or nil.
+func (s *State) group(number int) *groupState {
+	if i := slices.IndexFunc(s.groups, func(g *groupState) bool { return g.Group == number }); i >= 0 {
+		return s.groups[i]
+	}
+	return nil
+}
+
+// missing returns the slots that no group has.
+func (s *State) missing() slots.Set {
+	missing := slots.All()
+	for _, g := range s.groups {
+		missing = missing.Minus(g.slots)
+	}
+	return missing
+}
+
+// used returns the states that have something to contribute, and at least one.
+func (s *State) used() (used []*groupState) {
+	missing := slots.All()
+	for _, g := range s.groups {
+		if g == s.group(0) || !g.slots.Intersect(missing).IsEmpty() {
+			used, missing = append(used, g), missing.Minus(g.slots)
+		}
+	}
+	if len(used) == 0 {
+		return s.groups[:1]
+	}
+	return used
+}
+
+// Groups says up to which entry each group that contributes was brought, in the order of their numbers.
+func (s *State) Groups() (results []Result) {
+	for _, g := range s.used() {
+		if g == s.group(g.Group) {
+			results = append(results, g.Result)
+		}
+	}
+	slices.SortFunc(results, func(a, b Result) int { return a.Group - b.Group })
+	return results
+}
+
+// Check returns an error if the state lacks keys, because the files of some groups were missing.
+func (s *State) Check() error {
+	var lines []string
+	if missing := s.missing(); s.needsSlots && !missing.IsEmpty() {
+		lines = append(lines, fmt.Sprintf("the cluster was spread, and the files lack %d slots (%.200s)", missing.Len(), missing.String()))
+	}
+	if s.needsRoot && s.group(0) == nil {
+		lines = append(lines, "the files lack group 0")
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	for _, err := range s.failures {
+		lines = append(lines, err.Error())
+	}
+	return errors.New(strings.Join(lines, "; "))
+}
+
+// Merge returns the path of one RDB file with the state, in Rebuild.Dir. The State must not be used afterwards.
+func (s *State) Merge() (path string, err error) {
+	used := s.used()
+	if len(used) == 1 {
+		return used[0].path, nil
+	}
+	file, err := os.CreateTemp(filepath.Dir(used[0].path), "merged")
+	if err != nil {
+		return "", err
+	}
+	err = errors.Join(s.write(file), file.Close())
+	for _, g := range s.groups {
+		err = errors.Join(err, os.Remove(g.path))
+	}
+	return file.Name(), err
+}
+
+// Export writes the state to an RDB file, in the same way as Write. If slots are missing, the file says so, and no cluster can be created
+// from it.
+func (s *State) Export(ctx context.Context, path string) (Info, error) {
+	fields := [][2]string{{auxExport, "1"}}
+	if missing := s.missing(); !missing.IsEmpty() {
+		fields = append(fields, [2]string{auxOwnership, string((&ownership.State{Owned: slots.All().Minus(missing)}).Encode())})
+	}
+	r, w := io.Pipe()
+	defer func() { _ = r.Close() }() // which ends the goroutine
+	go func() { w.CloseWithError(s.write(w, fields...)) }()
+	return Write(path, cancelable{r, ctx})
+}
+
+// write writes the state like the backup of a spread cluster, with further auxiliary fields.
+func (s *State) write(w io.Writer, fields ...[2]string) error {
+	var all parts
+	defer func() { all.close() }()
+	for _, g := range s.used() {
+		file, err := os.Open(g.path)
+		if err != nil {
+			return err
+		}
+		p, err := readHead(file)
+		p.file, p.owned = file, g.slots
+		if all = append(all, p); err != nil {
+			return err
+		}
+	}
+	all.assign()
+	return all.write(w, s.cluster, fields...)
+}

@@ -1,0 +1,182 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+)
+
+// exitIncomplete is the exit status of an export that has written a file without the keys of some groups.
+const exitIncomplete = 2
+
+// export is the command line of redraft export.
+type export struct {
+	dirs    []string
+	cluster string
+	list    bool
+	flush   string // "last", the name of an entry, or empty
+	point   *pointFlags
+	target  backup.Target
+}
+
+func exportCommand() cli.Command {
+	return cli.Command{
+		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE", MaxArgs: 1, Files: true,
+		Summary: "write an earlier state to an RDB file, such as that before a FLUSHALL",
+		Details: "It reads the files of a node, which may be running, and needs as much memory as the data took. " +
+			"`redraft import --keep-existing FILE` then brings back the keys that are missing. " +
+			"The exit status is 2 if the file lacks some groups of a spread cluster.",
+		Define: new(export).define,
+	}
+}
+
+func (e *export) define(flags *pflag.FlagSet) cli.Run {
+	flags.StringArrayVar(&e.dirs, "dir", nil, "`directory` of a node or of an archive, or one above several; may be repeated")
+	flags.BoolVar(&e.list, "list", false, "list each FLUSHALL, FLUSHDB and SWAPDB that can be undone, and write no file")
+	flags.StringVar(&e.flush, "before-flush", "", "take the state just before such a command: last, or an `entry` that --list shows")
+	e.point = addPointFlags(flags)
+	flags.StringVar(&e.cluster, "cluster", "", "`id` of the cluster, if there are files of several")
+	return e.run
+}
+
+// check checks the flags and the arguments, and sets the target.
+func (e *export) check(args []string) (err error) {
+	const example = "; for example: redraft export --dir data --before-flush last before.rdb"
+	switch {
+	case len(e.dirs) == 0:
+		return errors.New("name the directory of a node with --dir" + example)
+	case e.point.given()+countTrue(e.list, e.flush != "") != 1:
+		return errors.New("give one of --list, --before-flush, --to-time, --to-index (1 or more) and --to-latest" + example)
+	case e.list && len(args) > 0:
+		return errors.New("--list writes no file")
+	case e.list:
+		return nil
+	case len(args) == 0 || args[0] == "" || args[0] == "-":
+		return errors.New("name the file to write" + example)
+	}
+	if e.target, err = e.point.target(); err != nil {
+		return err
+	}
+	if e.target.Time.After(time.Now()) {
+		return fmt.Errorf("--to-time %s is in the future: check its zone, or use --to-latest", e.point.time)
+	}
+	return backup.CheckTarget(args[0])
+}
+
+func (e *export) run(args []string) error {
+	if err := e.check(args); err != nil {
+		return err
+	}
+	time.Sleep(cluster.HistoryDelay) // so that the files have what was applied before this command
+	catalog, err := backup.FindWithNodes(e.dirs, e.cluster)
+	if errors.Is(err, os.ErrPermission) {
+		return fmt.Errorf("%w: run this command as the user of the node, or with sudo", err)
+	} else if err != nil {
+		return err
+	}
+	if e.list {
+		return printFlushes(catalog.Flushes())
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err = e.write(ctx, catalog, args[0]); err != nil && ctx.Err() != nil {
+		return errInterrupted
+	}
+	return err
+}
+
+// write rebuilds the state, and writes it to path.
+func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string) error {
+	defaults, err := cmdline.Parse(nil, func(string) string { return "" }) // the log has all parameters that matter
+	if err != nil {
+		return err
+	}
+	offline, err := newOffline(defaults.Node)
+	if err != nil {
+		return err
+	}
+	defer offline.Close()
+	dir, err := os.MkdirTemp(filepath.Dir(path), filepath.Base(path)+".*.tmp")
+	if err != nil {
+		return err
+	}
+	r := newRebuild(offline, catalog, dir)
+	defer r.close()
+	yieldToNode()
+	state, description, err := e.rebuild(ctx, r)
+	if err != nil {
+		return err
+	}
+	info, err := state.Export(ctx, path)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%s: %d bytes, checked. It has cluster %s %s", path, info.Size, catalog.Cluster, description)
+	if err := state.Check(); err != nil {
+		return &cli.ExitError{Status: exitIncomplete, Err: fmt.Errorf("export: %s is incomplete: %w. "+
+			"Export on the other nodes too and import all files, or name their directories with --dir", path, err)}
+	}
+	return nil
+}
+
+// rebuild returns the state that the flags name, and lines about it that continue "cluster ID".
+func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, description string, err error) {
+	if e.flush == "" {
+		if state, err = r.To(ctx, e.target); err != nil {
+			return nil, "", err
+		}
+		return state, describeGroups(state.Groups()), nil
+	}
+	f, err := findFlush(r.Catalog.Flushes(), e.flush)
+	if err != nil {
+		return nil, "", err
+	}
+	state, err = r.Before(ctx, f)
+	return state, fmt.Sprintf("just before %s (keys: %d) at %s.\n", f.Command, f.Keys, f.Time.Format(backup.TimeLayout)), err
+}
+
+const noFlushes = "these files have no FLUSHALL, FLUSHDB or SWAPDB that can be undone"
+
+// findFlush returns the flush that --before-flush names.
+func findFlush(all []*backup.Flush, name string) (*backup.Flush, error) {
+	if len(all) == 0 {
+		return nil, errors.New(noFlushes + ". INFO events says if the node has deleted them. Try another node, or --to-time")
+	}
+	for _, f := range slices.Backward(all) {
+		if name == "last" || slices.Contains(f.Entries, strings.TrimPrefix(name, "0/")) {
+			return f, nil
+		}
+	}
+	return nil, fmt.Errorf("--before-flush %q: want last, or an entry that --list shows", name)
+}
+
+func printFlushes(all []*backup.Flush) error {
+	if len(all) == 0 {
+		fmt.Println(noFlushes)
+		return nil
+	}
+	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	_, _ = fmt.Fprintln(w, "TIME\tCOMMAND\tKEYS\tENTRIES") // Flush returns the error
+	for _, f := range all {
+		_, _ = fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", f.Time.Format(backup.TimeLayout), f.Command, f.Keys, strings.Join(f.Entries, " "))
+	}
+	return w.Flush()
+}
+
+// yieldToNode asks Linux to end this process, and not the node beside it, if memory runs out. Other systems have no such file.
+func yieldToNode() { _ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) }

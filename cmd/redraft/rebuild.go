@@ -1,0 +1,120 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/server/node"
+	"github.com/redraftdb/redraft/snapshot/meter"
+)
+
+// This file has what restore and export share.
+
+// pointFlags name an earlier state.
+type pointFlags struct {
+	time, index string
+	latest      bool
+}
+
+func addPointFlags(flags *pflag.FlagSet) *pointFlags {
+	f := new(pointFlags)
+	flags.StringVar(&f.time, "to-time", "", "take all entries with a timestamp up to this `time`, such as 2026-12-17T10:00:00Z")
+	flags.StringVar(&f.index, "to-index", "", "take all entries up to this `index`; GROUP/INDEX names an entry of a data group")
+	flags.BoolVar(&f.latest, "to-latest", false, "take all that the files have")
+	return f
+}
+
+// given returns how many of the flags are set.
+func (f *pointFlags) given() int { return countTrue(f.time != "", f.hasIndex(), f.latest) }
+
+func (f *pointFlags) hasIndex() bool { return f.index != "" && f.index != "0" }
+
+func countTrue(conditions ...bool) (n int) {
+	for _, c := range conditions {
+		if c {
+			n++
+		}
+	}
+	return n
+}
+
+// target returns the state that the flags name. At most one of them may be set.
+func (f *pointFlags) target() (t backup.Target, err error) {
+	switch {
+	case f.time != "":
+		if t.Time, err = time.Parse(time.RFC3339, f.time); err != nil || t.Time.Unix() <= 0 {
+			return t, fmt.Errorf("--to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z", f.time)
+		}
+	case f.hasIndex():
+		group, index, ok := strings.Cut(f.index, "/")
+		if !ok {
+			group, index = "0", f.index
+		}
+		if t.Group, err = strconv.Atoi(group); err == nil {
+			t.Index, err = strconv.ParseUint(index, 10, 64)
+		}
+		if err != nil || t.Group < 0 || t.Index == 0 {
+			return t, fmt.Errorf("--to-index %q: want an index such as 4711, or a group and an index such as 2/4711", f.index)
+		}
+	}
+	return t, nil
+}
+
+// rebuild is a backup.Rebuild that prints its progress to the standard error.
+type rebuild struct {
+	backup.Rebuild
+	printed     time.Time
+	stopLoading func()
+}
+
+// newRebuild returns a rebuild with a temporary directory. The caller has to call close, which removes that.
+func newRebuild(offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
+	r := &rebuild{printed: time.Now(), stopLoading: func() {}}
+	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
+		Warn: func(err error) { fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err) }}
+	return r
+}
+
+func (r *rebuild) reading(base backup.Info, from io.Reader, size int64) io.Reader {
+	fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
+	r.stopLoading() // of the base before this one
+	from, r.stopLoading = printProgress(from, size, "loading")
+	return from
+}
+
+func (r *rebuild) applied(group int, index uint64, timestamp int64) {
+	if now := time.Now(); now.Sub(r.printed) >= meter.Interval {
+		r.printed = now
+		at := time.UnixMilli(timestamp).UTC().Format(backup.TimeLayout)
+		fmt.Fprintf(os.Stderr, "applied entry %s of %s\n", backup.EntryName(group, index), at)
+	}
+}
+
+func (r *rebuild) close() {
+	r.stopLoading()
+	_ = os.RemoveAll(r.Dir) // its name says that it is temporary
+}
+
+// describeGroups says how far each group was brought, in lines that continue "cluster ID".
+func describeGroups(groups []backup.Result) string {
+	describe := func(g backup.Result) string {
+		return fmt.Sprintf("up to entry %d of %s: %s, and %d entries.\n", g.Index, g.Time.Format(backup.TimeLayout),
+			cmp.Or(g.Base.Path, "the beginning of the log"), g.Index-g.Base.Index)
+	}
+	if len(groups) == 1 && groups[0].Group == 0 {
+		return describe(groups[0])
+	}
+	text := "from these groups:\n"
+	for _, g := range groups {
+		text += fmt.Sprintf("  group %d %s", g.Group, describe(g))
+	}
+	return text
+}

@@ -1,0 +1,46 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied. Nodes store it as JSON, with the files that undo it.
+type Flush struct {
+	Command string `json:"command"` // with its databases, such as "FLUSHDB of database 3"
+	Keys    uint64 `json:"keys"`    // that it has deleted or swapped
+	// Part is set if the command concerns database 0 of a spread cluster, so that other groups apply it too. Slots are then those that
+	// it has emptied in this group.
+	Part  bool      `json:"part,omitempty"`
+	Slots slots.Set `json:"slots,omitzero"`
+}
+
+// CommandFlushAll is Flush.Command for FLUSHALL.
+const CommandFlushAll = "FLUSHALL"
+
+func (f *Flush) String() string { return fmt.Sprintf("%s (keys: %d)", f.Command, f.Keys) }
+
+// flushNote remembers the first flush in the entry that is applied. It is not replicated.
+type flushNote struct {
+	running int    // the position of the item that is applied
+	item    int    // the position of the item with the flush
+	flush   *Flush // nil if there was none
+}
+
+// add records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
+// its slots were empty.
+func (n *flushNote) add(f Flush) {
+	if n.flush == nil && f.Part || f.Keys > 0 && (n.flush == nil || n.flush.Keys == 0) {
+		n.item, n.flush = n.running, &f
+	}
+}
+
+// LastFlush returns the first *Flush of the entry that was applied last, and the position of its item. flush is nil if there was none.
+// Only the goroutine that calls Apply may call it.
+func (m *Machine) LastFlush() (item int, flush fmt.Stringer) {
+	if m.flushed.flush == nil {
+		return 0, nil
+	}
+	return m.flushed.item, m.flushed.flush
+}
