@@ -77,7 +77,7 @@ func (ctx *commandContext) flush(name string, from, to int) {
 	if note.Keys = before - st.keys(); note.Part {
 		note.Slots = done
 	}
-	ctx.machine.flushed.add(note)
+	noteFlush(ctx, note)
 	if keeps {
 		ctx.Result.Changes = 0 // so that replicas get the changes instead of the command
 	} else if ctx.Result.Changes == 0 {
@@ -144,7 +144,7 @@ func swapdbCommand(ctx *commandContext) {
 	ctx.spendAwaited()
 	ctx.machine.swapDatabases(int(a), int(b))
 	if dbs := ctx.state.Databases; a != b {
-		ctx.machine.flushed.add(Flush{Command: fmt.Sprintf("SWAPDB %d %d", a, b), Keys: uint64(dbs[a].Len() + dbs[b].Len())})
+		noteFlush(ctx, Flush{Command: fmt.Sprintf("SWAPDB %d %d", a, b), Keys: uint64(dbs[a].Len() + dbs[b].Len())})
 	}
 	ctx.Result.Changes++
 	ctx.Out.Status("OK")

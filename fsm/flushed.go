@@ -8,8 +8,9 @@ import (
 
 // Flush describes a FLUSHALL, FLUSHDB or SWAPDB that a machine has applied. Nodes store it as JSON, with the files that undo it.
 type Flush struct {
-	Command string `json:"command"` // with its databases, such as "FLUSHDB of database 3"
-	Keys    uint64 `json:"keys"`    // that it has deleted or swapped
+	Command    string `json:"command"`               // with its databases, such as "FLUSHDB of database 3"
+	Keys       uint64 `json:"keys"`                  // that it has deleted or swapped
+	ScriptUser string `json:"script_user,omitempty"` // whose script has called the command; empty without a script
 	// Part is set if the command concerns database 0 of a spread cluster, so that other groups apply it too. Slots are then those that
 	// it has emptied in this group.
 	Part  bool      `json:"part,omitempty"`
@@ -19,7 +20,12 @@ type Flush struct {
 // CommandFlushAll is Flush.Command for FLUSHALL.
 const CommandFlushAll = "FLUSHALL"
 
-func (f *Flush) String() string { return fmt.Sprintf("%s (keys: %d)", f.Command, f.Keys) }
+func (f *Flush) String() string {
+	if f.ScriptUser != "" {
+		return fmt.Sprintf("%s (keys: %d) in a script of user %.100s", f.Command, f.Keys, f.ScriptUser)
+	}
+	return fmt.Sprintf("%s (keys: %d)", f.Command, f.Keys)
+}
 
 // flushNote remembers the first flush in the entry that is applied. It is not replicated.
 type flushNote struct {
@@ -28,10 +34,13 @@ type flushNote struct {
 	flush   *Flush // nil if there was none
 }
 
-// add records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
+// noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
 // its slots were empty.
-func (n *flushNote) add(f Flush) {
-	if n.flush == nil && f.Part || f.Keys > 0 && (n.flush == nil || n.flush.Keys == 0) {
+func noteFlush(ctx *commandContext, f Flush) {
+	if ctx.Scripted {
+		f.ScriptUser = ctx.user
+	}
+	if n := &ctx.machine.flushed; n.flush == nil && f.Part || f.Keys > 0 && (n.flush == nil || n.flush.Keys == 0) {
 		n.item, n.flush = n.running, &f
 	}
 }

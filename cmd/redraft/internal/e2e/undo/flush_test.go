@@ -81,6 +81,7 @@ func undoOutlivesTheLog(t *harness.T, store string) {
 	p.MustAll("SET saved 1", "SAVE", "SET logged 2")
 	p.Must("EVAL", "return redis.call('FLUSHDB')", "0")
 	flush := p.AppliedIndex()
+	awaitEvents(t, p, "(keys: 2) in a script of user default was applied in entry "+flush)
 	p.AwaitInfo("undo_flushes", "1")
 	p.MustAll("FLUSHALL", "SET swapped 3", "SWAPDB 0 1") // the first deletes nothing
 	p.AwaitInfo("undo_flushes", "2")
@@ -90,7 +91,9 @@ func undoOutlivesTheLog(t *harness.T, store string) {
 		p.MustAll("SET filler "+strings.Repeat("x", 1<<20), "SAVE")
 	}
 	p.AwaitInfo("undo_flushes", "2")
-	p.AwaitOutput("SWAPDB 0 1 (keys: 1) was applied", 1)
+	if err := p.LogsTimes("was applied", 0)(); err != nil {
+		t.Errorf("old flushes are events again after the start: %v", err)
+	}
 	redistest.Eventually(t, "the kept files to take space", func() error { return harness.AtLeast(p.Figure("persistence", "undo_bytes"), 1<<20) })
 
 	t.ExpectRun(0, "export --list --dir "+p.Dir(), "FLUSHDB of database 0  2     "+flush, "SWAPDB 0 1")
