@@ -20,6 +20,7 @@ type Flush struct {
 // CommandFlushAll is Flush.Command for FLUSHALL.
 const CommandFlushAll = "FLUSHALL"
 
+// String describes the flush for the log.
 func (f *Flush) String() string {
 	if f.ScriptUser != "" {
 		return fmt.Sprintf("%s (keys: %d) in a script of user %.100s", f.Command, f.Keys, f.ScriptUser)

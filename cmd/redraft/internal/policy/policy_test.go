@@ -328,7 +328,7 @@ func testImports() map[string][]string {
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	const topics = "clients cluster interop kubernetes limits membership monitoring operations program routing spread upgrade versions"
+	const topics = "clients cluster interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
