@@ -44,7 +44,8 @@ func parseTemplates() *template.Template {
 	functions := template.FuncMap{"views": observe.Views, "link": link, "line": linePath, "area": areaPath, "legend": slotLegend,
 		"printable": observe.Printable, "join": strings.Join, "canSave": edit.CanSave, "draft": edit.DraftOf,
 		"colour": func(series int) int { return series % seriesColours },
-		"spans":  func() []int { return []int{2, 15, 60} }}
+		"isOdd":  func(n int) bool { return n%2 == 1 }, "split": strings.Split,
+		"spans": func() []int { return []int{2, 15, 60} }}
 	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
 }
 

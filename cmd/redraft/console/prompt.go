@@ -70,7 +70,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 	case spec == nil:
 		return refuse("There is no such command. " + help(""))
 	case prompt.EffectOf(spec) == prompt.NeedsConnection:
-		return refuse(prompt.Name(spec) + " needs a connection that lasts, but each line here has its own. Use redis-cli.")
+		return refuse(prompt.Name(spec) + " needs a connection that lasts, or one in cluster mode. The prompt has neither; use redis-cli.")
 	case !spec.Accepts(len(args)) || spec.Container() && len(args) > 1:
 		return refuse("The arguments do not fit.\n" + help(prompt.Name(spec)))
 	case prompt.EffectOf(spec) == prompt.Looks:

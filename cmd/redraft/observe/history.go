@@ -25,15 +25,7 @@ func (h *History) Add(s *Sample) { h.past.Store(s.past) }
 func (h *History) newest() *past { return cmp.Or(h.past.Load(), &past{}) }
 
 // Charts returns the charts of the whole cluster, the most important first. They cover less than Window while the history is short.
-func (h *History) Charts() []Chart {
-	length := h.newest().length()
-	for _, span := range []time.Duration{2 * time.Minute, 5 * time.Minute, 15 * time.Minute, 30 * time.Minute} {
-		if length <= span*5/4 {
-			return h.ChartsOfLast(span)
-		}
-	}
-	return h.ChartsOfLast(Window)
-}
+func (h *History) Charts() []Chart { return h.ChartsOfLast(h.newest().length().Round(time.Minute)) }
 
 // ChartsOfLast is like Charts, but the charts cover a given time, from two minutes to Window.
 func (h *History) ChartsOfLast(span time.Duration) []Chart {

@@ -38,8 +38,9 @@ func keyTree(c *Conn, q Query) (Table, error) {
 	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(int64(len(root.names))), formatBytes(float64(root.bytes)))
 	if t.Partial {
 		t.Note += " This is only a sample, taken across the slots: the real figures are larger, and rare prefixes may be missing."
-		if size, err := c.do(itemBytes, "DBSIZE"); err == nil {
-			t.Note += " The database has " + formatCount(size.number()) + " keys."
+		if size, err := c.do(itemBytes, "DBSIZE"); err == nil && q.Prefix == "" {
+			t.Note += fmt.Sprintf(" The database has %s keys, %.1f times as many.", formatCount(size.number()),
+				float64(size.number())/float64(max(1, len(root.names))))
 		}
 	}
 	return t, nil

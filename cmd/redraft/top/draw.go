@@ -64,8 +64,9 @@ func (m *model) draw() []string {
 	lines := append(m.drawHeader(), "")
 	if m.current == 0 && m.sample != nil {
 		const forEvents = 7
+		lines = append(lines, drawProblems(m.sample.Problems(), width)...)
 		lines = append(append(lines, drawTable(m.sample.Nodes(), -1, width, height)...), "")
-		for _, t := range []observe.Table{m.sample.Problems(), m.sample.Work(), m.sample.Groups()} {
+		for _, t := range []observe.Table{m.sample.Work(), m.sample.Groups()} {
 			if len(t.Rows) > 0 {
 				lines = append(append(lines, drawTable(t, -1, width, height-len(lines))...), "")
 			}
@@ -110,6 +111,22 @@ func (m *model) drawHeader() []string {
 		menu = named
 	}
 	return []string{menu, "", styled(bold, observe.Printable(m.addr)) + gap + status, strings.Join(facts, gap)}
+}
+
+// drawProblems returns the most severe problems. They wrap, because their ends say what to do.
+func drawProblems(t observe.Table, width int) (lines []string) {
+	const most = 3
+	for _, row := range t.Rows[:min(len(t.Rows), most)] {
+		text := styled(styleOf(row.Cells[0].Tone), row.Cells[0].Text+":") + " " + row.Cells[1].Text
+		lines = append(lines, strings.Split(ansi.Wrap(text, width, ""), "\n")...)
+	}
+	if len(t.Rows) > most {
+		lines = append(lines, styled(faint, fmt.Sprintf("`redraft status` lists %d more.", len(t.Rows)-most)))
+	}
+	if len(lines) > 0 {
+		lines = append(lines, "")
+	}
+	return lines
 }
 
 // drawHelp returns the last line: the keys that work now.

@@ -30,7 +30,9 @@ func (p *Peers) Store(id string, encoded []byte, now time.Time) error {
 		return err
 	}
 	earlier := p.Points(id, now)
-	points = slices.Concat(earlier[:max(0, len(earlier)-len(points))], points)
+	if lost := len(earlier) - len(points); lost > 1 { // a difference of one only means that a step is just ending
+		points = slices.Concat(earlier[:lost], points)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.byID == nil {

@@ -60,7 +60,7 @@ func saveString(_ *observe.Conn, t Target, text string) ([]command, error) {
 func saveField(c *observe.Conn, t Target, text string) ([]command, error) {
 	commands := []command{{"HSET", t.Key, *t.Element, text}}
 	deadlines, err := c.Do(0, "HPEXPIRETIME", t.Key, "FIELDS", "1", *t.Element)
-	if observe.Refused(err, "ERR") { // the cluster's feature level has no deadlines of fields
+	if observe.Refused(err, "ERR") && strings.Contains(err.Error(), "unknown command") { // the cluster's feature level has no deadlines of fields
 		return commands, nil
 	}
 	for _, at := range deadlines.Elements {

@@ -17,7 +17,7 @@ type Effect int
 const (
 	Changes         Effect = iota // it may change data or the server
 	Looks                         // it changes nothing
-	NeedsConnection               // it is useful only on a connection that lasts
+	NeedsConnection               // it is useful only on a connection that lasts, or is in cluster mode
 )
 
 // inspections are the commands without data that change nothing. Flags do not tell CONFIG GET from CONFIG SET, so they are listed. A
@@ -32,7 +32,7 @@ const inspections = `ping echo time info role lastsave
 	pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub
 	raft|groups raft|members raft|moves raft|ready raft|safetostop raft|status`
 
-// connectionCommands set the state of a connection, or make it a stream. Those of transactions are found by their group.
+// connectionCommands set the state of a connection, or make it a stream. Others are found by their group.
 const connectionCommands = `auth hello quit reset select readonly readwrite asking monitor sync psync replconf raft|consistency
 	subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe script|debug
 	client|caching client|capa client|import-source client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking`
@@ -42,7 +42,7 @@ func EffectOf(spec *command.Spec) Effect {
 	const changing = command.Write | command.MayReplicate | command.AlwaysTouch | command.Protected
 	among := func(names string) bool { return slices.Contains(strings.Fields(names), spec.FullName()) }
 	switch {
-	case spec.Group == "transactions" || among(connectionCommands):
+	case spec.Group == "transactions" || spec.Group == "cluster" || among(connectionCommands):
 		return NeedsConnection
 	case spec.Flags&changing != 0 || spec.Script != 0:
 		return Changes

@@ -245,7 +245,7 @@ func testOperationsConsoleWork(t *harness.T) {
 	c.Admin("RAFT", "SPREAD")
 	b.see("#work", "Moving slots", " of ")
 	b.expect("document.querySelector('#work progress').value < 1", "true")
-	b.see("#groups .legend", "group 0", "moving to group 1")
+	b.see("#groups .legend", "group 0", "moving to group 3")
 	b.see("#status", "slots move")
 	if *imageDir != "" {
 		b.expect("document.querySelector('#work progress').value > 0", "true")

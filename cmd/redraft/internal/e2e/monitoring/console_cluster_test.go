@@ -44,7 +44,7 @@ func testHistory(t *harness.T) {
 	for _, p := range nodes {
 		check(p)
 	}
-	viewerOf(nodes[2], "").expect("", nil, 200, `class="line" d="M`, harness.Size("2 minutes ago", "60 minutes ago"),
+	viewerOf(nodes[2], "").expect("", nil, 200, `class="line" d="M`, harness.Size("2 minutes ago", "59 minutes ago"),
 		`href="http://`+nodes[0].MonitoredAt()+`/"`, `href="`+announced+`"`)
 	nodes[0].Kill()
 	time.Sleep(6 * time.Second)

@@ -69,7 +69,7 @@ func browseTree(b *browser, p *harness.Node) {
 	b.seeAsText(".tree", "session:*", `"'></* 2`)
 	b.expect("document.querySelectorAll('details').forEach(d => d.open = true)", "undefined")
 	b.save("tree.png", "light")
-	b.click(".tree a[href*=onerror]")
+	b.click(".tree a[href^=tree][href*=onerror]")
 	b.seeAsText("#view", "Keys measured: 2,", markup+`:\xff\r0`)
 	b.openKey(p, "orders")
 	b.seeAsText("main", "Consumer groups", markup+" 1 1 0 1-1", markup+" anna 1")

@@ -31,7 +31,7 @@ func startTerminal(t *harness.T, line string) *terminal {
 	t.Helper()
 	harness.RequirePrograms(t, "tmux")
 	term := &terminal{t, filepath.Join(t.TempDir(), "tmux")}
-	term.tmux("new-session", "-d", "-x", "132", "-y", "44", line+"; echo exit status $?; read end")
+	term.tmux("new-session", "-d", "-x", "132", "-y", "36", line+"; echo exit status $?; read end")
 	t.Cleanup(func() { term.tmux("kill-server") })
 	return term
 }
