@@ -130,7 +130,7 @@ func timeline(c *Conn, _ Query) (Table, error) {
 	if err != nil {
 		return t, err
 	}
-	tones := map[string]Tone{"election": Accent, "membership": Good, "recovery": Warning, "snapshot": Faint}
+	tones := map[string]Tone{"election": Accent, "membership": Good, "recovery": Warning, "snapshot": Faint, "flush": Bad}
 	for _, line := range slices.Backward(strings.Split(info.text, "\r\n")) {
 		_, line, _ = strings.Cut(line, ":")
 		if head, text, ok := strings.Cut(line, ",text="); ok {

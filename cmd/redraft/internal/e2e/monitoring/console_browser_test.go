@@ -135,8 +135,8 @@ func leaderBesidesLast(t *harness.T, nodes []*harness.Node) (at int) {
 	return at
 }
 
-// awaitOverview waits until an overview shows the present leader of the running nodes, its election, and all of want.
-func awaitOverview(t *harness.T, running []*harness.Node, overview func() string, want ...string) {
+// awaitLeaderShown waits until an overview shows the present leader of the running nodes, its election, and all of want.
+func awaitLeaderShown(t *harness.T, running []*harness.Node, overview func() string, want ...string) {
 	t.Helper()
 	redistest.Eventually(t, "the overview", func() error {
 		elected := running[harness.Leader(t, running)]
@@ -174,13 +174,13 @@ func testOperationsConsole(t *harness.T) {
 	nodes := startWatched(t)
 	watched, overview := nodes[2], func() string { return b.evaluate("document.querySelector('main').innerText") }
 	b.do(chromedp.Navigate("http://" + watched.MonitoredAt()))
-	awaitOverview(t, nodes, overview, "Healthy")
+	awaitLeaderShown(t, nodes, overview, "Healthy")
 	b.expect("window.loadedOnce = 'yes'", "yes")
 	fillCharts()
 
 	old := leaderBesidesLast(t, nodes)
 	nodes[old].Kill()
-	awaitOverview(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
+	awaitLeaderShown(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
 	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
 		"true,true,true,true,true,true")
 	b.expect("window.loadedOnce", "yes")

@@ -70,14 +70,14 @@ func testOperationsTop(t *harness.T) {
 	startTerminal(t, command+nodes[old].Port()).see("WRONGPASS", "--pass", "exit status 1")
 	command = "REDISCLI_AUTH=pw " + command
 	term := startTerminal(t, command+nodes[old].Port())
-	awaitOverview(t, nodes, term.screen, nodes[old].Addr+" ● Healthy", "Operations a second", "Replication lag")
+	awaitLeaderShown(t, nodes, term.screen, nodes[old].Addr+" ● Healthy", "Operations a second", "Replication lag")
 	stays := startTerminal(t, command+nodes[2].Port())
 	stays.see("● Healthy")
 	fillCharts()
 
 	nodes[old].Kill()
 	for _, each := range []*terminal{term, stays} {
-		awaitOverview(t, []*harness.Node{nodes[1-old], nodes[2]}, each.screen, "1 of 3 nodes down", nodes[old].Addr+" voter down")
+		awaitLeaderShown(t, []*harness.Node{nodes[1-old], nodes[2]}, each.screen, "1 of 3 nodes down", nodes[old].Addr+" voter down")
 	}
 	fillCharts()
 	if *imageDir != "" {
