@@ -106,6 +106,9 @@ func (u *groupUndo) tick(now time.Time, disk int64) {
 	}
 	u.lastTick = now
 	u.publish()
+	if _, leader := u.group.raft.LeaderWithID(); leader != "" {
+		u.publisher.Touch(time.Now())
+	}
 	if u.group.number == 0 {
 		u.group.node.undo.Trim(disk)
 	}

@@ -90,6 +90,7 @@ func (e *export) run(args []string) error {
 		return err
 	}
 	if e.list {
+		warnOfDamage(catalog.Damaged()...)
 		return printFlushes(catalog.Flushes())
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -142,12 +143,17 @@ func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, 
 		}
 		return state, describeGroups(state.Groups()), nil
 	}
-	f, err := findFlush(r.Catalog.Flushes(), e.flush)
+	all := r.Catalog.Flushes()
+	f, err := findFlush(all, e.flush)
 	if err != nil {
+		warnOfDamage(r.Catalog.Damaged()...)
 		return nil, "", err
 	}
+	for _, caveat := range f.Caveats(all) {
+		fmt.Fprintln(os.Stderr, "warning:", caveat)
+	}
 	state, err = r.Before(ctx, f)
-	return state, fmt.Sprintf("just before %s (keys: %d) at %s.\n", f.Command, f.Keys, f.Time.Format(backup.TimeLayout)), err
+	return state, fmt.Sprintf("just before %v.\n", f), err
 }
 
 const noFlushes = "these files have no FLUSHALL, FLUSHDB or SWAPDB that can be undone"

@@ -79,8 +79,14 @@ type rebuild struct {
 func newRebuild(offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
 	r := &rebuild{printed: time.Now(), stopLoading: func() {}}
 	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
-		Warn: func(err error) { fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err) }}
+		Warn: func(err error) { warnOfDamage(err) }}
 	return r
+}
+
+func warnOfDamage(errs ...error) {
+	for _, err := range errs {
+		fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err)
+	}
 }
 
 func (r *rebuild) reading(base backup.Info, from io.Reader, size int64) io.Reader {

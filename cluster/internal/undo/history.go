@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
+	"time"
 )
 
 // Names of files in a History.
@@ -38,7 +40,9 @@ type Flush struct {
 type History struct {
 	Dir string
 	Applied
-	Flushes []Flush // of a set, the oldest first; nil for the stores of a group
+	Flushes []Flush   // of a set, the oldest first
+	Damage  error     // why Flushes is incomplete; the rest can still be used
+	Current time.Time // when the node last took part in the group of these stores; zero for a set
 }
 
 // ReadHistory describes the History in dir. A node may be writing to it.
@@ -51,16 +55,34 @@ func ReadHistory(dir string) (History, error) {
 	if json.Unmarshal(raw, &h.Applied) != nil || h.Cluster == "" || h.Group < 0 {
 		return h, fmt.Errorf("%s is damaged", path)
 	}
-	if raw, err = os.ReadFile(filepath.Join(dir, flushesFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	switch raw, err = os.ReadFile(filepath.Join(dir, flushesFile)); {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return h, err
+	case err == nil || strings.HasPrefix(filepath.Base(dir), setPrefix):
+		h.parseFlushes(raw)
+		return h, nil
 	}
-	for line := range bytes.Lines(raw) {
+	about, err := os.Stat(path)
+	if err == nil {
+		h.Current = about.ModTime()
+	}
+	return h, err
+}
+
+// parseFlushes reads the lines up to the flush at h.Last. Those after it are unfinished.
+func (h *History) parseFlushes(lines []byte) {
+	damage := fmt.Errorf("%s is damaged, so flushes up to entry %d may not be listed", filepath.Join(h.Dir, flushesFile), h.Last)
+	for line := range bytes.Lines(lines) {
 		var f Flush
-		if json.Unmarshal(line, &f) == nil && f.Item >= 0 && h.First <= f.Index && f.Index <= h.Last { // otherwise it is unfinished
-			h.Flushes = append(h.Flushes, f)
+		if json.Unmarshal(line, &f) != nil || f.Item < 0 || f.Index < h.First || f.Index > h.Last {
+			h.Damage = damage
+			continue
+		}
+		if h.Flushes = append(h.Flushes, f); f.Index == h.Last {
+			return
 		}
 	}
-	return h, nil
+	h.Damage = damage
 }
 
 func (a *Applied) encode() []byte {
@@ -91,4 +113,9 @@ func (p *Publisher) Publish(a Applied) {
 	if os.WriteFile(path+".tmp", a.encode(), 0o600) == nil && os.Rename(path+".tmp", path) == nil {
 		p.written = &a
 	}
+}
+
+// Touch sets History.Current, so that an idle group can be told from a node that is stopped or cut off.
+func (p *Publisher) Touch(now time.Time) {
+	_ = os.Chtimes(filepath.Join(p.Dir, AppliedFile), now, now) // otherwise the stores only look older
 }

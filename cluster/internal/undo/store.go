@@ -19,7 +19,8 @@ const (
 	// dirName is the directory of the sets, in the data directory.
 	dirName = "undo"
 	// setFormat makes the name of a set from the number of the group, the index of the first flush, and the id of the cluster.
-	setFormat = "flush-%d-%d-%s"
+	setFormat = setPrefix + "%d-%d-%s"
+	setPrefix = "flush-"
 	// maxSets bounds the work of measure.
 	maxSets = 1000
 	// negligibleBytes is how much space the sets may take when it is short. So a set stays while the node uses all its large files itself.

@@ -151,3 +151,17 @@ func TestPublisherNeverGoesBack(t *testing.T) {
 		t.Errorf("got %+v and %v", h, err)
 	}
 }
+
+// Damage must be reported: an export would take an earlier flush for the last one.
+func TestDamagedListOfFlushes(t *testing.T) {
+	n := newNode(t)
+	n.flush(1)
+	n.flush(2)
+	const first, second = `{"index":1}` + "\n", `{"index":2}` + "\n"
+	for lines, damaged := range map[string]bool{first + second + `{"ind`: false, first: true, "x" + first + second: true, "": true} {
+		n.must(os.WriteFile(filepath.Join(n.recorder.open.dir, flushesFile), []byte(lines), 0o600))
+		if h, err := ReadHistory(n.recorder.open.dir); err != nil || (h.Damage != nil) != damaged || !h.Current.IsZero() {
+			t.Errorf("%q: got %+v and %v", lines, h, err)
+		}
+	}
+}

@@ -148,6 +148,9 @@ func (f *finder) addHistory(dir string) error {
 	default:
 		g := f.of(logName(h.Cluster, h.Group))
 		g.histories = append(g.histories, h)
+		if h.Damage != nil {
+			f.noteDamage(h.Damage)
+		}
 	}
 	return nil
 }
@@ -196,6 +199,9 @@ func (f *finder) addBackup(path string, named bool) error {
 	}
 	return nil
 }
+
+// Damaged returns the errors of the files that were left out. A Rebuild warns of them by itself.
+func (c *Catalog) Damaged() []error { return c.damaged }
 
 // describe returns the id, and what helps to tell the cluster from others.
 func (c *Catalog) describe() string {

@@ -14,6 +14,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/archive"
 )
 
+// currentSlack is added to History.Current. It allows for a busy node, and for clocks that differ.
+const currentSlack = 2 * time.Second
+
 // groupReader reads the files of one group. It takes each entry from a node's own files if it can, and otherwise from an archive.
 type groupReader struct {
 	files     *groupFiles
@@ -33,7 +36,7 @@ type openHistory struct {
 }
 
 // isStores reports whether h is the stores of a group, and not what is kept to undo flushes.
-func (h *openHistory) isStores() bool { return h.Flushes == nil }
+func (h *openHistory) isStores() bool { return !h.Current.IsZero() }
 
 func (h *openHistory) open() {
 	if h.log == nil && h.err == nil {
@@ -142,16 +145,17 @@ func (r *groupReader) skipped(first uint64) ([]string, error) {
 	return names, nil
 }
 
-// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if none is known. The
-// stores of a node count as current.
+// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if none is known.
 func (r *groupReader) reach(last uint64) (timestamp int64) {
 	for _, one := range r.files.reaches {
 		if one.Index <= last {
 			timestamp = max(timestamp, one.Time)
 		}
 	}
-	if slices.ContainsFunc(r.histories, (*openHistory).isStores) {
-		timestamp = max(timestamp, time.Now().UnixMilli())
+	for _, h := range r.histories {
+		if h.isStores() {
+			timestamp = max(timestamp, h.Current.Add(currentSlack).UnixMilli())
+		}
 	}
 	return timestamp
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
@@ -87,6 +88,33 @@ func (s *flushStep) continues(f *Flush) bool {
 func (f *Flush) add(s *flushStep) {
 	f.steps, f.Entries = append(f.steps, s), append(f.Entries, EntryName(s.group, s.Index))
 	f.Keys, f.slots = f.Keys+s.Keys, f.slots.Union(s.Slots)
+}
+
+// String describes the flush for users.
+func (f *Flush) String() string {
+	return fmt.Sprintf("%s (keys: %d) at %s", f.Command, f.Keys, f.Time.Format(TimeLayout))
+}
+
+// Caveats says why the state before f may lack keys that the user wants back. all is the result of Catalog.Flushes.
+func (f *Flush) Caveats(all []*Flush) (caveats []string) {
+	if f.Command == fsm.CommandFlushAll && !slices.ContainsFunc(f.steps, (*flushStep).isInRoot) {
+		caveats = append(caveats, "the file has only database 0, because these files have no such flush in group 0. "+
+			"That is right for a client in cluster mode. Otherwise export on another node too")
+	}
+	const maxNamed = 3
+	others := slices.DeleteFunc(slices.Clone(all), func(o *Flush) bool { return !f.mayBeMistakenFor(o) })
+	slices.SortFunc(others, func(a, b *Flush) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), b.Time.Compare(a.Time)) })
+	for _, other := range others[:min(maxNamed, len(others))] {
+		caveats = append(caveats, fmt.Sprintf("there was also %v. For its keys, export with --before-flush %s too; --list shows all",
+			other, other.Entries[0]))
+	}
+	return caveats
+}
+
+// mayBeMistakenFor reports whether another flush came first and hit more keys, or was so close that their steps may be mixed up.
+func (f *Flush) mayBeMistakenFor(other *Flush) bool {
+	isClose := f.steps[0].Part && other.steps[0].Part && f.Time.Sub(other.Time).Abs() <= maxStepGap
+	return other != f && other.Keys > 0 && (isClose || other.Keys > f.Keys && !other.Time.After(f.Time))
 }
 
 // beforeFlush is a Machine that leaves out a flush, and the rest of its entry. The writes before it in the same entry were acknowledged

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster"
+	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestFlushesOfSpreadCluster: the entries of the groups must be sorted into the commands that have caused them.
@@ -37,6 +39,21 @@ func TestFlushesOfSpreadCluster(t *testing.T) {
 		}
 		if strings.Join(got, "; ") != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCaveats(t *testing.T) {
+	t.Parallel()
+	flush := func(group int, second, keys uint64) *Flush {
+		f := &Flush{Command: fsm.CommandFlushAll, Time: time.Unix(int64(second), 0)}
+		f.add(&flushStep{group, cluster.KeptFlush{Index: second}, fsm.Flush{Keys: keys, Part: true}})
+		return f
+	}
+	all := []*Flush{flush(0, 1, 100), flush(0, 100, 2), flush(0, 200, 500), flush(1, 201, 1)}
+	for i, want := range []string{"", "--before-flush 1 too", "--before-flush 1/201 too", "only database 0"} {
+		if got := strings.Join(all[i].Caveats(all), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("flush %d: got %q, want %q", i, got, want)
 		}
 	}
 }

@@ -168,7 +168,7 @@ func (r *Replay) explain(reached Result, err error) error {
 		return errors.New("the target is before the first write of the cluster: choose a later one, and check the zone of a time")
 	case err != nil && len(r.Catalog.groups[reached.Group].histories) > 0 && !(ended && r.Target.isLatest()):
 		if ended {
-			return fmt.Errorf("the files end with %s, before the target", at)
+			return fmt.Errorf("the files end with %s, before the target: choose a node that is up to date, or use --to-latest", at)
 		}
 		return fmt.Errorf("%w: choose a later target, or add the directory of another node or an archive", err)
 	case reached.Index == 0:

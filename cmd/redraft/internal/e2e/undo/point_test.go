@@ -97,3 +97,17 @@ func restore(t *harness.T, name string, flags ...string) *harness.Node {
 	})
 	return p.Start().Ready()
 }
+
+// TestExportFromStoppedNode: an idle node has the present state. A stopped one knows nothing of the time since.
+func TestExportFromStoppedNode(t *testing.T) {
+	harness.Loopback(t, func(t *harness.T) {
+		idle, stopped := t.NewNode("idle").Start().Ready(), t.NewNode("stopped").Start().Ready()
+		idle.Must("SET", "k", "1")
+		stopped.Must("SET", "k", "1")
+		stopped.Stop()
+		time.Sleep(4 * time.Second)
+		flags := "--to-time " + between()
+		export(t, 0, flags, idle)
+		t.ExpectRun(1, fmt.Sprintf("export %s --dir %s %s/k.rdb", flags, stopped.Dir(), t.TempDir()), "a node that is up to date")
+	})
+}
