@@ -17,6 +17,8 @@ type Status struct {
 	Role string
 	// Voter says that this node has a vote, and Removed that it is no longer a member.
 	Voter, Removed bool
+	// Joining says that this node is new, and has not got its first vote yet. A node that was demoted does not ask for a vote again.
+	Joining bool
 	// Replica says that this node was started with Options.Replica. It is set only for group 0.
 	Replica bool
 	// Term is this node's current term.
@@ -99,6 +101,7 @@ func (n *Node) Status(number int) Status {
 		Addr:          n.addr,
 		Role:          roleName(g.raft.State()),
 		Replica:       g.options.Replica,
+		Joining:       g.dir.Identity().Joining,
 		Removed:       g.members.removed.Load(),
 		Term:          g.raft.CurrentTerm(),
 		LeaderChanges: g.reporter.leaders.Load(),

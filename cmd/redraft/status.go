@@ -44,14 +44,16 @@ func runStatus(where *remote.Flags, timeout time.Duration, o status.Options) err
 		return errors.New("--timeout must be positive")
 	}
 	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
+	o.Addr = server.Addr
 	o.Fetch = func(ctx context.Context) (overview.Cluster, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		return overview.Fetch(ctx, connect, server.Addr)
+		c, err := overview.Fetch(ctx, connect, server.Addr)
+		return c, server.Explain(err)
 	}
 	exit, err := status.Run(context.Background(), o)
 	if err == nil && exit != status.ExitOK {
 		return &cli.ExitError{Status: exit}
 	}
-	return remote.Advise(err)
+	return err
 }

@@ -143,6 +143,7 @@ func (m *member) Status(group int) server.Status {
 		Incarnation:      m.incarnation,
 		Joined:           m.caughtUp.Load() && !s.Removed,
 		Voter:            s.Voter,
+		Demoted:          m.caughtUp.Load() && !s.Voter && !s.Joining && !s.Replica && !s.Removed,
 		State:            s.Role,
 		LeaderID:         s.LeaderID,
 		Term:             s.Term,

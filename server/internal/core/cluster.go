@@ -120,6 +120,7 @@ type Status struct {
 	Incarnation uint64 // a number that is new at each start of the node
 	Joined      bool   // the node is a member, and has caught up since its start; see Server.Ready
 	Voter       bool
+	Demoted     bool   // the node has lost its vote, and does not ask for one
 	State       string // leader, follower, candidate, or shutdown
 	LeaderID    string // empty if none is known
 	Term        uint64

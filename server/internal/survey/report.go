@@ -42,6 +42,7 @@ func (s *Survey) report(ctx context.Context) report {
 	s.describeBackups(r.Node, counts)
 	if c := s.Node.Cluster(); c != nil {
 		r.Node["removed"], r.Node["busy"] = flag(c.Removed(core.RootGroup)), flag(s.Node.Overdue() != nil)
+		r.Node["demoted"], r.Node["rejoins"] = flag(c.Status(core.RootGroup).Demoted), flag(s.Node.Config.Int("bootstrap-expect") > 0)
 		r.Node["console"] = s.consoleURL()
 		s.addCopies(&r, counts)
 	}

@@ -122,7 +122,7 @@ func run(server remote.Server, timeout time.Duration, args []string, act action)
 	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
 	result, err := act(ctx, NewOperator(connect, server.Addr, os.Stderr), args)
 	if err != nil {
-		return remote.Advise(err)
+		return server.Explain(err)
 	}
 	_, err = fmt.Println(result)
 	return err

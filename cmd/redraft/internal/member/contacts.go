@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	probeTimeout  = 3 * time.Second  // to find out whether a node can be reached
 	lookTimeout   = 10 * time.Second // for a command that only reads
 	changeTimeout = 30 * time.Second // for one that may wait for an election
 )
@@ -42,6 +43,31 @@ func (cs *contacts) look(ctx context.Context) (*overview.Cluster, error) {
 }
 
 func (cs *contacts) rotate() { cs.addrs = append(cs.addrs[1:], cs.addrs[0]) }
+
+// avoid changes to a member that stays, if the node that has described c is leaving. A removed node cannot tell when the work is done. So
+// avoid returns a refusal if it reaches no such member, as behind a forwarded port.
+func (cs *contacts) avoid(ctx context.Context, c *overview.Cluster, leaving []string) error {
+	staying := filter(c.Nodes, func(n overview.Node) bool { return n.Up && !slices.Contains(leaving, n.ID) })
+	if slices.ContainsFunc(staying, func(n overview.Node) bool { return n.Self }) {
+		return nil
+	}
+	for _, n := range staying {
+		if i := slices.Index(cs.addrs, n.Addr); i >= 0 && cs.reaches(ctx, n) {
+			cs.addrs[0], cs.addrs[i] = cs.addrs[i], cs.addrs[0]
+			return nil
+		}
+	}
+	return refusal("the node at " + cs.addrs[0] + " is to be removed, and this command reaches no other one at the address that it " +
+		"announces. Name a node that stays with -h and -p")
+}
+
+// reaches reports whether a member answers at the address that it announces.
+func (cs *contacts) reaches(ctx context.Context, n overview.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	info, err := cs.do(ctx, n.Addr, "INFO", "raft")
+	return err == nil && strings.Contains(info, "raft_node_id:"+n.ID+"\r\n")
+}
 
 // lookAt asks one node. It fails if that node may be out of date, but learns the addresses of other members even then.
 func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster, error) {

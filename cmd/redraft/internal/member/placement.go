@@ -35,7 +35,7 @@ func unplaced(c *overview.Cluster) error {
 	var parts []string
 	for _, w := range c.Work {
 		if w.Kind == overview.Moves || w.Kind == overview.Placement || w.Kind == overview.Drain {
-			parts = append(parts, describeWork(w))
+			parts = append(parts, w.Describe())
 		}
 	}
 	if len(parts) > 0 {
@@ -43,7 +43,7 @@ func unplaced(c *overview.Cluster) error {
 		if len(parts) > most {
 			parts = append(parts[:most], fmt.Sprintf("and %d more", len(parts)-most))
 		}
-		return waiting(strings.Join(parts, "; "))
+		return waiting(strings.Join(parts, " | "))
 	}
 	for _, g := range dataGroups(c) {
 		if err := incomplete(c, g); err != nil {
@@ -51,17 +51,6 @@ func unplaced(c *overview.Cluster) error {
 		}
 	}
 	return nil
-}
-
-func describeWork(w overview.Work) string {
-	text := w.Text
-	if w.Total > 0 {
-		text += fmt.Sprintf(" (%d of %d %s)", w.Done, w.Total, w.Unit)
-	}
-	if w.Waiting != "" {
-		text += ": " + w.Waiting
-	}
-	return text
 }
 
 // incomplete returns a waiting if a data group lacks its leader, its home or a copy.
@@ -117,7 +106,7 @@ func hasCaughtUp(c *overview.Cluster, id string) bool {
 func catchingUp(c *overview.Cluster, n *overview.Node) error {
 	state := n.Health
 	if i := slices.IndexFunc(c.Work, func(w overview.Work) bool { return w.Node == n.ID }); i >= 0 {
-		state = describeWork(c.Work[i])
+		state = c.Work[i].Describe()
 	}
 	return waitFor("%s to catch up: %s", n.Name(), state)
 }

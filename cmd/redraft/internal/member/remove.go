@@ -44,7 +44,10 @@ func (o *Operator) removed(ctx context.Context, ids ...string) goal {
 		if len(left) == 0 {
 			return nil
 		}
-		if err := cmp.Or(checkVotersWithout(c, ids...), checkLeave(c, ids...)); err != nil {
+		if err := cmp.Or(checkVotersWithout(c, ids...), checkLeave(c, ids...), checkStayOut(c, left)); err != nil {
+			return err
+		}
+		if err := o.contacts.avoid(ctx, c, ids); err != nil {
 			return err
 		}
 		next := left[max(0, slices.IndexFunc(left, func(n overview.Node) bool { return !n.Up }))]
@@ -58,4 +61,18 @@ func (o *Operator) removed(ctx context.Context, ids ...string) goal {
 		}
 		return o.request(ctx, "removing "+next.Name(), "REMOVE", next.ID)
 	}
+}
+
+// checkStayOut returns a refusal if one of some nodes would undo its removal.
+func checkStayOut(c *overview.Cluster, leaving []overview.Node) error {
+	i := slices.IndexFunc(leaving, func(n overview.Node) bool { return n.Rejoins })
+	if i < 0 {
+		return nil
+	}
+	advice := "Stop it"
+	if len(groupsOf(c, leaving[i].ID)) > 0 {
+		advice = "Empty it with `redraft drain`, stop it"
+	}
+	return refusal(fmt.Sprintf("%s runs with bootstrap-expect, and would join again at once. %s when `redraft ping --safe-to-stop` agrees, "+
+		"and run this command again", leaving[i].Name(), advice))
 }

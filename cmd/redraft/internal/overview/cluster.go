@@ -60,6 +60,7 @@ type Node struct {
 
 	// Detailed is set if the node has described itself. Otherwise it is down or has an earlier version, and the rest is zero.
 	Detailed          bool   `json:"detailed"`
+	Rejoins           bool   `json:"rejoins"` // it has bootstrap-expect, so it joins again after a removal
 	Version           string `json:"version"`
 	ConsoleURL        string `json:"console_url"` // begins with http:// or https://; empty if it has no console
 	UptimeSeconds     int64  `json:"uptime_seconds"`

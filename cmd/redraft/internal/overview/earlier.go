@@ -114,11 +114,13 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 		return nil, err
 	}
 	_, reason, _ := strings.Cut(printable(string(unready)), " ")
-	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write") // the user may lack the right; then they are not known
+	// If the user lacks the right, the parameters are not known.
+	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write", "bootstrap-expect")
 	config := recordOf(parameters)
 	maps.Copy(node, info)
 	maps.Copy(node, record{"detailed": "1", "ready": flag(!refused), "not_ready": reason, "removed": flag(strings.Contains(reason, "removed")),
-		"replica": map[string]string{"yes": "1", "no": "0"}[config["replica"]], "evicts": flag(info["maxmemory_policy"] != "noeviction")})
+		"replica": map[string]string{"yes": "1", "no": "0"}[config["replica"]], "evicts": flag(info["maxmemory_policy"] != "noeviction"),
+		"rejoins": flag(config.number("bootstrap-expect") > 0)})
 	return earlierCopies(node, earlierRefusal(node, config)), nil
 }
 

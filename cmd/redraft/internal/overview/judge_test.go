@@ -71,6 +71,8 @@ func TestAvailableClusters(t *testing.T) {
 		{"behind", "copy2:applied=10 follower0:group=0,node=c,lag=0", "node-behind", "c:1 has not caught up", 0},
 		{"a little behind", "copy2:applied=4990", "", "", 1},
 		{"no vote", "node2:voter=0", "no-vote", "c:1 has no vote", 0},
+		{"demoted", "node2:voter=0,demoted=1", "demoted", "", 0},
+		{"demoted by the planner", spread + "node2:voter=0,demoted=1", "no-vote", "c:1 has no vote", 0},
 		{"replica", "node2:voter=0,replica=1", "", "", 0},
 		{"earlier leader", "node0:detailed=0 copy0", "", "", 1},
 		{"earlier node behind", "node2:detailed=0,lag=2000 copy2", "node-behind", "c:1 has not caught up", 0},

@@ -17,8 +17,8 @@ func newNode(j *judgement, r record) Node {
 	n := Node{ID: r["id"], Addr: r["addr"], ClusterAddr: r["cluster_addr"], Self: r.is("self"), Role: roleOf(j, r), Voter: r.is("voter"),
 		Up: r.is("up"), Ready: r.is("ready"), Draining: r.is("draining"), Lag: Unknown,
 		Detailed: r.is("detailed"), Version: r["redraft_version"], UptimeSeconds: r.number("uptime_in_seconds"),
-		ClockOffsetMillis: r.number("raft_clock_offset_ms"),
-		DiskFree:          r.number("disk_free_bytes"), DiskReserved: r.number("disk_reserved_bytes"),
+		Rejoins: r.is("rejoins"), ClockOffsetMillis: r.number("raft_clock_offset_ms"),
+		DiskFree: r.number("disk_free_bytes"), DiskReserved: r.number("disk_reserved_bytes"),
 		Memory: r.number("used_memory"), MaxMemory: r.number("maxmemory"),
 		Clients: r.number("connected_clients"), CommandsPerSecond: r.number("instantaneous_ops_per_sec")}
 	if url := r["console"]; strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") {
@@ -101,9 +101,14 @@ func isBehind(j *judgement, n *Node) bool {
 	return false
 }
 
+// isDemoted reports whether a node stays without a vote until the operator promotes it. A spread cluster chooses its voters itself.
+func isDemoted(j *judgement, n *Node) bool {
+	return j.Mode == Single && !n.Voter && j.node(n.ID).is("demoted")
+}
+
 // lacksVote reports whether a node is meant to have a vote in group 0, and has none. A spread cluster needs only some voters there.
 func lacksVote(j *judgement, n *Node) bool {
-	if n.Voter || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
+	if n.Voter || isDemoted(j, n) || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
 		return false
 	}
 	root, placed := j.root(), n.Draining || len(memberships(j.Groups, n.ID)) > 1
@@ -136,6 +141,9 @@ func checkPresence(j *judgement, n *Node) {
 			"or give the node `replica yes` if it is to have none.", name))
 	case r["paused_actions"] == "write" || r["paused_actions"] == "all":
 		j.warn("paused", n.ID, "CLIENT PAUSE holds up the writes at "+name+". Wait, or send CLIENT UNPAUSE to that node.")
+	case isDemoted(j, n):
+		j.warn("demoted", n.ID, fmt.Sprintf("%s was demoted, and does not count for the majority. Run `redraft member promote %[1]s`, "+
+			"or give the node `replica yes` if it is to stay so.", name))
 	}
 }
 

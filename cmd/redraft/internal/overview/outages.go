@@ -108,11 +108,22 @@ func checkRefusals(j *judgement) {
 		j.fail(r.kind, headline+r.cause, fmt.Sprintf("%s refuses writes, because %s. %s", subject, r.cause, r.advice))
 	}
 	if busy := j.nodes.find("busy", "1"); busy != nil {
-		name := j.Name(busy["id"])
-		j.fail("busy", "Commands are refused at "+name+": a script takes long", name+" answers BUSY. Wait, or send SCRIPT KILL to it.")
+		j.failBusy(j.Name(busy["id"]))
 	}
 	if j.Writable && !anyReady(j) {
 		j.fail("not-ready", "No node is ready", fmt.Sprintf("There is a leader, but %s. If that lasts, read the leader's log.",
 			cmp.Or(j.self()["not_ready"], "no node is ready")))
 	}
+}
+
+func (j *judgement) failBusy(name string) {
+	j.fail("busy", "Commands are refused at "+name+": a script takes long", name+" answers BUSY. Wait, or send SCRIPT KILL to it.")
+}
+
+// Busy returns what is known of a cluster when the node at addr answers INFO with BUSY: one problem, and neither nodes nor groups.
+func Busy(addr string) Cluster {
+	j := judgement{Cluster: Cluster{Pending: addr + " is busy", Nodes: []Node{}, Groups: []Group{}, Work: []Work{}}}
+	j.failBusy(addr)
+	j.Problems[0].Text += " To see the cluster, ask another node."
+	return j.Cluster
 }

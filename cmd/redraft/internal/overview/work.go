@@ -4,7 +4,26 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/redraftdb/redraft/snapshot/meter"
 )
+
+// Describe returns one line with the work, its progress, and what it waits for.
+func (w Work) Describe() string {
+	text, done, total := w.Text, fmt.Sprint(w.Done), fmt.Sprintf("%d %s", w.Total, w.Unit)
+	if w.Unit == meter.Bytes {
+		done, total = meter.Size(w.Done), meter.Size(w.Total)
+	}
+	if w.Total > 0 {
+		text += fmt.Sprintf(", %d%% (%s of %s)", min(100, 100*w.Done/w.Total), done, total)
+	} else if w.Done > 0 {
+		text += ", " + done + " so far"
+	}
+	if w.Waiting != "" {
+		text += "; " + w.Waiting
+	}
+	return text
+}
 
 // checkPlacement describes the moves, the drains and the changes of groups in a spread cluster.
 func checkPlacement(j *judgement) {

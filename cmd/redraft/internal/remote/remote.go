@@ -10,8 +10,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/redraftdb/redraft/server/resp/client"
@@ -120,6 +123,24 @@ func Advise(err error) error {
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, PasswordVariable)
 	}
 	return err
+}
+
+// Explain is Advise for the first request to s. If the server hangs up or is silent, it also names the likely mistake. The text lacks the
+// local port, so it is the same for each attempt.
+func (s Server) Explain(err error) error {
+	advice := "if that is its tls-port, add --tls"
+	if s.Secure() {
+		advice = "check that this is its tls-port, and whether it needs --cert and --key"
+	}
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		return fmt.Errorf("%s has closed the connection; %s", s.Addr, advice)
+	case !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, context.DeadlineExceeded):
+		return Advise(err)
+	case s.Secure():
+		return fmt.Errorf("%s does not answer in time; check that this is its tls-port, or ask another node", s.Addr)
+	}
+	return fmt.Errorf("%s does not answer in time; ask another node", s.Addr)
 }
 
 // hasPrefix reports whether err is an error reply that begins with prefix.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -93,5 +96,16 @@ func TestConnectIsCanceled(t *testing.T) {
 	}
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestExplain(t *testing.T) {
+	const closed = "h:7 has closed the connection; if that is its tls-port, add --tls"
+	reset := &net.OpError{Op: "read", Source: &net.TCPAddr{Port: 50000}, Err: syscall.ECONNRESET}
+	for err, want := range map[error]string{nil: "<nil>", io.EOF: closed, reset: closed, syscall.ECONNREFUSED: "connection refused",
+		os.ErrDeadlineExceeded: "h:7 does not answer in time; ask another node"} {
+		if got := fmt.Sprint(Server{Addr: "h:7"}.Explain(err)); got != want {
+			t.Errorf("%v: got %s, want %s", err, got, want)
+		}
 	}
 }

@@ -19,13 +19,16 @@ const (
 
 // screen returns the state of a cluster as text for people.
 func screen(c *overview.Cluster) string {
-	parts := []string{c.Headline + "\n" + summary(c), nodeTable(c)}
+	parts := []string{c.Headline + "\n" + summary(c)}
+	if len(c.Nodes) > 0 {
+		parts = append(parts, nodeTable(c))
+	}
 	if len(c.Groups) > 1 {
 		parts = append(parts, groupTable(c))
 	}
 	var work, problems []string
 	for _, w := range c.Work {
-		work = append(work, describeWork(w))
+		work = append(work, w.Describe())
 	}
 	for _, p := range c.Problems {
 		problems = append(problems, string(p.Severity)+": "+p.Text)
@@ -115,22 +118,6 @@ func otherMembers(c *overview.Cluster, g overview.Group) string {
 		names = append(names, name)
 	}
 	return cmp.Or(strings.Join(names, ", "), "none")
-}
-
-func describeWork(w overview.Work) string {
-	text, done, total := w.Text, figure(w.Done), figure(w.Total)+" "+w.Unit
-	if w.Unit == meter.Bytes {
-		done, total = meter.Size(w.Done), meter.Size(w.Total)
-	}
-	if w.Total > 0 {
-		text += fmt.Sprintf(", %d%% (%s of %s)", min(100, 100*w.Done/w.Total), done, total)
-	} else if w.Done > 0 {
-		text += ", " + done + " so far"
-	}
-	if w.Waiting != "" {
-		text += "; " + w.Waiting
-	}
-	return text
 }
 
 func figure(n int64) string {

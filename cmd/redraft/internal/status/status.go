@@ -3,6 +3,7 @@ package status
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ const pollInterval = 250 * time.Millisecond
 // Options say what Run does.
 type Options struct {
 	Fetch    func(context.Context) (overview.Cluster, error) // must have a timeout of its own
+	Addr     string                                          // of the node that Fetch asks
 	JSON     bool
 	Wait     time.Duration // how long to wait until all is well; 0 for one look
 	Out      io.Writer     // gets the state
@@ -77,6 +79,9 @@ func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 	deadline, shown := time.Now().Add(o.Wait), ""
 	for {
 		c, err := o.Fetch(ctx)
+		if replyCode(err) == "BUSY" {
+			c, err = overview.Busy(o.Addr), nil
+		}
 		reason := obstacle(&c)
 		if err != nil {
 			reason = err.Error()
@@ -101,8 +106,14 @@ func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 
 // isPermanent reports whether waiting does not help against an error.
 func isPermanent(err error) bool {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	return untrusted || slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"}, replyCode(err)) ||
+		errors.Is(err, overview.ErrNotRedraft) || errors.Is(err, client.ErrProtocol)
+}
+
+// replyCode returns the first word of an error reply, or an empty string for any other error.
+func replyCode(err error) string {
 	reply, _ := errors.AsType[client.Error](err)
 	code, _, _ := strings.Cut(string(reply), " ")
-	return slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"}, code) ||
-		errors.Is(err, overview.ErrNotRedraft) || errors.Is(err, client.ErrProtocol)
+	return code
 }

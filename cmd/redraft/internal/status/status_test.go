@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"os"
@@ -50,6 +51,7 @@ func TestExitStatusAndWaiting(t *testing.T) {
 		{looks: []look{warning}, exit: 2},
 		{looks: []look{refusing}, exit: 3},
 		{looks: []look{away}},
+		{looks: []look{{err: &tls.CertificateVerificationError{Err: io.EOF}}}, wait: time.Minute},
 		{looks: []look{denied}, wait: time.Minute},
 		{[]look{away, refusing, moving, moving, warning}, time.Minute, time.Second, 0, "waiting: EOF\nwaiting: full\nwaiting: moves\n"},
 		{[]look{moving}, time.Second, time.Second, 4, "waiting: moves\ngave up after 1s: moves\n"},
@@ -64,6 +66,16 @@ func TestExitStatusAndWaiting(t *testing.T) {
 				t.Errorf("case %d: got %d, %v after %v, with %q", i, exit, err, took, progress.String())
 			}
 		})
+	}
+}
+
+func TestBusyNode(t *testing.T) {
+	for asJSON, want := range map[bool]string{false: "a:1 answers BUSY", true: `"kind": "busy"`} {
+		var out strings.Builder
+		exit, err := Run(t.Context(), Options{Fetch: fetching(look{err: client.Error("BUSY now")}), Addr: "a:1", JSON: asJSON, Out: &out})
+		if got := out.String(); exit != ExitCritical || err != nil || !strings.Contains(got, want) || strings.Contains(got, "null") {
+			t.Errorf("got %d, %v, and %s", exit, err, got)
+		}
 	}
 }
 

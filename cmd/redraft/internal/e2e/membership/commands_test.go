@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
@@ -104,6 +106,9 @@ func testMemberVotes(t *harness.T) {
 	term.says(a.Addr + " is the leader")(term.at(c).Transfer(ctx, ""))
 	term.says("has no vote. The cluster has 3 nodes, and 0 may fail")(term.at(a).Demote(ctx, a.Addr))
 	expectMembers(a, 3, 2)
+	expectDemoted(a)
+	a.Kill()
+	expectDemoted(a.Start().Ready())
 	term.fails("only a voter can lead")(term.at(a).Transfer(ctx, a.Addr))
 	term.says("is a voter. The cluster has 3 nodes, and 1 may fail")(term.at(a).Promote(ctx, a.Addr))
 
@@ -122,6 +127,42 @@ func testMemberVotes(t *harness.T) {
 		term.says("The cluster has one node")(term.at(b).Remove(ctx, b.Addr, c.Addr))
 	}
 	expectMembers(a, 1, 1)
+}
+
+// expectDemoted checks that a node without a vote is a warning, for which `redraft status --wait` does not wait.
+func expectDemoted(p *harness.Node) {
+	p.T.Helper()
+	c, err := overview.Parse(fmt.Sprint(p.Must("INFO", "overview")))
+	if err != nil || !c.Settled || len(c.Problems) != 1 || c.Problems[0].Kind != "demoted" {
+		p.T.Fatalf("got %+v, %v", c, err)
+	}
+}
+
+// TestRemoveOnlyContact: a command that reaches only one node must not remove it, because it would wait in vain afterwards.
+func TestRemoveOnlyContact(t *testing.T) { harness.Simulated(t, testRemoveOnlyContact) }
+
+func testRemoveOnlyContact(t *harness.T) {
+	term, ctx := newTerminal(t)
+	p := t.StartUnspread(3).Nodes[1]
+	connect := func(ctx context.Context, _ string) (*client.Conn, error) { return client.Dial(ctx, t, p.Addr, nil) }
+	term.fails("Name a node that stays")(member.NewOperator(connect, p.Addr, term).Remove(ctx, p.Addr))
+	expectMembers(p, 3, 3)
+}
+
+func TestRemoveWithBootstrapExpect(t *testing.T) { harness.Simulated(t, testRemoveWithBootstrapExpect) }
+
+func testRemoveWithBootstrapExpect(t *harness.T) {
+	term, ctx := newTerminal(t)
+	nodes := t.IdenticalNodes()
+	for _, p := range nodes {
+		p.Start()
+	}
+	for _, p := range nodes {
+		p.Ready()
+	}
+	term.fails("would join again")(term.at(nodes[0]).Remove(ctx, nodes[2].Addr))
+	nodes[2].Kill()
+	term.says("The cluster has 2 nodes")(term.at(nodes[0]).Remove(ctx, nodes[2].Addr))
 }
 
 func TestMemberReplace(t *testing.T) {
