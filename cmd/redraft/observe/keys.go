@@ -44,9 +44,11 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 	for i, name := range names {
 		k := keyInfo{name: name, kind: replies[3*i], ttl: replies[3*i+1], memory: replies[3*i+2]}
 		switch t, known := types[k.kind.text]; {
+		case isKeyDenied(k.kind.err): // a name that is cut is judged by its beginning
+			continue
 		case name.isCut(): // the replies are about another key
 			k = keyInfo{name: name}
-		case k.kind.text == "none" || isKeyDenied(k.kind.err):
+		case k.kind.text == "none":
 			continue
 		case k.kind.err != nil:
 			return nil, k.kind.err

@@ -85,6 +85,19 @@ func TestLargeElementsAndNames(t *testing.T) {
 	}
 }
 
+// TestDeniedKeys: no view may show a key outside the user's patterns, however long its name is.
+func TestDeniedKeys(t *testing.T) {
+	t.Parallel()
+	c := withData(t, command{"MSET", "mine", "v", "secret", "v", strings.Repeat("secret", keyBytes), "v"},
+		command{"ACL", "SETUSER", "alice", "on", ">pw", "~mine*", "+@read"}, command{"AUTH", "alice", "pw"})
+	for name, load := range map[string]func(*Conn, Query) (Table, error){"keys": browse, "big keys": bigKeys, "tree": keyTree} {
+		table, err := load(c, Query{})
+		if rows := rowTexts(table); err != nil || len(rows) != 1 || !strings.HasPrefix(rows[0], "mine|") {
+			t.Errorf("%s: got %.40q, %v, want only the key mine", name, rows, err)
+		}
+	}
+}
+
 func TestJSON(t *testing.T) {
 	t.Parallel()
 	long, c := strings.Repeat("x", stringBytes), withData(t)
