@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,6 +34,7 @@ const (
 var (
 	errProtocol = errors.New("the server does not use the protocol of Redis")
 	errTooLarge = errors.New("the reply is too large to show; use redis-cli")
+	errTimeout  = fmt.Errorf("no reply within %v; the node is busy, or waits for other nodes (%w)", replyTimeout, os.ErrDeadlineExceeded)
 )
 
 // A Refusal is an error reply of the node, such as "NOPERM this user has no permissions…". The connection can still be used.
@@ -176,6 +178,9 @@ func (c *Conn) pipeline(keep int64, commands ...command) (replies []value, err e
 	c.budget = replyBytes
 	for range commands {
 		v, err := c.read(keep, 0)
+		if errors.Is(err, os.ErrDeadlineExceeded) {
+			err = errTimeout
+		}
 		if err != nil {
 			c.Close()
 			return replies, err

@@ -9,6 +9,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 // scripted returns a connection to a server that answers each command with the bytes that answer returns for its words.
@@ -69,6 +70,15 @@ func TestBadReplies(t *testing.T) {
 			t.Errorf("reply %.30q: got %v, want %v", reply, err, want)
 		}
 	}
+}
+
+func TestNoReply(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := browse(openScripted(t, map[string]string{"SCAN": ""}), Query{}); !errors.Is(err, errTimeout) {
+			t.Errorf("got %v, want %v", err, errTimeout)
+		}
+	})
 }
 
 // TestSearchEndsWithItsContext: a search in a database without end must stop when nobody waits for it.
