@@ -31,7 +31,7 @@ type browser struct {
 	ctx context.Context
 }
 
-func startBrowser(t *harness.T) *browser {
+func startBrowser(t *harness.T, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	harness.RequirePrograms(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox,
@@ -39,7 +39,7 @@ func startBrowser(t *harness.T) *browser {
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")) // the browser must not reach other machines
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewExecAllocator(ctx, options...)
+	ctx, cancel = chromedp.NewExecAllocator(ctx, append(options, more...)...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
 	t.Cleanup(cancel)

@@ -160,6 +160,7 @@ func testConsolePrompt(t *harness.T) {
 		"FLUSHALL": "no such command", `GET "k`: "quote", "GET k\r\nDEL k": "do not fit", "SMEMBERS set": "65536 more bytes",
 		"SUBSCRIBE a": "connection that lasts", "MONITOR": "connection that lasts", "SYNC": "connection that lasts", "MULTI": "connection that lasts",
 		"XREAD BLOCK 0 STREAMS stream $": "within five seconds", "SRANDMEMBER set -4000": "closed the connection",
+		"CLUSTER INFO": "cluster mode",
 	} {
 		v.enter(line, want)
 	}

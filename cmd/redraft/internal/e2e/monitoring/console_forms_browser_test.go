@@ -4,12 +4,16 @@ package monitoring
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"strings"
+	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 // markup would add an image to a page that did not escape it, in any context.
@@ -89,4 +93,44 @@ func usePrompt(b *browser, p *harness.Node) {
 	b.seeAsText("#transcript", "OK", "XRANGE orders", strings.TrimPrefix(markup, `"`))
 	b.see("#hints", "HGET key field")
 	b.save("prompt.png", "light")
+}
+
+// TestOperationsConsoleHTTPS uses a live page, the editor and the prompt over HTTPS, with a password. Then a page of another origin
+// sends a form, which must change nothing although the browser is logged in.
+func TestOperationsConsoleHTTPS(t *testing.T) { harness.Loopback(t, testOperationsConsoleHTTPS) }
+
+func testOperationsConsoleHTTPS(t *harness.T) {
+	harness.RequireOperations(t)
+	b := startBrowser(t, chromedp.Flag("ignore-certificate-errors", true)) // TestConsoleOverTLS verifies the certificate
+	cert, key := authority.New(t).Issue(authority.Leaf{Name: "node"})
+	p := t.MonitoredNode("node", "--http-tls", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--http-console-writes", "yes",
+		"--requirepass", "pw")
+	p.Auth = "pw"
+	p.Start().Ready()
+	b.do(chromedp.Navigate("https://default:pw@" + p.MonitoredAt()))
+	b.expect("document.querySelector('#nodes a').href", "https://"+p.MonitoredAt())
+	p.MustAll("SET k old")
+	b.see(".summary dd", "1")
+
+	b.click("nav a[href$='/keys']")
+	b.click("#view a[href*='key=k']")
+	b.click("a[href^=edit]")
+	b.expect("document.querySelector('textarea').value = 'new'", "new")
+	b.click("#change button")
+	b.click("button[name=confirm]")
+	b.see(".banner", "saved")
+	b.click("nav a[href$=prompt]")
+	b.expect("location.pathname + document.readyState", "/promptcomplete")
+	b.do(chromedp.SendKeys(chromedp.CSS("#line"), "GET k\r"))
+	b.see("#transcript", `"new"`)
+
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = fmt.Fprintf(w, `<html><form method="post" action="https://%s/prompt">
+			<input name="line" value="DEL k"><button name="confirm" value="yes">Run</button></form>`, p.MonitoredAt())
+	}))
+	defer other.Close()
+	b.do(chromedp.Navigate(other.URL))
+	b.click("button")
+	b.see(".failure", "Pages of other sites")
+	expectReply(p, "GET k", "new")
 }
