@@ -29,7 +29,8 @@ func pageCommands(t *harness.T, page, heading string) []string {
 	var commands []string
 	for _, line := range strings.Split(section, "\n") {
 		command := strings.TrimSpace(line)
-		if first, _, _ := strings.Cut(command, " "); command != line && slices.Contains([]string{"redraft", "redis-cli", "make"}, first) {
+		first, _, _ := strings.Cut(strings.TrimPrefix(command, "bin/"), " ")
+		if command != line && slices.Contains([]string{"redraft", "redis-cli", "make"}, first) {
 			commands = append(commands, command)
 		}
 	}

@@ -3,6 +3,7 @@
 package operations
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -84,7 +85,7 @@ func testOperationsReadme(t *harness.T) {
 	h.must("rm -rf data; make; " + start[0] + " >/run/cluster.log 2>&1 &")
 	await("redis-cli -p 7003 RAFT MEMBERS", "voter\n1", "voter\n1", "voter\n1")
 	await("for port in 7001 7002 7003; do redis-cli -p $port RAFT READY; done", "OK", "OK", "OK")
-	h.must(strings.Join(start[1:], "\n"), "OK", "hello", "is the leader")
+	await(strings.Join(start[1:], "\n"), "OK", "hello", "Healthy", "leader")
 	h.must("curl -s "+regexp.MustCompile(`<(http://.*?)>`).FindStringSubmatch(t.ReadRepository("README.md"))[1], "127.0.0.1:7001")
 
 	h.must("kill -KILL $(redis-cli -p 7001 INFO server | grep ^process_id | tr -dc 0-9)")
@@ -99,8 +100,29 @@ func testOperationsReadme(t *harness.T) {
 	everyday := pageCommands(t, "docs/operations.md", "## Commands to remember")
 	h.must(strings.Join(everyday, "\n"), "--bootstrap-expect", "READY", "backup.rdb", "leader", "TRANSFER")
 
+	if harness.Nightly() { // package undo has the short form
+		undo := pageCommands(t, "docs/undo.md", "## Bring the keys back")[:2]
+		checkUndo(h, undo)
+		h.must("redraft spread -p 7001")
+		checkUndo(h, undo)
+	}
+
 	// An untracked file changes the build information, and a new build may take longer than await waits.
-	h.must("rm backup.rdb; make")
+	h.must("rm -f backup.rdb before.rdb; make")
 	h.must("(" + pageCommands(t, "README.md", "## Run one node, or the tests")[0] + "\n) >/run/run.log 2>&1 &")
 	await("redis-cli PING", "PONG")
+}
+
+// checkUndo flushes the nodes of `make cluster`, and writes new keys. After the commands, they must have the old keys and the new ones.
+func checkUndo(h *host, commands []string) {
+	const old, fresh = 100_000, 1000
+	write := func(first, last int) {
+		h.must(fmt.Sprintf("seq %d %d | sed 's/.*/SET key:& &/' | redis-cli -p 7001 --pipe", first, last), "errors: 0")
+	}
+	h.must("redis-cli -p 7002 FLUSHALL", "OK")
+	write(1, old)
+	h.must("redis-cli -p 7002 FLUSHALL", "OK")
+	write(old+1, old+fresh)
+	h.must(strings.Join(commands, "\n"), fmt.Sprintf("(keys: %d)", old), fmt.Sprintf(" %d keys restored", old))
+	h.must(fmt.Sprintf(`[ "$(seq -f key:%%.0f %[1]d | xargs redis-cli -p 7003 MGET)" = "$(seq %[1]d)" ] && echo equal`, old+fresh), "equal")
 }
