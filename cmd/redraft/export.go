@@ -31,7 +31,6 @@ type export struct {
 	list    bool
 	flush   string // "last", the name of an entry, or empty
 	point   *pointFlags
-	target  backup.Target
 }
 
 func exportCommand() cli.Command {
@@ -54,8 +53,8 @@ func (e *export) define(flags *pflag.FlagSet) cli.Run {
 	return e.run
 }
 
-// check checks the flags and the arguments, and sets the target.
-func (e *export) check(args []string) (err error) {
+// check checks the flags and the arguments.
+func (e *export) check(args []string) error {
 	const example = "; for example: redraft export --dir data --before-flush last before.rdb"
 	switch {
 	case len(e.dirs) == 0:
@@ -69,10 +68,11 @@ func (e *export) check(args []string) (err error) {
 	case len(args) == 0 || args[0] == "" || args[0] == "-":
 		return errors.New("name the file to write" + example)
 	}
-	if e.target, err = e.point.target(); err != nil {
+	target, err := e.point.target()
+	if err != nil {
 		return err
 	}
-	if e.target.Time.After(time.Now()) {
+	if target.Time.After(time.Now()) {
 		return fmt.Errorf("--to-time %s is in the future: check its zone, or use --to-latest", e.point.time)
 	}
 	return backup.CheckTarget(args[0])
@@ -138,7 +138,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 // rebuild returns the state that the flags name, and lines about it that continue "cluster ID".
 func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, description string, err error) {
 	if e.flush == "" {
-		if state, err = r.To(ctx, e.target); err != nil {
+		if state, err = r.to(ctx, e.point); err != nil {
 			return nil, "", err
 		}
 		return state, describeGroups(state.Groups()), nil

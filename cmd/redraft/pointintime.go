@@ -24,7 +24,7 @@ import (
 type pointInTime struct {
 	from     []string
 	cluster  string
-	target   backup.Target
+	point    *pointFlags
 	nodeArgs []string // the file and the flags with which the new node runs
 }
 
@@ -41,14 +41,14 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&p.from, "from", nil,
 		"`path` of a backup, or of a directory with backups or archives; may be repeated; without it, backup-dir and archive-dir")
 	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if there are files of several")
-	point := addPointFlags(flags)
-	return func(args []string) (err error) {
+	p.point = addPointFlags(flags)
+	return func(args []string) error {
 		p.nodeArgs = args
-		if point.given() != 1 {
+		if p.point.given() != 1 {
 			return errors.New("give one of --to-time, --to-index (1 or more) and --to-latest; " +
 				"to load one RDB file or AOF, run `redraft --restore FILE` instead")
 		}
-		if p.target, err = point.target(); err != nil {
+		if _, err := p.point.target(); err != nil { // before the directory is touched
 			return err
 		}
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -126,7 +126,7 @@ func (p *pointInTime) rebuild(ctx context.Context, r *rebuild) (path string, gro
 	if err := errors.Join(os.RemoveAll(r.Dir), os.Mkdir(r.Dir, 0o700)); err != nil { // an earlier attempt may have been killed
 		return "", nil, err
 	}
-	state, err := r.To(ctx, p.target)
+	state, err := r.to(ctx, p.point)
 	if err != nil {
 		return "", nil, err
 	}

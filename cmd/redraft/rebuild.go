@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -87,6 +88,24 @@ func warnOfDamage(errs ...error) {
 	for _, err := range errs {
 		fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err)
 	}
+}
+
+// to rebuilds the state that the flags name. In a spread cluster it refuses an index without a group: INFO shows that of group 0, whose
+// last entry may be hours old.
+func (r *rebuild) to(ctx context.Context, f *pointFlags) (*backup.State, error) {
+	target, err := f.target()
+	if err != nil {
+		return nil, err
+	}
+	state, err := r.To(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	if groups := state.Groups(); len(groups) > 1 && f.hasIndex() && !strings.Contains(f.index, "/") {
+		return nil, fmt.Errorf("the cluster was spread, and each group has its own indexes: use --to-time, or --to-index 0/%d to bring all "+
+			"groups to %s", target.Index, groups[0].Time.Format(backup.TimeLayout))
+	}
+	return state, nil
 }
 
 func (r *rebuild) reading(base backup.Info, from io.Reader, size int64) io.Reader {

@@ -55,7 +55,7 @@ func testSpreadPointInTime(t *harness.T) {
 	c.Fill(keys)
 	c.Spread()
 	p.MustAll("SET k early", "ACL SETUSER alice on")
-	early := between()
+	index, early := p.AppliedIndex(), between()
 	p.Must("SET", "k", "late")
 	late := between()
 	check := func(restored *harness.Node, want string) {
@@ -70,6 +70,8 @@ func testSpreadPointInTime(t *harness.T) {
 	check(startFrom(t, "exported", export(t, 0, "--to-time "+early, c.Nodes...)), "early")
 	check(restore(t, "idle", "--from", archive, "--to-time", late), "late")
 	check(restore(t, "latest", "--from", archive, "--to-latest"), "late")
+	p.AwaitArchived()
+	t.MustRefuse("each group has its own indexes", t.NewNode("plain").RestoreArgs("--from", archive, "--to-index", index)...)
 	owner := c.Owner("k").Number
 	c.Gather()
 	check(restore(t, "gone", "--from", archive, "--to-time", early), "early")
