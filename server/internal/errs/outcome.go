@@ -103,7 +103,7 @@ func IsUncertain(text string) bool { return strings.HasPrefix(text, "UNCERTAIN "
 
 // IsOutcome reports whether an error tells what became of a request to the cluster, and is no reply of a command.
 func IsOutcome(text string) bool {
-	return text == Uncertain || InvitesRetry(text) && !strings.HasPrefix(text, Loading)
+	return text == Uncertain || text == Installing || InvitesRetry(text) && !strings.HasPrefix(text, Loading)
 }
 
 // NotApplied returns an error for which InvitesRetry is true with a code that no client library repeats.
