@@ -2,7 +2,6 @@ package core
 
 import (
 	"context"
-	"log/slog"
 
 	"github.com/redraftdb/redraft/cluster/event"
 )
@@ -14,9 +13,9 @@ const AskLogFlush = 'E'
 const maxAnnouncements = 64
 
 // AnnounceFlush logs an event about a flush on this node and on all others that answer. Only this node knows the client, because the log
-// does not name it. details are attributes for this node's line. AnnounceFlush does not wait.
-func (n *Node) AnnounceFlush(sentence string, details ...slog.Attr) {
-	n.LogFlush(sentence, details...)
+// does not name it. AnnounceFlush does not wait.
+func (n *Node) AnnounceFlush(sentence string) {
+	n.LogFlush(sentence)
 	c := n.Cluster()
 	if c == nil {
 		return
@@ -36,6 +35,4 @@ func (n *Node) AnnounceFlush(sentence string, details ...slog.Attr) {
 }
 
 // LogFlush logs an event about a flush on this node.
-func (n *Node) LogFlush(sentence string, details ...slog.Attr) {
-	n.Log.LogAttrs(n.Ctx, slog.LevelInfo, sentence, append(details, event.Flush.Attr())...)
-}
+func (n *Node) LogFlush(sentence string) { n.Log.Info(sentence, event.Flush.Attr()) }

@@ -158,8 +158,8 @@ func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
 	}
 }
 
-// logWholeDatabaseWrite makes a command with the flag WholeDatabase an event, right after its proposal. text is the error of the proposal,
-// if there was one.
+// logWholeDatabaseWrite logs a command with the flag WholeDatabase right after its proposal: with attributes for programs, and as an
+// event. text is the error of the proposal, if there was one.
 func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
 	index := r.client.WroteAt(core.RootGroup)
 	outcome, where := slog.Uint64("index", index), fmt.Sprintf("in entry %d", index)
@@ -169,9 +169,9 @@ func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
 		outcome, where = slog.Bool("spread", true), "in a spread cluster"
 	}
 	client, user := r.conn.Remote, r.client.Rights.User
-	r.node.AnnounceFlush(fmt.Sprintf("a client has sent a command that deletes or swaps databases: %s from %s as user %.100s, %s",
-		strings.ToUpper(e.Spec.Name), client, user, where),
-		slog.String("command", e.Spec.Name), slog.String("client", client), slog.String("user", user), outcome)
+	r.node.Log.Info("a client has sent a command that deletes or swaps databases", "command", e.Spec.Name, "client", client,
+		"user", user, outcome)
+	r.node.AnnounceFlush(fmt.Sprintf("%s from %s as user %.100s, %s", strings.ToUpper(e.Spec.Name), client, user, where))
 }
 
 // recordSlow records a slow command for LATENCY and the slow log, each if its own threshold is reached.

@@ -103,7 +103,11 @@ func testMemberVotes(t *harness.T) {
 		term.says(b.Addr + " is the leader")(term.at(c).Transfer(ctx, nodeID(b)[:8]))
 		expectLeader(c, b)
 	}
-	term.says(a.Addr + " is the leader")(term.at(c).Transfer(ctx, ""))
+	term.says(" is the leader")(term.at(c).Transfer(ctx, "")) // to whichever has caught up
+	if nodes[harness.Leader(t, nodes)] == b {
+		t.Fatal("the leader has not changed")
+	}
+	term.says(a.Addr + " is the leader")(term.at(c).Transfer(ctx, a.Addr))
 	term.says("has no vote. The cluster has 3 nodes, and 0 may fail")(term.at(a).Demote(ctx, a.Addr))
 	expectMembers(a, 3, 2)
 	expectDemoted(a)
