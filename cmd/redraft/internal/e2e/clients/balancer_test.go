@@ -75,8 +75,7 @@ func (b *balancer) serve(name string, client *net.TCPConn) {
 		left.Store(true)
 		_ = node.Close()
 	}()
-	pass(client, node, func([]byte) { asked.Store(nil) })
-	if left.Load() {
+	if byNode := pass(client, node, func([]byte) { asked.Store(nil) }); !byNode || left.Load() {
 		return
 	}
 	release()
@@ -131,19 +130,19 @@ func (b *balancer) closures(except *harness.Node) int {
 	return n
 }
 
-// pass copies data until one of the connections is closed. It calls seen before it passes data on.
-func pass(to, from net.Conn, seen func(data []byte)) {
+// pass copies data until one of the connections is closed, and reports whether that is from. It calls seen before it passes data on.
+func pass(to, from net.Conn, seen func(data []byte)) (fromClosed bool) {
 	buf := make([]byte, 64<<10)
 	for {
 		n, err := from.Read(buf)
 		if n > 0 {
 			seen(buf[:n])
 			if _, err := to.Write(buf[:n]); err != nil {
-				return
+				return false
 			}
 		}
 		if err != nil {
-			return
+			return true
 		}
 	}
 }
