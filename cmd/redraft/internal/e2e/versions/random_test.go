@@ -26,7 +26,7 @@ type randomWriter struct {
 	wire  *harness.Wire
 	rnd   *rand.Rand
 	specs []*command.Spec
-	all   bool // also send the commands for which replicatesInPart is true
+	all   bool // also send the commands for which replicatesInPart or storesOrderOfSet is true
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -60,7 +60,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words), !w.all && replicatesInPart(words):
+		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesOrderOfSet(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
@@ -78,6 +78,17 @@ func (w *randomWriter) write(n int) {
 func replicatesInPart(words []string) bool {
 	has := func(word string) bool { return slices.Contains(words, word) }
 	return words[0] == "bitfield" && has("FAIL") || words[0] == "xdelex" && has("DELREF") || has("~") && (has("DELREF") || has("ACKED"))
+}
+
+// storesOrderOfSet reports whether a command may store the members of a set in their internal order, which no server defines. SORT with
+// ALPHA and BY does so for equal weights.
+func (w *randomWriter) storesOrderOfSet(words []string) bool {
+	has := func(word string) bool { return slices.Contains(words, word) }
+	if words[0] != "sort" || !has("ALPHA") || !has("BY") || !has("STORE") {
+		return false
+	}
+	kind := w.wire.Do("TYPE", words[1])
+	return strings.Contains(kind, "set") && !strings.Contains(kind, "zset")
 }
 
 func (w *randomWriter) oneOf(words ...string) []byte { return []byte(words[w.rnd.IntN(len(words))]) }
