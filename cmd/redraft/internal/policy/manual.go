@@ -36,7 +36,7 @@ func loadManual(root fs.FS) (manual, error) {
 		switch {
 		case err != nil:
 			return err
-		case d.IsDir() && slices.Contains([]string{".git", "data", "dist"}, name): // make writes the last two
+		case d.IsDir() && slices.Contains([]string{".git", ".cache", "data", "dist"}, name): // make writes the last three
 			return fs.SkipDir
 		case d.IsDir() || !isPage && !strings.HasPrefix(name, "docs/deploy/"):
 			return nil
