@@ -217,7 +217,7 @@ func trackingLine(rnd *rand.Rand, ids []int) string {
 		func() string { return "GET " + key() },
 		func() string { return "MGET " + key() + " " + key() + " " + key() },
 		func() string {
-			return one("EXISTS ", "TYPE ", "TTL ", "STRLEN ", "LLEN ", "DUMP ", "OBJECT ENCODING ") + key()
+			return one("EXISTS ", "TYPE ", "EXPIRETIME ", "STRLEN ", "LLEN ", "DUMP ", "OBJECT ENCODING ") + key()
 		},
 		func() string { return "GETRANGE " + key() + " 0 1" },
 		func() string { return "RANDOMKEY x" },
@@ -235,7 +235,7 @@ func trackingLine(rnd *rand.Rand, ids []int) string {
 		func() string { return "MOVE " + key() + " 1" },
 		func() string { return "GETEX " + key() + " PERSIST" },
 		func() string { return "GETSET " + key() + " y" },
-		func() string { return "EXPIRE " + key() + " 1000" },
+		func() string { return "EXPIREAT " + key() + " 9000000000" },
 		func() string { return "EXPIREAT " + key() + " 1" },
 		func() string { return "PERSIST " + key() },
 	}
