@@ -361,7 +361,8 @@ func TestFailedSnapshotLeavesNothing(t *testing.T) {
 		}
 		// The node may also be in the middle of a snapshot of its own, which fails as well.
 		redistest.Eventually(t, "the files of the failed snapshots to be removed", func() bool { return len(snapshotFiles(t, n)) == 0 })
-		redistest.Eventually(t, "the temporary files to be closed", func() bool { return len(openFiles(t, ".tmp")) == 0 })
+		own := filepath.Join(n.options.Dir, "group-0", snapshots.Dir) // other tests of this process have temporary files too
+		redistest.Eventually(t, "the temporary files to be closed", func() bool { return len(openFiles(t, own)) == 0 })
 		disks[n].now.Store(0)
 		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
 			t.Errorf("a snapshot after space was freed: %v", err)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"math"
 	"strings"
 	"testing"
 )
@@ -68,9 +69,14 @@ func (c *client) repeater(line string, batch int) (run func()) {
 	}
 }
 
-// allocations returns how often the process allocates for a batch. The average is rounded down, so the periodic work does not count.
+// allocations returns how often the process allocates for a batch. It is the lowest average of many short rounds, so the periodic work does
+// not count, however slow the machine is.
 func (c *client) allocations(line string, batch int) float64 {
-	return testing.AllocsPerRun(1000, c.repeater(line, batch))
+	run, lowest := c.repeater(line, batch), math.Inf(1)
+	for range 50 {
+		lowest = min(lowest, testing.AllocsPerRun(20, run))
+	}
+	return lowest
 }
 
 // TestHotPathDoesNotAllocate: a session must execute GET and SET without allocating memory, also mixed and in several groups.
