@@ -162,6 +162,6 @@ func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
 func (g *group) ping(at raft.ServerAddress) error {
 	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
-	_, err := g.call(ctx, string(at), callStatus, g.leaderTime.tell(g.leadership.Load()))
+	_, err := g.call(ctx, string(at), callStatus, g.leaderTime.tell(g.leadership.Load(), g.progress.index()))
 	return err
 }

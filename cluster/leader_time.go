@@ -14,7 +14,14 @@ import (
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
 type leaderTime struct {
-	reading atomic.Pointer[proposal.Reading]
+	reading  atomic.Pointer[proposal.Reading]
+	position atomic.Pointer[leaderPosition] // nil until a leader has reported
+}
+
+// A leaderPosition says how far the leader had applied its log when it reported the time. groupUndo needs it.
+type leaderPosition struct {
+	applied   uint64 // 0 from an earlier version
+	timestamp int64
 }
 
 // last returns the newest report, or nil if there has been none since this node started.
@@ -31,20 +38,23 @@ func (t *leaderTime) note(timestamp int64) {
 	}
 }
 
-// tell returns the present time in the log as the body of a callStatus, and records it on this node too. It returns nil if this node
-// does not lead (l is nil), or has not applied an entry of its term yet.
-func (t *leaderTime) tell(l *proposal.Leadership) []byte {
+// tell returns the present time in the log and this node's applied index as the body of a callStatus, and records the time on this node
+// too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
+func (t *leaderTime) tell(l *proposal.Leadership, applied uint64) []byte {
 	if l == nil || l.Term() == 0 {
 		return nil
 	}
 	now := l.Now()
 	t.note(now)
-	return binary.BigEndian.AppendUint64(nil, uint64(now))
+	return binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, uint64(now)), applied)
 }
 
-// hear records the time in the body of a callStatus. It ignores a body that has none.
+// hear records what tell has returned. It ignores a body without a time.
 func (t *leaderTime) hear(body []byte) {
 	if len(body) >= 8 {
-		t.note(int64(binary.BigEndian.Uint64(body)))
+		timestamp := int64(binary.BigEndian.Uint64(body))
+		t.note(timestamp)
+		applied, _ := binary.Uvarint(body[8:])
+		t.position.Store(&leaderPosition{applied, timestamp})
 	}
 }

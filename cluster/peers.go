@@ -55,7 +55,7 @@ func newPeers(g *group) *peers {
 func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, error) {
 	g := p.group
 	requestedAt, proposed, applied := time.Now(), g.space.admission.ProposedBytes(), g.progress.index()
-	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load()))
+	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load(), applied))
 	var s nodeStatus
 	if err == nil {
 		s, err = decodeStatus(b)

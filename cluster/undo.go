@@ -106,9 +106,6 @@ func (u *groupUndo) tick(now time.Time, disk int64) {
 	}
 	u.lastTick = now
 	u.publish()
-	if _, leader := u.group.raft.LeaderWithID(); leader != "" {
-		u.publisher.Touch(time.Now())
-	}
 	if u.group.number == 0 {
 		u.group.node.undo.Trim(disk)
 	}
@@ -116,9 +113,34 @@ func (u *groupUndo) tick(now time.Time, disk int64) {
 
 func (u *groupUndo) publish() {
 	g := u.group
+	current := u.currentAt() // first, so that last is no older
 	first, last := appliedLog{g}.Range()
 	u.publisher.Publish(undo.Applied{Cluster: g.dir.Identity().ClusterID, Group: g.number, First: first, Last: last,
-		Skipped: g.machine.Skipped()})
+		Skipped: g.machine.Skipped()}, current)
+}
+
+// currentAt returns a time in the log at which the leader had applied no more than this node has now. It returns zero if this node lags.
+func (u *groupUndo) currentAt() time.Time {
+	g := u.group
+	if l := g.leadership.Load(); l != nil && u.isConfirmed(l.Term()) {
+		return time.UnixMilli(l.Now())
+	}
+	if p := g.leaderTime.position.Load(); p != nil && p.applied <= g.progress.index() {
+		return time.UnixMilli(p.timestamp)
+	}
+	return time.Time{}
+}
+
+// isConfirmed reports whether a majority of the voters has just reported a term. A leader that was paused may not know of its successor.
+func (u *groupUndo) isConfirmed(term uint64) bool {
+	g := u.group
+	voters, agreeing := g.members.voters(), 0
+	for _, v := range voters {
+		if s, _ := g.peers.last(string(v.ID)); v.ID == g.node.raftID() || s.term == term && time.Since(s.requestedAt) < 2*statusInterval {
+			agreeing++
+		}
+	}
+	return term != 0 && agreeing > len(voters)/2
 }
 
 // close is called when the group's goroutines have ended, before its stores are closed.

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -42,7 +43,7 @@ type History struct {
 	Applied
 	Flushes []Flush   // of a set, the oldest first
 	Damage  error     // why Flushes is incomplete; the rest can still be used
-	Current time.Time // when the node last took part in the group of these stores; zero for a set
+	Current time.Time // when these stores last had all that the leader had applied; zero for a set
 }
 
 // ReadHistory describes the History in dir. A node may be writing to it.
@@ -93,29 +94,40 @@ func (a *Applied) encode() []byte {
 // Publisher keeps AppliedFile in the stores of a group up to date. One goroutine at a time may use it.
 type Publisher struct {
 	Dir     string
-	written *Applied // nil until the first call of Publish
+	written *History // nil until the first call of Publish
 }
 
-// Publish replaces the file, unless that says as much already: after a start, a node applies its log again.
+// Publish replaces the file, unless that says as much already: after a start, a node applies its log again. current becomes
+// History.Current, so that an idle group can be told from a node that lags, or is stopped. Zero leaves that as it is.
 //
-// It does not sync, and ignores errors. An older file is still true, and the next call replaces one that a crash has damaged.
-func (p *Publisher) Publish(a Applied) {
+// Publish does not sync, and ignores errors. An older file is still true, and the next call replaces one that a crash has damaged.
+func (p *Publisher) Publish(a Applied, current time.Time) {
 	if p.written == nil {
-		p.written = new(Applied)
+		p.written = &History{Current: time.Unix(0, 0)}
 		if h, err := ReadHistory(p.Dir); err == nil && h.Cluster == a.Cluster {
-			p.written = &h.Applied
+			p.written = &h
 		}
 	}
-	if a.Last < max(1, p.written.Last) || a.Last == p.written.Last && a.First == p.written.First {
+	path, current := filepath.Join(p.Dir, AppliedFile), cmp.Or(current, p.written.Current)
+	var err error
+	switch {
+	case a.Last < max(1, p.written.Last):
 		return
+	case a.Last == p.written.Last && a.First == p.written.First:
+		err = os.Chtimes(path, current, current)
+	default:
+		err = replaceFile(path, a.encode(), current)
 	}
-	path := filepath.Join(p.Dir, AppliedFile)
-	if os.WriteFile(path+".tmp", a.encode(), 0o600) == nil && os.Rename(path+".tmp", path) == nil {
-		p.written = &a
+	if err == nil {
+		p.written.Applied, p.written.Current = a, current
 	}
 }
 
-// Touch sets History.Current, so that an idle group can be told from a node that is stopped or cut off.
-func (p *Publisher) Touch(now time.Time) {
-	_ = os.Chtimes(filepath.Join(p.Dir, AppliedFile), now, now) // otherwise the stores only look older
+// replaceFile changes the content and the modification time of a file in one step.
+func replaceFile(path string, content []byte, modified time.Time) error {
+	temporary := path + ".tmp"
+	if err := errors.Join(os.WriteFile(temporary, content, 0o600), os.Chtimes(temporary, modified, modified)); err != nil {
+		return err
+	}
+	return os.Rename(temporary, path)
 }

@@ -145,10 +145,14 @@ func TestGoldenFiles(t *testing.T) {
 // A node that has restarted applies nothing until it has a leader. An export must still get what it had applied before.
 func TestPublisherNeverGoesBack(t *testing.T) {
 	n := newNode(t)
-	(&Publisher{Dir: n.dir}).Publish(Applied{Cluster: "c", First: 1, Last: 9})
-	(&Publisher{Dir: n.dir}).Publish(Applied{Cluster: "c", First: 1, Last: 5})
+	(&Publisher{Dir: n.dir}).Publish(Applied{Cluster: "c", First: 1, Last: 9}, time.Unix(100, 0))
+	(&Publisher{Dir: n.dir}).Publish(Applied{Cluster: "c", First: 1, Last: 5}, time.Time{})
 	if h, err := ReadHistory(n.dir); h.Last != 9 {
 		t.Errorf("got %+v and %v", h, err)
+	}
+	(&Publisher{Dir: n.dir}).Publish(Applied{Cluster: "c", First: 1, Last: 10}, time.Time{})
+	if h, err := ReadHistory(n.dir); h.Last != 10 || h.Current.Unix() != 100 {
+		t.Errorf("while the node catches up: got %+v and %v", h, err)
 	}
 }
 
