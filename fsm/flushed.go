@@ -54,3 +54,18 @@ func (m *Machine) LastFlush() (item int, flush fmt.Stringer) {
 	}
 	return m.flushed.item, m.flushed.flush
 }
+
+// A scriptFlushSink is a sink that needs to know if a script of its item has flushed. The reply does not show that.
+type scriptFlushSink interface {
+	ScriptFlushed(command string, index uint64)
+}
+
+// tellSink is called at the end of the entry at index, with the sinks of its items.
+func (n *flushNote) tellSink(sinks []any, index uint64) {
+	if n.flush == nil || n.flush.ScriptUser == "" || n.item >= len(sinks) {
+		return
+	}
+	if sink, ok := sinks[n.item].(scriptFlushSink); ok {
+		sink.ScriptFlushed(n.flush.Command, index)
+	}
+}

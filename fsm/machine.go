@@ -260,6 +260,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.refusals.any {
 		m.refusals = refusals{}
 	}
+	m.flushed.tellSink(local, index)
 	m.pipeline = pipeline{}
 	m.writer.end()
 	m.inner.end()

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/internal/admin"
@@ -48,6 +49,9 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 		case core.AskLogFlush:
 			s.node.LogFlush(string(rest))
 			return nil, nil
+		case groups.AskClientAddr:
+			id, err := strconv.ParseUint(string(rest), 10, 64)
+			return []byte(s.sessions.ClientAddr(id)), err
 		case info.AskKeys:
 			return s.families.info.AnswerKeys(string(rest))
 		case info.AskHistory:

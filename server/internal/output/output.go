@@ -20,6 +20,8 @@ type Buffer struct {
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
+	ScriptFlush *ScriptFlush // nil unless a script of these items has flushed
+
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
 
@@ -51,10 +53,21 @@ func (o *Buffer) Protocol() int {
 // Took implements fsm.Timed.
 func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 
+// A ScriptFlush is a FLUSHALL, FLUSHDB or SWAPDB that a script has called.
+type ScriptFlush struct {
+	Command string // as in fsm.Flush
+	Index   uint64 // of its entry
+}
+
+// ScriptFlushed sets ScriptFlush. The machine calls it.
+func (o *Buffer) ScriptFlushed(command string, index uint64) {
+	o.ScriptFlush = &ScriptFlush{command, index}
+}
+
 // Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
-	o.forecast.elements = 0
+	o.forecast.elements, o.ScriptFlush = 0, nil
 	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
 

@@ -113,6 +113,14 @@ func (h *Host) ProtectedMode(remote net.Addr) string {
 	return errs.CatchingUp
 }
 
+// ClientAddr returns the address of a session's client, or "" if there is no session with this ID.
+func (h *Host) ClientAddr(id uint64) string {
+	if ss := h.sessions.get(id); ss != nil {
+		return ss.conn.Remote
+	}
+	return ""
+}
+
 // Receiver returns the receiver of a session, or nil if there is no session with this ID.
 func (h *Host) Receiver(id uint64) tracking.Session {
 	if ss := h.sessions.get(id); ss != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -151,4 +152,19 @@ func TestExportRefusesBadFlags(t *testing.T) {
 			t.ExpectRun(1, fmt.Sprintf("export --dir %s %s", t.TempDir(), flags), want)
 		}
 	})
+}
+
+// TestFlushInScriptNamesClient: every node learns whose script it was, although only the leader has run it for the client.
+func TestFlushInScriptNamesClient(t *testing.T) { harness.Simulated(t, testFlushInScriptNamesClient) }
+
+func testFlushInScriptNamesClient(t *harness.T) {
+	c := t.StartUnspread(3)
+	for _, p := range c.Nodes {
+		pipe := harness.NewPipeline(t, p, "t")
+		pipe.Send("CLIENT INFO", "SET k 1", "EVAL redis.call(ARGV[1]) 0 FLUSHALL")
+		addr := regexp.MustCompile(` addr=(\S+)`).FindStringSubmatch(pipe.Reply())[1]
+		for _, each := range c.Nodes {
+			awaitEvents(t, each, "FLUSHALL in a script from "+addr+" as user default, in entry ")
+		}
+	}
 }
