@@ -58,9 +58,35 @@ func (p *page) parse(w http.ResponseWriter, r *http.Request) error {
 	if _, err := strconv.Atoi(cmp.Or(r.Form.Get("db"), "0")); err != nil {
 		return failure{http.StatusBadRequest, "The database must be a number."}
 	}
+	if err := unescapeSearch(r.Form); err != nil {
+		return failure{http.StatusBadRequest, err.Error()}
+	}
 	p.Query = parseQuery(r.Form)
 	p.Minutes, _ = strconv.Atoi(r.Form.Get("minutes"))
 	p.Done = map[string]string{"saved": "The value was saved.", "deleted": "The value was deleted."}[r.Form.Get("done")]
+	return nil
+}
+
+// Search returns the content of the search field.
+func (p *page) Search() edit.Draft {
+	if p.View.Tree {
+		return edit.LineOf(p.Query.Prefix)
+	}
+	return edit.LineOf(p.Query.Pattern)
+}
+
+// unescapeSearch is the reverse of Search, for a form that a browser has sent.
+func unescapeSearch(form url.Values) error {
+	if !form.Has("escaped") {
+		return nil
+	}
+	for _, name := range []string{"prefix", "match"} {
+		value, err := edit.Draft{Text: form.Get(name), Escaped: true}.Value()
+		if err != nil {
+			return err
+		}
+		form.Set(name, value)
+	}
 	return nil
 }
 

@@ -133,7 +133,7 @@ func drawProblems(t observe.Table, width int) (lines []string) {
 func (m *model) drawHelp() string {
 	filter, text := m.filter()
 	if m.editing {
-		return filter + ": " + observe.Printable(string(m.input)) + styled(reverse, " ")
+		return filter + ": " + observe.Printable(m.input) + styled(reverse, " ")
 	}
 	keys := []string{"q quit", fmt.Sprintf("1-%d view", len(observe.Views())), "n next node"}
 	if !m.view().Live {

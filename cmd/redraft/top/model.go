@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"unicode/utf8"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -40,7 +41,7 @@ type viewState struct {
 	request int                // counts the changes of view and query; the table of an earlier request is dropped
 	cancel  context.CancelFunc // ends the command that loads the table
 	editing bool               // the user types a pattern
-	input   []rune
+	input   string
 }
 
 // A place is a table, with the query for it.
@@ -146,7 +147,7 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	switch {
 	case key == "/":
 		_, text := m.filter()
-		m.editing, m.input = true, []rune(text)
+		m.editing, m.input = true, text
 	case key == "+":
 		first.DB++
 		return m.start(first)
@@ -182,15 +183,16 @@ func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
 	case "enter":
 		m.editing = false
 		if m.view().Tree {
-			return m.start(observe.Query{DB: m.query.DB, Prefix: string(m.input)})
+			return m.start(observe.Query{DB: m.query.DB, Prefix: m.input})
 		}
-		return m.start(observe.Query{DB: m.query.DB, Pattern: string(m.input)})
+		return m.start(observe.Query{DB: m.query.DB, Pattern: m.input})
 	case "esc":
 		m.editing = false
 	case "backspace":
-		m.input = m.input[:max(0, len(m.input)-1)]
+		_, size := utf8.DecodeLastRuneInString(m.input)
+		m.input = m.input[:len(m.input)-size]
 	default:
-		m.input = append(m.input, []rune(key.Text)...)
+		m.input += key.Text
 	}
 	return nil
 }

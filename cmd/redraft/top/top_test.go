@@ -115,3 +115,16 @@ func TestDialErrorIsPrintable(t *testing.T) {
 		t.Errorf("got the error %q", err)
 	}
 }
+
+func TestEditedPrefixKeepsItsBytes(t *testing.T) {
+	t.Parallel()
+	m := startModel(t)
+	hit(m, '7')
+	m.query.Prefix = "\xff:日"
+	for _, key := range []rune{'/', tea.KeyBackspace, 'a', tea.KeyEnter} {
+		hit(m, key)
+	}
+	if m.query.Prefix != "\xff:a" {
+		t.Errorf("got the prefix %q", m.query.Prefix)
+	}
+}

@@ -26,6 +26,14 @@ func DraftOf(value string) Draft {
 	return Draft{value, false}
 }
 
+// LineOf is DraftOf for a field that has only one line.
+func LineOf(value string) Draft {
+	if strings.Contains(value, "\n") {
+		return Draft{observe.Printable(value), true}
+	}
+	return DraftOf(value)
+}
+
 // Value returns the bytes that a draft stands for. Browsers send each end of a line as CRLF; it stands for LF.
 func (d Draft) Value() (value string, err error) {
 	if value = strings.ReplaceAll(d.Text, "\r\n", "\n"); d.Escaped {

@@ -200,3 +200,18 @@ func testConsoleOverTLS(t *harness.T) {
 	direct.client.Transport = trusting(next)
 	direct.expect("readyz", nil, 200)
 }
+
+// TestConsoleSearchKeepsBytes: a browser would change a prefix or a pattern that is not plain text, so the field has escapes.
+func TestConsoleSearchKeepsBytes(t *testing.T) { harness.Simulated(t, testConsoleSearchKeepsBytes) }
+
+func testConsoleSearchKeepsBytes(t *harness.T) {
+	p := t.MonitoredCluster()[0]
+	p.Must("MSET", "\xff\n:a", "1", "\xff\n:b", "1", `\xff\n:c`, "1")
+	p.Must("DBSIZE")
+	v := viewerOf(p, "")
+	v.expect("tree?prefix=%FF%0A:", nil, 200, `value="\xff\n:"`, `name="escaped"`)
+	v.expect("keys?match=%0A*", nil, 200, `value="\n*"`, `name="escaped"`)
+	v.expect("tree?escaped=&prefix=%5Cxff%5Cn:", nil, 200, "Keys measured: 2,")
+	v.expect("tree?prefix=%5Cxff%5Cn:", nil, 200, "Keys measured: 1,")
+	v.expect("tree?escaped=&prefix=%5Cq", nil, 400, "invalid escape")
+}
