@@ -4,6 +4,11 @@
 {{- if ne $tls.enabled (not (empty $tls.existingSecret)) -}}
   {{- fail "TLS needs both tls.enabled and tls.existingSecret" -}}
 {{- end -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- if ne $tls.enabled (has "--tls-cluster=yes" (first .spec.template.spec.containers).args) -}}
+    {{- fail "an upgrade cannot switch TLS, because old and new pods could not talk: uninstall the release, and install it again" -}}
+  {{- end -}}
+{{- end -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

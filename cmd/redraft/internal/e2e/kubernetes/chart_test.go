@@ -124,6 +124,13 @@ func testChartRefusals(t *harness.T) {
 	}
 	h.apply("auth: {existingSecret: own}")
 	h.expectRefusal("replicas: 3", "new secrets would lock the nodes out")
+
+	const secure = "{auth: {existingSecret: own}, tls: {enabled: true, existingSecret: certificate}}"
+	h.expectRefusal(secure, "cannot switch TLS")
+	h.must("", "uninstall", "db")
+	h.apply(secure)
+	h.apply(secure)
+	h.expectRefusal("auth: {existingSecret: own}", "cannot switch TLS")
 }
 
 // TestChartUpgrade: the secrets survive upgrades and a new installation, and growing restarts no pod.
