@@ -42,7 +42,8 @@ func (h *History) ChartsOfLast(span time.Duration) []Chart {
 		t.chart("Write latency, log scale", formatMicros, logarithmic(100), namedCurve{"mean", p.sum("commit_usec").per(commits)},
 			namedCurve{"slowest", p.combine(math.Max, "commit_max_usec").where(commits)}),
 		t.chart("Replication lag in entries", formatRounded, decimal, namedCurve{"slowest follower", p.combine(math.Max, "lag")}),
-		t.chart("Memory", formatBytes, linear(1<<20, 2, 1, 1.5), ofEachNode("memory")...),
+		t.chart("Memory", formatBytes, linear(1<<20, 2, 1, 1.5),
+			append(ofEachNode("memory"), namedCurve{"most resident", p.combine(math.Max, "resident")})...),
 		t.chart("Clients", formatRounded, decimal, ofEachNode("clients")...),
 		t.chart("Execution time", formatMicros, decimal, namedCurve{"mean of a command", p.sum("execution_usec").per(p.sum("reads", "writes"))}),
 	}

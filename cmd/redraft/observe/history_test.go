@@ -21,7 +21,8 @@ func historyOf(nodes ...string) *History {
 // TestHistory: a was the leader and has failed, b has started later, and c has never answered.
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	h := historyOf("addr=b,reads=25 25 50,commits=0 0 4,commit_usec=0 0 8000,commit_max_usec=0 0 5000,memory=1 1 1024,lag=-1 -1 3",
+	h := historyOf("addr=b,reads=25 25 50,commits=0 0 4,commit_usec=0 0 8000,commit_max_usec=0 0 5000,memory=1 1 1024,lag=-1 -1 3,"+
+		"resident=1 1 2048",
 		"addr=a,reads=10 25 -1 -1,commits=1 1 -1 -1,commit_usec=9 9 -1 -1,commit_max_usec=9 9 -1 -1,memory=1 1 -1 -1,lag=0 0 -1 -1", "id=c,memory=")
 	var got []string
 	for _, chart := range h.Charts()[:4] {
@@ -30,7 +31,7 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	if want := []string{"reads 10 in 1", "writes – in 0", "mean 2 ms in 2", "slowest 5 ms in 2", "slowest follower 3 in 2",
-		"a – in 1", "b 1 KiB in 1", "c – in 0"}; !slices.Equal(got, want) {
+		"a – in 1", "b 1 KiB in 1", "c – in 0", "most resident 2 KiB in 1"}; !slices.Equal(got, want) {
 		t.Errorf("got the series %q, want %q", got, want)
 	}
 	if got := fmt.Sprintf("%.2f", h.Charts()[0].Series[0].Lines); got != "[[{0.88 0.20} {0.92 1.00} {0.96 0.50} {1.00 1.00}]]" {

@@ -34,12 +34,13 @@ const (
 	Memory                 // used_memory
 	Clients                // connections
 	Lag                    // entries by which the slowest follower is behind, in the groups that this node leads
+	Resident               // used_memory_rss
 	figures
 )
 
 // Names returns the names of the figures in INFO.
 func Names() [figures]string {
-	return [...]string{"reads", "writes", "execution_usec", "commits", "commit_usec", "commit_max_usec", "memory", "clients", "lag"}
+	return [...]string{"reads", "writes", "execution_usec", "commits", "commit_usec", "commit_max_usec", "memory", "clients", "lag", "resident"}
 }
 
 // A Ring has the newest points of this node. The zero value is empty. Any goroutine may call its methods, but only one may call Advance.

@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -40,6 +41,8 @@ func (h *History) Answer() ([]byte, error) { return history.Encode(h.Own.Points(
 // measure counts only commands on data, so that a node looks idle while it is only monitored.
 func (h *History) measure() history.Point {
 	p := history.Point{history.Memory: h.Groups.UsedMemory(), history.Clients: int64(h.Sessions.Len()), history.Lag: h.largestLag()}
+	resident, _ := systemMemory()
+	p[history.Resident] = cmp.Or(resident, history.Unknown)
 	for _, e := range h.Node.Commands.All {
 		if e.Route == commands.OnSession {
 			continue

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net"
 	"net/url"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -30,8 +31,11 @@ func (s *Survey) report(ctx context.Context) report {
 	defer cancel()
 	counted := s.counter.start(s.Node, s.Groups)
 	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
+	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
 		r.Node["ready"], r.Node["not_ready"] = flag(false), err.Error()
+	} else {
+		r.Node["read_usec"] = decimal(max(1, time.Since(began).Microseconds()))
 	}
 	select {
 	case <-counted:

@@ -71,6 +71,7 @@ type Node struct {
 	MaxMemory         int64  `json:"maxmemory_bytes"` // 0 for no limit
 	Clients           int64  `json:"clients"`
 	CommandsPerSecond int64  `json:"commands_per_second"`
+	ReadMicros        int64  `json:"read_usec"` // that a linearizable read has just waited there; 0 if that is not known
 }
 
 // Name returns the node's address for clients. While that is not known, it returns its address for other nodes, or its ID.

@@ -45,6 +45,9 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	return f, readMoves(conn, f)
 }
 
+// notAsked is why a node counts as not ready until it has answered. It may well be ready, but a rolling upgrade must not rely on that.
+const notAsked = "it could not be asked at that address with this login and these TLS settings; an upgraded node can tell more"
+
 // readMembers returns the records of the nodes. RAFT MEMBERS may be seconds old, so none is ready until readDetails has asked it.
 func readMembers(conn *client.Conn, self string) (nodes records, err error) {
 	reply, err := conn.Do("RAFT", "MEMBERS")
@@ -52,7 +55,7 @@ func readMembers(conn *client.Conn, self string) (nodes records, err error) {
 		m := recordOf(element)
 		up := flag(!m.is("down") && m.number("heard_ms_ago") >= 0)
 		nodes = append(nodes, record{"id": m["id"], "addr": m["client_addr"], "cluster_addr": m["addr"], "self": flag(m["id"] == self),
-			"voter": m["voter"], "up": up, "lag": m["lag"], "not_ready": "its client port does not answer"})
+			"voter": m["voter"], "up": up, "lag": m["lag"], "not_ready": notAsked})
 	}
 	return nodes, err
 }
@@ -113,7 +116,7 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 	if err != nil && !refused {
 		return nil, err
 	}
-	_, reason, _ := strings.Cut(printable(string(unready)), " ")
+	_, reason, _ := strings.Cut(Printable(string(unready)), " ")
 	// If the user lacks the right, the parameters are not known.
 	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write", "bootstrap-expect")
 	config := recordOf(parameters)
@@ -168,7 +171,7 @@ func readInfo(conn *client.Conn, sections ...string) (record, error) {
 	r := record{}
 	for line := range strings.SplitSeq(info, "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
-			r[name] = printable(value)
+			r[name] = Printable(value)
 		}
 	}
 	return r, err
@@ -184,7 +187,7 @@ func elements(reply any) []any {
 func recordOf(reply any) record {
 	r := record{}
 	for list := elements(reply); len(list) >= 2; list = list[2:] {
-		r[fmt.Sprint(list[0])] = printable(fmt.Sprint(list[1]))
+		r[fmt.Sprint(list[0])] = Printable(fmt.Sprint(list[1]))
 	}
 	return r
 }
@@ -192,7 +195,7 @@ func recordOf(reply any) record {
 // texts returns the elements of an array in a reply that is a map.
 func texts(reply any, name string) (list []string) {
 	for _, element := range elements(client.Field(reply, name)) {
-		list = append(list, printable(fmt.Sprint(element)))
+		list = append(list, Printable(fmt.Sprint(element)))
 	}
 	return list
 }

@@ -31,7 +31,7 @@ func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) {
 		return Cluster{}, err
 	}
 	if self := f.self(); self != nil {
-		self["addr"] = cmp.Or(self["addr"], printable(addr))
+		self["addr"] = cmp.Or(self["addr"], Printable(addr))
 	}
 	addDetails(ctx, f, connect, addr)
 	return f.judge(), nil

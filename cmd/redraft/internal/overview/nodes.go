@@ -20,7 +20,7 @@ func newNode(j *judgement, r record) Node {
 		Rejoins: r.is("rejoins"), ClockOffsetMillis: r.number("raft_clock_offset_ms"),
 		DiskFree: r.number("disk_free_bytes"), DiskReserved: r.number("disk_reserved_bytes"),
 		Memory: r.number("used_memory"), MaxMemory: r.number("maxmemory"),
-		Clients: r.number("connected_clients"), CommandsPerSecond: r.number("instantaneous_ops_per_sec")}
+		Clients: r.number("connected_clients"), CommandsPerSecond: r.number("instantaneous_ops_per_sec"), ReadMicros: r.number("read_usec")}
 	if url := r["console"]; strings.HasPrefix(url, "http://") || strings.HasPrefix(url, "https://") {
 		n.ConsoleURL = url
 	}

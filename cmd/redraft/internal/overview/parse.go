@@ -53,13 +53,13 @@ func parseRecord(text string) record {
 		if plain, err := url.PathUnescape(value); err == nil {
 			value = plain
 		}
-		r[name] = printable(value)
+		r[name] = Printable(value)
 	}
 	return r
 }
 
-// printable replaces the characters that could control a terminal.
-func printable(text string) string {
+// Printable replaces the characters that could control a terminal.
+func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsPrint(r) {
 			return r
