@@ -92,7 +92,7 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]ma
 	all := map[string]map[int64]groupReport{}
 	for _, addr := range addrs {
 		requests.Go(func() {
-			c, err := p.server.At(addr).Connect(ctx)
+			c, err := p.server.ConnectAt(ctx, addr)
 			if err != nil {
 				return
 			}

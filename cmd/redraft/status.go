@@ -12,7 +12,6 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/status"
-	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 func statusCommand() cli.Command {
@@ -43,12 +42,11 @@ func runStatus(where *remote.Flags, timeout time.Duration, o status.Options) err
 	case timeout <= 0:
 		return errors.New("--timeout must be positive")
 	}
-	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
 	o.Addr = server.Addr
 	o.Fetch = func(ctx context.Context) (overview.Cluster, error) {
 		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		c, err := overview.Fetch(ctx, connect, server.Addr)
+		c, err := overview.Fetch(ctx, server.ConnectAt, server.Addr)
 		return c, server.Explain(err)
 	}
 	exit, err := status.Run(context.Background(), o)

@@ -41,7 +41,7 @@ func runTop(where *remote.Flags, timeout time.Duration) error {
 		return errors.New("--timeout must not be negative")
 	}
 	if _, err := unix.IoctlGetWinsize(int(os.Stdout.Fd()), unix.TIOCGWINSZ); err != nil {
-		return errors.New("the output is not a terminal; scripts can use `redis-cli INFO` and `redis-cli RAFT MEMBERS`")
+		return errors.New("the output is not a terminal; scripts can use `redraft status --json` and `redis-cli INFO`")
 	}
 	err = top.Run(context.Background(), top.Options{
 		Addr:  server.Addr,

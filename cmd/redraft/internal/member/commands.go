@@ -14,7 +14,6 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
-	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // Sentences that several commands have in their help.
@@ -119,8 +118,7 @@ func run(server remote.Server, timeout time.Duration, args []string, act action)
 		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done after %v", timeout))
 		defer cancel()
 	}
-	connect := func(ctx context.Context, addr string) (*client.Conn, error) { return server.At(addr).Connect(ctx) }
-	result, err := act(ctx, NewOperator(connect, server.Addr, os.Stderr), args)
+	result, err := act(ctx, NewOperator(server.ConnectAt, server.Addr, os.Stderr), args)
 	if err != nil {
 		return server.Explain(err)
 	}

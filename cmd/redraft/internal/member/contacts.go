@@ -35,7 +35,7 @@ func (cs *contacts) look(ctx context.Context) (*overview.Cluster, error) {
 			return c, err
 		}
 		if first == nil {
-			first = waitFor("a node that reaches a leader; %s: %s", cs.addrs[0], printable(err.Error()))
+			first = waitFor("a node that reaches a leader; %s: %s", cs.addrs[0], overview.Printable(err.Error()))
 		}
 		cs.rotate()
 	}
@@ -136,20 +136,24 @@ func (cs *contacts) raft(ctx context.Context, words ...string) error {
 	case !strings.Contains(text, "does not lead"):
 		return refusal(text)
 	}
-	return waitFor("the cluster to accept RAFT %s: %s", words[1], printable(err.Error()))
+	return waitFor("the cluster to accept RAFT %s: %s", words[1], overview.Printable(err.Error()))
 }
 
 // splitReply returns the first word of an error reply, and the rest. Both are empty for any other error.
 func splitReply(err error) (code, text string) {
 	reply, _ := errors.AsType[client.Error](err)
-	code, text, _ = strings.Cut(printable(string(reply)), " ")
+	code, text, _ = strings.Cut(overview.Printable(string(reply)), " ")
 	return code, text
 }
 
 // recallsRemoval reports whether the recent events of any node say that a member at an address or a host was removed. That tells a
 // subcommand that is run again from one with a mistyped name.
 func (cs *contacts) recallsRemoval(ctx context.Context, c *overview.Cluster, name string) bool {
-	event, err := regexp.Compile(`[=" ]` + regexp.QuoteMeta(name) + `(:\d+)? (\(id \S+\) )?was removed from the cluster`)
+	names := regexp.QuoteMeta(name)
+	for _, alias := range aliases(name) {
+		names += "|" + regexp.QuoteMeta(alias)
+	}
+	event, err := regexp.Compile(`[=" ](` + names + `)(:\d+)? (\(id \S+\) )?was removed from the cluster`)
 	if err != nil { // the name is not UTF-8
 		return false
 	}

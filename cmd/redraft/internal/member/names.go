@@ -35,12 +35,26 @@ func matches(c *overview.Cluster, name string) []overview.Node {
 	for _, fits := range []func(overview.Node) bool{
 		func(n overview.Node) bool { return n.ID == name },
 		func(n overview.Node) bool { return n.Addr == name || n.ClusterAddr == name },
+		func(n overview.Node) bool {
+			return slices.Contains(aliases(name), n.Addr) || slices.Contains(aliases(name), n.ClusterAddr)
+		},
 		func(n overview.Node) bool { host, _, _ := net.SplitHostPort(n.Name()); return host == name },
 		func(n overview.Node) bool { return len(name) >= shortestPrefix && strings.HasPrefix(n.ID, name) },
 	} {
 		if found := filter(c.Nodes, fits); len(found) > 0 {
 			return found
 		}
+	}
+	return nil
+}
+
+// aliases returns the other ways to write an address on localhost.
+func aliases(addr string) []string {
+	switch host, port, _ := net.SplitHostPort(addr); host {
+	case "localhost":
+		return []string{"127.0.0.1:" + port, "[::1]:" + port}
+	case "127.0.0.1", "::1":
+		return []string{"localhost:" + port}
 	}
 	return nil
 }

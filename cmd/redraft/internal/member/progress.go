@@ -3,9 +3,9 @@ package member
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
-	"unicode"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
 const (
@@ -24,7 +24,7 @@ type progress struct {
 func (p *progress) say(line string) {
 	if line != p.last || time.Since(p.at) >= reminderInterval {
 		p.last, p.at = line, time.Now()
-		_, _ = fmt.Fprintln(p.out, printable(line)) // the work does not depend on a reader
+		_, _ = fmt.Fprintln(p.out, overview.Printable(line)) // the work does not depend on a reader
 	}
 }
 
@@ -33,14 +33,4 @@ func (p *progress) update(line string) {
 	if time.Since(p.at) >= updateInterval {
 		p.say(line)
 	}
-}
-
-// printable replaces the characters that could control a terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return '?'
-	}, text)
 }

@@ -99,6 +99,11 @@ func (s Server) Connect(ctx context.Context) (*client.Conn, error) {
 	return c, nil
 }
 
+// ConnectAt is Connect for the node at addr.
+func (s Server) ConnectAt(ctx context.Context, addr string) (*client.Conn, error) {
+	return s.At(addr).Connect(ctx)
+}
+
 // Anonymous returns s without its user and password.
 func (s Server) Anonymous() Server {
 	s.User, s.Password, s.PasswordInEnv = "", "", false
