@@ -27,6 +27,8 @@ const (
 	HistoryFile = undo.AppliedFile
 	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
 	HistoryDelay = spaceInterval + 400*time.Millisecond
+	// HistoryCurrentDelay is how far History.Current is behind the time in the log, at most, on such a node.
+	HistoryCurrentDelay = statusInterval + spaceInterval + time.Second
 )
 
 // ReadHistory describes the History in dir.

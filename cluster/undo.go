@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
+	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
@@ -122,8 +124,8 @@ func (u *groupUndo) publish() {
 // currentAt returns a time in the log at which the leader had applied no more than this node has now. It returns zero if this node lags.
 func (u *groupUndo) currentAt() time.Time {
 	g := u.group
-	if l := g.leadership.Load(); l != nil && u.isConfirmed(l.Term()) {
-		return time.UnixMilli(l.Now())
+	if l := g.leadership.Load(); l != nil && l.Term() != 0 {
+		return u.confirmedAt(l)
 	}
 	if p := g.leaderTime.position.Load(); p != nil && p.applied <= g.progress.index() {
 		return time.UnixMilli(p.timestamp)
@@ -131,16 +133,23 @@ func (u *groupUndo) currentAt() time.Time {
 	return time.Time{}
 }
 
-// isConfirmed reports whether a majority of the voters has just reported a term. A leader that was paused may not know of its successor.
-func (u *groupUndo) isConfirmed(term uint64) bool {
+// confirmedAt returns the last time in the log at which a majority of the voters was in the term of l, or zero. A leader that was paused or
+// cut off may not know of its successor.
+func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
 	g := u.group
-	voters, agreeing := g.members.voters(), 0
+	voters, now := g.members.voters(), time.UnixMilli(l.Now())
+	var ages []time.Duration
 	for _, v := range voters {
-		if s, _ := g.peers.last(string(v.ID)); v.ID == g.node.raftID() || s.term == term && time.Since(s.requestedAt) < 2*statusInterval {
-			agreeing++
+		if v.ID == g.node.raftID() {
+			ages = append(ages, 0)
+		} else if s, ok := g.peers.last(string(v.ID)); ok && s.term == l.Term() {
+			ages = append(ages, time.Since(s.requestedAt))
 		}
 	}
-	return term != 0 && agreeing > len(voters)/2
+	if slices.Sort(ages); len(ages) > len(voters)/2 {
+		return now.Add(-ages[len(voters)/2])
+	}
+	return time.Time{}
 }
 
 // close is called when the group's goroutines have ended, before its stores are closed.

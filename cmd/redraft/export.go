@@ -82,7 +82,7 @@ func (e *export) run(args []string) error {
 	if err := e.check(args); err != nil {
 		return err
 	}
-	time.Sleep(cluster.HistoryDelay) // so that the files have what was applied before this command
+	e.awaitFiles()
 	catalog, err := backup.FindWithNodes(e.dirs, e.cluster)
 	if errors.Is(err, os.ErrPermission) {
 		return fmt.Errorf("%w: run this command as the user of the node, or with sudo", err)
@@ -99,6 +99,16 @@ func (e *export) run(args []string) error {
 		return errInterrupted
 	}
 	return err
+}
+
+// awaitFiles waits until the files of a running node have what was applied before this command. For a time or an index, they must also
+// show that idle groups had nothing more.
+func (e *export) awaitFiles() {
+	if e.point.time != "" || e.point.hasIndex() {
+		time.Sleep(cluster.HistoryCurrentDelay)
+	} else {
+		time.Sleep(cluster.HistoryDelay)
+	}
 }
 
 // write rebuilds the state, and writes it to path.

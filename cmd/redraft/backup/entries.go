@@ -8,14 +8,10 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/cluster/archive"
 )
-
-// currentSlack is added to History.Current. It allows for a busy node, and for clocks that differ.
-const currentSlack = 2 * time.Second
 
 // groupReader reads the files of one group. It takes each entry from a node's own files if it can, and otherwise from an archive.
 type groupReader struct {
@@ -154,7 +150,7 @@ func (r *groupReader) reach(last uint64) (timestamp int64) {
 	}
 	for _, h := range r.histories {
 		if h.isStores() {
-			timestamp = max(timestamp, h.Current.Add(currentSlack).UnixMilli())
+			timestamp = max(timestamp, h.Current.UnixMilli())
 		}
 	}
 	return timestamp

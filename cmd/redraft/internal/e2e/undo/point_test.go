@@ -107,7 +107,6 @@ func TestExportFromStoppedNode(t *testing.T) {
 		idle.Must("SET", "k", "1")
 		stopped.Must("SET", "k", "1")
 		stopped.Stop()
-		time.Sleep(4 * time.Second)
 		flags := "--to-time " + between()
 		export(t, 0, flags, idle)
 		t.ExpectRun(1, fmt.Sprintf("export %s --dir %s %s/k.rdb", flags, stopped.Dir(), t.TempDir()), "a node that is up to date")
