@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 
+	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
@@ -30,9 +31,10 @@ func (f *Flush) String() string {
 
 // flushNote remembers the first flush in the entry that is applied. It is not replicated.
 type flushNote struct {
-	running int    // the position of the item that is applied
-	item    int    // the position of the item with the flush
-	flush   *Flush // nil if there was none
+	sink    reply.Sink // of the item that is applied; nil between entries
+	running int        // the position of the item that is applied
+	item    int        // the position of the item with the flush
+	flush   *Flush     // nil if there was none
 }
 
 // noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
@@ -40,6 +42,9 @@ type flushNote struct {
 func noteFlush(ctx *commandContext, f Flush) {
 	if ctx.Scripted {
 		f.ScriptUser = ctx.user
+		if sink, ok := ctx.machine.flushed.sink.(scriptFlushSink); ok {
+			sink.ScriptFlushed(f.Command, ctx.state.index)
+		}
 	}
 	if n := &ctx.machine.flushed; n.flush == nil && f.Part || f.Keys > 0 && (n.flush == nil || n.flush.Keys == 0) {
 		n.item, n.flush = n.running, &f
@@ -58,14 +63,4 @@ func (m *Machine) LastFlush() (item int, flush fmt.Stringer) {
 // A scriptFlushSink is a sink that needs to know if a script of its item has flushed. The reply does not show that.
 type scriptFlushSink interface {
 	ScriptFlushed(command string, index uint64)
-}
-
-// tellSink is called at the end of the entry at index, with the sinks of its items.
-func (n *flushNote) tellSink(sinks []any, index uint64) {
-	if n.flush == nil || n.flush.ScriptUser == "" || n.item >= len(sinks) {
-		return
-	}
-	if sink, ok := sinks[n.item].(scriptFlushSink); ok {
-		sink.ScriptFlushed(n.flush.Command, index)
-	}
 }

@@ -241,7 +241,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		item, m.growth = unwrapGrowth(item)
 		item, m.shortage = unwrapShortage(item)
-		m.flushed.running = i
+		m.flushed.running, m.flushed.sink = i, out
 		m.timing.start(out)
 		budget := m.state.itemWork()
 		m.writer.Budget = budget
@@ -260,8 +260,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.refusals.any {
 		m.refusals = refusals{}
 	}
-	m.flushed.tellSink(local, index)
-	m.pipeline = pipeline{}
+	m.pipeline, m.flushed.sink = pipeline{}, nil
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {

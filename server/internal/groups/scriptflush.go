@@ -13,14 +13,15 @@ import (
 // AskClientAddr is the first byte of a request for server.Server.HandleAsk. The ID of a client follows, and the answer is its address.
 const AskClientAddr = 'A'
 
-// AnnounceScriptFlush tells all nodes of p.Out.ScriptFlush, which must be set.
-func (p *Proposal) AnnounceScriptFlush(node *core.Node, client string) {
-	f := p.Out.ScriptFlush
-	sentence := fmt.Sprintf("%s in a script from %s as user %.100s, in entry %d", f.Command, client, p.Frame.User, f.Index)
-	if p.Frame.Group != core.RootGroup {
-		sentence += fmt.Sprint(" of group ", p.Frame.Group)
+// AnnounceScriptFlushes tells all nodes of p.Out.ScriptFlushes.
+func (p *Proposal) AnnounceScriptFlushes(node *core.Node, client string) {
+	for _, f := range p.Out.ScriptFlushes {
+		sentence := fmt.Sprintf("%s in a script from %s as user %.100s, in entry %d", f.Command, client, p.Frame.User, f.Index)
+		if p.Frame.Group != core.RootGroup {
+			sentence += fmt.Sprint(" of group ", p.Frame.Group)
+		}
+		node.AnnounceFlush(sentence)
 	}
-	node.AnnounceFlush(sentence)
 }
 
 // nameClient asks another node for the address of a client. Without an answer, it returns the client's ID and the name of the node.

@@ -20,7 +20,7 @@ type Buffer struct {
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
-	ScriptFlush *ScriptFlush // nil unless a script of these items has flushed
+	ScriptFlushes []ScriptFlush // of these items
 
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
@@ -59,15 +59,18 @@ type ScriptFlush struct {
 	Index   uint64 // of its entry
 }
 
-// ScriptFlushed sets ScriptFlush. The machine calls it.
+// ScriptFlushed adds to ScriptFlushes, within a limit, since a script may flush in a loop. The machine calls it.
 func (o *Buffer) ScriptFlushed(command string, index uint64) {
-	o.ScriptFlush = &ScriptFlush{command, index}
+	const most = 16
+	if f := (ScriptFlush{command, index}); len(o.ScriptFlushes) < most && !slices.Contains(o.ScriptFlushes, f) {
+		o.ScriptFlushes = append(o.ScriptFlushes, f)
+	}
 }
 
 // Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
-	o.forecast.elements, o.ScriptFlush = 0, nil
+	o.forecast.elements, o.ScriptFlushes = 0, nil
 	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
 

@@ -94,8 +94,8 @@ func (t *copyTarget) afterEntry() {
 	*c.lastWrite(g.Number) = ownWrite{group: g.Number, index: t.index, behind: forwarded, proposed: t.moment}
 	if forwarded {
 		g.Acknowledged.Add(t.index)
-	} else if t.proposal.Out.ScriptFlush != nil {
-		t.proposal.AnnounceScriptFlush(c.node, c.Addr)
+	} else {
+		t.proposal.AnnounceScriptFlushes(c.node, c.Addr)
 	}
 	// Monitors must see what a script calls before the client's next command. Invalidations precede a read that sees the change. And a
 	// later read must not see older data than one that has travelled, even if its level waits for nothing.

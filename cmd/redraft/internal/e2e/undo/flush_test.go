@@ -161,10 +161,10 @@ func testFlushInScriptNamesClient(t *harness.T) {
 	c := t.StartUnspread(3)
 	for _, p := range c.Nodes {
 		pipe := harness.NewPipeline(t, p, "t")
-		pipe.Send("CLIENT INFO", "SET k 1", "EVAL redis.call(ARGV[1]) 0 FLUSHALL")
+		pipe.Send("CLIENT INFO", "MULTI", "SET k 1", "EVAL redis.call(ARGV[1]) 0 FLUSHDB", "EVAL redis.call(ARGV[1]) 0 FLUSHALL", "EXEC")
 		addr := regexp.MustCompile(` addr=(\S+)`).FindStringSubmatch(pipe.Reply())[1]
 		for _, each := range c.Nodes {
-			awaitEvents(t, each, "FLUSHALL in a script from "+addr+" as user default, in entry ")
+			awaitEvents(t, each, "FLUSHDB of database 0 in a script from "+addr, "FLUSHALL in a script from "+addr+" as user default, in entry ")
 		}
 	}
 }
