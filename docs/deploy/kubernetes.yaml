@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: 101aaa3f0cae066f
+# "make manifest" generates this file from the chart. Checksum of both: 05d3c1bc9dc19499
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1
@@ -76,6 +76,7 @@ metadata:
     app.kubernetes.io/instance: "redraft"
   annotations:
     redraft/bootstrap-expect: "3"
+    redraft/settings: "ed400b813d97581f"
 spec:
   serviceName: redraft-nodes
   # At the first start this must be the number of --bootstrap-expect. Later it may be higher.

@@ -13,8 +13,8 @@ fullnameOverride: ""
 
 # The number of nodes, at least 3.
 replicas: 3
-# The number of nodes that found the cluster; at the first start it must be that of replicas.
-# With 0 it is the lowest that replicas has been, so that growing restarts no pod.
+# How many empty nodes create a new cluster. With empty volumes it must equal replicas. A change restarts the pods.
+# With 0, an installation takes replicas, and an upgrade keeps the present number.
 bootstrapExpect: 0
 
 auth:

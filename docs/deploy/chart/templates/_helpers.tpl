@@ -8,6 +8,9 @@
   {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,50}[a-z0-9])?$" $name) -}}
     {{- fail (printf "%q cannot name the objects: set fullnameOverride to a letter and up to 51 more of a-z, 0-9 and -" $name) -}}
   {{- end -}}
+  {{- if not (kindIs "string" (print "name: " $name | fromYaml).name) -}}
+    {{- fail (printf "%q cannot name the objects, because YAML does not read it as a text" $name) -}}
+  {{- end -}}
   {{- $name -}}
 {{- end -}}
 
@@ -58,6 +61,7 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
   {{- $reserved := concat
     (list "dir" "bind" "port" "raft-port" "cluster-port" "http-port" "sentinel-port" "sentinel-master-name" "daemonize")
     (list "node-id" "announce-host" "join" "replicaof" "bootstrap-expect" "requirepass" "sentinel-password" "cluster-secret")
+    (list "slaveof" "replica" "cluster-secret-file")
     (list "tls-port" "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "tls-auth-clients" "tls-cluster" "tls-replication" "http-tls") -}}
   {{- $config := .Values.config | default dict | deepCopy -}}
   {{- if not (hasKey $config "maxmemory") -}}

@@ -1,12 +1,20 @@
 {{- $name := include "redraft.name" . -}}
 {{- $expect := include "redraft.bootstrapExpect" . -}}
 {{- $tls := .Values.tls -}}
+{{- $settings := list $expect .Values.auth.existingSecret (omit .Values "replicas" "bootstrapExpect" "auth") | toJson | sha256sum | trunc 16 -}}
 {{- if ne $tls.enabled (not (empty $tls.existingSecret)) -}}
   {{- fail "TLS needs both tls.enabled and tls.existingSecret" -}}
 {{- end -}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
   {{- if ne $tls.enabled (has "--tls-cluster=yes" (first .spec.template.spec.containers).args) -}}
     {{- fail "an upgrade cannot switch TLS, because old and new pods could not talk: uninstall the release, and install it again" -}}
+  {{- end -}}
+  {{- /* Kubernetes stops all surplus pods at once, and together with a pod that it updates. */ -}}
+  {{- $surplus := sub .spec.replicas $.Values.replicas -}}
+  {{- if gt $surplus 1 -}}
+    {{- fail "shrink by one pod at a time, or the cluster may lose its majority" -}}
+  {{- else if and (eq $surplus 1) (ne $settings (dig "metadata" "annotations" "redraft/settings" $settings .)) -}}
+    {{- fail (printf "shrinking must restart no other pod: first upgrade with bootstrapExpect=%s and your other changes" $expect) -}}
   {{- end -}}
 {{- end -}}
 apiVersion: apps/v1
@@ -17,6 +25,7 @@ metadata:
     {{- include "redraft.labels" . | nindent 4 }}
   annotations:
     redraft/bootstrap-expect: {{ quote $expect }}
+    redraft/settings: {{ quote $settings }}
 spec:
   serviceName: {{ $name }}-nodes
   # At the first start this must be the number of --bootstrap-expect. Later it may be higher.

@@ -35,6 +35,7 @@ func TestChartDefaults(t *testing.T) { harness.Processes(t, testChartDefaults) }
 func testChartDefaults(t *harness.T) {
 	h := newHelm(t)
 	h.must("", "lint", "--strict", chart)
+	h.must("{enabled: true, resources: {limits: {memory: 0.5Gi}}}", "lint", "--strict", chart)
 	o, other := h.apply(""), decodeObjects(t, h.must("", "template", "other", chart))
 	c := o.verify()
 	expectAll(t, map[string]bool{
@@ -112,6 +113,8 @@ func testChartRefusals(t *harness.T) {
 		"replicaCount: 3":                        "'replicaCount' not allowed",
 		"bootstrapExpect: 5":                     "higher than replicas",
 		"fullnameOverride: my.cache":             "cannot name the objects",
+		`fullnameOverride: "no"`:                 "cannot name the objects",
+		"config: {slaveof: a 1}":                 "config.slaveof is not allowed",
 		"auth: {password: 1234}":                 "/auth/password",
 		"auth: {password: a, existingSecret: b}": "not both",
 		"tls: {enabled: true}":                   "TLS needs both",
@@ -138,13 +141,19 @@ func TestChartUpgrade(t *testing.T) { harness.Processes(t, testChartUpgrade) }
 
 func testChartUpgrade(t *harness.T) {
 	h := newHelm(t)
-	first, grown, shrunk := h.apply("replicas: 4"), h.apply("replicas: 6"), h.apply("replicas: 3")
+	first, grown := h.apply("replicas: 4"), h.apply("replicas: 5")
+	h.expectRefusal("replicas: 3", "one pod at a time")
+	h.expectRefusal("{replicas: 4, image: {tag: next}}", "restart no other pod")
+	h.apply("replicas: 4")
+	h.expectRefusal("replicas: 3", "first upgrade with bootstrapExpect=3")
+	prepared, shrunk := h.apply("{replicas: 4, bootstrapExpect: 3}"), h.apply("replicas: 3")
 	h.must("", "uninstall", "db")
 	again := h.apply("")
 	expectAll(t, map[string]bool{
 		"an upgrade keeps the secrets":         reflect.DeepEqual(grown.secrets, first.secrets),
 		"a new installation keeps the secrets": reflect.DeepEqual(again.secrets, first.secrets),
 		"growing restarts no pod":              reflect.DeepEqual(grown.set.Spec.Template, first.set.Spec.Template),
+		"shrinking restarts no pod":            reflect.DeepEqual(shrunk.set.Spec.Template, prepared.set.Spec.Template),
 		"the cluster can shrink":               shrunk.configuration().Int("bootstrap-expect") == 3,
 	})
 
