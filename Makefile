@@ -58,9 +58,13 @@ cluster: build ## start three nodes on 127.0.0.1:7001-7003, with HTTP on 8001-80
 	@mkdir -p data
 	$(BIN) dev --nodes 3 --dir data/dev
 
+# path quotes a path for the shell, which still expands ~/ at its beginning.
+path = $(subst '~/,~/','$(subst ','\'',$(1))')
+
 .PHONY: install
 install: $(BIN) ## install the binary, install_server.sh, the manual, the man page and the completions under PREFIX (/usr/local)
-	BIN='$(BIN)' NATIVE_BIN='$(NATIVE_BIN)' PREFIX=$(DESTDIR)$(PREFIX) DOCDIR=$(DESTDIR)$(DOCDIR) docs/deploy/install_files.sh
+	BIN='$(BIN)' NATIVE_BIN='$(NATIVE_BIN)' PREFIX=$(call path,$(DESTDIR)$(PREFIX)) DOCDIR=$(call path,$(DESTDIR)$(DOCDIR)) \
+	  docs/deploy/install_files.sh
 
 # After `make`, `sudo make install` must not call Go, which is not in the PATH of sudo.
 $(BIN): go.mod go.sum $(shell find cmd cluster fsm server snapshot -name testdata -prune -o -type f ! -name '*_test.go' -print)

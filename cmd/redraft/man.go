@@ -31,7 +31,7 @@ func manPage() string {
 	}
 	m.Section(environmentHelp())
 	m.Section(cli.Section{Title: "Exit status", Text: "0 after success, and 1 after an error, unless a subcommand says otherwise."})
-	m.Section(cli.Section{Title: "See also", Text: "redis-cli(1), and the manual of redraft, which begins with docs/README.md."})
+	m.Section(cli.Section{Title: "See also", Text: "redis-cli(1), and the manual of redraft, which begins with README.md in share/doc/redraft."})
 	return m.String()
 }
 
