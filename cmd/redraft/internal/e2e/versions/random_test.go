@@ -26,7 +26,7 @@ type randomWriter struct {
 	wire  *harness.Wire
 	rnd   *rand.Rand
 	specs []*command.Spec
-	all   bool // also send the commands for which replicatesInPart or storesOrderOfSet is true
+	all   bool // also send the commands for which replicatesInPart, storesOrderOfSet or hasUndefinedRange is true
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -60,7 +60,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesOrderOfSet(words)):
+		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesOrderOfSet(words) || w.hasUndefinedRange(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
@@ -89,6 +89,18 @@ func (w *randomWriter) storesOrderOfSet(words []string) bool {
 	}
 	kind := w.wire.Do("TYPE", words[1])
 	return strings.Contains(kind, "set") && !strings.Contains(kind, "zset")
+}
+
+// hasUndefinedRange reports whether a command takes a lexicographical range of members whose scores differ. Redis leaves that unspecified.
+func (w *randomWriter) hasUndefinedRange(words []string) bool {
+	key := words[1]
+	if words[0] == "zrangestore" && slices.Contains(words, "BYLEX") {
+		key = words[2]
+	} else if words[0] != "zremrangebylex" {
+		return false
+	}
+	const script = `local r = redis.pcall('ZRANGE', KEYS[1], 0, -1, 'WITHSCORES') return r[2] == r[#r] and 'equal' or 'different'`
+	return strings.Contains(w.wire.Do("EVAL_RO", script, "1", key), "different")
 }
 
 func (w *randomWriter) oneOf(words ...string) []byte { return []byte(words[w.rnd.IntN(len(words))]) }
