@@ -12,6 +12,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -91,27 +92,53 @@ func (d *devCluster) run(nodeArgs []string) error {
 	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer cancel()
 	out := &prefixed{to: os.Stdout}
-	var children []*child
-	for i := range d.nodes {
+	children, err := d.startNodes(ctx, program, nodeArgs, out)
+	if err != nil || ctx.Err() != nil {
+		stopChildren(children)
+		return err
+	}
+	go d.announce(ctx, children[0].cmd.Args[1:], out)
+	return superviseChildren(ctx, children, out)
+}
+
+// startNodes returns the nodes that it has started, ordered by their numbers, also after an error.
+//
+// If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others still load.
+func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
+	from := 0
+	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
+		from = 1
+	}
+	for step := range d.nodes {
+		i := (from + step) % d.nodes
+		if i < from && !awaitChild(ctx, children[0], out) {
+			break
+		}
 		words := devFlags(i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(i, d.httpPort, out), nodeArgs...))
 		if i == 0 && d.restore != "" {
 			words = append(words, "--restore", d.restore)
 		}
 		c, err := startChild("node"+strconv.Itoa(i+1), program, words, out)
 		if err != nil {
-			stopChildren(children)
-			return err
+			return children, err
 		}
-		children = append(children, c)
+		children = slices.Insert(children, min(i, len(children)), c)
 		out.line("dev", c.line)
 	}
-	go d.announce(ctx, children[0].cmd.Args[1:], out)
-	return superviseChildren(ctx, children, out)
+	return children, nil
+}
+
+// devDir returns the data directory of node number i, which starts at 0.
+func devDir(dir string, i int) string { return filepath.Join(dir, "node"+strconv.Itoa(i+1)) }
+
+func isEmptyDir(dir string) bool {
+	files, _ := os.ReadDir(dir) // it may not exist yet
+	return len(files) == 0
 }
 
 // devFlags returns the flags of node number i, which starts at 0.
 func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
-	own := filepath.Join(dir, "node"+strconv.Itoa(i+1))
+	own := devDir(dir, i)
 	words := []string{"--port", strconv.Itoa(port + i), "--dir", own}
 	if tlsPort != 0 {
 		words = append(words, "--tls-port", strconv.Itoa(tlsPort+i))
@@ -121,7 +148,7 @@ func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []s
 	}
 	if i > 0 {
 		words = append(words, "--join", "127.0.0.1:"+strconv.Itoa(port))
-	} else if files, _ := os.ReadDir(own); len(files) == 0 { // an existing cluster keeps its version, and the node would warn
+	} else if isEmptyDir(own) { // an existing cluster keeps its version, and the node would warn
 		words = append(words, "--redis-version", "8.6")
 	}
 	return append(words, more...)

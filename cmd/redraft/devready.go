@@ -23,9 +23,11 @@ const (
 
 // devClient is the client with which redraft dev talks to its nodes.
 type devClient struct {
-	first *config.Config // of the first node
-	host  string
+	config *config.Config // of one node
+	host   string
 }
+
+func newDevClient(c *config.Config) devClient { return devClient{c, devHost(c.Get("bind"))} }
 
 // announce waits until all nodes are ready, spreads the cluster if that is wanted, and prints a command to try. args are those of the
 // first node. It returns early if ctx ends.
@@ -34,7 +36,7 @@ func (d *devCluster) announce(ctx context.Context, args []string, out *prefixed)
 	if err != nil {
 		return // the node prints this error, and ends dev
 	}
-	c := devClient{first: line.Node.Config, host: devHost(line.Node.Config.Get("bind"))}
+	c := newDevClient(line.Node.Config)
 	for i := range d.nodes {
 		devAwait(ctx, func() bool { return c.isReady(ctx, d.port+i) })
 	}
@@ -49,6 +51,27 @@ func (d *devCluster) announce(ctx context.Context, args []string, out *prefixed)
 		return
 	}
 	out.line("dev", "ready. Ctrl-C stops the cluster. In another terminal, try: "+c.example())
+}
+
+// awaitChild waits until a node is ready or has ended, for a minute at most. It returns false if ctx ends.
+func awaitChild(ctx context.Context, other *child, out *prefixed) bool {
+	line, err := cmdline.Parse(other.cmd.Args[1:], os.Getenv)
+	if err != nil {
+		return true // the node prints this error, and ends dev
+	}
+	out.line("dev", "node1 is empty, so it starts when "+other.name+" is ready")
+	patience, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	c := newDevClient(line.Node.Config)
+	devAwait(patience, func() bool {
+		select {
+		case <-other.gone:
+			return true
+		default:
+			return c.isReady(patience, int(c.config.Int("port")))
+		}
+	})
+	return ctx.Err() == nil
 }
 
 // devAwait returns when done is true, or when ctx ends.
@@ -102,7 +125,7 @@ func (c devClient) do(ctx context.Context, port int, words ...string) (any, erro
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.Auth(c.first.Get("requirepass")) // the cluster may have another password by now, and RAFT READY needs none
+	_ = conn.Auth(c.config.Get("requirepass")) // the cluster may have another password by now, and RAFT READY needs none
 	return conn.Do(words...)
 }
 
@@ -112,11 +135,11 @@ func (c devClient) example() string {
 	if c.host != "127.0.0.1" {
 		command += " -h " + c.host
 	}
-	if c.first.Bool("cluster-enabled") {
+	if c.config.Bool("cluster-enabled") {
 		command += " -c"
 	}
-	if c.first.Get("requirepass") != "" {
+	if c.config.Get("requirepass") != "" {
 		command += " --askpass"
 	}
-	return fmt.Sprintf("%s -p %d SET greeting hello", command, c.first.Int("port"))
+	return fmt.Sprintf("%s -p %d SET greeting hello", command, c.config.Int("port"))
 }

@@ -82,6 +82,9 @@ func emptyFirstOfDev(t *harness.T, dev *harness.Node, nodes []*harness.Node) {
 	harness.ExpectNoWriteAlone(first, nodes[1])
 	first.Expect([]string{"key"}, []string{"value"})
 	harness.AwaitVoters(t, first, 3)
+	if log := dev.LogText(); strings.Index(log, "node1 | ") < strings.Index(log, "is the leader") {
+		t.Errorf("the emptied node has started before the others had a leader:\n%s", log)
+	}
 
 	const advice = "start it again with: "
 	killChild(t, dev, first)
