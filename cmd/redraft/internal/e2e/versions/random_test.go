@@ -80,15 +80,14 @@ func replicatesInPart(words []string) bool {
 	return words[0] == "bitfield" && has("FAIL") || words[0] == "xdelex" && has("DELREF") || has("~") && (has("DELREF") || has("ACKED"))
 }
 
-// storesOrderOfSet reports whether a command may store the members of a set in their internal order, which no server defines. SORT with
+// storesOrderOfSet reports whether a command may store the members of a set or a sorted set in the order of a hash table. SORT with
 // ALPHA and BY does so for equal weights.
 func (w *randomWriter) storesOrderOfSet(words []string) bool {
 	has := func(word string) bool { return slices.Contains(words, word) }
 	if words[0] != "sort" || !has("ALPHA") || !has("BY") || !has("STORE") {
 		return false
 	}
-	kind := w.wire.Do("TYPE", words[1])
-	return strings.Contains(kind, "set") && !strings.Contains(kind, "zset")
+	return strings.Contains(w.wire.Do("TYPE", words[1]), "set")
 }
 
 // hasUndefinedRange reports whether a command takes a lexicographical range of members whose scores differ. Redis leaves that unspecified.
