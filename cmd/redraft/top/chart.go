@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/charmbracelet/x/ansi"
+
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
@@ -27,7 +29,7 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	half := (width - len(gap)) / 2
 	if plotHeight < 2 || half < 2*axisWidth {
 		for _, c := range charts {
-			lines = append(lines, styled(bold, c.Title)+gap+drawLegend(c))
+			lines = append(lines, styled(bold, c.Title)+gap+drawLegend(c, width, 1)[0])
 		}
 		return append(lines, "")
 	}
@@ -45,15 +47,27 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	return lines
 }
 
-func drawLegend(c observe.Chart) string {
-	var parts []string
+// drawLegend returns the names and present figures of the series, in up to most lines. The last line may be longer than width.
+func drawLegend(c observe.Chart, width, most int) []string {
+	lines := []string{""}
 	for i, s := range c.Series {
-		parts = append(parts, styled(seriesColour(i), s.Name)+" "+s.Now)
+		part, last := styled(seriesColour(i), s.Name)+" "+s.Now, &lines[len(lines)-1]
+		switch {
+		case i == 0:
+			*last = part
+		case len(lines) < most && ansi.StringWidth(*last+"  "+part) > width:
+			lines = append(lines, part)
+		default:
+			*last += "  " + part
+		}
 	}
-	return strings.Join(parts, "  ")
+	return lines
 }
 
+// drawChart returns plotHeight+2 lines. A long legend takes lines from the plot, which keeps at least two.
 func drawChart(c observe.Chart, width, plotHeight int) []string {
+	legend := drawLegend(c, width, plotHeight/2)
+	plotHeight -= len(legend) - 1
 	p := newPlot(width-axisWidth-2, plotHeight)
 	for i, s := range c.Series {
 		for _, line := range s.Lines {
@@ -62,7 +76,7 @@ func drawChart(c observe.Chart, width, plotHeight int) []string {
 			}
 		}
 	}
-	lines := []string{styled(bold, c.Title) + gap + styled(faint, c.Span), drawLegend(c)}
+	lines := append([]string{styled(bold, c.Title) + gap + styled(faint, c.Span)}, legend...)
 	for y, row := range p {
 		label := map[int]string{0: c.Top, plotHeight - 1: c.Bottom}[y]
 		var b strings.Builder
