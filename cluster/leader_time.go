@@ -20,7 +20,7 @@ type leaderTime struct {
 
 // A leaderPosition says how far the leader had applied its log when it reported the time. groupUndo needs it.
 type leaderPosition struct {
-	applied   uint64 // 0 from an earlier version
+	applied   uint64
 	timestamp int64
 }
 
@@ -54,7 +54,8 @@ func (t *leaderTime) hear(body []byte) {
 	if len(body) >= 8 {
 		timestamp := int64(binary.BigEndian.Uint64(body))
 		t.note(timestamp)
-		applied, _ := binary.Uvarint(body[8:])
-		t.position.Store(&leaderPosition{applied, timestamp})
+		if applied, n := binary.Uvarint(body[8:]); n > 0 { // earlier versions send only the time
+			t.position.Store(&leaderPosition{applied, timestamp})
+		}
 	}
 }
