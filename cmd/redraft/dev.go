@@ -14,11 +14,11 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"al.essio.dev/pkg/shellescape"
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
@@ -175,7 +175,7 @@ func devHTTP(i, first int, out *prefixed) []string {
 // stops the nodes.
 func startChild(name, program string, words []string, out *prefixed) (*child, error) {
 	c := &child{name: name, cmd: exec.Command(program, words...), gone: make(chan struct{})}
-	c.line = os.Args[0] + " " + strings.Join(words, " ") // the program need not be in PATH
+	c.line = shellescape.Quote(os.Args[0]) + " " + shellescape.QuoteCommand(words) // the program need not be in PATH
 	c.cmd.SysProcAttr = childAttributes()
 	r, w := io.Pipe()
 	c.cmd.Stdout, c.cmd.Stderr = w, w

@@ -348,6 +348,7 @@ func libraryUsers() map[string][]string {
 		"charm.land/bubbletea/v2":             {"cmd/redraft/top"},
 		"github.com/charmbracelet/x/ansi":     {"cmd/redraft/top"},
 		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/*"},
+		"al.essio.dev/pkg/shellescape":        {"cmd/redraft"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests

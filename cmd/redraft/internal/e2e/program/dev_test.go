@@ -117,6 +117,23 @@ func killChild(t *harness.T, dev, node *harness.Node) {
 	t.Fatal("INFO has no process_id")
 }
 
+// TestDevQuotesCommands: a shell must read the command that dev prints as the arguments that the node has.
+func TestDevQuotesCommands(t *testing.T) { harness.Processes(t, testDevQuotesCommands) }
+
+func testDevQuotesCommands(t *harness.T) {
+	dir := filepath.Join(t.TempDir(), "today's $data")
+	dev, nodes := newDev(t, "--nodes", "1", "--dir", dir, "--", "--logfile", "")
+	dev.Start()
+	nodes[0].Ready()
+	dev.Stop()
+	_, line, _ := strings.Cut(dev.LogText(), "dev   | "+t.Program())
+	line, _, _ = strings.Cut(line, "\n")
+	words, errs, _ := t.Execute(nil, "sh", "-c", "printf '<%s>'"+line)
+	if err := harness.ContainsEach(words, "<--dir><"+dir+"/node1>", "<--logfile><>"); err != nil {
+		t.Errorf("%v\n%s", err, errs)
+	}
+}
+
 // TestDevRefused: if one node cannot start, `redraft dev` must stop all nodes and exit.
 func TestDevRefused(t *testing.T) { harness.Processes(t, testDevRefused) }
 
