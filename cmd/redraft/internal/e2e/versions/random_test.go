@@ -26,7 +26,7 @@ type randomWriter struct {
 	wire  *harness.Wire
 	rnd   *rand.Rand
 	specs []*command.Spec
-	all   bool // also send the commands for which replicatesInPart, storesOrderOfSet or hasUndefinedRange is true
+	all   bool // also send the commands for which replicatesInPart, storesUndefinedOrder or hasUndefinedRange is true
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -60,7 +60,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesOrderOfSet(words) || w.hasUndefinedRange(words)):
+		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesUndefinedOrder(words) || w.hasUndefinedRange(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
@@ -80,14 +80,15 @@ func replicatesInPart(words []string) bool {
 	return words[0] == "bitfield" && has("FAIL") || words[0] == "xdelex" && has("DELREF") || has("~") && (has("DELREF") || has("ACKED"))
 }
 
-// storesOrderOfSet reports whether a command may store the members of a set or a sorted set in the order of a hash table. SORT with
-// ALPHA and BY does so for equal weights.
-func (w *randomWriter) storesOrderOfSet(words []string) bool {
+// storesUndefinedOrder reports whether a command may store elements in an order that Redis leaves unspecified. SORT with ALPHA and BY
+// does not break ties: the members of a set or a sorted set come in the order of a hash table, and with LIMIT the sort is not stable.
+func (w *randomWriter) storesUndefinedOrder(words []string) bool {
 	has := func(word string) bool { return slices.Contains(words, word) }
 	if words[0] != "sort" || !has("ALPHA") || !has("BY") || !has("STORE") {
 		return false
 	}
-	return strings.Contains(w.wire.Do("TYPE", words[1]), "set")
+	weighted := strings.Contains(words[slices.Index(words, "BY")+1], "*")
+	return weighted && (has("LIMIT") || strings.Contains(w.wire.Do("TYPE", words[1]), "set"))
 }
 
 // hasUndefinedRange reports whether a command takes a lexicographical range of members whose scores differ. Redis leaves that unspecified.
