@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/tidwall/redcon"
@@ -252,6 +253,10 @@ func (l *brokenListener) Close() error { return nil }
 
 func TestListenerBackoff(t *testing.T) {
 	t.Parallel()
+	synctest.Test(t, testListenerBackoff)
+}
+
+func testListenerBackoff(t *testing.T) {
 	inner := &brokenListener{}
 	ln := NewListener(inner, *testOptions(nil))
 	done := make(chan struct{})
