@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/move"
+	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -216,12 +217,13 @@ func moveKeysCommand(ctx *commandContext) {
 func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
 	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
 	if len(file) > 0 || !hasRecords {
-		keys, err := st.Databases[0].ReadBatch(file, access, arriving, st.parameters.data.Limits)
+		options := keyspace.ReadOptions{Limits: st.parameters.data.Limits, Modules: ModuleCodecs(st.Level)}
+		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, func([]byte) {})
 		if ctx.Overspend(int64(keys) * call.WorkStore); err != nil || !hasRecords {
 			return err == nil
 		}
 	}
-	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: ctx.machine.table, Level: st.Level}
+	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: ctx.machine.table, Level: st.Level, Codecs: ModuleCodecs(st.Level)}
 	work, ok := target.Load(page[2])
 	ctx.Overspend(work)
 	return ok

@@ -24,6 +24,7 @@ func Commands() []*command.Spec {
 		set.Commands(),
 		zset.Commands(),
 		streams.Commands(),
+		typeCommands(),
 		databaseCommands(),
 		scriptCommands(),
 		functionCommands(),

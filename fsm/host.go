@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -62,6 +63,9 @@ func (h host) FirstChanged() []byte { return h.ctx.machine.unsent.keys[0].name }
 
 // SendKey implements call.Host.
 func (h host) SendKey(db int, key []byte) { h.ctx.machine.sendKey(db, key) }
+
+// Codecs implements call.Host.
+func (h host) Codecs() module.Codecs { return ModuleCodecs(h.ctx.state.Level) }
 
 // AppendPayload implements call.Host.
 func (h host) AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte {

@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 9 is final: versions with it are in use. A further change needs level 10.
-const NewestLevel = call.LevelRedis8
+// Level 10 is not final: no release has it yet.
+const NewestLevel = call.LevelModules
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -22,6 +22,7 @@ const (
 	LevelPipelines  = call.LevelPipelines
 	LevelSizes      = call.LevelSizes
 	LevelRedis8     = call.LevelRedis8
+	LevelModules    = call.LevelModules
 )
 
 const nameLevel = "redraft-level"

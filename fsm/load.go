@@ -94,6 +94,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: longestString})
+	rd.AcceptModules(l.scratch.state.acceptsModule)
 	rd.SkipModuleData(l.options.ModuleData)
 	var refused error
 	rd.SkipUnsupported(func(reason *snapshot.UnsupportedError) {

@@ -175,7 +175,8 @@ func (st *state) readSource(text string) error {
 
 // ForeignReadOptions returns the options with which the values in a snapshot of another server are read.
 func (m *Machine) ForeignReadOptions() keyspace.ReadOptions {
-	return keyspace.ReadOptions{Limits: m.parameters.Load().data.Limits, Foreign: true, StreamExtras: m.HasLevel(LevelRedis8)}
+	return keyspace.ReadOptions{Limits: m.parameters.Load().data.Limits, Foreign: true, StreamExtras: m.HasLevel(LevelRedis8),
+		Modules: ModuleCodecs(m.level.Load())}
 }
 
 // MaxUpload returns the value of max-upload-bytes: no item can be longer.

@@ -8,7 +8,9 @@ func (r *Reader) CopyKey(e Entry, w *Writer) error {
 		if e.ExpireMS != NoExpiry {
 			w.ExpireMS(e.ExpireMS)
 		}
-		w.Key(e.Type, e.Key)
+		if w.Key(e.Type, e.Key); e.Type == TypeModule2 {
+			w.Length(r.modules.next.number())
+		}
 		r.checksum()
 		r.consumed = w.bytes
 		defer func() { r.checksum(); r.consumed = nil }()
@@ -25,6 +27,9 @@ func (r *Reader) CopyKey(e Entry, w *Writer) error {
 		return each("s8")
 	case TypeListQuicklist2:
 		return each("ls")
+	case TypeModule2:
+		r.modules.next = ModuleID{}
+		return r.skipModuleParts()
 	case TypeStreamListpacks2:
 		return r.skipStream(each)
 	}

@@ -9,7 +9,8 @@
 //
 // Reader reads the versions 1 to 17 of Redis and 80 to 82 of Valkey, and Valkey's compressed files. The two servers give
 // different meanings to some types and opcodes. The version says which one applies. Content that redraft has no place for, such as
-// the values of modules, is an [UnsupportedError], or is skipped: see [Reader.SkipUnsupported].
+// time series, is an [UnsupportedError], or is skipped: see [Reader.SkipUnsupported]. The caller says which values of modules it can
+// read: see [Reader.AcceptModules].
 //
 // NewWriter writes Raft's snapshots, which have version 10. NewWriterFor writes files for other servers, in the versions 9 to 12
 // and 80. Neither a Reader nor a Writer has more than one value of a file in memory.

@@ -70,7 +70,7 @@ type Reader struct {
 	compressed bool
 	skips      bool                    // see SkipUnsupported
 	onSkip     func(*UnsupportedError) // may be nil
-	onModule   func(module string)     // see SkipModuleData
+	modules    moduleState
 	skipped    Skipped
 }
 
@@ -175,7 +175,11 @@ func (r *Reader) keyEntry(t Type, e *Entry) (wanted bool, err error) {
 	if t.Kind() != KindUnsupported {
 		return true, nil
 	}
-	return false, r.unsupportedKey(at, t, e.Key)
+	problem, err := r.describeKey(at, t, e.Key)
+	if err != nil || problem == nil {
+		return true, err
+	}
+	return false, r.skipOrFail(problem, r.skipper(t), &r.skipped.Keys)
 }
 
 func (r *Reader) header() error {

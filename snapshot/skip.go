@@ -50,7 +50,7 @@ func (r *Reader) SkipUnsupported(report func(*UnsupportedError)) { r.skips, r.on
 
 // SkipModuleData makes Next pass over the data that modules keep outside of keys, and call report with the name of the module's type.
 // A server writes such data even if its modules are never used. Only keys of the module's types need them, and those stay unsupported.
-func (r *Reader) SkipModuleData(report func(module string)) { r.onModule = report }
+func (r *Reader) SkipModuleData(report func(module string)) { r.modules.onData = report }
 
 // Skipped returns what the Reader has passed over so far.
 func (r *Reader) Skipped() Skipped { return r.skipped }
@@ -58,23 +58,28 @@ func (r *Reader) Skipped() Skipped { return r.skipped }
 // CheckType returns an error unless a value of a type that OpenPayload or Next has returned can be read. For a type that redraft
 // does not have, it is an *UnsupportedError with the given key.
 func (r *Reader) CheckType(t Type, key []byte) error {
-	if r.err != nil || t.Kind() != KindUnsupported {
+	if r.err != nil || t.Kind() != KindUnsupported || t == TypeModule2 && r.modules.next.Name != "" {
 		return r.err
 	}
 	problem, err := r.describeKey(r.offset()-1, t, key)
-	if err != nil {
+	if err != nil || problem == nil {
 		return err
 	}
 	return r.fail(problem)
 }
 
-// describeKey returns the error for a key of an unsupported type. For a module's value it reads the module's id.
+// describeKey returns the error for a key of an unsupported type. For a module's value it reads the module's id, and returns nil if
+// that is accepted.
 func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, error) {
 	problem := &UnsupportedError{Offset: at, IsKey: true, Key: bytes.Clone(key), Skippable: r.skipper(t) != nil}
 	switch t {
 	case TypeModulePreGA, TypeModule2:
-		name, err := r.moduleName()
-		problem.What = fmt.Sprintf("a value of the module type %s (type %d)", name, t)
+		id, err := r.moduleID()
+		if err == nil && t == TypeModule2 && r.modules.accepts != nil && r.modules.accepts(id) {
+			r.modules.next = id
+			return nil, nil
+		}
+		problem.What = fmt.Sprintf("a value of the module type %s (type %d)", id.Name, t)
 		return problem, err
 	case TypeArray:
 		problem.What = "an " + t.String()
@@ -84,30 +89,21 @@ func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, e
 	return problem, nil
 }
 
-// unsupportedKey skips the value of a key of an unsupported type, or fails. at is the offset of the type byte.
-func (r *Reader) unsupportedKey(at int64, t Type, key []byte) error {
-	problem, err := r.describeKey(at, t, key)
-	if err != nil {
-		return err
-	}
-	return r.skipOrFail(problem, r.skipper(t), &r.skipped.Keys)
-}
-
 // moduleAux skips a module's data outside of keys, or fails. After the module's id they have the form of a module's value.
 func (r *Reader) moduleAux() error {
 	at := r.offset() - 1
-	name, err := r.moduleName()
+	id, err := r.moduleID()
 	if err != nil {
 		return err
 	}
-	if r.onModule != nil {
+	if r.modules.onData != nil {
 		if err = r.skipModuleParts(); err == nil {
 			r.skipped.ModuleData++
-			r.onModule(name)
+			r.modules.onData(id.Name)
 		}
 		return err
 	}
-	what := fmt.Sprintf("data of the module type %s outside of keys (opcode %d)", name, OpModuleAux)
+	what := fmt.Sprintf("data of the module type %s outside of keys (opcode %d)", id.Name, OpModuleAux)
 	return r.skipOrFail(&UnsupportedError{Offset: at, What: what, Skippable: true}, r.skipModuleParts, &r.skipped.ModuleData)
 }
 
@@ -201,18 +197,6 @@ func (r *Reader) skipString() error {
 		return r.corrupt("no string has form %d", n)
 	}
 	return r.discard(n)
-}
-
-// moduleName reads the id of a module's type, and returns its name: 9 characters of 6 bits each, before a version of 10 bits.
-func (r *Reader) moduleName() (string, error) {
-	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
-	var id uint64
-	err := r.numbers(&id)
-	var name [9]byte
-	for i := range name {
-		name[i] = alphabet[id>>(64-6*(i+1))&63]
-	}
-	return string(name[:]), err
 }
 
 // skipModuleParts skips what a module has written. Each part begins with its kind: 1 and 2 are integers, 3 is a float, 4 a double

@@ -80,7 +80,7 @@ type Kind uint8
 
 // The data types.
 const (
-	KindUnsupported Kind = iota // redraft has no place for the value
+	KindUnsupported Kind = iota // redraft has no place for the value, unless Reader.AcceptModules says so
 	KindString
 	KindList
 	KindSet

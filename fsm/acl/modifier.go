@@ -1,6 +1,8 @@
 package acl
 
 import (
+	"math"
+	"slices"
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -109,7 +111,7 @@ func translateWord(word string, table *command.Table) (string, error) {
 	switch word[0] {
 	case '+', '-':
 		if len(word) > 1 && word[1] == '@' {
-			return translateCategory(word)
+			return translateCategory(word, table)
 		}
 		return translateCommand(word, table)
 	case '#', '!', '~', '%', '&', '(', ')':
@@ -118,9 +120,9 @@ func translateWord(word string, table *command.Table) (string, error) {
 	return strings.ToLower(word), nil
 }
 
-func translateCategory(word string) (string, error) {
+func translateCategory(word string, table *command.Table) (string, error) {
 	low := strings.ToLower(word)
-	if _, ok := command.Category(low[2:]); !ok && low[1:] != all {
+	if _, ok := command.Category(low[2:]); !ok && low[1:] != all && !slices.Contains(table.CategoryWords(math.MaxUint64), low[2:]) {
 		return "", errUnknown
 	}
 	return low, nil

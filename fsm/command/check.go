@@ -44,14 +44,14 @@ func (s *Spec) checkText() error {
 		return errors.New("a name must have 1 to 64 bytes")
 	}
 	for _, c := range []byte(s.Name) {
-		if !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_') {
+		if !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.') {
 			return fmt.Errorf("a name must not contain %q", c)
 		}
 	}
 	if s.Is(Internal) {
 		return nil
 	}
-	if _, ok := groupCategory(s.Group); !ok {
+	if _, ok := groupCategory(s.Group); !ok && s.Module == nil {
 		return fmt.Errorf("no such group: %q", s.Group)
 	}
 	switch {

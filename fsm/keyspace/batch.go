@@ -46,10 +46,16 @@ func (b *Batch) Close() (file, access []byte, err error) {
 
 var errBatch = errors.New("it is not a batch of keys of these slots")
 
-// ReadBatch stores the keys of a batch, and deletes those that do not exist. It changes only the allowed slots. After an error it
-// may have stored a part of the keys. It returns the number of keys that it has read.
+// ReadBatch is LoadBatch for a batch without values of modules.
 func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Limits) (keys int, err error) {
+	return db.LoadBatch(file, access, allowed, ReadOptions{Limits: limits}, func([]byte) {})
+}
+
+// LoadBatch stores the keys of a batch, and deletes those that do not exist. It changes only the allowed slots. After an error it
+// may have stored a part of the keys. It returns the number of keys that it has read, and calls changed with each.
+func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOptions, changed func(key []byte)) (keys int, err error) {
 	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: uint64(len(file))})
+	rd.AcceptModules(o.Modules.Accepts)
 	var last []byte // the key that was stored last
 	for stored := false; err == nil; keys++ {
 		var e snapshot.Entry
@@ -61,11 +67,13 @@ func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Li
 			err = db.ReadKeyAux(last, string(e.Key), e.Value)
 		case e.Op == snapshot.OpAux && string(e.Key) == auxDeleted:
 			err = db.deleteIn(allowed, e.Value)
+			changed(e.Value)
 		case e.Op == snapshot.OpKey && len(access) >= 4:
 			last, stored = bigcopy.Append(last[:0], e.Key), true
 			if err = db.deleteIn(allowed, last); err == nil {
-				err = db.ReadKey(rd, e, ReadOptions{Limits: limits})
+				err = db.ReadKey(rd, e, o)
 			}
+			changed(last)
 			if ref, found := db.Find(last); found && err == nil {
 				ref.SetAccess(Access(binary.LittleEndian.Uint32(access)))
 			}

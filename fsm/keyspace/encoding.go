@@ -10,10 +10,11 @@ const (
 	TypeSet    Type = 2
 	TypeZSet   Type = 3
 	TypeHash   Type = 4
+	TypeModule Type = 5 // any module.Value
 	TypeStream Type = 6
 )
 
-// String returns the word that TYPE answers with.
+// String returns the word that TYPE answers with, except for TypeModule; see Database.TypeName.
 func (t Type) String() string {
 	switch t {
 	case TypeList:
@@ -24,6 +25,8 @@ func (t Type) String() string {
 		return "zset"
 	case TypeHash:
 		return "hash"
+	case TypeModule:
+		return "module"
 	case TypeStream:
 		return "stream"
 	}
@@ -64,6 +67,7 @@ const (
 	encodingExpiringHash = Encoding(TypeHash<<4 | formExpiringHashtable)
 	encodingZSetPack     = Encoding(TypeZSet<<4 | formListpack)
 	encodingZSet         = Encoding(TypeZSet<<4 | formSkiplist)
+	encodingModule       = Encoding(TypeModule<<4 | formRaw)
 	encodingStream       = Encoding(TypeStream<<4 | formStream)
 )
 

@@ -98,6 +98,14 @@ func (db *Database) pauses(slot uint16) bool { return db.part != nil && db.part.
 // Hidden reports whether the slot of a key is hidden. ref is a result of Find, whether that has found the key or not.
 func (db *Database) Hidden(ref Ref) bool { return db.hides(int(ref.slot)) }
 
+// HiddenSlots returns the hidden slots, or nil if none of them has keys. The caller must not change the result.
+func (db *Database) HiddenSlots() *slots.Set {
+	if db.part == nil || db.part.hiddenKeys == 0 {
+		return nil
+	}
+	return &db.part.hidden
+}
+
 // Paused is Hidden for paused slots.
 func (db *Database) Paused(ref Ref) bool { return db.pauses(ref.slot) }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/internal/idempotence"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -29,6 +30,8 @@ func codecOf(t Type) codec {
 		return codec{writeHash, readHash, digestHash}
 	case TypeZSet:
 		return codec{writeZSet, readZSet, digestZSet}
+	case TypeModule:
+		return codec{writeModule, readModule, digestModule}
 	case TypeStream:
 		return codec{writeStream, readStream, digestStream}
 	default:
@@ -49,8 +52,10 @@ func typeInFile(t snapshot.Type) Type {
 		return TypeZSet
 	case snapshot.KindStream:
 		return TypeStream
-	default:
+	case snapshot.KindString:
 		return TypeString
+	default:
+		return TypeModule
 	}
 }
 
@@ -74,6 +79,8 @@ type ReadOptions struct {
 	Foreign bool
 	// StreamExtras lets the streams of another server be read with stream.DecodeAll. It needs feature level 9.
 	StreamExtras bool
+	// Modules are the types of modules that may be read; see fsm.ModuleCodecs.
+	Modules module.Codecs
 }
 
 // ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and the file can be read on.
@@ -83,6 +90,9 @@ var ErrEmpty = value.ErrEmpty
 // of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its type and the
 // offset.
 func (db *Database) ReadKey(rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
+	if e.Type == snapshot.TypeModule2 {
+		rd.AcceptModules(o.Modules.Accepts) // for a payload, whose type is checked only now
+	}
 	if err := rd.CheckType(e.Type, e.Key); err != nil {
 		return err
 	}

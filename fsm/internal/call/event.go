@@ -14,6 +14,7 @@ const (
 	EventHash    EventClass = 'h'
 	EventZSet    EventClass = 'z'
 	EventStream  EventClass = 't'
+	EventModule  EventClass = 'd' // of the types in fsm/types.go
 	EventExpired EventClass = 'x' // a key has expired
 	EventEvicted EventClass = 'e' // a key was evicted
 	EventNew     EventClass = 'n' // a key was added
@@ -45,15 +46,18 @@ func (ctx *Context) Emptied(key []byte, length int) {
 // events. So it differs between nodes, and nothing but events may depend on it.
 type OldValue struct {
 	exists bool
-	typ    keyspace.Type
+	typ    string
 }
 
 // OldValueAt describes the result of a lookup. A handler calls it before it replaces the value.
-func (ctx *Context) OldValueAt(ref keyspace.Ref) OldValue {
+func (ctx *Context) OldValueAt(ref keyspace.Ref) OldValue { return ctx.OldValueIn(ctx.DB, ref) }
+
+// OldValueIn is OldValueAt for a key of any database.
+func (ctx *Context) OldValueIn(db *keyspace.Database, ref keyspace.Ref) OldValue {
 	if !ctx.State.Observed || !ref.Found() || ctx.HasExpired(ref) {
 		return OldValue{}
 	}
-	return OldValue{true, ref.Type()}
+	return OldValue{true, db.TypeName(ref)}
 }
 
 // OldValueOf is OldValueAt for a key that the handler does not look up.
@@ -78,7 +82,8 @@ func (ctx *Context) OverwrittenIn(number int, key []byte, old OldValue) {
 		return
 	}
 	ctx.EventIn(number, EventOverwritten, "overwritten", key)
-	if ref, _ := ctx.State.Databases[number].Find(key); ref.Type() != old.typ {
+	db := ctx.State.Databases[number]
+	if ref, _ := db.Find(key); db.TypeName(ref) != old.typ {
 		ctx.EventIn(number, EventTypeChanged, "type_changed", key)
 	}
 }

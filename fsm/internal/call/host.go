@@ -1,6 +1,7 @@
 package call
 
 import (
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -30,6 +31,8 @@ type Host interface {
 	// SendKey sends the value of a key with its deadline to the replicas, or that the key does not exist.
 	SendKey(db int, key []byte)
 
+	// Codecs returns the types of modules that a payload may have at the feature level in force.
+	Codecs() module.Codecs
 	// AppendPayload appends the payload of the value at ref, and reports what the version of RDB has no place for.
 	AppendPayload(dst []byte, db *keyspace.Database, ref keyspace.Ref, version int) []byte
 	// ReportLeftOut tells this node's operator what a version of RDB had no place for.

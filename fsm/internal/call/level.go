@@ -48,6 +48,9 @@ const (
 
 	// LevelRedis8 adds the commands and options of Redis 8.6 and Valkey 9.1, and the parameter redis-version (package dialect).
 	LevelRedis8 = 9
+
+	// LevelModules adds JSON documents, Bloom filters and search indexes, with their commands and ACL categories (fsm/types.go).
+	LevelModules = 10
 )
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.

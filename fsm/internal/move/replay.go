@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -19,7 +20,7 @@ func (t *Target) replay(r *record) bool {
 		return false
 	}
 	st := &call.State{Databases: []*keyspace.Database{t.DB}, Level: s.level, Seed: t.DB.Memory().Seed, Blocked: blocked.New()}
-	ctx := &call.Context{Host: silentHost{}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
+	ctx := &call.Context{Host: silentHost{t.Codecs}, State: st, Parameters: &s.parameters, Out: reply.Discard, DB: t.DB, Writing: true}
 	ctx.Budget = call.UnboundedWork
 	for r.Len() > 0 {
 		st.Clock = int64(r.Uvarint())
@@ -38,7 +39,7 @@ func (t *Target) replay(r *record) bool {
 }
 
 // silentHost is the call.Host of effects. Nothing depends on a hidden key, so it tells nobody.
-type silentHost struct{}
+type silentHost struct{ codecs module.Codecs }
 
 // KeyChanged implements call.Host.
 func (silentHost) KeyChanged(int, []byte, call.Change) {}
@@ -69,6 +70,9 @@ func (silentHost) FirstChanged() []byte { return nil }
 
 // SendKey implements call.Host.
 func (silentHost) SendKey(int, []byte) {}
+
+// Codecs implements call.Host.
+func (h silentHost) Codecs() module.Codecs { return h.codecs }
 
 // AppendPayload implements call.Host.
 func (silentHost) AppendPayload(dst []byte, _ *keyspace.Database, _ keyspace.Ref, _ int) []byte {

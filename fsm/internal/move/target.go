@@ -3,6 +3,7 @@ package move
 import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -14,6 +15,7 @@ type Target struct {
 	Slots    *slots.Set     // that arrive; no other key is changed
 	Commands *command.Table // of the machine
 	Level    uint64         // the machine's feature level
+	Codecs   module.Codecs  // of that level
 }
 
 // A record is a record of a page while it is loaded. Its Reader has the content.

@@ -68,10 +68,10 @@ func allowedImports() map[string][]string {
 	}
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
-			"fsm/internal/dialect", "fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
+			"fsm/internal/dialect", "fsm/internal/module", "fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream", "snapshot"},
 		"fsm/internal/dialect":       {"fsm/value/number"},
 		"fsm/internal/idempotence":   {"snapshot"},
-		"fsm/internal/move":          family("fsm/blocked", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
+		"fsm/internal/move":          family("fsm/blocked", "fsm/internal/module", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),
 		"fsm/internal/testsize":      nil,
 		"fsm/internal/types/hash":    family("snapshot"),
 		"fsm/internal/types/keys":    family("snapshot"),
@@ -110,7 +110,7 @@ func allowedImports() map[string][]string {
 		"fsm/value/number":     nil,
 		"fsm/value/listpack":   {"fsm/value/number"},
 		"fsm/value/stream":     {"fsm/internal/idempotence", "fsm/wire", "fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
-		"fsm/keyspace":         {"fsm/internal/idempotence", "fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot"},
+		"fsm/keyspace":         {"fsm/internal/idempotence", "fsm/internal/module", "fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot"},
 		"fsm/eviction":         {"fsm/keyspace", "fsm/random"},
 		"fsm/replication":      nil,
 		"fsm/random":           nil,
@@ -132,6 +132,7 @@ func allowedImports() map[string][]string {
 		"cmd/internal/suspend": nil,
 	}
 	maps.Copy(all, testImports())
+	maps.Copy(all, typeImports())
 	maps.Copy(all, scriptImports())
 	maps.Copy(all, serverImports())
 	maps.Copy(all, serverLayerImports())
@@ -349,6 +350,8 @@ func libraryUsers() map[string][]string {
 		"github.com/charmbracelet/x/ansi":     {"cmd/redraft/top"},
 		"github.com/spf13/pflag":              {"cmd/redraft", "cmd/redraft/internal/*"},
 		"al.essio.dev/pkg/shellescape":        {"cmd/redraft"},
+		"github.com/RoaringBitmap/roaring/v2": {"fsm/internal/types/search/*"},
+		"github.com/blevesearch/snowballstem": {"fsm/internal/types/search/*"},
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests

@@ -219,7 +219,7 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	scratch := ctx.ScratchDB
 	ctx.ScratchDB = nil // a database with a partly read value is not used again
 	e := snapshot.Entry{Op: snapshot.OpKey, Type: t}
-	options := keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true, StreamExtras: ctx.HasRedis8()}
+	options := keyspace.ReadOptions{Limits: ctx.Parameters.Limits, Foreign: true, StreamExtras: ctx.HasRedis8(), Modules: ctx.Host.Codecs()}
 	if err := scratch.ReadKey(in, e, options); err != nil {
 		return payloadProblem(ctx, err)
 	}

@@ -122,7 +122,7 @@ func typeCommand(ctx *call.Context) {
 		ctx.Out.Status("none")
 		return
 	}
-	ctx.Out.Status(ref.Type().String())
+	ctx.Out.Status(ctx.DB.TypeName(ref))
 }
 
 func renameCommand(ctx *call.Context) {

@@ -64,7 +64,7 @@ func scanCommand(ctx *call.Context) {
 			}
 			return
 		}
-		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ref.Type().String()) {
+		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ctx.DB.TypeName(ref)) {
 			return
 		}
 		keys = call.Append(keys, key)

@@ -1,0 +1,31 @@
+package policy
+
+// typeImports is allowedImports for the types in fsm/types.go, and for their seam.
+func typeImports() map[string][]string {
+	const json, search = "fsm/internal/types/json", "fsm/internal/types/search"
+	values := func(more ...string) []string { // these know neither keys nor commands
+		return append(more, "fsm/internal/module", "fsm/elementary", "fsm/value", "fsm/value/*", "fsm/wire", "snapshot")
+	}
+	commands := func(more ...string) []string {
+		return values(append(more, "fsm/internal/call", "fsm/internal/datatype", "fsm/command", "fsm/keyspace", "fsm/reply")...)
+	}
+	return map[string][]string{
+		"fsm/internal/module":   {"fsm/value", "snapshot"},
+		"fsm/internal/datatype": commands(),
+
+		"fsm/internal/types/bloom": commands(),
+
+		json:               commands(json + "/*"),
+		json + "/document": values(),
+		json + "/jsonpath": values(json + "/document"),
+
+		search + "/paged":  nil,
+		search + "/vector": values(search + "/paged"),
+
+		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
+
+		search + "/request": commands(search+"/*", json+"/*"),
+
+		search: commands(search + "/*"),
+	}
+}

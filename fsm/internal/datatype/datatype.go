@@ -1,0 +1,79 @@
+// Package datatype is the seam for data types: a type is one package, and one line in fsm/types.go.
+//
+// The package of a type has its value (module.Value), its commands, and transcripts in testdata. It returns a Type. Snapshots, DUMP and
+// RESTORE, COPY, expiry, eviction, moves of slots, ACL CAT, MODULE LIST and the tests in fsm/types_test.go follow from that.
+package datatype
+
+import (
+	"cmp"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// A Type declares a data type.
+type Type struct {
+	Module   command.Module // how clients know the type. Its Category is also the name of the type's folder
+	Level    uint64         // the feature level that introduces the commands, the category and the values
+	Codec    module.Codec   // zero if the type has no keys of its own
+	Commands func() []*command.Spec
+}
+
+// Specs returns the commands, with the Module, Group and Level that follow from the type.
+func (t Type) Specs() []*command.Spec {
+	specs := t.Commands()
+	for _, s := range specs {
+		s.Module, s.Group, s.Level = &t.Module, cmp.Or(s.Group, t.Module.Category), max(s.Level, t.Level)
+	}
+	return specs
+}
+
+// At returns the value at ref, if there is one and it is a V. The caller must not change it.
+func At[V module.Value](db *keyspace.Database, ref keyspace.Ref) (v V, ok bool) {
+	v, ok = db.ModuleAt(ref).(V)
+	return v, ok
+}
+
+// Read looks up a key as call.Context.LookupTyped does: if it has another type, Read answers with an error and ok is false. The caller
+// must not change the value.
+func Read[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
+	_, v, found, ok = lookup[V](ctx, key)
+	return v, found, ok
+}
+
+// Write is Read for a value that the handler may change in place. After a change it calls ctx.Touched.
+func Write[V module.Value](ctx *call.Context, key []byte) (v V, found, ok bool) {
+	ref, v, found, ok := lookup[V](ctx, key)
+	if found && ok {
+		v = Writable[V](ctx, key, ref)
+	}
+	return v, found, ok
+}
+
+// Writable is Write for a key that the handler has looked up itself, and that is a V. ref is not valid afterwards.
+func Writable[V module.Value](ctx *call.Context, key []byte, ref keyspace.Ref) V {
+	ctx.ChangesInPlace(key)
+	return ctx.DB.WritableModule(ref).(V)
+}
+
+// Put makes v the value of a key that the handler has looked up for writing. The key keeps its deadline. The handler may go on changing v,
+// and calls ctx.Touched.
+func Put(ctx *call.Context, key []byte, v module.Value) {
+	var deadline int64
+	if ref, found := ctx.DB.Find(key); found {
+		deadline = ref.Deadline()
+	}
+	ctx.DB.PutModule(key, v, deadline)
+	ctx.ChangesInPlace(key)
+}
+
+func lookup[V module.Value](ctx *call.Context, key []byte) (ref keyspace.Ref, v V, found, ok bool) {
+	if ref, found, ok = ctx.LookupTyped(key, keyspace.TypeModule); found && ok {
+		if v, ok = At[V](ctx.DB, ref); !ok {
+			ctx.Out.Error(call.ErrWrongType)
+		}
+	}
+	return ref, v, found, ok
+}

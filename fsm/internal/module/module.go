@@ -1,0 +1,79 @@
+// Package module says what the keyspace needs of the values that Redis has as modules, such as JSON documents and Bloom filters.
+//
+// All of them are one type for package keyspace, and one for package snapshot. The value itself says what it is. So neither package
+// changes when a type is added. Package datatype joins a Codec with its commands.
+package module
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// A Value is the value of a key. It must be a pointer. Its Len and Bytes must not change when it is saved and loaded.
+type Value interface {
+	value.Large
+	// Codec returns the codec of the value's type.
+	Codec() Codec
+	// Save writes the value in the codec's version. Equal values must give equal items, because digests are made of them. A view calls
+	// Save while a fork of the value changes.
+	Save(w *snapshot.ModuleWriter)
+}
+
+// A Codec describes how the values of a type are stored in RDB files and in the payloads of DUMP.
+type Codec struct {
+	Name    string // 9 characters; TYPE answers with it
+	Version int    // that Value.Save writes
+	Newest  int    // the highest version that Load reads, if that is not Version
+	// Load reads a value of the version r.ID().Version. It must not trust the input. The work of RESTORE is counted for each item and byte
+	// that it reads, so its time and memory must be in proportion to these.
+	Load func(r *snapshot.ModuleReader, m *value.Memory) (Value, error)
+}
+
+// ID returns what precedes a saved value.
+func (c Codec) ID() snapshot.ModuleID { return snapshot.ModuleID{Name: c.Name, Version: c.Version} }
+
+// Codecs are the types that may be read. The zero value has none.
+type Codecs struct{ list *[]Codec } // a pointer, so that keyspace.ReadOptions can be compared
+
+// NewCodecs returns a set of codecs.
+func NewCodecs(list ...Codec) Codecs { return Codecs{&list} }
+
+// Find returns the codec that reads a type in a version.
+func (cs Codecs) Find(id snapshot.ModuleID) (Codec, bool) {
+	if cs.list != nil {
+		reads := func(c Codec) bool { return c.Name == id.Name && id.Version <= max(c.Version, c.Newest) }
+		if i := slices.IndexFunc(*cs.list, reads); i >= 0 {
+			return (*cs.list)[i], true
+		}
+	}
+	return Codec{}, false
+}
+
+// Accepts reports whether Find succeeds. It is the argument of snapshot.Reader.AcceptModules.
+func (cs Codecs) Accepts(id snapshot.ModuleID) bool {
+	_, ok := cs.Find(id)
+	return ok
+}
+
+// Heap has the methods of value.Large that concern cells, for a value that has none and is left to the garbage collector.
+type Heap struct{}
+
+// CellBytes returns 0.
+func (Heap) CellBytes() int64 { return 0 }
+
+// FreeSome does nothing.
+func (Heap) FreeSome(*value.Memory, int) (freed int, done bool) { return 0, true }
+
+// Defragment does nothing.
+func (Heap) Defragment(*value.Memory, uint32, int) (next uint32, more bool) { return 0, false }
+
+// A Meter counts work, in the units of package call. Spend may panic to stop the caller.
+type Meter interface{ Spend(units int64) }
+
+// A Tally is a Meter without a limit.
+type Tally int64
+
+// Spend adds units.
+func (t *Tally) Spend(units int64) { *t += Tally(units) }

@@ -1,0 +1,69 @@
+package keyspace
+
+import (
+	"crypto/sha1"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// ModuleAt returns the value at ref for reading. It returns nil unless ref refers to a key of TypeModule.
+func (db *Database) ModuleAt(ref Ref) module.Value {
+	if !ref.Found() || ref.Type() != TypeModule {
+		return nil
+	}
+	return db.objects.items[ref.object()].value.(module.Value)
+}
+
+// WritableModule returns the value at ref, or a fork that replaces it if a view sees it. After a change the caller finds the key again,
+// and calls Resized.
+func (db *Database) WritableModule(ref Ref) module.Value {
+	if !db.mem.Private(ref.born()) {
+		ref = db.fork(ref, db.ModuleAt(ref))
+	}
+	return db.ModuleAt(ref)
+}
+
+// PutModule makes v the value of key. It belongs to the database from then on.
+func (db *Database) PutModule(key []byte, v module.Value, deadline int64) {
+	db.putObject(key, encodingModule, v, deadline)
+}
+
+// TypeName returns what TYPE answers for the key at ref.
+func (db *Database) TypeName(ref Ref) string {
+	if v := db.ModuleAt(ref); v != nil {
+		return v.Codec().Name
+	}
+	return ref.Type().String()
+}
+
+func readModule(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
+	var v module.Value
+	err := rd.ReadModule(func(r *snapshot.ModuleReader) (err error) {
+		codec, ok := o.Modules.Find(r.ID())
+		if !ok {
+			return snapshot.ErrUnsupported
+		}
+		v, err = codec.Load(r, &db.mem)
+		return err
+	})
+	if err == nil {
+		db.PutModule(e.Key, v, e.ExpireMS)
+	}
+	return err
+}
+
+func writeModule(out *snapshot.Writer, key []byte, c content, _ value.Cells) {
+	v := c.large.(module.Value)
+	out.ModuleKey(key, v.Codec().ID(), v.Save)
+}
+
+// digestModule hashes the saved form of a value. Redis hashes nothing of these values, which would hide differences between nodes.
+func digestModule(_ *Database, c content, into *Digest) {
+	h := sha1.New()
+	out := snapshot.NewWriter(h)
+	writeModule(out, nil, c, nil)
+	_ = out.Flush() // a hash returns no errors
+	into.Mix(h.Sum(nil))
+}

@@ -1,0 +1,44 @@
+package fsm
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// dataTypes lists the types that Redis has as modules. A new type needs a line here, and nothing else outside of its package.
+func dataTypes() []datatype.Type {
+	return []datatype.Type{}
+}
+
+func typeCommands() (specs []*command.Spec) {
+	for _, t := range dataTypes() {
+		specs = append(specs, t.Specs()...)
+	}
+	return specs
+}
+
+// codecsByLevel has the result of ModuleCodecs for each feature level.
+var codecsByLevel = func() (all [NewestLevel + 1]module.Codecs) {
+	for level := range all {
+		var codecs []module.Codec
+		for _, t := range dataTypes() {
+			if t.Codec.Load != nil && t.Level <= uint64(level) {
+				codecs = append(codecs, t.Codec)
+			}
+		}
+		all[level] = module.NewCodecs(codecs...)
+	}
+	return all
+}()
+
+// ModuleCodecs returns the types of modules whose values a cluster can store at a feature level. To read them from a file, set
+// keyspace.ReadOptions.Modules, and pass the method Accepts to snapshot.Reader.AcceptModules.
+func ModuleCodecs(level uint64) module.Codecs { return codecsByLevel[min(level, NewestLevel)] }
+
+// acceptsModule is for snapshot.Reader.AcceptModules. A snapshot names its feature level before its keys.
+func (st *state) acceptsModule(id snapshot.ModuleID) bool { return ModuleCodecs(st.Level).Accepts(id) }
+
+// Modules returns the modules that clients are told of at the feature level in force.
+func (m *Machine) Modules() []command.Module { return m.table.Modules(m.level.Load()) }

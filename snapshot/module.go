@@ -1,0 +1,175 @@
+package snapshot
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"strings"
+)
+
+// A ModuleID says which type of a Redis module a value has, and in which version it is encoded.
+type ModuleID struct {
+	Name    string // 9 letters, digits, hyphens and underscores, such as "ReJSON-RL"
+	Version int    // 0 to 1023
+}
+
+// In a file, a ModuleID is one number: 6 bits for each character of the name, and then 10 for the version.
+const moduleAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+
+func (id ModuleID) number() (n uint64) {
+	for _, c := range []byte(id.Name) {
+		n = n<<6 | uint64(strings.IndexByte(moduleAlphabet, c))
+	}
+	return n<<10 | uint64(id.Version)
+}
+
+func (r *Reader) moduleID() (ModuleID, error) {
+	var n uint64
+	err := r.numbers(&n)
+	var name [9]byte
+	for i := range name {
+		name[i] = moduleAlphabet[n>>(64-6*(i+1))&63]
+	}
+	return ModuleID{string(name[:]), int(n & 1023)}, err
+}
+
+// What a module has written is a sequence of items. Each begins with its kind.
+const (
+	itemEnd = iota
+	itemSigned
+	itemUnsigned
+	itemFloat
+	itemDouble
+	itemString
+)
+
+// moduleState is what a Reader knows about modules.
+type moduleState struct {
+	accepts func(ModuleID) bool // see AcceptModules
+	onData  func(module string) // see SkipModuleData
+	next    ModuleID            // of the accepted value that is to be read next; zero if there is none
+}
+
+// AcceptModules makes Next and CheckType accept the values of TypeModule2 for which accepts returns true. ReadModule reads them.
+func (r *Reader) AcceptModules(accepts func(ModuleID) bool) { r.modules.accepts = accepts }
+
+// ReadModule reads an accepted value of TypeModule2. read must read all of its items. An error of read means that the value is corrupt.
+func (r *Reader) ReadModule(read func(*ModuleReader) error) error {
+	m := &ModuleReader{r: r, id: r.modules.next}
+	r.modules.next = ModuleID{}
+	if err := read(m); err != nil && m.err == nil {
+		return r.corrupt("a value of the module type %s: %v", m.id.Name, err)
+	}
+	m.begin(itemEnd, itemEnd)
+	return m.err
+}
+
+// A ModuleReader reads the items of a module's value. After an error all methods return zero values, so a loop over a count from the
+// file must check Err.
+type ModuleReader struct {
+	r   *Reader
+	id  ModuleID
+	err error
+}
+
+// ID returns the type and the version of the value.
+func (m *ModuleReader) ID() ModuleID { return m.id }
+
+// Err returns the first error.
+func (m *ModuleReader) Err() error { return m.err }
+
+// begin reads the kind of the next item, and reports whether it is in a range.
+func (m *ModuleReader) begin(least, most uint64) bool {
+	if m.err != nil {
+		return false
+	}
+	m.r.countElement()
+	var kind uint64
+	if m.err = m.r.numbers(&kind); m.err == nil && (kind < least || kind > most) {
+		m.err = m.r.corrupt("a value of the module type %s has an item of kind %d where %d belongs", m.id.Name, kind, most)
+	}
+	return m.err == nil
+}
+
+// Unsigned reads an integer.
+func (m *ModuleReader) Unsigned() (n uint64) {
+	if m.begin(itemSigned, itemUnsigned) {
+		m.err = m.r.numbers(&n)
+	}
+	return n
+}
+
+// Signed reads an integer that may be negative.
+func (m *ModuleReader) Signed() int64 { return int64(m.Unsigned()) }
+
+// Float reads a floating-point number of 32 bits.
+func (m *ModuleReader) Float() float32 { return math.Float32frombits(uint32(m.fixed(itemFloat, 4))) }
+
+// Double reads a floating-point number of 64 bits.
+func (m *ModuleReader) Double() float64 { return math.Float64frombits(m.fixed(itemDouble, 8)) }
+
+func (m *ModuleReader) fixed(kind uint64, size int) uint64 {
+	if !m.begin(kind, kind) {
+		return 0
+	}
+	var b []byte
+	if b, m.err = m.r.take(size); m.err != nil {
+		return 0
+	}
+	return uint64(littleInt(b))
+}
+
+// String reads a string. It is valid for as long as a result of Reader.String.
+func (m *ModuleReader) String() (b []byte) {
+	if !m.begin(itemString, itemString) {
+		return nil
+	}
+	if b, _, m.err = m.r.String(); m.err != nil {
+		return nil
+	}
+	return b
+}
+
+// ModuleKey writes a key with a module's value. write writes the items.
+func (w *Writer) ModuleKey(key []byte, id ModuleID, write func(*ModuleWriter)) {
+	w.Key(TypeModule2, key)
+	w.Length(id.number())
+	write(&ModuleWriter{w})
+	w.Length(itemEnd)
+}
+
+// A ModuleWriter writes the items of a module's value.
+type ModuleWriter struct{ w *Writer }
+
+// Unsigned writes an integer.
+func (m *ModuleWriter) Unsigned(n uint64) {
+	m.w.Length(itemUnsigned)
+	m.w.Length(n)
+}
+
+// Signed writes an integer that may be negative. As in Redis, it has the same kind as an unsigned one.
+func (m *ModuleWriter) Signed(n int64) { m.Unsigned(uint64(n)) }
+
+// Float writes a floating-point number of 32 bits.
+func (m *ModuleWriter) Float(f float32) {
+	m.w.room(5)
+	m.w.buf = binary.LittleEndian.AppendUint32(append(m.w.buf, itemFloat), math.Float32bits(f))
+}
+
+// Double writes a floating-point number of 64 bits.
+func (m *ModuleWriter) Double(f float64) {
+	m.w.room(9)
+	m.w.buf = binary.LittleEndian.AppendUint64(append(m.w.buf, itemDouble), math.Float64bits(f))
+}
+
+// String writes a string.
+func (m *ModuleWriter) String(b []byte) {
+	m.w.Length(itemString)
+	m.w.String(b)
+}
+
+// StringPieces is String for a string of size bytes that comes in pieces.
+func (m *ModuleWriter) StringPieces(size int, pieces iter.Seq[[]byte]) {
+	m.w.Length(itemString)
+	m.w.StringPieces(size, pieces)
+}
