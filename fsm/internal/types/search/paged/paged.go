@@ -1,0 +1,64 @@
+// Package paged has an array of which immutable copies are made in constant time.
+//
+// The elements are in pages, and a directory lists the pages. A copy shares both with the original. Each copy begins a new generation of
+// the original, which then copies the directory or a page of an earlier generation before it changes it. The garbage collector frees what
+// only a dropped copy has used.
+package paged
+
+import "slices"
+
+const pageLen = 128
+
+// An Array maps small numbers to elements. An element that was never set is the zero value of T. The zero Array is empty and ready to use.
+//
+// Elements are copied by assignment. If they have pointers or slices, replace what these refer to instead of changing it.
+// Do not copy an Array except with Freeze.
+type Array[T any] struct {
+	pages      []page[T]
+	length     int
+	generation uint64
+	listed     uint64 // the generation in which pages was allocated
+}
+
+type page[T any] struct {
+	elements *[pageLen]T // nil if none was set
+	born     uint64      // the generation in which elements was allocated
+}
+
+// Len returns the highest position that was ever set, plus one.
+func (a *Array[T]) Len() int { return a.length }
+
+// Get returns the element at position i, which may be beyond Len.
+func (a *Array[T]) Get(i uint32) (element T) {
+	if n := int(i / pageLen); n < len(a.pages) && a.pages[n].elements != nil {
+		return a.pages[n].elements[i%pageLen]
+	}
+	return element
+}
+
+// Set stores an element at position i. The array grows if necessary.
+func (a *Array[T]) Set(i uint32, element T) {
+	if a.listed != a.generation {
+		a.pages, a.listed = slices.Clone(a.pages), a.generation
+	}
+	n := int(i / pageLen)
+	if n >= len(a.pages) {
+		a.pages = append(a.pages, make([]page[T], n+1-len(a.pages))...)
+	}
+	p := &a.pages[n]
+	switch {
+	case p.elements == nil:
+		*p = page[T]{new([pageLen]T), a.generation}
+	case p.born != a.generation:
+		*p = page[T]{new(*p.elements), a.generation}
+	}
+	p.elements[i%pageLen] = element
+	a.length = max(a.length, int(i)+1)
+}
+
+// Freeze returns a copy that later changes of a do not affect. Other goroutines may read the copy without a lock.
+// Freeze may run in parallel with Get and Len, but not with Set or another Freeze.
+func (a *Array[T]) Freeze() Array[T] {
+	a.generation++
+	return *a
+}
