@@ -84,15 +84,20 @@ func unwrapGrowth(item []byte) ([]byte, growth) {
 
 // measure sets size. No handler may be in the middle of a change.
 func (g *growth) measure(st *state) {
-	if g.limit == 0 {
-		return
+	if g.limit != 0 {
+		g.size = st.dataBytes()
 	}
-	g.size = st.uploads.Bytes()
+}
+
+// dataBytes returns the size of the data. Between two commands it is the same on all nodes.
+func (st *state) dataBytes() int64 {
+	size := st.uploads.Bytes()
 	for _, db := range st.Databases {
 		if db.Stored() > 0 {
-			g.size += db.DataBytes()
+			size += db.DataBytes()
 		}
 	}
+	return size
 }
 
 // add counts bytes, and reports whether the size is within the limit.

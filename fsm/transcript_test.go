@@ -26,6 +26,11 @@ func TestTranscripts(t *testing.T) {
 }
 
 func runTranscript(t *testing.T, file string) {
+	runTranscriptWith(t, file, func(l partsLog, out *reply.Recorder, words []string) { l.do(out, words...) })
+}
+
+// runTranscriptWith runs each command of a transcript with do.
+func runTranscriptWith(t *testing.T, file string, do typeCheck) {
 	f, err := os.Open(file)
 	if err != nil {
 		t.Fatal(err)
@@ -43,8 +48,8 @@ func runTranscript(t *testing.T, file string) {
 		if s.Args == nil {
 			continue
 		}
-		var out reply.Recorder
-		l.do(&out, s.Args...)
+		out := reply.Recorder{Protocol3: strings.HasSuffix(file, "_resp3.txt")}
+		do(partsLog{l}, &out, s.Args)
 		if !out.Complete() {
 			t.Errorf("%s:%d: %q: the reply is incomplete:\n%s", file, s.Line, s.Args, out.String())
 		}

@@ -56,7 +56,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.info.ServerCommands(),
 		f.replication.ReplicaofCommands(),
 		f.replication.SyncCommands(),
-		admin.ModuleCommands(),
+		admin.ModuleCommands(f.acl.Node),
 		session.WaitCommands(),
 		f.migrate.Commands(),
 		f.debug.Commands(),

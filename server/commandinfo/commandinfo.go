@@ -34,7 +34,7 @@ func (s Style) WriteSpec(out reply.Sink, spec *command.Spec) {
 	out.Int(int64(spec.FirstKey()))
 	out.Int(int64(spec.LastKey()))
 	out.Int(int64(spec.Step()))
-	categories := spec.AllCategories().Words()
+	categories := spec.CategoryWords()
 	out.Set(len(categories))
 	for _, c := range categories {
 		out.Status("@" + c)
@@ -157,6 +157,9 @@ func (s Style) WriteDocs(out reply.Sink, spec *command.Spec) {
 	fields = textField(fields, out, "since", spec.DocSince())
 	fields = textField(fields, out, "group", spec.Group)
 	fields = textField(fields, out, "complexity", spec.Complexity)
+	if spec.Module != nil {
+		fields = textField(fields, out, "module", spec.Module.Name)
+	}
 	if words := spec.DocFlagWords(); len(words) > 0 {
 		fields = append(fields, docsField{"doc_flags", func() { WriteWords(out, words) }})
 	}
@@ -203,4 +206,20 @@ func (s Style) writeArgument(out reply.Sink, a *usage.Argument) {
 		fields = append(fields, docsField{"arguments", func() { s.writeArguments(out, a.Args) }})
 	}
 	writeFields(out, fields)
+}
+
+// WriteModules writes the reply to MODULE LIST, which is also a part of the reply to HELLO.
+func WriteModules(out reply.Sink, modules []command.Module) {
+	out.Array(len(modules))
+	for _, m := range modules {
+		out.Map(4)
+		out.Text("name")
+		out.Text(m.Name)
+		out.Text("ver")
+		out.Int(int64(m.Version))
+		out.Text("path")
+		out.Text("")
+		out.Text("args")
+		out.Array(0)
+	}
 }

@@ -155,18 +155,20 @@ func (ac *ACL) aclCat(_ session.Caller, args [][]byte, out reply.Sink) {
 		out.Error(errs.SubcommandArgs("ACL", args[1]))
 		return
 	}
+	n := ac.notation()
+	all := n.Table.CategoryWords(n.Level)
 	if len(args) == 2 {
-		writeTexts(out, command.AnyCategory.Words())
+		writeTexts(out, all)
 		return
 	}
-	c, ok := command.Category(string(args[2]))
-	if !ok {
+	category := strings.ToLower(string(args[2]))
+	if !slices.Contains(all, category) {
 		out.Error("ERR Unknown category '" + commandinfo.CText(args[2], commandinfo.QuotedBytes) + "'")
 		return
 	}
 	var names []string
 	for _, e := range ac.Node.Commands.All {
-		if e.Spec.AllCategories()&c != 0 && ac.Node.Machine.Introduced(e.Spec) {
+		if e.Spec.InCategory(category) && ac.Node.Machine.Introduced(e.Spec) {
 			names = append(names, e.Name)
 		}
 	}

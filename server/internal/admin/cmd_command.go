@@ -150,10 +150,10 @@ func parseFilter(args [][]byte) (specFilter, error) {
 	}
 	switch strings.ToLower(string(args[1])) {
 	case "module":
-		return func(*command.Spec) bool { return false }, nil
+		return func(spec *command.Spec) bool { return spec.Module != nil && spec.Module.Name == string(args[2]) }, nil
 	case "aclcat":
-		category, ok := command.Category(string(args[2]))
-		return func(spec *command.Spec) bool { return ok && spec.AllCategories()&category != 0 }, nil
+		category := string(args[2])
+		return func(spec *command.Spec) bool { return spec.InCategory(category) }, nil
 	case "pattern":
 		return func(spec *command.Spec) bool { return glob.MatchFold(args[2], []byte(spec.FullName())) }, nil
 	}

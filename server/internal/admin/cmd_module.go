@@ -4,23 +4,28 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// ModuleCommands returns the commands for modules. There are none, so all of them reply as a Redis server without modules does.
-func ModuleCommands() []*command.Spec {
+// ModuleCommands returns the commands for modules. Those that it lists are built in, and no other can be loaded.
+func ModuleCommands(node *core.Node) []*command.Spec {
+	moduleList := func(_ session.Caller, _ [][]byte, out reply.Sink) {
+		commandinfo.WriteModules(out, node.Machine.Modules())
+	}
 	const (
 		flags  = command.Admin | command.NoScript
 		change = flags | command.NoAsyncLoading
-		none   = "Always refused: there are no modules."
+		none   = "Always refused: no module can be loaded or unloaded."
 	)
 	return []*command.Spec{{Name: "module", Group: "server", Since: "4.0.0", Summary: "A container for commands about modules",
 		Complexity: "Depends on subcommand.", Level: fsm.LevelFailover, Sub: []*command.Spec{
 			{Name: "list", Summary: "List the modules of the server", Since: "4.0.0",
 				Complexity: "O(N) where N is the number of loaded modules.",
 				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(moduleList),
-				Differs: "The list is always empty."},
+				Differs: "It lists what is built in under the names of the modules of Redis."},
 			{Name: "load", Usage: "path [arg [arg ...]]", Summary: "Load a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
 				Handler: session.Handler(moduleChange), Differs: none},
 			{Name: "loadex", Usage: "path [CONFIG name value [CONFIG name value ...]] [ARGS arg [arg ...]]",
@@ -31,7 +36,5 @@ func ModuleCommands() []*command.Spec {
 			command.HelpSub("5.0.0", session.Handler(session.Help)),
 		}}}
 }
-
-func moduleList(_ session.Caller, _ [][]byte, out reply.Sink) { out.Array(0) }
 
 func moduleChange(_ session.Caller, _ [][]byte, out reply.Sink) { out.Error(errs.Module) }

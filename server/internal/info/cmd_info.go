@@ -52,7 +52,7 @@ func (rep *Reporter) sections() []section {
 		{title: "Replication", lines: replicationLines},
 		{title: "CPU", fields: cpuFields(), later: laterCPULines},
 		{title: "Hotkeys", lines: hotkeysLines, present: hasHotkeys},
-		{title: "Modules"},
+		{title: "Modules", lines: modulesLines},
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
