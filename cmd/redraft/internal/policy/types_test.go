@@ -24,6 +24,7 @@ func typeImports() map[string][]string {
 
 		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
+		search + "/expr":    values("fsm/geo"),
 		search + "/request": commands(search+"/*", json+"/*"),
 
 		search: commands(search + "/*"),

@@ -1,0 +1,94 @@
+// Package expr is the language of APPLY and FILTER in FT.AGGREGATE, and of FILTER in FT.CREATE:
+//
+//	@price * 1.19 > 100 && startswith(lower(@name), "a")
+//
+// Parse turns the text into a tree, and lists the properties that it names. The caller finds the values of these in its row or
+// document, and passes them to Eval or Matches. So this package knows neither rows nor keys.
+//
+// Results are the same on all processors and with all versions of Go: the mathematics is that of package elementary, times are in
+// UTC, and letters are those of ASCII.
+package expr
+
+import (
+	"errors"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+// MatchedTerms is the property that the function matched_terms reads. Its value is a list of words, or missing.
+const MatchedTerms = "matched_terms()"
+
+const (
+	maxTokens = 1 << 14  // of an expression; this also bounds the height of its tree
+	maxDepth  = 128      // of parentheses, calls and operators that group to the right
+	maxBytes  = 64 << 20 // that one evaluation may read and make
+
+	workToken    = 8 // units for parsing a token
+	workNode     = 4 // units for evaluating a node
+	bytesPerUnit = 8 // functions look at strings byte by byte
+)
+
+// An Expr is a parsed expression. It is immutable.
+type Expr struct {
+	root       node
+	properties []string
+}
+
+// Properties returns the distinct names of the properties that e uses, without the @. The caller must not change them.
+func (e *Expr) Properties() []string { return e.properties }
+
+// Eval calculates e. values has one element for each of Properties. It is an error to use a missing value, except in exists.
+// The text of an error is the whole reply.
+func (e *Expr) Eval(values []Value, m module.Meter) (Value, error) {
+	ev := evaluation{values: values, meter: m}
+	return ev.eval(e.root)
+}
+
+// Matches reports whether e is true for a document. Unlike in Eval, a comparison with a missing value is false, and so is a
+// missing operand of && and ||. If there is an error, the document does not match. The work is bounded even if m has no limit.
+func (e *Expr) Matches(values []Value, m module.Meter) bool {
+	ev := evaluation{values: values, meter: m, lenient: true}
+	v, err := ev.eval(e.root)
+	return err == nil && v.IsTrue()
+}
+
+// An evaluation is the state of one call of Eval or Matches.
+type evaluation struct {
+	values  []Value
+	meter   module.Meter
+	lenient bool // the rules of Matches apply
+	bytes   int  // read and made so far
+}
+
+// A node is an inner node or a leaf of the tree.
+type node interface {
+	eval(ev *evaluation) (Value, error)
+}
+
+// eval evaluates a node. It counts the bytes of the result, which pays for one pass over them by the node's parent.
+func (ev *evaluation) eval(n node) (Value, error) {
+	ev.meter.Spend(workNode)
+	v, err := n.eval(ev)
+	if err != nil {
+		return Value{}, err
+	}
+	return v, ev.count(v.Size() - ValueSize)
+}
+
+// count counts n bytes that are about to be read or made.
+func (ev *evaluation) count(n int) error {
+	if ev.bytes += n; ev.bytes > maxBytes {
+		return errTooManyBytes
+	}
+	ev.meter.Spend(int64(n / bytesPerUnit))
+	return nil
+}
+
+// operand evaluates an operand of a comparison or a logical operator. In a lenient evaluation the result may be missing.
+func (ev *evaluation) operand(n node) (Value, error) {
+	v, err := ev.eval(n)
+	if _, missing := errors.AsType[missingError](err); missing && ev.lenient {
+		return Value{}, nil
+	}
+	return v, err
+}

@@ -1,0 +1,141 @@
+package expr
+
+import (
+	"math"
+	"strings"
+)
+
+type literal struct{ value Value }
+
+func (n literal) eval(*evaluation) (Value, error) { return n.value, nil }
+
+type property struct {
+	name     string
+	position int  // in Expr.properties
+	optional bool // a missing value is no error
+}
+
+func (n property) eval(ev *evaluation) (Value, error) {
+	v := ev.values[n.position]
+	if v.IsMissing() && !n.optional {
+		return v, missingError(n.name)
+	}
+	return v, nil
+}
+
+type not struct{ operand node }
+
+func (n not) eval(ev *evaluation) (Value, error) {
+	v, err := ev.eval(n.operand)
+	return Bool(!v.IsTrue()), err
+}
+
+// logical is && or ||.
+type logical struct {
+	left, right node
+	decisive    bool // the truth of left with which right is not evaluated
+}
+
+func (n logical) eval(ev *evaluation) (Value, error) {
+	v, err := ev.operand(n.left)
+	if err == nil && v.IsTrue() != n.decisive {
+		v, err = ev.operand(n.right)
+	}
+	return Bool(v.IsTrue()), err
+}
+
+// choice is the function case, which evaluates only one of its branches.
+type choice struct{ condition, then, otherwise node }
+
+func (n choice) eval(ev *evaluation) (Value, error) {
+	v, err := ev.eval(n.condition)
+	switch {
+	case err != nil:
+		return v, err
+	case v.IsTrue():
+		return ev.eval(n.then)
+	}
+	return ev.eval(n.otherwise)
+}
+
+type arithmetic struct {
+	left, right node
+	operator    byte
+}
+
+func (n arithmetic) eval(ev *evaluation) (Value, error) {
+	var operands [2]float64
+	for i, operand := range [...]node{n.left, n.right} {
+		v, err := ev.eval(operand)
+		if err != nil {
+			return v, err
+		}
+		var ok bool
+		if operands[i], ok = v.Float(); !ok {
+			return v, errNotNumeric
+		}
+	}
+	return Number(ev.calculate(n.operator, operands[0], operands[1])), nil
+}
+
+type comparison struct {
+	left, right node
+	operator    string
+}
+
+func (n comparison) eval(ev *evaluation) (Value, error) {
+	a, err := ev.operand(n.left)
+	if err != nil {
+		return a, err
+	}
+	b, err := ev.operand(n.right)
+	if err != nil || a.IsMissing() || b.IsMissing() {
+		return Bool(false), err
+	}
+	order, ok := compareOperands(a, b)
+	switch {
+	case n.operator == "==":
+		return Bool(ok && order == 0), nil
+	case n.operator == "!=":
+		return Bool(!ok || order != 0), nil
+	case !ok:
+		return Value{}, errNotComparable
+	case order == 0:
+		return Bool(strings.HasSuffix(n.operator, "=")), nil
+	}
+	return Bool((order < 0) == (n.operator[0] == '<')), nil
+}
+
+// compareOperands is the order of the operators. Beside a number the other value is converted to one, which may fail. As in Redis,
+// NaN is equal to every number.
+func compareOperands(a, b Value) (order int, ok bool) {
+	if a.kind == KindNull || b.kind == KindNull || a.kind != KindNumber && b.kind != KindNumber {
+		return Compare(a, b), true
+	}
+	x, okX := a.Float()
+	y, okY := b.Float()
+	if !math.IsNaN(x) && !math.IsNaN(y) {
+		order = Compare(Number(x), Number(y))
+	}
+	return order, okX && okY
+}
+
+type invocation struct {
+	function *function
+	args     []node
+}
+
+func (n invocation) eval(ev *evaluation) (Value, error) {
+	args := make([]Value, len(n.args))
+	for i, arg := range n.args {
+		var err error
+		if args[i], err = ev.eval(arg); err != nil {
+			return Value{}, err
+		}
+		if !n.function.accepts(i, args[i]) {
+			return Value{}, errArgumentType(n.function.name, i)
+		}
+	}
+	ev.meter.Spend(workCall)
+	return n.function.run(ev, args)
+}

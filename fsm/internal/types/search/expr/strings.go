@@ -1,0 +1,166 @@
+package expr
+
+import (
+	"math"
+	"strings"
+)
+
+func lower(c byte) byte {
+	if 'A' <= c && c <= 'Z' {
+		return c + ('a' - 'A')
+	}
+	return c
+}
+
+func upper(c byte) byte {
+	if 'a' <= c && c <= 'z' {
+		return c - ('a' - 'A')
+	}
+	return c
+}
+
+func mapBytes(s string, f func(byte) byte) string {
+	b := []byte(s)
+	for i, c := range b {
+		b[i] = f(c)
+	}
+	return string(b)
+}
+
+// ofBytes makes a function that changes each byte of a string, and gives null for other values.
+func ofBytes(f func(byte) byte) body {
+	return func(_ *evaluation, args []Value) (Value, error) {
+		if args[0].kind != KindString {
+			return Null(), nil
+		}
+		return String(mapBytes(args[0].text, f)), nil
+	}
+}
+
+func length(_ *evaluation, args []Value) (Value, error) {
+	return Number(float64(len(args[0].text))), nil
+}
+
+func startsWith(_ *evaluation, args []Value) (Value, error) {
+	return Bool(strings.HasPrefix(args[0].text, args[1].text)), nil
+}
+
+// contains counts the occurrences of a string, also those that overlap. It is the algorithm of Knuth, Morris and Pratt, whose time
+// is linear for every input.
+func contains(ev *evaluation, args []Value) (Value, error) {
+	s, pattern := args[0].text, args[1].text
+	if pattern == "" {
+		return Number(float64(len(s) + 1)), nil
+	}
+	if err := ev.count(8 * len(pattern)); err != nil {
+		return Value{}, err
+	}
+	border := make([]int, len(pattern)+1) // border[n] is the length of the longest proper prefix with which pattern[:n] ends
+	extend := func(n int, c byte) int {
+		for n > 0 && (n == len(pattern) || pattern[n] != c) {
+			n = border[n]
+		}
+		if pattern[n] == c {
+			n++
+		}
+		return n
+	}
+	for i := 1; i < len(pattern); i++ {
+		border[i+1] = extend(border[i], pattern[i])
+	}
+	count, n := 0, 0
+	for i := range len(s) {
+		if n = extend(n, s[i]); n == len(pattern) {
+			count++
+		}
+	}
+	return Number(float64(count)), nil
+}
+
+// substring takes an offset and a length in bytes. A negative offset counts from the end. A negative length leaves out that many
+// bytes at the end.
+func substring(_ *evaluation, args []Value) (Value, error) {
+	s, offset, n := args[0].text, toInt(args[1].number), toInt(args[2].number)
+	if offset < 0 {
+		offset += len(s)
+	}
+	if offset < 0 || offset > len(s) {
+		return String(""), nil
+	}
+	s = s[offset:]
+	if n < 0 {
+		n = max(0, len(s)+n)
+	}
+	return String(strings.Clone(s[:min(n, len(s))])), nil // a slice would keep more memory than Size counts
+}
+
+// toInt truncates f. It clamps first, because processors convert numbers that are out of range differently.
+func toInt(f float64) int {
+	if math.IsNaN(f) {
+		return 0
+	}
+	return int(max(math.MinInt32, min(f, math.MaxInt32)))
+}
+
+// format replaces each %s by the next argument, and %% by %.
+func format(_ *evaluation, args []Value) (Value, error) {
+	var b strings.Builder
+	rest, args := args[0].text, args[1:]
+	for {
+		before, after, found := strings.Cut(rest, "%")
+		b.WriteString(before)
+		switch {
+		case !found:
+			return String(b.String()), nil
+		case after == "":
+			return Value{}, errFormatEnd
+		case after[0] == '%':
+			b.WriteByte('%')
+		case len(args) == 0:
+			return Value{}, errFormatArguments
+		case after[0] != 's':
+			return Value{}, errFormatVerb
+		default:
+			if args[0].kind == KindNull {
+				b.WriteString("(null)")
+			}
+			b.WriteString(args[0].Text())
+			args = args[1:]
+		}
+		rest = after[1:]
+	}
+}
+
+// split cuts a string at each of some bytes, and strips other bytes from the pieces. It drops empty pieces.
+func split(_ *evaluation, args []Value) (Value, error) {
+	const maxPieces = 1024 // as in Redis
+	s, separators, stripped := args[0].text, byteSet(textOr(args, 1, ",")), byteSet(textOr(args, 2, " "))
+	var pieces []Value
+	for start := 0; start < len(s) && len(pieces) < maxPieces; {
+		end := skip(s, start, func(c byte) bool { return !separators[c] })
+		piece := s[skip(s[:end], start, func(c byte) bool { return stripped[c] }):end]
+		for piece != "" && stripped[piece[len(piece)-1]] {
+			piece = piece[:len(piece)-1]
+		}
+		if piece != "" {
+			pieces = append(pieces, String(strings.Clone(piece)))
+		}
+		start = end + 1
+	}
+	return List(pieces), nil
+}
+
+func byteSet(s string) (set [256]bool) {
+	for i := range len(s) {
+		set[s[i]] = true
+	}
+	return set
+}
+
+// textOr returns the optional argument i, or its default.
+func textOr(args []Value, i int, otherwise string) string {
+	if i < len(args) {
+		return args[i].text
+	}
+	return otherwise
+}

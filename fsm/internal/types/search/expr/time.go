@@ -1,0 +1,127 @@
+package expr
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	maxSeconds  = 1 << 55 // about a billion years
+	maxTimeText = 1023    // bytes of a formatted time
+	workVerb    = 4       // units for each byte of a format
+)
+
+// toTime converts seconds since 1970.
+func toTime(v Value) (time.Time, bool) {
+	if f, ok := v.Float(); ok && math.Abs(f) < maxSeconds {
+		return time.Unix(int64(f), 0).UTC(), true
+	}
+	return time.Time{}, false
+}
+
+// ofTime makes a function that gives null for anything but a time from 1970 on.
+func ofTime[T ~int | ~int64](f func(time.Time) T) body {
+	return func(_ *evaluation, args []Value) (Value, error) {
+		t, ok := toTime(args[0])
+		if seconds, _ := args[0].Float(); !ok || seconds < 0 {
+			return Null(), nil
+		}
+		return Number(float64(f(t))), nil
+	}
+}
+
+func startOf(period time.Duration) func(time.Time) int64 {
+	return func(t time.Time) int64 { return t.Truncate(period).Unix() }
+}
+
+func startOfMonth(t time.Time) int64 {
+	return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC).Unix()
+}
+
+// shorthands are the verbs of strftime and strptime that stand for others, in the C locale.
+var shorthands = [256]string{
+	'c': "%a %b %e %H:%M:%S %Y", 'D': "%m/%d/%y", 'x': "%m/%d/%y", 'F': "%Y-%m-%d", 'h': "%b",
+	'T': "%H:%M:%S", 'X': "%H:%M:%S", 'R': "%H:%M", 'r': "%I:%M:%S %p", 'n': "\n", 't': "\t",
+}
+
+// layouts are the verbs of strftime that package time has.
+var layouts = [256]string{
+	'a': "Mon", 'A': "Monday", 'b': "Jan", 'B': "January", 'd': "02", 'e': "_2", 'H': "15", 'I': "03", 'j': "002", 'm': "01",
+	'M': "04", 'p': "PM", 'P': "pm", 'S': "05", 'y': "06", 'z': "-0700", 'Z': "GMT", '%': "%",
+}
+
+// walkFormat calls plain for each ordinary byte of a format, and verb for each verb. verb reports whether it knows the verb.
+func (ev *evaluation) walkFormat(format string, plain func(byte), verb func(byte) bool) error {
+	if err := ev.count(len(format) * workVerb * bytesPerUnit); err != nil {
+		return err
+	}
+	for i := 0; i < len(format); i++ {
+		if format[i] != '%' || i+1 == len(format) {
+			plain(format[i])
+			continue
+		}
+		i++
+		if long := shorthands[format[i]]; long != "" {
+			if err := ev.walkFormat(long, plain, verb); err != nil {
+				return err
+			}
+		} else if !verb(format[i]) {
+			return errTimeVerb(format[i])
+		}
+	}
+	return nil
+}
+
+// formatTime is strftime. It gives null if the result is empty or too long.
+func formatTime(ev *evaluation, args []Value) (Value, error) {
+	t, ok := toTime(args[0])
+	if !ok {
+		return Null(), nil
+	}
+	var b strings.Builder
+	err := ev.walkFormat(textOr(args, 1, "%FT%TZ"), func(c byte) { b.WriteByte(c) }, func(verb byte) bool {
+		s := formatVerb(t, verb)
+		b.WriteString(s)
+		return s != ""
+	})
+	if b.Len() == 0 || b.Len() > maxTimeText {
+		return Null(), err
+	}
+	return String(b.String()), err
+}
+
+// formatVerb returns "" for an unknown verb.
+func formatVerb(t time.Time, verb byte) string {
+	isoYear, isoWeek := t.ISOWeek()
+	sinceSunday, sinceMonday := int(t.Weekday()), int(t.Weekday()+6)%7
+	switch verb {
+	case 'Y':
+		return strconv.Itoa(t.Year())
+	case 'C':
+		return fmt.Sprintf("%02d", t.Year()/100)
+	case 'G':
+		return strconv.Itoa(isoYear)
+	case 'g':
+		return fmt.Sprintf("%02d", isoYear%100)
+	case 'V':
+		return fmt.Sprintf("%02d", isoWeek)
+	case 'U':
+		return fmt.Sprintf("%02d", (t.YearDay()+6-sinceSunday)/7)
+	case 'W':
+		return fmt.Sprintf("%02d", (t.YearDay()+6-sinceMonday)/7)
+	case 'u':
+		return strconv.Itoa(sinceMonday + 1)
+	case 'w':
+		return strconv.Itoa(sinceSunday)
+	case 'k':
+		return fmt.Sprintf("%2d", t.Hour())
+	case 'l':
+		return fmt.Sprintf("%2d", (t.Hour()+11)%12+1)
+	case 's':
+		return strconv.FormatInt(t.Unix(), 10)
+	}
+	return t.Format(layouts[verb])
+}

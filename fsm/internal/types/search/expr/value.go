@@ -1,0 +1,147 @@
+package expr
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Kind is the type of a Value. The numbers are sent between nodes.
+type Kind uint8
+
+// The kinds, in the order in which Compare sorts them.
+const (
+	KindMissing Kind = iota // the row or document has no such property
+	KindNull
+	KindNumber
+	KindString
+	KindList
+)
+
+// A Value is the value of a property or an expression. It is immutable. The zero Value is missing.
+type Value struct {
+	kind   Kind
+	number float64
+	text   string
+	list   *list
+}
+
+type list struct {
+	elements []Value
+	size     int // sum of the elements' sizes
+}
+
+// ValueSize is the memory that is counted for a Value without its text and elements, in bytes.
+const ValueSize = 40
+
+// Null returns the null value.
+func Null() Value { return Value{kind: KindNull} }
+
+// Number returns a number. All NaNs become the same one, because processors differ in the bits that they give a NaN.
+func Number(f float64) Value {
+	if math.IsNaN(f) {
+		f = math.NaN()
+	}
+	return Value{kind: KindNumber, number: f}
+}
+
+// String returns a string of any bytes.
+func String(s string) Value { return Value{kind: KindString, text: s} }
+
+// List returns a list. The caller must not change elements afterwards.
+func List(elements []Value) Value {
+	l := &list{elements: elements}
+	for _, v := range elements {
+		l.size += v.Size()
+	}
+	return Value{kind: KindList, list: l}
+}
+
+// Bool returns the number 1 or 0.
+func Bool(b bool) Value {
+	if b {
+		return Number(1)
+	}
+	return Number(0)
+}
+
+// Kind returns the type of v.
+func (v Value) Kind() Kind { return v.kind }
+
+// IsMissing reports whether v is the zero Value.
+func (v Value) IsMissing() bool { return v.kind == KindMissing }
+
+// Elements returns the elements of a list, and nil for other values. The caller must not change them.
+func (v Value) Elements() []Value {
+	if v.list == nil {
+		return nil
+	}
+	return v.list.elements
+}
+
+// Size returns the memory that is counted for v, in bytes. It takes constant time.
+func (v Value) Size() int {
+	if v.list != nil {
+		return ValueSize + v.list.size
+	}
+	return ValueSize + len(v.text)
+}
+
+// IsTrue reports whether v is a number other than 0, or a string or list that is not empty.
+func (v Value) IsTrue() bool { return v.number != 0 || v.text != "" || len(v.Elements()) > 0 }
+
+// maxNumberText is the length of the longest string that can be a number. It bounds the time of a conversion.
+const maxNumberText = 400
+
+// Float converts a number, or a string that spells one. The empty string is 0.
+func (v Value) Float() (f float64, ok bool) {
+	switch {
+	case v.kind != KindString:
+		return v.number, v.kind == KindNumber
+	case v.text == "":
+		return 0, true
+	case len(v.text) > maxNumberText || strings.ContainsAny(v.text, "_xX"):
+		return 0, false
+	}
+	f, err := strconv.ParseFloat(v.text, 64)
+	return f, err == nil
+}
+
+// Text returns a string, or a number as replies show it: an integer with all digits, and any other with 12. Other values give "".
+func (v Value) Text() string {
+	if v.kind != KindNumber {
+		return v.text
+	}
+	if f := v.number; f == math.Trunc(f) && math.Abs(f) < 1<<63 {
+		return strconv.FormatInt(int64(f), 10)
+	}
+	return FormatFloat(v.number, 12)
+}
+
+// FormatFloat formats a number like "%.*g" in C.
+func FormatFloat(f float64, digits int) string {
+	switch {
+	case math.IsNaN(f):
+		return "nan"
+	case math.IsInf(f, 1):
+		return "inf"
+	case math.IsInf(f, -1):
+		return "-inf"
+	}
+	return strconv.FormatFloat(f, 'g', digits, 64)
+}
+
+// Compare is a total order of values: by kind, and then by content. Unlike the operator <, it converts nothing.
+func Compare(a, b Value) int {
+	switch {
+	case a.kind != b.kind:
+		return cmp.Compare(a.kind, b.kind)
+	case a.kind == KindString:
+		return strings.Compare(a.text, b.text)
+	case a.kind == KindList:
+		return slices.CompareFunc(a.list.elements, b.list.elements, Compare)
+	}
+	return cmp.Compare(a.number, b.number)
+}
