@@ -145,3 +145,12 @@ func Compare(a, b Value) int {
 	}
 	return cmp.Compare(a.number, b.number)
 }
+
+// CompareKeys is the order of documents that are otherwise equal: the shorter key first, and then by bytes. So doc:2 precedes doc:10.
+// For numbered keys that is the order in which they were written, which Redis uses.
+func CompareKeys(a, b string) int {
+	if len(a) != len(b) {
+		return cmp.Compare(len(a), len(b))
+	}
+	return strings.Compare(a, b)
+}
