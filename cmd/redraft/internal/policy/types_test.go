@@ -19,8 +19,9 @@ func typeImports() map[string][]string {
 		json + "/document": values(),
 		json + "/jsonpath": values(json + "/document"),
 
-		search + "/paged":  nil,
-		search + "/vector": values(search + "/paged"),
+		search + "/paged":         nil,
+		search + "/vector":        values(search+"/paged", search+"/vector/kernel"),
+		search + "/vector/kernel": nil,
 
 		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 

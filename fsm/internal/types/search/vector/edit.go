@@ -1,0 +1,247 @@
+package vector
+
+import (
+	"slices"
+
+	"github.com/tidwall/btree"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+// An update cannot be stopped, so it has a budget that its vectors share. Usual options and documents need a small part of it.
+// When the budget is exhausted, the editor chooses links with less care.
+const (
+	updateBudget = 25_000_000 // units of work
+	minDistances = 1000       // that each vector may use, however many there are
+)
+
+// fewLinks is the number of incoming links at which a node is in danger of not being found. The editor tries not to go below it.
+const fewLinks = 2
+
+// An editor inserts and deletes the nodes of a graph. Its tables follow from the graph, and searches do not need them.
+type editor struct {
+	*graph
+	ef int
+
+	byBlob   map[string]uint32 // the node of each vector
+	byHeight btree.Set[pair]   // height and id of each node
+	unused   btree.Set[uint32] // ids below nodes.Len()
+
+	walk walk // reused for its buffers; its budget also pays for choosing links
+}
+
+func newEditor(g *graph, ef int) *editor {
+	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
+}
+
+// update takes some vectors from a document and gives it others. It returns the work.
+func (e *editor) update(doc uint32, removed, added []Vector) int64 {
+	var work module.Tally
+	share := budget{&work, max(updateBudget/int64(len(removed)+len(added)), minDistances*e.space.work)}
+	for _, v := range removed {
+		e.walk.budget = share
+		if id, ok := e.byBlob[v.blob]; ok && e.nodes.Get(id).owners > 1 {
+			e.removeOwner(id, doc)
+		} else if ok {
+			e.delete(id)
+		}
+	}
+	for _, v := range added {
+		e.walk.budget = share
+		if id, ok := e.byBlob[v.blob]; ok {
+			e.addOwner(id, doc)
+		} else if v.finite() {
+			e.insert(v, doc)
+		}
+	}
+	return int64(work)
+}
+
+// intern replaces vectors by the equal ones of the nodes, so that their bytes are in memory once.
+func (e *editor) intern(vectors []Vector) {
+	for i, v := range vectors {
+		if id, ok := e.byBlob[v.blob]; ok {
+			vectors[i] = e.vector(id)
+		}
+	}
+}
+
+// insert adds a node with the lowest unused id. In each layer, it links the node with up to m nodes around it, in both directions.
+func (e *editor) insert(v Vector, doc uint32) {
+	id, ok := e.unused.PopMin()
+	if !ok {
+		id = uint32(e.nodes.Len())
+	}
+	surroundings := e.surroundings(v, e.height(id))
+	e.create(id, v, doc)
+	for layer, near := range surroundings {
+		var chosen []uint32
+		for _, c := range near {
+			if len(chosen) < e.m && !e.covered(c, chosen) {
+				chosen = append(chosen, c.id)
+			}
+		}
+		for _, other := range chosen {
+			e.offer(id, other, layer)
+			e.offer(other, id, layer)
+		}
+		e.rescue(id, near, layer)
+	}
+}
+
+// surroundings returns the nodes near v, the nearest first, for each layer below height that has nodes.
+func (e *editor) surroundings(v Vector, height int) [][]candidate {
+	if e.size == 0 {
+		return nil
+	}
+	layers := make([][]candidate, min(height, e.height(e.entry)))
+	share := e.walk.left / int64(len(layers)+1) // one is left for choosing links
+	e.walk.target, e.walk.left = v, share
+	near := e.walk.descend(len(layers) - 1)
+	for layer := range slices.Backward(layers) {
+		near = e.walk.search(near, layer, e.ef)
+		layers[layer] = near
+		e.walk.left += share
+	}
+	return layers
+}
+
+// create adds a node without links.
+func (e *editor) create(id uint32, v Vector, doc uint32) {
+	e.nodes.Set(id, node{vector: v, first: doc, owners: 1})
+	e.links.Set(id, make([]links, e.height(id)))
+	e.byBlob[v.blob] = id
+	e.byHeight.Insert(pairOf(uint32(e.height(id)), id))
+	e.nodesChanged()
+}
+
+// delete removes a node with all its links, and repairs the paths that led through it.
+func (e *editor) delete(id uint32) {
+	for layer, old := range e.links.Get(id) {
+		for _, to := range old.out {
+			e.link(id, to, layer, false)
+		}
+		for _, from := range old.in {
+			e.link(from, id, layer, false)
+		}
+		for _, from := range old.in {
+			e.bypass(from, old.out, layer)
+		}
+		for _, to := range old.out {
+			if len(e.in(to, layer)) < fewLinks && !e.walk.exhausted() {
+				e.rescue(to, e.byDistance(to, slices.Concat(e.out(to, layer), old.in)), layer)
+			}
+		}
+	}
+	delete(e.byBlob, e.vector(id).blob)
+	e.byHeight.Delete(pairOf(uint32(e.height(id)), id))
+	e.release(id)
+	e.nodesChanged()
+}
+
+// release marks an id as unused.
+func (e *editor) release(id uint32) {
+	e.nodes.Set(id, node{})
+	e.links.Set(id, nil)
+	e.unused.Insert(id)
+}
+
+func (e *editor) nodesChanged() {
+	highest, _ := e.byHeight.Max()
+	e.entry, e.size = highest.second(), e.byHeight.Len()
+}
+
+// bypass gives a node a substitute for its link to a deleted node, which had links to targets.
+func (e *editor) bypass(from uint32, targets []uint32, layer int) {
+	if e.walk.exhausted() && len(targets) > 0 {
+		e.offer(from, targets[from%uint32(len(targets))], layer)
+		return
+	}
+	e.walk.spend(int64(len(targets)))
+	targets = slices.DeleteFunc(slices.Clone(targets), func(to uint32) bool { return !e.canLink(from, to, layer) })
+	for _, c := range e.byDistance(from, targets) {
+		if !e.covered(c, e.out(from, layer)) {
+			e.offer(from, c.id, layer)
+			e.offer(c.id, from, layer)
+			return
+		}
+	}
+}
+
+// rescue gives a node with too few incoming links some more, from the first nodes in near that have room.
+func (e *editor) rescue(id uint32, near []candidate, layer int) {
+	for _, c := range near {
+		if len(e.in(id, layer)) >= fewLinks {
+			return
+		}
+		if len(e.out(c.id, layer)) < e.maxOut(layer) {
+			e.offer(c.id, id, layer)
+		}
+	}
+}
+
+// offer adds a link if it can. If the source then has too many, it keeps the best ones.
+func (e *editor) offer(from, to uint32, layer int) {
+	full := len(e.out(from, layer)) == e.maxOut(layer)
+	if !e.canLink(from, to, layer) || full && e.walk.exhausted() {
+		return
+	}
+	if e.link(from, to, layer, true); full {
+		e.prune(from, layer)
+	}
+}
+
+// prune removes at least one link from a node that has one too many. It drops links that shorter ones cover, or else the longest.
+// It spares nodes with few incoming links, as far as it can.
+func (e *editor) prune(from uint32, layer int) {
+	targets := e.byDistance(from, e.out(from, layer))
+	kept := make([]uint32, 0, len(targets))
+	longest := targets[len(targets)-1].id
+	for _, c := range targets {
+		switch {
+		case len(e.in(c.id, layer)) <= fewLinks:
+			kept = append(kept, c.id)
+		case e.covered(c, kept):
+			e.link(from, c.id, layer, false)
+		default:
+			kept, longest = append(kept, c.id), c.id
+		}
+	}
+	if len(kept) == len(targets) {
+		e.link(from, longest, layer, false)
+	}
+}
+
+// covered reports whether a node that links to the given targets needs no link to c, because one of them is nearer to c than the node is,
+// or in the same place as c. This spreads the links over all directions, and keeps those that lead to other clusters.
+func (e *editor) covered(c candidate, targets []uint32) bool {
+	v := e.vector(c.id)
+	for _, id := range targets {
+		if e.walk.exhausted() {
+			break
+		}
+		e.walk.spend(e.space.work)
+		if d := e.space.distance(v, e.vector(id), ""); d < c.distance || d == 0 && e.space.metric != IP {
+			return true
+		}
+	}
+	return false
+}
+
+// byDistance returns nodes with their distances from origin, the nearest first.
+func (e *editor) byDistance(origin uint32, ids []uint32) []candidate {
+	e.walk.spend(int64(len(ids)) * (e.space.work + 2))
+	v, sorted := e.vector(origin), make([]candidate, len(ids))
+	for i, id := range ids {
+		next := e.vector(ids[min(i+1, len(ids)-1)])
+		sorted[i] = candidate{e.space.distance(v, e.vector(id), next.blob), id}
+	}
+	slices.SortFunc(sorted, compareCandidates)
+	return sorted
+}
+
+// link adds or removes a link, and counts the work.
+func (e *editor) link(from, to uint32, layer int, present bool) {
+	e.walk.spend(workLink + int64(e.m/4))
+	e.setLink(from, to, layer, present)
+}

@@ -1,0 +1,144 @@
+package vector
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/tidwall/btree"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+)
+
+// A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer about one in m of those below it.
+// In each of its layers, a node has directed links to nodes near it.
+//
+// Invariants:
+//   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
+//   - A node is in the layers below height(id). The entry is the node with the greatest height, and then the greatest id.
+//   - A link joins two different nodes of its layer, and both list it. The lists are sorted, and have at most maxOut and maxIn ids.
+//   - A stored slice never changes, because frozen copies share it.
+type graph struct {
+	space space
+	m     int
+
+	nodes    paged.Array[node]
+	links    paged.Array[[]links] // by node, and then by layer; nil for an unused id
+	coOwners btree.Set[pair]      // node and document, for all owners but the first
+	entry    uint32               // where walks begin, if there are nodes
+
+	size, linkCount int
+}
+
+type node struct {
+	vector Vector
+	first  uint32 // the owner with the lowest id
+	owners uint32 // their number; 0 for an unused id
+}
+
+// links are the links of one node in one layer. Only a deletion needs the incoming ones.
+type links struct{ out, in []uint32 }
+
+// A pair is two numbers, ordered by the first and then by the second.
+type pair uint64
+
+func pairOf(first, second uint32) pair { return pair(first)<<32 | pair(second) }
+func (p pair) first() uint32           { return uint32(p >> 32) }
+func (p pair) second() uint32          { return uint32(p) }
+
+// height returns the number of layers of a node. A hash of its id (SplitMix64) takes the place of a random number.
+func (g *graph) height(id uint32) int {
+	const maxHeight = 32
+	h := (uint64(id) + 1) * 0x9e3779b97f4a7c15
+	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
+	h = (h ^ h>>27) * 0x94d049bb133111eb
+	h ^= h >> 31
+	height := 1
+	for m := uint64(g.m); h%m == 0 && height < maxHeight; h /= m {
+		height++
+	}
+	return height
+}
+
+func (g *graph) maxOut(layer int) int {
+	if layer == 0 {
+		return 2 * g.m
+	}
+	return g.m
+}
+
+// maxIn limits the links to a node, and so the work of deleting it. Without a limit, all nodes might link to the one in their middle.
+func (g *graph) maxIn() int { return 256 + 4*g.m }
+
+func (g *graph) vector(id uint32) Vector           { return g.nodes.Get(id).vector }
+func (g *graph) out(id uint32, layer int) []uint32 { return g.links.Get(id)[layer].out }
+func (g *graph) in(id uint32, layer int) []uint32  { return g.links.Get(id)[layer].in }
+
+// canLink reports whether a link would be new, and its target has room for it.
+func (g *graph) canLink(from, to uint32, layer int) bool {
+	_, linked := slices.BinarySearch(g.out(from, layer), to)
+	return from != to && !linked && len(g.in(to, layer)) < g.maxIn()
+}
+
+// setLink adds a link that does not exist, or removes one that does.
+func (g *graph) setLink(from, to uint32, layer int, present bool) {
+	change, count := withoutID, -1
+	if present {
+		change, count = withID, 1
+	}
+	source, target := slices.Clone(g.links.Get(from)), slices.Clone(g.links.Get(to))
+	source[layer].out, target[layer].in = change(source[layer].out, to), change(target[layer].in, from)
+	g.links.Set(from, source)
+	g.links.Set(to, target)
+	g.linkCount += count
+}
+
+func withID(ids []uint32, id uint32) []uint32 {
+	i, _ := slices.BinarySearch(ids, id)
+	return slices.Concat(ids[:i], []uint32{id}, ids[i:])
+}
+
+func withoutID(ids []uint32, id uint32) []uint32 {
+	i, _ := slices.BinarySearch(ids, id)
+	return slices.Concat(ids[:i], ids[i+1:])
+}
+
+// owners yields the documents that have a node's vector, in order.
+func (g *graph) owners(id uint32) iter.Seq[uint32] {
+	return func(yield func(uint32) bool) {
+		if n := g.nodes.Get(id); yield(n.first) && n.owners > 1 {
+			g.coOwners.Ascend(pairOf(id, 0), func(p pair) bool { return p.first() == id && yield(p.second()) })
+		}
+	}
+}
+
+// addOwner adds a further owner to a node.
+func (g *graph) addOwner(id, doc uint32) {
+	n := g.nodes.Get(id)
+	g.coOwners.Insert(pairOf(id, max(n.first, doc)))
+	g.nodes.Set(id, node{n.vector, min(n.first, doc), n.owners + 1})
+}
+
+// removeOwner removes one of several owners from a node.
+func (g *graph) removeOwner(id, doc uint32) {
+	n := g.nodes.Get(id)
+	for first := range g.owners(id) {
+		if first != doc {
+			n.first = first
+			break
+		}
+	}
+	g.coOwners.Delete(pairOf(id, max(n.first, doc)))
+	g.nodes.Set(id, node{n.vector, n.first, n.owners - 1})
+}
+
+// bytes estimates the memory of the graph and its editor, without the vectors.
+func (g *graph) bytes() int64 {
+	const perNode, perLink, perCoOwner = 176, 9, 16
+	return int64(g.size)*perNode + int64(g.linkCount)*perLink + int64(g.coOwners.Len())*perCoOwner
+}
+
+func (g *graph) freeze() *graph {
+	frozen := *g
+	frozen.nodes, frozen.links, frozen.coOwners = g.nodes.Freeze(), g.links.Freeze(), *g.coOwners.Copy()
+	return &frozen
+}

@@ -1,0 +1,101 @@
+// Package vector finds the documents whose vectors are nearest to a given one.
+//
+// An Index has the vectors of one field. A document may have several, and its distance is that of the nearest one. Every search ends with
+// a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that the query's filter allows.
+// With HNSW, a walk through a graph first narrows them to a few candidates (walk.go). If the walk would cost more than it saves, or finds
+// too few, the scan gets all documents. So the graph decides how near the results of Nearest are, but never how many there are.
+//
+// An Index is deterministic. The same calls of Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every machine.
+// The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md has the reasons.
+package vector
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+)
+
+// MaxPerDocument is the most vectors that a caller should pass to Set. Set cannot be stopped, and each vector needs a minimum of work.
+const MaxPerDocument = 4096
+
+// An Index has the vectors of documents. Set must run alone. All other methods may run in parallel, but only one Freeze at a time.
+type Index struct {
+	options Options
+	space   space
+
+	documents paged.Array[[]Vector] // by id; each list is sorted and has no repetitions
+	length    int                   // documents that have vectors
+	vectors   int                   // in all documents
+
+	graph  *graph  // nil for Flat
+	editor *editor // changes graph; nil for Flat and in a frozen index
+}
+
+// New returns an empty index. The options must have passed Check.
+func New(o Options) *Index {
+	x := &Index{options: o.WithDefaults(), space: newSpace(o)}
+	if o.Algorithm == HNSW {
+		x.graph = &graph{space: x.space, m: x.options.M}
+		x.editor = newEditor(x.graph, x.options.EFConstruction)
+	}
+	return x
+}
+
+// Len returns the number of documents that have vectors.
+func (x *Index) Len() int { return x.length }
+
+// Bytes estimates the memory of the index from its content.
+func (x *Index) Bytes() int64 {
+	const perDocument, perVector = 24, 24
+	bytes := int64(x.length)*perDocument + int64(x.vectors)*int64(perVector+x.options.BlobSize())
+	if x.graph != nil {
+		bytes += x.graph.bytes()
+	}
+	return bytes
+}
+
+// Set replaces the vectors of a document, and returns the work that it has done. Without vectors, it deletes the document.
+// Vectors that the document has already stay in their place in the graph. Set does not keep the slice.
+func (x *Index) Set(doc uint32, vectors []Vector) (work int64) {
+	old := x.documents.Get(doc)
+	work = int64(len(old)+len(vectors)) * x.space.work
+	vectors = distinct(vectors)
+	removed, added := without(old, vectors), without(vectors, old)
+	if len(removed)+len(added) == 0 {
+		return work
+	}
+	if x.graph != nil {
+		work += x.editor.update(doc, removed, added)
+	}
+	x.store(doc, vectors)
+	return work
+}
+
+// store makes vectors the list of a document. The graph must have them already.
+func (x *Index) store(doc uint32, vectors []Vector) {
+	if x.graph != nil {
+		x.editor.intern(vectors)
+	}
+	old := x.documents.Get(doc)
+	x.length += min(len(vectors), 1) - min(len(old), 1)
+	x.vectors += len(vectors) - len(old)
+	x.documents.Set(doc, vectors)
+}
+
+// without returns the vectors of a that the sorted list b lacks.
+func without(a, b []Vector) []Vector {
+	return slices.DeleteFunc(slices.Clone(a), func(v Vector) bool {
+		_, found := slices.BinarySearchFunc(b, v, compareVectors)
+		return found
+	})
+}
+
+// Freeze returns a copy that later changes of x do not affect, in constant time. Set must not be called on the copy.
+func (x *Index) Freeze() *Index {
+	frozen := *x
+	frozen.documents, frozen.editor = x.documents.Freeze(), nil
+	if x.graph != nil {
+		frozen.graph = x.graph.freeze()
+	}
+	return &frozen
+}

@@ -1,0 +1,131 @@
+package vector
+
+import (
+	"cmp"
+	"math"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
+)
+
+// An Algorithm is the way in which an index is searched.
+type Algorithm uint8
+
+// The algorithms.
+const (
+	Flat Algorithm = iota // compares the query with every vector
+	HNSW                  // walks through a graph, and may miss some neighbors
+)
+
+// An Element is the type of the numbers in a vector.
+type Element kernel.Format
+
+// The types of elements.
+const (
+	Float32  = Element(kernel.Float32)
+	Float64  = Element(kernel.Float64)
+	Float16  = Element(kernel.Float16)
+	BFloat16 = Element(kernel.BFloat16)
+	Int8     = Element(kernel.Int8)
+	Uint8    = Element(kernel.Uint8)
+)
+
+// A Metric defines the distance between two vectors.
+type Metric uint8
+
+// The metrics.
+const (
+	L2     Metric = iota // the square of the Euclidean distance
+	IP                   // 1 minus the inner product
+	Cosine               // 1 minus the cosine of the angle; 1 if a vector is zero
+)
+
+var (
+	algorithmNames = []string{Flat: "FLAT", HNSW: "HNSW"}
+	elementNames   = []string{Float32: "FLOAT32", Float64: "FLOAT64", Float16: "FLOAT16", BFloat16: "BFLOAT16", Int8: "INT8", Uint8: "UINT8"}
+	metricNames    = []string{L2: "L2", IP: "IP", Cosine: "COSINE"}
+)
+
+// String returns the name that FT.CREATE uses.
+func (a Algorithm) String() string { return algorithmNames[a] }
+
+// String returns the name that FT.CREATE uses.
+func (e Element) String() string { return elementNames[e] }
+
+// String returns the name that FT.CREATE uses.
+func (m Metric) String() string { return metricNames[m] }
+
+// ParseAlgorithm returns the algorithm with a name, in upper or lower case.
+func ParseAlgorithm(name string) (Algorithm, bool) { return parse[Algorithm](algorithmNames, name) }
+
+// ParseElement returns the type of elements with a name, in upper or lower case.
+func ParseElement(name string) (Element, bool) { return parse[Element](elementNames, name) }
+
+// ParseMetric returns the metric with a name, in upper or lower case.
+func ParseMetric(name string) (Metric, bool) { return parse[Metric](metricNames, name) }
+
+func parse[T ~uint8](names []string, name string) (T, bool) {
+	for i, known := range names {
+		if len(name) == len(known) && strings.EqualFold(name, known) { // with equal lengths, only ASCII matches
+			return T(i), true
+		}
+	}
+	return 0, false
+}
+
+// Options describe an index. M and the fields after it concern only HNSW, and zero stands for their defaults.
+type Options struct {
+	Algorithm Algorithm
+	Element   Element
+	Dim       int // elements of a vector
+	Metric    Metric
+
+	M              int     // the most links from a node in one layer; the bottom layer allows twice as many
+	EFConstruction int     // candidates from which a new node chooses its links
+	EFRuntime      int     // candidates from which Nearest chooses
+	Epsilon        float64 // how far beyond its radius Within walks, as a fraction of the radius
+}
+
+// The defaults of Options, as in Redis.
+const (
+	DefaultM              = 16
+	DefaultEFConstruction = 200
+	DefaultEFRuntime      = 10
+	DefaultEpsilon        = 0.01
+)
+
+// The limits of Options.
+const (
+	MaxDim            = 32768
+	MaxM              = 512
+	MaxEFConstruction = 4096
+)
+
+// WithDefaults returns o with the defaults in place of zeros.
+func (o Options) WithDefaults() Options {
+	o.M = cmp.Or(o.M, DefaultM)
+	o.EFConstruction = cmp.Or(o.EFConstruction, DefaultEFConstruction)
+	o.EFRuntime = cmp.Or(o.EFRuntime, DefaultEFRuntime)
+	o.Epsilon = cmp.Or(o.Epsilon, DefaultEpsilon)
+	return o
+}
+
+// Check returns an error for a client, without an error code, if an option is out of range.
+func (o Options) Check() error {
+	switch o = o.WithDefaults(); {
+	case o.Dim < 1 || o.Dim > MaxDim:
+		return errRange(o.Algorithm, "DIM", 1, MaxDim)
+	case o.M < 2 || o.M > MaxM:
+		return errRange(o.Algorithm, "M", 2, MaxM)
+	case o.EFConstruction < 1 || o.EFConstruction > MaxEFConstruction:
+		return errRange(o.Algorithm, "EF_CONSTRUCTION", 1, MaxEFConstruction)
+	case o.EFRuntime < 1 || o.EFRuntime > math.MaxInt32:
+		return errRange(o.Algorithm, "EF_RUNTIME", 1, math.MaxInt32)
+	case !(o.Epsilon >= 0 && o.Epsilon <= math.MaxInt32):
+		return errRange(o.Algorithm, "EPSILON", 0, math.MaxInt32)
+	}
+	return nil
+}
+
+// BlobSize returns the bytes of a vector.
+func (o Options) BlobSize() int { return o.Dim * kernel.Format(o.Element).Size() }

@@ -1,0 +1,106 @@
+package vector
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
+)
+
+// A Vector is an immutable list of numbers. It may be used only with the Options that made it. Vectors with the same bytes are ==.
+type Vector struct {
+	blob   string
+	square float64 // the inner product with itself; +Inf in place of NaN
+}
+
+// FromBlob returns the vector whose elements are in b, in little-endian order. It copies b, and fails if b does not have BlobSize bytes.
+func (o Options) FromBlob(b []byte) (Vector, error) {
+	if len(b) != o.BlobSize() {
+		return Vector{}, errBlobSize(len(b), o.BlobSize())
+	}
+	blob := string(b)
+	return Vector{blob, ordered(kernel.Sum(kernel.Format(o.Element), kernel.Product, blob, blob, ""))}, nil
+}
+
+// FromNumbers returns the vector of Dim numbers, rounded to the type of the elements. Int8 and Uint8 accept only their own values.
+func (o Options) FromNumbers(numbers []float64) (Vector, error) {
+	if len(numbers) != o.Dim {
+		return Vector{}, errLength(len(numbers), o.Dim)
+	}
+	blob := make([]byte, 0, o.BlobSize())
+	for i, x := range numbers {
+		var ok bool
+		if blob, ok = kernel.Format(o.Element).Append(blob, x); !ok {
+			return Vector{}, errElement(i)
+		}
+	}
+	return o.FromBlob(blob)
+}
+
+// finite reports whether v has a length. It has none if an element is NaN or infinite, or if the sum of the squares overflows.
+func (v Vector) finite() bool { return v.square <= math.MaxFloat64 }
+
+func compareVectors(a, b Vector) int { return strings.Compare(a.blob, b.blob) }
+
+// distinct returns a sorted copy of vectors without repetitions.
+func distinct(vectors []Vector) []Vector {
+	return slices.Compact(slices.SortedFunc(slices.Values(vectors), compareVectors))
+}
+
+// A space measures distances.
+type space struct {
+	format kernel.Format
+	metric Metric
+	work   int64 // of one distance, with fetching the vector from main memory
+}
+
+func newSpace(o Options) space {
+	const workCall, bytesPerUnit = 3, 256
+	widened := max(o.BlobSize(), 4*o.Dim)
+	return space{kernel.Format(o.Element), o.Metric, workCall + int64(widened/bytesPerUnit)}
+}
+
+// distance returns the distance between a and b. It is never NaN: a vector that is not finite is infinitely far from all vectors.
+// The blob next, which may be empty, is loaded into the processor's cache meanwhile.
+func (s space) distance(a, b Vector, next string) float64 {
+	switch {
+	case !a.finite() || !b.finite():
+		return math.Inf(1)
+	case s.metric == L2:
+		return kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next)
+	}
+	similarity := kernel.Sum(s.format, kernel.Product, a.blob, b.blob, next)
+	if s.metric == Cosine {
+		similarity = s.round(cosine(similarity, a.square, b.square))
+	}
+	return ordered(s.round(1 - similarity))
+}
+
+// cosine returns the cosine of two vectors from their inner product and their squares. For equal vectors it is exactly 1.
+func cosine(product, a, b float64) float64 {
+	if a == 0 || b == 0 {
+		return 0
+	}
+	lengths := a
+	if a != b {
+		lengths = math.Sqrt(a) * math.Sqrt(b)
+	}
+	return max(-1, min(1, product/lengths))
+}
+
+// round returns x in the precision of distances, which is float32 unless the elements are Float64.
+func (s space) round(x float64) float64 {
+	if s.format == kernel.Float64 {
+		return x
+	}
+	return float64(float32(x))
+}
+
+// ordered replaces NaN, which has no order and whose bits depend on the processor.
+func ordered(x float64) float64 {
+	if math.IsNaN(x) {
+		return math.Inf(1)
+	}
+	return x
+}

@@ -1,0 +1,168 @@
+package vector
+
+import (
+	"math"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+// The work, in units, of
+const (
+	workExpand = 10 // taking a node from a queue, and reading its links
+	workOwner  = 2  // looking up a document in a filter
+	workLink   = 20 // adding or removing a link
+)
+
+// A budget counts work, and tells when an algorithm should settle for what it has.
+type budget struct {
+	meter module.Meter
+	left  int64
+}
+
+func (b *budget) spend(units int64) {
+	b.meter.Spend(units)
+	b.left -= units
+}
+
+func (b *budget) exhausted() bool { return b.left < 0 }
+
+// A walk searches a graph for the nodes near a target. It does not change the graph, and its memory grows with the nodes that it visits.
+// When its budget is exhausted, its methods return what they have found so far.
+type walk struct {
+	budget
+	graph  *graph
+	target Vector
+	filter *roaring.Bitmap // the documents whose nodes may be found in layer 0; nil allows all
+
+	visited    idSet
+	open, best queue
+	fresh      []candidate // the result of expand
+	vectors    []Vector    // of fresh
+}
+
+// fromTop returns up to ef nodes near the target, the nearest first. The graph must not be empty.
+func (w *walk) fromTop(ef int) []candidate { return w.search(w.descend(0), 0, ef) }
+
+// descend walks greedily through the layers above the given one, and returns where to go on.
+func (w *walk) descend(layer int) []candidate {
+	g := w.graph
+	w.spend(g.space.work)
+	nearest := []candidate{{g.space.distance(w.target, g.vector(g.entry), ""), g.entry}}
+	for above := g.height(g.entry) - 1; above > layer; above-- {
+		nearest = w.search(nearest, above, 1)
+	}
+	return nearest
+}
+
+// search returns up to ef nodes of a layer, the nearest first. It expands the nearest open node, until that is farther than the ef best.
+// It walks through nodes that the filter does not allow, but does not return them.
+func (w *walk) search(starts []candidate, layer, ef int) []candidate {
+	w.begin(starts, ef)
+	w.open, w.best = w.open[:0], w.best[:0] // best has negated distances, so that the farthest is on top
+	limit := math.Inf(1)
+	for fresh := starts; ; fresh = w.expand(w.open.pop().id, layer) {
+		for _, c := range fresh {
+			if c.distance >= limit && len(w.best) == ef {
+				continue
+			}
+			if w.open.push(c); layer == 0 && !w.allows(c.id) {
+				continue
+			}
+			if w.best.push(c.negated()); len(w.best) > ef {
+				w.best.pop()
+			}
+			if len(w.best) == ef {
+				limit = -w.best[0].distance
+			}
+		}
+		if len(w.open) == 0 || w.open[0].distance > limit || w.exhausted() {
+			break
+		}
+	}
+	found := make([]candidate, len(w.best))
+	for i := range slices.Backward(found) {
+		found[i] = w.best.pop().negated()
+	}
+	return found
+}
+
+// flood returns the nodes within radius that can be reached from starts without leaving the radius, in no order.
+func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
+	w.begin(starts, len(starts))
+	for i, fresh := 0, starts; ; i, fresh = i+1, w.expand(found[i].id, 0) {
+		for _, c := range fresh {
+			if c.distance <= radius {
+				found = append(found, c)
+			}
+		}
+		if i == len(found) || w.exhausted() {
+			return found
+		}
+	}
+}
+
+// begin forgets all visited nodes but starts, and makes room for expanding about ef nodes.
+func (w *walk) begin(starts []candidate, ef int) {
+	const mostInAdvance = 1 << 12
+	w.visited.reset(min((ef+4)*w.graph.m, w.graph.size, mostInAdvance))
+	for _, c := range starts {
+		w.visited.add(c.id)
+	}
+}
+
+// expand visits and measures the nodes to which a node links, except those visited before. The result is valid until the next call.
+//
+// The time goes into waiting for main memory. So expand first collects the vectors, and then prefetches each while it measures the one
+// before (BenchmarkNearest).
+func (w *walk) expand(id uint32, layer int) []candidate {
+	g, out := w.graph, w.graph.out(id, layer)
+	w.fresh, w.vectors = slices.Grow(w.fresh[:0], len(out)), slices.Grow(w.vectors[:0], len(out)+1)
+	for _, to := range out {
+		if w.visited.add(to) {
+			w.fresh = append(w.fresh, candidate{id: to})
+		}
+	}
+	for _, c := range w.fresh {
+		w.vectors = append(w.vectors, g.vector(c.id))
+	}
+	w.vectors = append(w.vectors, Vector{})
+	w.spend(workExpand + int64(len(out)/4) + int64(len(w.fresh))*g.space.work)
+	for i := range w.fresh {
+		w.fresh[i].distance = g.space.distance(w.target, w.vectors[i], w.vectors[i+1].blob)
+	}
+	return w.fresh
+}
+
+// allows reports whether the filter allows an owner of a node.
+func (w *walk) allows(id uint32) bool {
+	if w.filter == nil {
+		return true
+	}
+	for doc := range w.graph.owners(id) {
+		if w.spend(workOwner); w.filter.Contains(doc) {
+			return true
+		}
+	}
+	return false
+}
+
+// documents returns the owners of nodes that the filter allows, and their number. When it has enough, it takes only further nodes at the
+// same distance, because the query decides about ties.
+func (w *walk) documents(nodes []candidate, enough int) (docs *roaring.Bitmap, count int) {
+	docs = roaring.New()
+	for i, c := range nodes {
+		if count >= enough && c.distance > nodes[i-1].distance {
+			break
+		}
+		w.spend(2 * workOwner * int64(w.graph.nodes.Get(c.id).owners))
+		for doc := range w.graph.owners(c.id) {
+			if (w.filter == nil || w.filter.Contains(doc)) && docs.CheckedAdd(doc) {
+				count++
+			}
+		}
+	}
+	return docs, count
+}
