@@ -1,0 +1,125 @@
+package document
+
+import (
+	"bytes"
+	"cmp"
+	"math"
+	"slices"
+	"strconv"
+)
+
+// A builder makes a Node from its parts, in the order of its text. Each value becomes a field of one run. When a value ends and turns out
+// to be large, it moves to memory of its own.
+type builder struct {
+	run
+	meter   Meter
+	members []entry // room for sortMembers
+}
+
+// A mark is where a value begins in the run of a builder.
+type mark struct{ data, large int }
+
+// begin starts a value. The caller appends its bytes, its elements, or its names and values in turn, and then calls end.
+func (b *builder) begin(tag ...byte) mark {
+	b.meter.Spend(workValue)
+	at := mark{len(b.data), len(b.large)}
+	b.data = append(append(b.data, 0), tag...)
+	return at
+}
+
+// since returns what follows the length of the value that begins at a mark.
+func (b *builder) since(at mark) run { return run{b.data[at.data+1:], b.large[at.large:]} }
+
+func (b *builder) end(at mark) {
+	value := b.since(at)
+	tag, contents := value.data[0], run{value.data[1:], value.large}
+	switch size := len(value.data); {
+	case tag == tagObject && (b.sortMembers(contents) || !value.fitsPacked()):
+		b.replace(at, newObject(b.members))
+	case tag == tagArray && !value.fitsPacked():
+		b.meter.Spend(workPages)
+		b.replace(at, newTree(tagArray, contents))
+	case size > maxPacked:
+		b.replace(at, Node{packed: bytes.Clone(value.data)})
+	case size >= 0x80:
+		b.data = slices.Replace(b.data, at.data, at.data+1, byte(size)|0x80, byte(size>>7))
+	default:
+		b.data[at.data] = byte(size)
+	}
+}
+
+func (b *builder) replace(at mark, n Node) {
+	b.run = run{b.data[:at.data], b.large[:at.large]}.appendField(n)
+}
+
+// sortMembers sets b.members to the members in a run, sorted by name, and reports whether a name is repeated. Such a member has the place
+// of its first occurrence, and the value of its last.
+func (b *builder) sortMembers(r run) (repeated bool) {
+	count := r.count(members)
+	b.meter.Spend(workMember * int64(count))
+	all := slices.Grow(b.members[:0], count)[:count]
+	for i := range all {
+		all[i] = r.next(members)
+		all[i].order = uint64(i)
+	}
+	slices.SortFunc(all, func(x, y entry) int {
+		return cmp.Or(bytes.Compare(x.name.packed[1:], y.name.packed[1:]), cmp.Compare(x.order, y.order))
+	})
+	b.members = all[:0]
+	for _, e := range all {
+		if last := len(b.members) - 1; last >= 0 && sameName(b.members[last].name.packed, e.name.packed) {
+			b.members[last].value = e.value
+		} else {
+			b.members = append(b.members, e)
+		}
+	}
+	return len(b.members) < count
+}
+
+// newObject returns an object with members that are sorted by name.
+func newObject(sorted []entry) Node {
+	var r run
+	size := 1
+	for _, e := range sorted {
+		r, size = r.append(sortedMembers, e), size+e.size()
+	}
+	if size > maxPacked {
+		return newTree(tagObject, r)
+	}
+	slices.SortFunc(sorted, func(x, y entry) int { return cmp.Compare(x.order, y.order) })
+	r.data = append(r.data[:0], tagObject)
+	for _, e := range sorted {
+		r = r.append(members, e)
+	}
+	return Node{packed: r.data}
+}
+
+// result returns the value that was built. Unless it is large, it lies in the builder's memory.
+func (b *builder) result() Node {
+	r := b.run
+	return r.field()
+}
+
+func (b *builder) literal(tag byte) { b.end(b.begin(tag)) }
+
+func (b *builder) int(i int64) {
+	at := b.begin()
+	b.data = strconv.AppendInt(b.data, i, 10)
+	b.end(at)
+}
+
+func (b *builder) uint(u uint64) {
+	at := b.begin()
+	if u > math.MaxInt64 {
+		b.data = append(b.data, tagUnsigned)
+	}
+	b.data = strconv.AppendUint(b.data, u, 10)
+	b.end(at)
+}
+
+// float adds a number, which must be finite.
+func (b *builder) float(f float64) {
+	at := b.begin(tagFloat)
+	b.data = appendFloat(b.data, f)
+	b.end(at)
+}

@@ -1,0 +1,63 @@
+package document
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+// A Meter counts work.
+type Meter = module.Meter
+
+// Work, in the units of package call.
+const (
+	workValue     = 3    // reading or writing one value
+	workMember    = 20   // sorting a member by its name
+	workFloat     = 8    // converting a Float from or to digits
+	workSlowFloat = 2000 // the same where strconv may need long arithmetic
+	workPages     = 100  // copying the pages on the way to a leaf
+
+	scannedPerUnit = 32 // bytes that are compared, or skipped in a run
+	writtenPerUnit = 8  // bytes of new memory
+)
+
+// Estimates of the memory that large values take beyond their Size, in bytes.
+const (
+	treeOverhead   = 224
+	memberOverhead = 4 // for entry.order
+	stringOverhead = 48
+)
+
+// Bytes estimates the memory of the value. A quarter is added for the headers of pages, and for the rounding of the allocator.
+func (n Node) Bytes() int64 { return int64(n.Size()) + int64(n.Size()/4) + n.overhead() }
+
+func (n Node) overhead() int64 {
+	switch {
+	case n.tree != nil:
+		return n.tree.overhead
+	case n.isLarge():
+		return stringOverhead
+	}
+	return 0
+}
+
+// Work returns the work of visiting, printing or copying the whole value.
+func (n Node) Work() int64 { return workValue + int64(n.Size()/writtenPerUnit) + n.overhead()/2 }
+
+// WorkLen returns the work of Len.
+func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked)/scannedPerUnit) }
+
+// WorkChild returns the work of Child.
+func (n Node) WorkChild(s Step) int64 { return n.WorkLen() + int64(len(s.Name)/scannedPerUnit) }
+
+// CountedFloat is Float, and counts the work.
+func (n Node) CountedFloat(m Meter) float64 {
+	f := n.Float()
+	if m.Spend(workFloat); f != 0 && isTiny(f) {
+		m.Spend(workSlowFloat)
+	}
+	return f
+}
+
+// isTiny reports whether f is zero or subnormal. strconv has no quick way to such a result.
+func isTiny(f float64) bool { return math.Abs(f) <= 0x1p-1022 }

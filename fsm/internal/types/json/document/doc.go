@@ -1,0 +1,18 @@
+// Package document stores JSON values, and converts them from and to text and the formats of RDB files.
+//
+// A Node is a value. It has one of two forms, and its contents alone decide which:
+//
+//   - A scalar, and an array or object of up to maxPacked bytes, is packed: a tag, and then digits, the bytes of a string, or a run.
+//   - A larger array or object is a B-tree whose leaves are runs (tree.go).
+//
+// A run is a sequence of values, each preceded by its length (run.go). Lengths and tags take the place of commas, colons and quotes. So a
+// packed value is about as long as its text, and a lookup skips a value without reading it:
+//
+//	{"id":42,"tags":["a"]}    is    {  3 "id  2 42  5 "tags  4 [ 2 "a
+//
+// Nodes are immutable. An Editor returns a new Node that shares all with the old one but the pages on the way to the change. A command
+// computes a new root, and gives it to the Document when nothing can fail any more. A view keeps the old root. Document.Overwrite is the
+// one exception: it changes bytes in place, in pages that no view sees.
+//
+// The shape of a tree depends on its history, and differs between nodes. Nothing that this package returns or counts depends on it.
+package document

@@ -1,0 +1,128 @@
+package document
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// A Document is the value of a key.
+type Document struct {
+	module.Heap
+	root       Node // the document's own memory, unless it is large
+	generation generation
+}
+
+// A generation counts the forks of a document, from 1. A page or tree whose owner is the document's generation was copied by Overwrite
+// since the last fork. So no view sees it, and it occurs only once in the document. All other pages may be shared.
+type generation uint32
+
+// New returns a document. root must not be a part of another one.
+func New(root Node) *Document {
+	d := &Document{generation: 1}
+	d.SetRoot(root)
+	return d
+}
+
+// Root returns the whole value.
+func (d *Document) Root() Node { return d.root }
+
+// SetRoot replaces the whole value with a new one, or with what an Editor has made of Root.
+func (d *Document) SetRoot(root Node) {
+	switch size, room := root.Size(), cap(d.root.packed); {
+	case root.isLarge():
+		d.root = root
+	case !d.root.isLarge() && size <= room && room <= size+size/4:
+		d.root.packed = append(d.root.packed[:0], root.packed...)
+	default:
+		d.root = Node{packed: bytes.Clone(root.packed)}
+	}
+}
+
+// Overwrite replaces the value at a location in place, and reports whether it could. That takes a small scalar of the same Size as the
+// old value, so that no length and no total changes. It allocates only to copy a page that the document does not own yet; BenchmarkSet
+// shows what that saves. It counts all work before the change.
+func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
+	if v.isLarge() || v.IsContainer() {
+		return false
+	}
+	old, found := d.root.At(at, m)
+	if !found || old.Size() != v.Size() {
+		return false
+	}
+	if d.root.tree != nil {
+		old = d.generation.own(&d.root, at)
+	}
+	copy(old.packed, v.packed)
+	return true
+}
+
+// own returns the small value at a location below the tree n, after it has made g the owner of all pages on the way.
+func (g generation) own(n *Node, at Location) Node {
+	if n.tree.owner != g {
+		n.tree = new(*n.tree)
+		n.tree.owner = g
+	}
+	s, _ := n.resolve(at[0])
+	p, i := g.ownPage(&n.tree.root), 0
+	for ; p.children != nil; p = g.ownPage(&p.children[i]) {
+		i, s = p.descend(s)
+	}
+	rest := p.run
+	rest.advance(n.layout(), s)
+	child := rest.next(n.layout()).value
+	if child.tree != nil {
+		return g.own(&p.large[len(p.before(rest).large)-1], at[1:])
+	}
+	for _, s := range at[1:] {
+		child, _ = child.Child(s)
+	}
+	return child
+}
+
+func (g generation) ownPage(link **page) *page {
+	if p := *link; p.owner != g {
+		*link = &page{run: p.clone(), children: slices.Clone(p.children), count: p.count, owner: g}
+	}
+	return *link
+}
+
+// Len returns the number of elements for which the work of copying or saving the document is counted.
+func (d *Document) Len() int { return 1 + d.root.Size()/scannedPerUnit }
+
+// Bytes estimates the memory of the document.
+func (d *Document) Bytes() int64 {
+	const header = 48
+	return header + d.root.Bytes()
+}
+
+// Fork returns a document that shares all pages with d, and owns none.
+func (d *Document) Fork(*value.Memory) value.Large {
+	fork := New(d.root)
+	fork.generation = d.generation + 1
+	return fork
+}
+
+// CopyTo returns a document that shares no page with d.
+func (d *Document) CopyTo(*value.Memory, value.Cells) value.Large { return New(d.root.deepCopy()) }
+
+func (n Node) deepCopy() Node {
+	if n.tree != nil {
+		n.tree = new(*n.tree)
+		n.tree.root, n.tree.owner = n.tree.root.deepCopy(), 0
+	}
+	return n
+}
+
+func (p *page) deepCopy() *page {
+	c := &page{run: p.clone(), children: slices.Clone(p.children), count: p.count}
+	for i, n := range c.large {
+		c.large[i] = n.deepCopy()
+	}
+	for i, child := range c.children {
+		c.children[i] = child.deepCopy()
+	}
+	return c
+}

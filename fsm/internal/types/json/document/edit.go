@@ -1,0 +1,80 @@
+package document
+
+// An Editor makes changed copies of values, and counts the work. It does not check MaxNesting and MaxSize.
+type Editor struct{ Meter Meter }
+
+// Set returns root with v at a location. The location must exist, except that its last step may name a new member of an object.
+func (ed Editor) Set(root Node, at Location, v Node) Node {
+	if len(at) == 0 {
+		return v
+	}
+	ed.Meter.Spend(root.WorkChild(at[0]))
+	old, found := root.find(at[0])
+	added := old
+	s := splice{position: root.position(at[0]), removed: &old, added: &added}
+	if !found {
+		ed.Meter.Spend(int64(len(at[0].Name) / writtenPerUnit))
+		s.removed, added.name = nil, NewString(at[0].Name)
+		if root.tree != nil {
+			added.order = root.tree.nextOrder
+		}
+	}
+	added.value = ed.Set(old.value, at[1:], v)
+	return root.spliced(s, ed.Meter)
+}
+
+// Remove returns a container without the child that a step names, if it has one.
+func (ed Editor) Remove(container Node, s Step) Node {
+	ed.Meter.Spend(container.WorkChild(s))
+	old, found := container.find(s)
+	if !found {
+		return container
+	}
+	return container.spliced(splice{position: container.position(s), removed: &old}, ed.Meter)
+}
+
+// Insert returns an array with v at an index from 0 to its length.
+func (ed Editor) Insert(array Node, index int, v Node) Node {
+	return array.spliced(splice{position: index, added: &entry{value: v}}, ed.Meter)
+}
+
+// Slice returns array[from:to]. It removes the other elements or copies these, whichever is less work.
+func (ed Editor) Slice(array Node, from, to int) Node {
+	kept, length := to-from, array.Len()
+	if length-kept <= kept/(workPages/workValue) {
+		for range length - to {
+			array = ed.Remove(array, Step{Index: to})
+		}
+		for range from {
+			array = ed.Remove(array, Step{})
+		}
+		return array
+	}
+	b := builder{meter: ed.Meter}
+	at := b.begin(tagArray)
+	for _, v := range array.Range(from, to) {
+		ed.Meter.Spend(v.WorkLen())
+		b.run = b.appendField(v)
+	}
+	b.end(at)
+	return b.result()
+}
+
+// Merge returns target with a merge patch of RFC 7396 applied.
+func (ed Editor) Merge(target, patch Node) Node {
+	if patch.Kind() != Object {
+		return patch
+	}
+	if target.Kind() != Object {
+		target = patch.Emptied()
+	}
+	for s, v := range patch.Children() {
+		if v.Kind() == Null {
+			target = ed.Remove(target, s)
+			continue
+		}
+		old, _ := target.Child(s)
+		target = ed.Set(target, Location{s}, ed.Merge(old, v))
+	}
+	return target
+}

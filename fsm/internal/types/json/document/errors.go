@@ -1,0 +1,43 @@
+package document
+
+import "errors"
+
+// An Error is a reply to a client.
+type Error string
+
+func (e Error) Error() string { return string(e) }
+
+// ErrNotUTF8 is the error for text or a path that is not valid UTF-8.
+const ErrNotUTF8 Error = "Couldn't parse as UTF-8 string"
+
+// What can be wrong with text, in the words of Redis. The line and the column follow.
+const (
+	errEndInValue      = "EOF while parsing a value"
+	errEndInString     = "EOF while parsing a string"
+	errEndInArray      = "EOF while parsing a list"
+	errEndInObject     = "EOF while parsing an object"
+	errNoValue         = "expected value"
+	errWord            = "expected ident"
+	errNoColon         = "expected `:`"
+	errNoCommaInArray  = "expected `,` or `]`"
+	errNoCommaInObject = "expected `,` or `}`"
+	errNoName          = "key must be a string"
+	errTrailingComma   = "trailing comma"
+	errTrailing        = "trailing characters"
+	errNumber          = "invalid number"
+	errNumberRange     = "number out of range"
+	errControl         = `control character (\u0000-\u001F) found while parsing a string`
+	errEscape          = "invalid escape"
+	errSurrogate       = "lone leading surrogate in hex escape"
+	errNoSurrogate     = "unexpected end of hex escape"
+	errNesting         = "recursion limit exceeded"
+)
+
+// What can be wrong with a value in an RDB file.
+var (
+	errVersion   = errors.New("unknown version")
+	errMalformed = errors.New("malformed document")
+	errNotJSON   = errors.New("the document has a value that JSON cannot express")
+	errTooDeep   = errors.New("the document has more than 128 levels")
+	errTooLarge  = errors.New("the document is larger than 256 MB")
+)

@@ -1,0 +1,165 @@
+package document
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// AppendJSON appends the text of the value, without white space.
+func (n Node) AppendJSON(dst []byte) []byte {
+	switch n.tag() {
+	case tagNull:
+		return append(dst, "null"...)
+	case tagFalse, tagTrue:
+		return strconv.AppendBool(dst, n.Bool())
+	case tagFloat, tagUnsigned:
+		return append(dst, n.packed[1:]...)
+	case tagString:
+		return append(append(dst, n.packed...), '"')
+	case tagEscaped:
+		return appendQuoted(dst, n.Text())
+	case tagArray, tagObject:
+		return n.appendContainer(dst)
+	}
+	return append(dst, n.packed...)
+}
+
+func (n Node) appendContainer(dst []byte) []byte {
+	dst = append(dst, n.tag())
+	for e := range n.ordered {
+		if e.name.packed != nil {
+			dst = append(e.name.AppendJSON(dst), ':')
+		}
+		dst = append(e.value.AppendJSON(dst), ',')
+	}
+	return append(bytes.TrimSuffix(dst, []byte(",")), closing(n.tag()))
+}
+
+// The bytes that have a short escape, and what follows the backslash for each.
+const (
+	escapedBytes  = "\"\\/\b\f\n\r\t"
+	escapeLetters = `"\/bfnrt`
+)
+
+func needsEscape(c byte) bool { return c < ' ' || c == '"' || c == '\\' }
+
+// plainPrefix returns the number of bytes before the first one that needs an escape.
+func plainPrefix(s []byte) int {
+	for i, c := range s {
+		if needsEscape(c) {
+			return i
+		}
+	}
+	return len(s)
+}
+
+func appendQuoted(dst, s []byte) []byte {
+	const hex = "0123456789abcdef"
+	dst = append(dst, '"')
+	for n := plainPrefix(s); n < len(s); n = plainPrefix(s) {
+		dst = append(dst, s[:n]...)
+		if i := strings.IndexByte(escapedBytes, s[n]); i >= 0 {
+			dst = append(dst, '\\', escapeLetters[i])
+		} else {
+			dst = append(dst, '\\', 'u', '0', '0', hex[s[n]>>4], hex[s[n]&15])
+		}
+		s = s[n+1:]
+	}
+	return append(append(dst, s...), '"')
+}
+
+// appendFloat appends the shortest digits that give f again, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
+func appendFloat(dst []byte, f float64) []byte {
+	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
+		if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); f == math.Trunc(f) {
+			dst = append(dst, ".0"...)
+		}
+		return dst
+	}
+	dst = strconv.AppendFloat(dst, f, 'e', -1, 64)
+	at := bytes.LastIndexByte(dst, 'e') + 1
+	if dst[at] == '-' {
+		at++
+	}
+	return append(dst[:at], bytes.TrimLeft(dst[at:], "+0")...)
+}
+
+// A Style is the white space of a text. The zero Style has none.
+type Style struct {
+	Indent  []byte // once for each level, before a child and before a closing bracket
+	Newline []byte // before the indentation
+	Space   []byte // after a colon
+}
+
+// A Printer appends values to a text, and counts the work. Open, Next and Close put values into an array or object that is no Node.
+type Printer struct {
+	Text  []byte
+	Style Style
+	Meter Meter
+	Limit int // see Overflowed
+
+	level int
+	empty bool // nothing follows the last opening bracket
+}
+
+// Overflowed reports whether Text is longer than Limit. Then it is incomplete.
+func (p *Printer) Overflowed() bool { return len(p.Text) > p.Limit }
+
+// Value appends a value.
+func (p *Printer) Value(n Node) {
+	switch {
+	case p.Overflowed():
+	case !n.IsContainer() || len(p.Style.Indent)+len(p.Style.Newline)+len(p.Style.Space) == 0:
+		p.Meter.Spend(n.Work())
+		p.Text = n.AppendJSON(p.Text)
+	default:
+		p.Meter.Spend(workValue * int64(n.Len()))
+		p.Open(n.tag())
+		for e := range n.ordered {
+			p.Next(e.name.Text())
+			p.Value(e.value)
+		}
+		p.Close(closing(n.tag()))
+	}
+}
+
+// Open begins an array or an object with its bracket.
+func (p *Printer) Open(bracket byte) {
+	p.Text, p.empty = append(p.Text, bracket), true
+	p.level++
+}
+
+// Next begins a member, or an element if name is nil.
+func (p *Printer) Next(name []byte) {
+	if !p.empty {
+		p.Text = append(p.Text, ',')
+	}
+	p.empty = false
+	if p.newLine(); name != nil {
+		p.Meter.Spend(int64(len(name) / writtenPerUnit))
+		p.Text = append(appendQuoted(p.Text, name), ':')
+		p.space(p.Style.Space, 1)
+	}
+}
+
+// Close ends an array or an object with its bracket.
+func (p *Printer) Close(bracket byte) {
+	if p.level--; !p.empty {
+		p.newLine()
+	}
+	p.Text, p.empty = append(p.Text, bracket), false
+}
+
+func (p *Printer) newLine() {
+	p.space(p.Style.Newline, 1)
+	p.space(p.Style.Indent, p.level)
+}
+
+func (p *Printer) space(s []byte, times int) {
+	for ; len(s) > 0 && times > 0 && !p.Overflowed(); times-- {
+		p.Meter.Spend(1 + int64(len(s)/writtenPerUnit))
+		p.Text = append(p.Text, s...)
+	}
+}

@@ -1,0 +1,210 @@
+package document
+
+import (
+	"bytes"
+	"slices"
+	"sort"
+)
+
+// A tree is a large array or object: a B-tree in which each page knows its number of entries, so that a position can be found.
+//
+// The members of an object are sorted by name, and each has a number that says where it belongs in the object's order. That takes three
+// bytes or so, where an index from names to positions would take more than most members. In return, iteration has to put them in order.
+type tree struct {
+	root      *page
+	size      int    // Node.Size
+	overhead  int64  // Node.overhead
+	nextOrder uint64 // for the next member that is added
+	owner     generation
+	tag       byte
+}
+
+// A page is a leaf, which has a run, or has children. All leaves have the same depth. None is empty, and no page has only one child.
+type page struct {
+	run
+	children []*page
+	count    int32 // of the entries in and below the page
+	owner    generation
+}
+
+// The weight of a page is about the work of searching or copying it, in bytes.
+const (
+	minWeight    = 256
+	usualWeight  = 512
+	maxWeight    = 1024
+	weightOfLink = 32 // of a child or a large value
+)
+
+func (r run) weight() int   { return len(r.data) + weightOfLink*len(r.large) }
+func (p *page) weight() int { return p.run.weight() + weightOfLink*len(p.children) }
+
+// newTree returns a tree with a copy of a run, which has the layout of its leaves.
+func newTree(tag byte, r run) Node {
+	n := Node{tree: &tree{tag: tag, size: 1, overhead: treeOverhead}}
+	for rest, l := r, n.layout(); rest.more(); {
+		n.tree.account(rest.next(l), 1)
+	}
+	n.tree.root = rootOf(leaves(n.layout(), r))
+	return n
+}
+
+// account updates the totals for an entry that is added, with sign 1, or removed, with sign -1.
+func (t *tree) account(e entry, sign int) {
+	overhead := e.value.overhead()
+	if t.tag == tagObject {
+		overhead += e.name.overhead() + memberOverhead
+		t.nextOrder = max(t.nextOrder, e.order+1)
+	}
+	t.size += sign * e.size()
+	t.overhead += int64(sign) * overhead
+}
+
+// leaves copies a run into pages of about equal weight.
+func leaves(l layout, r run) (pages []*page) {
+	for r.more() {
+		rest, count := r, int32(0)
+		for goal := r.weight() - r.weight()/max(1, r.weight()/usualWeight); rest.weight() > goal; count++ {
+			rest.skip(l, 1)
+		}
+		pages, r = append(pages, &page{run: r.before(rest).clone(), count: count}), rest
+	}
+	return pages
+}
+
+// parents distributes children evenly among new pages.
+func parents(children []*page) (pages []*page) {
+	for left := max(1, len(children)*weightOfLink/usualWeight); left > 0; left-- {
+		p := &page{children: slices.Clone(children[:len(children)/left])}
+		for _, child := range p.children {
+			p.count += child.count
+		}
+		pages, children = append(pages, p), children[len(p.children):]
+	}
+	return pages
+}
+
+func rootOf(level []*page) *page {
+	for len(level) > 1 {
+		level = parents(level)
+	}
+	return level[0]
+}
+
+// redistribute returns pages of the usual weight that have the contents of some adjacent pages.
+func redistribute(l layout, pages ...*page) []*page {
+	var all page
+	for _, p := range pages {
+		all.data, all.large = append(all.data, p.data...), append(all.large, p.large...)
+		all.children = append(all.children, p.children...)
+	}
+	if all.children != nil {
+		return parents(all.children)
+	}
+	return leaves(l, all.run)
+}
+
+// childAt returns the child that has a position, and the position within it. The last child has the position behind all entries.
+func (p *page) childAt(position int) (i, within int) {
+	for ; i < len(p.children)-1 && position >= int(p.children[i].count); i++ {
+		position -= int(p.children[i].count)
+	}
+	return i, position
+}
+
+// childFor returns the child into which a name belongs.
+func (p *page) childFor(name []byte) int {
+	return sort.Search(len(p.children)-1, func(i int) bool { return bytes.Compare(p.children[i+1].firstName(), name) > 0 })
+}
+
+func (p *page) firstName() []byte {
+	for p.children != nil {
+		p = p.children[0]
+	}
+	r := p.run
+	return r.field().packed[1:]
+}
+
+// descend returns the child to which a step leads, and the step from there. Its Index must not be negative.
+func (p *page) descend(s Step) (i int, next Step) {
+	if s.Name != nil {
+		return p.childFor(s.Name), s
+	}
+	i, next.Index = p.childAt(s.Index)
+	return i, next
+}
+
+// rank returns the number of members whose names are less than name.
+func (p *page) rank(name []byte) (position int) {
+	for p.children != nil {
+		i := p.childFor(name)
+		for _, child := range p.children[:i] {
+			position += int(child.count)
+		}
+		p = p.children[i]
+	}
+	r := p.run
+	if skipped := r.seek(sortedMembers, name); r.more() {
+		return position + skipped
+	}
+	for r = p.run; r.more() && bytes.Compare(r.next(sortedMembers).name.Text(), name) < 0; {
+		position++
+	}
+	return position
+}
+
+// each yields the entries from a position on, and reports whether yield wants more.
+func (p *page) each(l layout, from int, yield func(entry) bool) bool {
+	if p.children == nil {
+		return p.run.each(l, from, yield)
+	}
+	first, from := p.childAt(from)
+	for _, child := range p.children[first:] {
+		if !child.each(l, from, yield) {
+			return false
+		}
+		from = 0
+	}
+	return true
+}
+
+func (p *page) isHeavy() bool { return p.weight() > maxWeight && p.count > 1 }
+
+// spliced returns a changed copy of the page. If that is too heavy or too light, the caller redistributes it.
+func (p *page) spliced(l layout, s splice) *page {
+	changed := &page{count: p.count + s.growth()}
+	if p.children == nil {
+		changed.run = p.run.spliced(nil, l, s)
+		return changed
+	}
+	var i int
+	i, s.position = p.childAt(s.position)
+	children := slices.Clone(p.children)
+	children[i] = children[i].spliced(l, s)
+	switch {
+	case children[i].isHeavy():
+		children = slices.Concat(children[:i], redistribute(l, children[i]), children[i+1:])
+	case children[i].weight() < min(minWeight, p.children[i].weight()):
+		i = max(0, i-1)
+		children = slices.Concat(children[:i], redistribute(l, children[i:i+2]...), children[i+2:])
+	}
+	changed.children = children
+	return changed
+}
+
+// spliced returns a changed copy of the tree.
+func (t *tree) spliced(l layout, s splice) *tree {
+	changed := *t
+	changed.root = t.root.spliced(l, s)
+	if root := changed.root; root.isHeavy() {
+		changed.root = rootOf(redistribute(l, root))
+	} else if len(root.children) == 1 {
+		changed.root = root.children[0]
+	}
+	if s.removed != nil {
+		changed.account(*s.removed, -1)
+	}
+	if s.added != nil {
+		changed.account(*s.added, 1)
+	}
+	return &changed
+}

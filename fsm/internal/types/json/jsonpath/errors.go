@@ -1,0 +1,21 @@
+package jsonpath
+
+// The errors for invalid paths. Redis, too, names the position twice.
+const (
+	errAtPosition = "Error occurred at position %[1]d, Error at position %[1]d: %[2]s"
+	errExpected   = "expected one of the following: "
+	errNesting    = "recursion limit exceeded"
+
+	errPatternSize    = "the regular expression is too large"
+	errPatternEscape  = `\p, \P and \Q are not supported in regular expressions`
+	errPatternFolding = `(?i) is not supported together with \x{...}, octal escapes, or characters beyond U+017F`
+)
+
+// What follows errExpected.
+const (
+	wantSegment = "EOI, '..'"
+	wantName    = "<string>, '*'"
+	wantBracket = "'<string>[,<string>,...]', '<number>', ['start:end:steps'], '*'"
+	wantStride  = "pos_number"
+	wantTerm    = "decimal, from_current, from_root, boolean_true, boolean_false, null"
+)

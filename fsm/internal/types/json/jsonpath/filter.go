@@ -1,0 +1,100 @@
+package jsonpath
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+)
+
+// workTerm is the work of evaluating a term, without that of its segments.
+const workTerm = 6
+
+// A condition is a part of a filter. current is the value of @.
+type condition interface {
+	holds(w *walker, current document.Node) bool
+}
+
+// A filter holds if all conditions of one of its alternatives do.
+type filter [][]condition
+
+func (f filter) holds(w *walker, current document.Node) bool {
+	w.meter.Spend(1)
+	fails := func(c condition) bool { return !c.holds(w, current) }
+	return slices.ContainsFunc(f, func(all []condition) bool { return !slices.ContainsFunc(all, fails) })
+}
+
+// A term is a constant, or the values that a path selects. As a condition it holds if it has a value, even false or null.
+type term struct {
+	origin   origin
+	constant document.Node
+	segments []segment
+}
+
+// An origin is the value at which the segments of a term begin.
+type origin uint8
+
+const (
+	fromConstant origin = iota
+	fromCurrent
+	fromRoot
+)
+
+func (t *term) holds(w *walker, current document.Node) bool {
+	return t.contains(w, current, func(document.Node) bool { return true })
+}
+
+// contains reports whether one of the term's values passes a test. As in Redis, $ in a filter within the term is the term's origin.
+func (t *term) contains(w *walker, current document.Node, test func(document.Node) bool) bool {
+	w.meter.Spend(workTerm)
+	switch t.origin {
+	case fromConstant:
+		return test(t.constant)
+	case fromRoot:
+		current = w.root
+	}
+	inner := walker{root: current, meter: w.meter, visit: func(_ document.Location, n document.Node) bool { return !test(n) }}
+	return !inner.walk(current, t.segments)
+}
+
+// An operator is that of a comparison, as it is written.
+type operator string
+
+// A comparison holds if it does for some value of each term. But != holds if == does not, and so also if a term has no value.
+type comparison struct {
+	left, right *term
+	operator    operator
+	pattern     *pattern // for =~ with a constant
+}
+
+func (c *comparison) holds(w *walker, current document.Node) bool {
+	found := c.left.contains(w, current, func(a document.Node) bool {
+		return c.right.contains(w, current, func(b document.Node) bool { return c.relates(a, b, w.meter) })
+	})
+	return found != (c.operator == "!=")
+}
+
+func (c *comparison) relates(a, b document.Node, m module.Meter) bool {
+	switch c.operator {
+	case "==", "!=":
+		return document.Equal(a, b, m)
+	case "=~":
+		if a.Kind() != document.String || b.Kind() != document.String {
+			return false
+		}
+		p := c.pattern
+		if c.right.origin != fromConstant {
+			p, _ = compile(b.Text(), m) // what a document contains cannot make a path invalid
+		}
+		return p != nil && p.matches(a.Text(), m)
+	}
+	switch order, ok := document.Compare(a, b, m); {
+	case !ok:
+		return false
+	case order < 0:
+		return c.operator == "<" || c.operator == "<="
+	case order > 0:
+		return c.operator == ">" || c.operator == ">="
+	}
+	return c.operator == "<=" || c.operator == ">="
+}

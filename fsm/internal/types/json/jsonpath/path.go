@@ -1,0 +1,123 @@
+// Package jsonpath selects values in a document, with the paths of Redis 8.6.
+//
+// A JSONPath begins with $. Any other path is a legacy path, which is read as if it followed "$." or, if it begins with a dot, "$". Both
+// select the same values, but commands answer differently. Spaces may stand between any two tokens.
+//
+//	path       = "$" segments
+//	segments   = [ name | "*" ] { "." ( name | "*" ) | ".." ( name | "*" | bracket ) | [ "." ] bracket }
+//	bracket    = "[" ( "*" | string { "," string } | integer { "," integer } | slice | "?" filter ) "]"
+//	slice      = [ integer ] ":" [ integer ] [ ":" [ positive ] ]
+//	filter     = all { "||" all }
+//	all        = condition { "&&" condition }
+//	condition  = "(" filter ")" | term [ ( "==" | "!=" | "<" | "<=" | ">" | ">=" | "=~" ) term ]
+//	term       = ( "@" | "$" ) segments | number | string | "true" | "false" | "null"
+//
+// Parse compiles any path. Most paths only name members and elements; Simple reads those without allocating.
+package jsonpath
+
+import (
+	"bytes"
+	"unicode/utf8"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+)
+
+// Work, in the units of package call.
+const (
+	workByte  = 8 // compiling a byte of a path
+	workVisit = 3 // passing a value to the next segment, or to a condition
+)
+
+// A Path is a compiled path. It is immutable, so goroutines may share it.
+type Path struct{ segments []segment }
+
+// A segment selects children of the values that the segments before it have selected.
+type segment struct {
+	selector  selector
+	recursive bool // and children of their descendants
+}
+
+// IsLegacy reports whether a path is a legacy path.
+func IsLegacy(text []byte) bool {
+	return len(text) == 0 || text[0] != '$' || len(text) > 1 && text[1] != '.' && text[1] != '['
+}
+
+// IsRoot reports whether a path is "$" or ".".
+func IsRoot(text []byte) bool { return string(text) == "$" || string(text) == "." }
+
+// Parse compiles a path. It does not keep text. The text of an error is a reply.
+func Parse(text []byte, m module.Meter) (*Path, error) {
+	m.Spend(workByte * int64(len(text)))
+	if !utf8.Valid(text) {
+		return nil, document.ErrNotUTF8
+	}
+	var prefix string
+	switch {
+	case IsRoot(text):
+		return &Path{}, nil
+	case bytes.HasPrefix(text, []byte(".")):
+		prefix = "$"
+	case IsLegacy(text):
+		prefix = "$."
+	}
+	p := parser{scanner: scanner{text: append([]byte(prefix), text...), at: 1}, meter: m}
+	path := &Path{p.segments()}
+	if p.skipSpace(); p.at < len(p.text) {
+		p.expected(wantSegment)
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return path, nil
+}
+
+// Simple appends the steps of a path such as $.a["b"][0] to dst. They refer to text. If ok is false, the path needs Parse, or has more steps
+// than dst has room for.
+func Simple(dst document.Location, text []byte) (_ document.Location, ok bool) {
+	const longest = 256 // so that there is no work to count
+	s := scanner{text: text}
+	switch {
+	case len(text) == 0 || len(text) > longest:
+		return nil, false
+	case !IsLegacy(text) || IsRoot(text):
+		s.at++
+	case isNameByte(text[0]):
+		dst = append(dst, document.Step{Name: s.name()})
+	}
+	for s.at < len(text) {
+		step, ok := s.simpleStep()
+		if !ok || len(dst) == cap(dst) {
+			return nil, false
+		}
+		dst = append(dst, step)
+	}
+	return dst, true
+}
+
+// Location returns the location that the path names, if each of its segments names one member or element.
+func (p *Path) Location() (at document.Location, ok bool) {
+	for _, s := range p.segments {
+		steps, _ := s.selector.(union)
+		if s.recursive || len(steps) != 1 {
+			return nil, false
+		}
+		at = append(at, steps[0])
+	}
+	return at, true
+}
+
+// Select calls visit for each value that the path selects. A value may be selected several times.
+func (p *Path) Select(root document.Node, m module.Meter, visit func(document.Node)) {
+	p.Locate(root, m, func(_ document.Location, n document.Node) bool {
+		visit(n)
+		return true
+	})
+}
+
+// Locate is Select with the location of each value, and ends when visit returns false. A location has no negative index. It is valid until
+// visit returns.
+func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) {
+	w := walker{root: root, meter: m, visit: visit}
+	w.walk(root, p.segments)
+}

@@ -1,0 +1,90 @@
+package jsonpath
+
+import (
+	"bytes"
+	"regexp"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+const (
+	maxPatternSize = 100_000 // instructions; far below the limits of package regexp
+	maxRepeats     = 1000    // of a part of an expression, in package regexp
+	workCompiling  = 50      // for each instruction
+)
+
+// A pattern is a regular expression. A match takes at most one step for each instruction and byte.
+//
+// Nodes may be built with different versions of Go. So the number of instructions is estimated from the text, and expressions whose meaning
+// depends on the version of Unicode are refused.
+type pattern struct {
+	expression *regexp.Regexp
+	size       int64
+}
+
+// compile returns nil for an invalid expression, which in Redis matches nothing. For one that is not supported it also says why.
+func compile(text []byte, m module.Meter) (_ *pattern, unsupported string) {
+	m.Spend(int64(len(text)))
+	size := patternSize(text)
+	if size > maxPatternSize {
+		return nil, errPatternSize
+	}
+	if unsupported = unsupportedIn(text); unsupported != "" {
+		return nil, unsupported
+	}
+	m.Spend(workCompiling * size)
+	expression, err := regexp.Compile(string(text))
+	if err != nil {
+		return nil, ""
+	}
+	return &pattern{expression, size}, ""
+}
+
+func (p *pattern) matches(text []byte, m module.Meter) bool {
+	m.Spend(p.size * int64(1+len(text)/2))
+	return p.expression.Match(text)
+}
+
+// patternSize estimates the instructions of an expression from above. It takes a repeated group to be all that precedes the count.
+func patternSize(text []byte) int64 {
+	size := int64(2)
+	for i, c := range text {
+		if size++; c != '{' || i == 0 {
+			continue
+		}
+		s := scanner{text: text, at: i + 1}
+		least, _ := s.integer()
+		s.accept(",")
+		most, _ := s.integer()
+		if count := int64(min(max(1, least, most), maxRepeats)); text[i-1] == ')' {
+			size = min(size*count, int64(i)*maxRepeats)
+		} else {
+			size += count
+		}
+	}
+	return size
+}
+
+func unsupportedIn(text []byte) string {
+	const beyondLatin = 0xc6 // the first byte of U+0180. Unicode still adds cases to letters from there on
+	folds, wide := false, false
+	for i := 0; i < len(text); i++ {
+		rest := text[i+1:]
+		switch {
+		case text[i] == '\\' && len(rest) > 0:
+			if rest[0] == 'p' || rest[0] == 'P' || rest[0] == 'Q' {
+				return errPatternEscape
+			}
+			wide = wide || isDigit(rest[0]) || bytes.HasPrefix(rest, []byte("x{"))
+			i++
+		case text[i] == '(' && bytes.HasPrefix(rest, []byte("?")):
+			folds = folds || bytes.HasPrefix(bytes.TrimLeft(rest, "?msU"), []byte("i"))
+		case text[i] >= beyondLatin:
+			wide = true
+		}
+	}
+	if folds && wide {
+		return errPatternFolding
+	}
+	return ""
+}
