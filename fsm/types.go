@@ -4,12 +4,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/bloom"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
 // dataTypes lists the types that Redis has as modules. A new type needs a line here, and nothing else outside of its package.
 func dataTypes() []datatype.Type {
-	return []datatype.Type{}
+	return []datatype.Type{
+		bloom.Type(),
+	}
 }
 
 func typeCommands() (specs []*command.Spec) {

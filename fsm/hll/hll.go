@@ -26,6 +26,8 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/murmur"
 )
 
 // ErrCorrupt means that the runs of a sparse sketch do not add up to the number of registers.
@@ -90,7 +92,7 @@ func InvalidateCount(b []byte) { b[headerSize-1] |= 0x80 }
 // Add adds an element and reports whether a register has changed. It may modify the sketch in place. The result is
 // dense if a sparse one would be longer than most bytes.
 func Add(b, element []byte, most int) (sketch []byte, changed bool, err error) {
-	hash := murmur(element)
+	hash := murmur.Sum64(element, seed)
 	return RaiseRegister(b, int(hash%Registers), byte(bits.TrailingZeros64(hash>>indexBits|1<<hashBits)+1), most)
 }
 
@@ -285,21 +287,3 @@ func (u *Union) Merge(b []byte) error {
 
 // seed is the seed of the hash, as in Redis.
 const seed = 0xadc83b19
-
-// murmur is the hash MurmurHash64A, which is in the public domain.
-func murmur(b []byte) uint64 {
-	const m, r = 0xc6a4a7935bd1e995, 47
-	h := seed ^ uint64(len(b))*m
-	for ; len(b) >= 8; b = b[8:] {
-		k := binary.LittleEndian.Uint64(b) * m
-		k ^= k >> r
-		h = (h ^ k*m) * m
-	}
-	if len(b) > 0 {
-		var last [8]byte
-		copy(last[:], b)
-		h = (h ^ binary.LittleEndian.Uint64(last[:])) * m
-	}
-	h = (h ^ h>>r) * m
-	return h ^ h>>r
-}

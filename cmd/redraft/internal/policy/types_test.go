@@ -13,7 +13,7 @@ func typeImports() map[string][]string {
 		"fsm/internal/module":   {"fsm/value", "snapshot"},
 		"fsm/internal/datatype": commands(),
 
-		"fsm/internal/types/bloom": commands(),
+		"fsm/internal/types/bloom": commands("fsm/internal/murmur"),
 
 		json:               commands(json + "/*"),
 		json + "/document": values(),

@@ -1,0 +1,71 @@
+package bloom
+
+import "encoding/binary"
+
+// BF.SCANDUMP returns a filter as a header, and then its bitmaps in chunks. No chunk spans two bitmaps. An iterator is a position in the
+// concatenated bitmaps, counted from 1. Each chunk comes with the iterator of its end.
+const (
+	firstIterator = 1 // comes with the header
+	maxChunk      = 16 << 20
+)
+
+// A header is a filterHeader, and a layerHeader for each layer. They are little-endian, without padding.
+type filterHeader struct {
+	Items                      int64
+	Layers, Options, Expansion uint32
+}
+
+type layerHeader struct {
+	Bytes, Bits, Items     uint64
+	ErrorRate, BitsPerItem float64
+	Hashes                 uint32
+	Capacity               uint64
+	Power                  uint8
+}
+
+// header returns all of the filter but the contents of its bitmaps.
+func (f *filter) header() []byte {
+	// Append fails only for types without a fixed size.
+	b, _ := binary.Append(nil, binary.LittleEndian,
+		filterHeader{sum(f.layers).items, uint32(len(f.layers)), uint32(f.options), uint32(f.expansion)})
+	for _, l := range f.layers {
+		b, _ = binary.Append(b, binary.LittleEndian,
+			layerHeader{l.bitmap.size, l.bits, l.items, l.errorRate, l.bitsPerItem, uint32(l.hashes), l.capacity, uint8(l.power)})
+	}
+	return b
+}
+
+// parseHeader returns the filter that a header describes. Its bitmaps are zero, and take no memory yet.
+func parseHeader(b []byte) (f *filter, ok bool) {
+	var head filterHeader
+	n, err := binary.Decode(b, binary.LittleEndian, &head)
+	if err != nil || head.Layers > maxLayers {
+		return nil, false
+	}
+	f, b = &filter{options: options(head.Options), expansion: uint64(head.Expansion)}, b[n:]
+	for range head.Layers {
+		var h layerHeader
+		if n, err = binary.Decode(b, binary.LittleEndian, &h); err != nil {
+			return nil, false
+		}
+		f.layers = append(f.layers, layer{capacity: h.Capacity, items: h.Items, errorRate: h.ErrorRate, bitsPerItem: h.BitsPerItem,
+			hashes: uint64(h.Hashes), bits: h.Bits, power: uint64(h.Power), bitmap: bitmap{size: h.Bytes}})
+		b = b[n:]
+	}
+	return f, len(b) == 0 && f.valid() && sum(f.layers).items == head.Items
+}
+
+// seek returns the bitmap and the offset that an iterator points to, or nil.
+func (f *filter) seek(iterator int64) (b *bitmap, offset uint64) {
+	if iterator < firstIterator {
+		return nil, 0
+	}
+	offset = uint64(iterator - firstIterator)
+	for i := range f.layers {
+		if b = &f.layers[i].bitmap; offset < b.size {
+			return b, offset
+		}
+		offset -= b.size
+	}
+	return nil, 0
+}

@@ -1,0 +1,115 @@
+package bloom
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+)
+
+func reserveCommand(ctx *call.Context) {
+	s, problem := parseReserve(ctx)
+	if problem != "" {
+		ctx.Out.Error(problem)
+		return
+	}
+	_, found, ok := datatype.Read[*filter](ctx, ctx.Args[1])
+	if !ok {
+		return
+	}
+	if found {
+		ctx.Out.Error(errExists)
+	} else if f, ok := newFilter(s); !ok {
+		ctx.Out.Error(errCreate)
+	} else {
+		create(ctx, f)
+	}
+}
+
+// create stores a new filter at the command's key, and answers OK.
+func create(ctx *call.Context, f *filter) {
+	spendLayers(ctx, f.layers)
+	datatype.Put(ctx, ctx.Args[1], f)
+	ctx.Touched(ctx.Args[1])
+	ctx.Out.Status("OK")
+}
+
+// spendLayers counts the work and the memory of new layers. That includes their pages, which later commands allocate.
+func spendLayers(ctx *call.Context, layers []layer) {
+	ctx.Spend(call.WorkStore * int64(len(layers)))
+	ctx.SpendGrowth(0, int(sum(layers).bytes))
+}
+
+func addCommand(ctx *call.Context) {
+	insertion{settings: defaultSettings(), items: ctx.Args[2:], single: true}.run(ctx)
+}
+
+func maddCommand(ctx *call.Context) {
+	insertion{settings: defaultSettings(), items: ctx.Args[2:]}.run(ctx)
+}
+
+func insertCommand(ctx *call.Context) {
+	if in, problem := parseInsert(ctx); problem != "" {
+		ctx.Out.Error(problem)
+	} else {
+		in.run(ctx)
+	}
+}
+
+// An insertion is a command that adds items.
+type insertion struct {
+	settings // for the case that the key does not exist
+	items    [][]byte
+	noCreate bool
+	single   bool // the reply is not an array
+}
+
+func (in insertion) run(ctx *call.Context) {
+	key := ctx.Args[1]
+	f, found, ok := datatype.Write[*filter](ctx, key)
+	switch {
+	case !ok:
+		return
+	case !found && in.noCreate:
+		ctx.Out.Error(errNotFound)
+		return
+	case !found:
+		if f, ok = newFilter(in.settings); !ok {
+			ctx.Out.Error(errCreate)
+			return
+		}
+		spendLayers(ctx, f.layers)
+	}
+
+	// A command that is stopped must have no effect. So all layers that it may need are counted before the first item is added.
+	spendLookups(ctx, f.layers, in.items)
+	planned := f.plan(in.items)
+	spendLookups(ctx, planned, in.items)
+	spendLayers(ctx, planned)
+
+	if !found {
+		datatype.Put(ctx, key, f)
+	}
+	var few [32]outcome
+	outcomes := f.add(few[:0], ctx.DB.Memory(), in.items, planned)
+	if slices.Contains(outcomes, added) {
+		ctx.Touched(key)
+	}
+	in.answer(ctx, outcomes)
+}
+
+func (in insertion) answer(ctx *call.Context, outcomes []outcome) {
+	if !in.single {
+		ctx.Out.Array(len(outcomes))
+	}
+	for _, o := range outcomes {
+		switch {
+		case o == full && !ctx.State.Foreign: // Redis replicates the command in spite of this error, which must not stop a migration
+			ctx.Out.Error(errFull)
+		case o == tooLarge:
+			ctx.Out.Error(errTooLarge)
+		default:
+			ctx.Out.Bool(o == added)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package bloom
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+func scandumpCommand(ctx *call.Context) {
+	f, ok := lookupExisting(ctx)
+	if !ok {
+		return
+	}
+	iterator, ok := number.ParseInt(ctx.Args[2])
+	if !ok {
+		ctx.Out.Error(errDumpIterator)
+		return
+	}
+	var next int64 // 0 at the end
+	var chunk []byte
+	if iterator == 0 {
+		ctx.Spend(call.WorkCopy * int64(f.Len()))
+		next, chunk = firstIterator, f.header()
+	} else if b, offset := f.seek(iterator); b != nil {
+		size := min(maxChunk, b.size-offset)
+		ctx.SpendGrowth(0, int(size))
+		next, chunk = iterator+int64(size), make([]byte, 0, size)
+		for piece := range b.pieces(offset, offset+size) {
+			chunk = append(chunk, piece...)
+		}
+	}
+	ctx.Out.Array(2)
+	ctx.Out.Int(next)
+	ctx.Out.Bulk(chunk)
+}
+
+func loadchunkCommand(ctx *call.Context) {
+	iterator, ok := number.ParseInt(ctx.Args[2])
+	if !ok {
+		ctx.Out.Error(errLoadIterator)
+		return
+	}
+	switch f, found, ok := datatype.Write[*filter](ctx, ctx.Args[1]); {
+	case !ok:
+	case found:
+		loadChunk(ctx, f, iterator, ctx.Args[3])
+	case iterator == firstIterator:
+		loadHeader(ctx, ctx.Args[3])
+	default:
+		ctx.Out.Error(errNotFound)
+	}
+}
+
+func loadHeader(ctx *call.Context, header []byte) {
+	ctx.Spend(int64(len(header) / call.DigitsPerUnit))
+	if f, ok := parseHeader(header); ok {
+		create(ctx, f)
+	} else {
+		ctx.Out.Error(errBadChunk)
+	}
+}
+
+// loadChunk writes a chunk that ends at an iterator.
+func loadChunk(ctx *call.Context, f *filter, end int64, chunk []byte) {
+	if end < max(firstIterator, int64(len(chunk))) {
+		ctx.Out.Error(errBadChunk)
+		return
+	}
+	ctx.Spend(int64(f.Len()))
+	switch b, offset := f.seek(end - int64(len(chunk))); {
+	case b == nil:
+		ctx.Out.Error(errChunkOffset)
+	case uint64(len(chunk)) > b.size-offset:
+		ctx.Out.Error(errChunkSize)
+	default:
+		b.write(ctx.DB.Memory(), offset, chunk)
+		ctx.Touched(ctx.Args[1])
+		ctx.Out.Status("OK")
+	}
+}

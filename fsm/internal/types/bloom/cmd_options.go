@@ -1,0 +1,120 @@
+package bloom
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// Redis reads the options of these commands loosely, and replicates them as they were written. So they are read in the same way here:
+// otherwise a migration or a replica would get another filter.
+
+const (
+	maxCapacity  = 1 << 30
+	maxExpansion = 1 << 15
+	maxErrorRate = 0.25 // a higher one is lowered to this
+)
+
+func defaultSettings() settings { return settings{capacity: 100, errorRate: 0.01, expansion: 2} }
+
+// The following setters return the error of BF.RESERVE, or an empty string.
+
+func (s *settings) setErrorRate(arg []byte) (problem string) {
+	rate, ok := number.ParseFloat(arg)
+	if !ok {
+		return errRate
+	}
+	if rate <= 0 || rate >= 1 {
+		return errRateRange
+	}
+	s.errorRate = min(rate, maxErrorRate)
+	return ""
+}
+
+func (s *settings) setCapacity(arg []byte) (problem string) {
+	var ok bool
+	if s.capacity, ok = number.ParseInt(arg); !ok {
+		return errCapacity
+	}
+	if s.capacity < 1 || s.capacity > maxCapacity {
+		return errCapacityRange
+	}
+	return ""
+}
+
+func (s *settings) setExpansion(arg []byte) (problem string) {
+	var ok bool
+	if s.expansion, ok = number.ParseInt(arg); !ok {
+		return errExpansion
+	}
+	if s.expansion < 0 || s.expansion > maxExpansion {
+		return errExpansionRange
+	}
+	return ""
+}
+
+// parseReserve reads the arguments of BF.RESERVE. An option counts at any position, and other words are ignored.
+func parseReserve(ctx *call.Context) (s settings, problem string) {
+	s, args := defaultSettings(), ctx.Args
+	if len(args) > 7 {
+		return s, call.ErrArity(ctx.Name())
+	}
+	ctx.Spend(int64(len(args[2]) / call.DigitsPerUnit))
+	if problem = cmp.Or(s.setErrorRate(args[2]), s.setCapacity(args[3])); problem != "" {
+		return s, problem
+	}
+	find := func(word string) int {
+		return slices.IndexFunc(args, func(arg []byte) bool { return command.IsWord(arg, word) })
+	}
+	s.nonScaling = find("NONSCALING") >= 0
+	at := find("EXPANSION")
+	if at < 0 {
+		return s, ""
+	}
+	if at == len(args)-1 {
+		return s, errNoExpansion
+	}
+	if problem = s.setExpansion(args[at+1]); problem != errExpansion && s.nonScaling && s.expansion != 0 {
+		return s, errCannotExpand
+	}
+	return s, problem
+}
+
+// parseInsert reads the arguments of BF.INSERT. An option is recognized by its first letters.
+func parseInsert(ctx *call.Context) (in insertion, problem string) {
+	in.settings = defaultSettings()
+	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
+		var set func([]byte) string
+		switch word := args[0]; {
+		case hasLetter(word, 0, 'i') && len(args) > 1: // ITEMS
+			in.items = args[1:]
+			return in, ""
+		case hasLetter(word, 0, 'i'):
+		case hasLetter(word, 0, 'n') && hasLetter(word, 2, 'c'):
+			in.noCreate = true
+		case hasLetter(word, 0, 'n'):
+			in.nonScaling = true
+		case hasLetter(word, 0, 'c'):
+			set, problem = in.setCapacity, errInsertCapacity
+		case hasLetter(word, 0, 'e') && hasLetter(word, 1, 'r'):
+			set, problem = in.setErrorRate, errInsertRate
+		case hasLetter(word, 0, 'e'):
+			set, problem = in.setExpansion, errInsertExpansion
+		default:
+			return in, errInsertOption
+		}
+		if set != nil && len(args) > 1 {
+			args = args[1:]
+			if ctx.Spend(int64(len(args[0]) / call.DigitsPerUnit)); set(args[0]) != "" {
+				return in, problem
+			}
+		}
+	}
+	return in, call.ErrArity(ctx.Name())
+}
+
+// hasLetter reports whether a word has a letter at a position, in either case.
+func hasLetter(word []byte, at int, lower byte) bool { return at < len(word) && word[at]|0x20 == lower }
