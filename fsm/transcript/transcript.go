@@ -38,7 +38,7 @@ func Parse(in io.Reader) ([]Step, error) {
 	for n := 1; sc.Scan(); n++ {
 		line := sc.Text()
 		switch {
-		case line == "" || strings.HasPrefix(line, "#"):
+		case line == "" || strings.HasPrefix(line, "#") && line != "#t" && line != "#f": // these two are booleans
 			steps = append(steps, Step{Line: n, Text: line})
 		case strings.HasPrefix(line, "> "):
 			args, err := split(line[2:])

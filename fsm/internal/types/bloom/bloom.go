@@ -69,6 +69,8 @@ func readCommands() []*command.Spec {
 			Summary: "Count the items that were added to a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(cardCommand)},
 		{Name: "bf.info", Usage: "key [single_value=<CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION>]", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Describe a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(infoCommand)},
+		{Name: "bf.debug", Usage: "key", Since: "8.0.0", Complexity: "O(N) for N layers",
+			Summary: "Describe the layers of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(debugCommand)},
 		{Name: "bf.scandump", Usage: "key iterator:integer", Since: "8.0.0", Complexity: oneChunk,
 			Summary: "Return the next chunk of a Bloom filter", Flags: flags, Keys: keys, Handler: call.Handler(scandumpCommand)},
 	}

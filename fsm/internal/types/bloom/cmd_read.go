@@ -1,6 +1,7 @@
 package bloom
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -112,5 +113,23 @@ func (field infoField) answer(ctx *call.Context) {
 		ctx.Out.Null()
 	} else {
 		ctx.Out.Int(field.value)
+	}
+}
+
+func debugCommand(ctx *call.Context) {
+	f, ok := lookupExisting(ctx)
+	if !ok {
+		return
+	}
+	ctx.Spend(call.WorkStore * int64(f.Len()))
+	width := 32
+	if f.options&hash64 != 0 {
+		width = 64
+	}
+	ctx.Out.Array(1 + f.Len())
+	ctx.Out.Text(fmt.Sprint("size:", sum(f.layers).items))
+	for _, l := range f.layers {
+		ctx.Out.Text(fmt.Sprintf("bytes:%d bits:%d hashes:%d hashwidth:%d capacity:%d size:%d ratio:%.6g",
+			l.bitmap.size, l.bits, l.hashes, width, l.capacity, l.items, l.errorRate))
 	}
 }
