@@ -50,6 +50,7 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	defer a.c.ShowLoad(l.meter)()
 	defer l.meter.Log(a.c.Log, "migration: loading the snapshot")()
 	l.rd = snapshot.NewReader(l.meter.Reader(l.from), snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
+	l.rd.AcceptModules(a.c.Machine.ForeignReadOptions().Modules.Accepts)
 	l.rd.SkipModuleData(l.reportModuleData)
 	if a.settings.SkipUnsupported {
 		l.rd.SkipUnsupported(l.reportSkipped)

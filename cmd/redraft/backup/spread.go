@@ -60,6 +60,7 @@ func readHead(r io.Reader) (p *part, err error) {
 	p = &part{owned: slots.All()}
 	p.source.Reader = r
 	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
+	p.in.AcceptModules(func(snapshot.ModuleID) bool { return true }) // their values are only copied
 	for {
 		if p.next, err = p.in.Next(); err != nil || p.next.Op != snapshot.OpAux {
 			return p, err
@@ -83,8 +84,8 @@ func readHead(r io.Reader) (p *part, err error) {
 // keepsField reports whether an auxiliary field of group 0 is copied into the backup of a spread cluster.
 func keepsField(name string) bool {
 	own, isOwn := strings.CutPrefix(name, "redraft-")
-	return !isOwn || slices.Contains([]string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source"}, own) ||
-		strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
+	kept := []string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source", "indexes"}
+	return !isOwn || slices.Contains(kept, own) || strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
 }
 
 // IsOfOneGroup reports whether a file has only some slots: it is the snapshot of one group, or an incomplete export. It returns false if

@@ -52,7 +52,7 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 			continue
 		case k.kind.err != nil:
 			return nil, k.kind.err
-		case known:
+		case known && t.length != "":
 			lengths, measured = append(lengths, command{t.length, name.text}), append(measured, len(keys))
 		}
 		keys = append(keys, k)

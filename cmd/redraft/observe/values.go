@@ -9,7 +9,7 @@ import (
 
 // A dataType says how to read the keys of one type.
 type dataType struct {
-	length  string // the command that returns the length
+	length  string // the command that returns the length; empty if there is none
 	unit    string // of the length
 	columns []Column
 	read    reader
@@ -27,6 +27,9 @@ func dataTypes() map[string]dataType {
 		"set":    {"SCARD", "members", []Column{{"Member", Data}}, byScan(1, "SSCAN")},
 		"hash":   {"HLEN", "fields", []Column{{"Field", Data}, {"Value", Data}}, byScan(2, "HSCAN")},
 		"stream": {"XLEN", "entries", []Column{{"ID", Word}, {"Fields and values", Data}}, readStream},
+
+		"ReJSON-RL": {columns: []Column{{"Document", Data}}, read: readDocument},
+		"MBbloom--": {"BF.CARD", "items", []Column{{"Property", Label}, {"Value", Figure}}, readFilter},
 	}
 }
 
@@ -50,6 +53,9 @@ func readKey(c *Conn, q Query) (Table, error) {
 	}
 	length, memory, ttl := k.figures()
 	t.Columns, t.Note = kind.columns, fmt.Sprintf("Type: %s. Length in %s: %s. Memory: %s.", k.kind.text, kind.unit, length, memory)
+	if kind.length == "" {
+		t.Note = fmt.Sprintf("Type: %s. Memory: %s.", k.kind.text, memory)
+	}
 	if ttl != unknown {
 		t.Note += " It expires in " + ttl + "."
 	}
@@ -86,6 +92,28 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 		}
 	}
 	return []Row{row}, indexCursor(from+stringBytes, length), nil
+}
+
+// readDocument returns a JSON document. It does not ask for a large one, because the node would have to print all of it.
+func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
+	if memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key); memory.number() > 4*jsonBytes { // after an error, the reply is cut instead
+		return []Row{{Cells: []Cell{{"The document is too large to be shown. JSON.GET reads a part of it.", Faint}}}}, "", nil
+	}
+	text, err := c.do(jsonBytes, "JSON.GET", key)
+	if err != nil {
+		return nil, "", err
+	}
+	beginning := value{text: text.text[:min(len(text.text), stringBytes)], size: text.size}
+	return []Row{{Cells: []Cell{plain(beginning.shown())}, JSON: formatJSON(text)}}, "", nil
+}
+
+// readFilter returns the properties of a Bloom filter. It does not store its items.
+func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err error) {
+	info, err := c.do(itemBytes, "BF.INFO", key)
+	for i := 0; i < len(info.list); i += 2 {
+		rows = append(rows, Row{Cells: []Cell{plain(info.at(i).shown()), plain(cmp.Or(info.at(i+1).shown(), unknown))}})
+	}
+	return rows, "", err
 }
 
 // rowsOf returns a row for each width values. The first of them names the element.

@@ -7,10 +7,12 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
 )
 
 // Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also
-// finds a payload that RESTORE has understood wrongly.
+// finds a payload that RESTORE has understood wrongly. The values of modules are the exception.
 
 // pageElements is the number of elements that one command reads, so that no server is blocked for long.
 const pageElements = 512
@@ -43,6 +45,9 @@ func contentReader(typ string) func(r *reader) content {
 		return readHash
 	case "stream":
 		return readStream
+	}
+	if rdbkeys.HasModuleType(typ) {
+		return readModule
 	}
 	return nil
 }
@@ -91,6 +96,12 @@ func readString(r *reader) content {
 		return content{read: true, value: digestOf(text[:8], text[16:])}
 	}
 	return content{read: true, value: digestOf(text)}
+}
+
+// readModule reads a value of any module type. Servers compress payloads and print numbers differently, so it is encoded again.
+func readModule(r *reader) content {
+	payload := r.ask("DUMP", r.key)
+	return content{read: payload != nil, value: digestOf(string(rdbkeys.Canonical([]byte(asText(payload)))))}
 }
 
 func readList(r *reader) content {

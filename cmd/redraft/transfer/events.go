@@ -82,6 +82,7 @@ type watcher struct {
 	original, own string // the value of eventsParameter before and after that; own is empty if it is unknown
 	trusted       bool   // the parameter cannot be read, and the user says that events are on
 	fingerprint   string // the result of readFingerprint at the last call of missed
+	filterWrites  string // the result of readFilterWrites at the start
 
 	subscription *redis.PubSub
 	heard        atomic.Bool   // an event has arrived
@@ -122,6 +123,9 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 		}
 	}
 	if w.fingerprint, err = w.readFingerprint(ctx); err != nil {
+		return err
+	}
+	if w.filterWrites, err = w.readFilterWrites(ctx); err != nil {
 		return err
 	}
 	return w.subscribe(ctx)

@@ -249,11 +249,14 @@ func (im *importer) checkWatchers(ctx context.Context) error {
 	return nil
 }
 
-// lastPass is catchUp, and also copies what changes without events: the consumer groups of streams, and libraries.
+// lastPass is catchUp, and also copies what changes without events: the consumer groups of streams, Bloom filters, libraries and indexes.
 func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 	began := time.Now()
 	im.progress.say("last pass")
 	for m, w := range im.watchers {
+		if w.addFilters(ctx) != nil { // SCAN has the option TYPE only since version 6.0
+			im.mustCompare = true
+		}
 		for db, keys := range w.streams.take() {
 			for key := range keys {
 				w.changed.add(db, key)

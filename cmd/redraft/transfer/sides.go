@@ -321,10 +321,10 @@ func commandPerKey(keys []string, words ...any) []command {
 	return commands
 }
 
-// scan calls page for each page of SCAN. A key may come more than once.
-func scan(ctx context.Context, d database, page func(keys []string) error) error {
+// scan calls page for each page of SCAN. A key may come more than once. options are further arguments of SCAN.
+func scan(ctx context.Context, d database, page func(keys []string) error, options ...any) error {
 	for cursor := "0"; ; {
-		reply, err := d.do(ctx, "SCAN", cursor, "COUNT", pageKeys)
+		reply, err := d.do(ctx, append(command{"SCAN", cursor, "COUNT", pageKeys}, options...)...)
 		if err != nil {
 			return err
 		}

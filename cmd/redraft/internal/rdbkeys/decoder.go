@@ -47,6 +47,7 @@ func newDecoder(r io.Reader, v Visitor) *decoder {
 	d := &decoder{in: snapshot.NewReader(r, snapshot.Limits{String: math.MaxInt}), visitor: v, owned: slots.All(),
 		limits: fsm.New().ForeignReadOptions().Limits, key: Key{scratch: keyspace.New(rand.Uint64())}}
 	d.limits.Set.Listpack = true // keeps the order of small sets
+	d.in.AcceptModules(fsm.ModuleCodecs(fsm.NewestLevel).Accepts)
 	d.in.SkipModuleData(v.ModuleData)
 	d.in.SkipUnsupported(func(e *snapshot.UnsupportedError) {
 		if e.IsKey {
@@ -136,7 +137,8 @@ func (d *decoder) readKey(e snapshot.Entry) error {
 	// Values keep the encoding that they have in the file, so that the limits of the server decide. But only the rules for foreign values
 	// keep all of a stream, and the order of a set in a listpack.
 	foreign := e.Type.Kind() == snapshot.KindStream || e.Type == snapshot.TypeSetListpack
-	err := d.key.scratch.ReadKey(d.in, e, keyspace.ReadOptions{Limits: d.limits, Foreign: foreign, StreamExtras: true})
+	err := d.key.scratch.ReadKey(d.in, e, keyspace.ReadOptions{Limits: d.limits, Foreign: foreign, StreamExtras: true,
+		Modules: fsm.ModuleCodecs(fsm.NewestLevel)})
 	if d.waiting = err == nil; errors.Is(err, keyspace.ErrEmpty) {
 		return nil // some releases of Redis have left such keys behind, and Redis leaves them out too
 	}

@@ -1,0 +1,42 @@
+package rdbkeys
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// HasModuleType reports whether a reply to TYPE names a module's type that redraft has.
+func HasModuleType(name string) bool {
+	return fsm.ModuleCodecs(fsm.NewestLevel).Accepts(snapshot.ModuleID{Name: name})
+}
+
+// Canonical returns the payload of a module's value as redraft writes it, so that equal values have equal bytes. A payload that it cannot
+// read is returned as it is.
+func Canonical(payload []byte) []byte {
+	in, typ, ok := snapshot.OpenPayloadOptionalSum(payload)
+	if !ok || typ != snapshot.TypeModule2 {
+		return payload
+	}
+	codecs := fsm.ModuleCodecs(fsm.NewestLevel)
+	in.AcceptModules(codecs.Accepts)
+	in.AllowStrings(math.MaxInt)
+	if in.CheckType(typ, nil) != nil {
+		return payload
+	}
+	var canonical []byte
+	err := in.ReadModule(func(r *snapshot.ModuleReader) error {
+		codec, _ := codecs.Find(r.ID())
+		v, err := codec.Load(r, keyspace.New(0).Memory())
+		if err == nil && r.Err() == nil {
+			canonical = snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) { w.ModuleKey(nil, codec.ID(), v.Save) })
+		}
+		return err
+	})
+	if err != nil {
+		return payload
+	}
+	return canonical
+}

@@ -1,0 +1,43 @@
+package transfer
+
+import (
+	"context"
+	"strings"
+)
+
+// No keyspace event tells that a Bloom filter was created or changed. The counters of the commands tell whether any was.
+
+// filterType is the reply to TYPE for a Bloom filter.
+const filterType = "MBbloom--"
+
+// readFilterWrites returns a text that changes with each write to a Bloom filter.
+func (w *watcher) readFilterWrites(ctx context.Context) (writes string, err error) {
+	stats, err := w.master.info(ctx, "commandstats")
+	for _, name := range []string{"bf.reserve", "bf.add", "bf.madd", "bf.insert", "bf.loadchunk"} {
+		writes += " " + stats["cmdstat_"+name] + stats["cmdstat_"+strings.ToUpper(name)] // modules choose the case of their names
+	}
+	return writes, err
+}
+
+// addFilters adds all Bloom filters to w.changed, unless none was written since the start.
+func (w *watcher) addFilters(ctx context.Context) error {
+	if writes, err := w.readFilterWrites(ctx); err != nil || writes == w.filterWrites {
+		return err
+	}
+	counts, err := w.master.keyCounts(ctx)
+	if err != nil {
+		return err
+	}
+	for db := range counts {
+		add := func(keys []string) error {
+			for _, key := range keys {
+				w.changed.add(db, key)
+			}
+			return nil
+		}
+		if err := scan(ctx, w.master.database(db), add, "TYPE", filterType); err != nil {
+			return err
+		}
+	}
+	return nil
+}
