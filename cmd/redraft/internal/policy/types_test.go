@@ -23,7 +23,11 @@ func typeImports() map[string][]string {
 		search + "/vector":        values(search+"/paged", search+"/vector/kernel"),
 		search + "/vector/kernel": nil,
 
-		search + "/index": commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
+		search + "/text":    values(),
+		search + "/posting": values(),
+		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", json+"/jsonpath"),
+		search + "/query":   values(search+"/text", search+"/vector", search+"/schema", "fsm/geo"),
+		search + "/index":   commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
 		search + "/expr":    values("fsm/geo"),
 		search + "/request": commands(search+"/*", json+"/*"),

@@ -1,0 +1,105 @@
+package posting
+
+import (
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+)
+
+// maxFew is the number of documents that a block stores without a bitmap. Most terms and nearly all numbers have no more.
+const maxFew = 6
+
+// A Block has those documents of a term whose numbers agree in the upper 16 bits.
+type Block struct {
+	Term  string
+	many  *bitmap // if there are more than maxFew documents
+	high  uint16
+	count uint16         // elements of few that are in use
+	few   [maxFew]uint16 // the lower 16 bits
+}
+
+type bitmap struct {
+	docs       roaring.Bitmap
+	generation uint64 // of the table when it made the bitmap
+}
+
+func high(doc uint32) uint16 { return uint16(doc >> 16) }
+
+// Len returns the number of documents.
+func (b *Block) Len() int {
+	if b.many != nil {
+		return int(b.many.docs.GetCardinality())
+	}
+	return int(b.count)
+}
+
+// AddTo adds the documents to a set.
+func (b *Block) AddTo(set *roaring.Bitmap, m module.Meter) {
+	const singly = 64 // a union may copy 8 KB of the set, which takes longer than adding this many
+	n := b.Len()
+	m.Spend(int64(2 + 3*min(n, singly) + min(n, 4096)/8))
+	switch {
+	case b.many == nil:
+		b.addFewTo(set)
+	case n <= singly:
+		set.AddMany(b.many.docs.ToArray())
+	default:
+		set.Or(&b.many.docs)
+	}
+}
+
+func (b *Block) addFewTo(set *roaring.Bitmap) {
+	for _, low := range b.few[:b.count] {
+		set.Add(uint32(b.high)<<16 | uint32(low))
+	}
+}
+
+func (b *Block) add(doc uint32, generation uint64) {
+	if b.many == nil && b.count < maxFew {
+		b.few[b.count] = uint16(doc)
+		b.count++
+		return
+	}
+	b.writable(generation).Add(doc)
+}
+
+func (b *Block) remove(doc uint32, generation uint64) {
+	if b.many == nil {
+		b.few[slices.Index(b.few[:b.count], uint16(doc))] = b.few[b.count-1]
+		b.count--
+		return
+	}
+	docs := b.writable(generation)
+	if docs.Remove(doc); b.Len() == maxFew {
+		b.many, b.count = nil, 0
+		for _, left := range docs.ToArray() {
+			b.add(left, generation)
+		}
+	}
+}
+
+// writable gives the block a bitmap that no frozen table shares, and returns it.
+func (b *Block) writable(generation uint64) *roaring.Bitmap {
+	if b.many == nil {
+		b.many = &bitmap{generation: generation}
+		b.addFewTo(&b.many.docs)
+	} else if b.many.generation != generation {
+		b.many = &bitmap{*b.many.docs.Clone(), generation}
+	}
+	return &b.many.docs
+}
+
+// bytes estimates the memory of the block, with the unused room of tree nodes and arrays.
+func (b *Block) bytes() int64 {
+	const inTree, emptyBitmap, fullBitmap = 76, 150, 8192
+	switch n := b.Len(); {
+	case n == 0:
+		return 0
+	case n <= maxFew:
+		return int64(inTree + len(b.Term))
+	default:
+		return int64(inTree + len(b.Term) + emptyBitmap + min(3*n, fullBitmap))
+	}
+}

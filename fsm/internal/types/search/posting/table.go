@@ -1,0 +1,128 @@
+// Package posting has the two directions of an index: a [Table] finds the documents that have a term, and a [List] has the terms of one
+// document.
+//
+// A term is any string: a word, a tag, or a number in a form that sorts as numbers do ([FloatTerm]). Documents are small integers. When
+// a document changes, [Table.Replace] compares its old and new list, and touches only the terms that differ.
+//
+// Counted work and bytes depend only on which documents have which terms, never on the order in which they came.
+package posting
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/tidwall/btree"
+)
+
+// The work, in the units of package call, of
+const (
+	WorkSeek   = 25 // finding a term in a table
+	WorkChange = 60 // adding a document to a term, or removing one
+)
+
+// A Table maps terms to sets of documents. It is a B-tree of blocks, ordered by term and then by document.
+//
+// A frozen copy shares nodes and bitmaps with its original. The original copies each of them before its first change. A block has at
+// most 8 KB, so that costs the same however many documents have the term.
+type Table struct {
+	blocks     *btree.BTreeG[Block]
+	generation uint64 // bitmaps of earlier generations may be shared
+	size       Size
+}
+
+// Size says how large a Table is.
+type Size struct {
+	Terms    int64
+	Postings int64 // pairs of a term and a document
+	Bytes    int64 // of memory, estimated
+}
+
+// NewTable returns an empty table.
+func NewTable() *Table {
+	less := func(a, b Block) bool {
+		order := strings.Compare(a.Term, b.Term)
+		return order < 0 || order == 0 && a.high < b.high
+	}
+	return &Table{blocks: btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})}
+}
+
+// Freeze returns a copy that other goroutines may read while t changes. It may run in parallel with reads of t.
+func (t *Table) Freeze() *Table {
+	t.generation++
+	return &Table{blocks: t.blocks.Copy(), generation: t.generation, size: t.size}
+}
+
+// Size returns the size of the table.
+func (t *Table) Size() Size { return t.size }
+
+// Add records that a document has a term. It must not have it yet.
+func (t *Table) Add(term string, doc uint32) {
+	b, found := t.blocks.Get(Block{Term: term, high: high(doc)})
+	if !found {
+		if !t.Has(term) {
+			t.size.Terms++
+		}
+		b = Block{Term: strings.Clone(term), high: high(doc)}
+	}
+	old, bytes := b, b.bytes()
+	if b.add(doc, t.generation); b != old {
+		t.blocks.Set(b)
+	}
+	t.size.Postings++
+	t.size.Bytes += b.bytes() - bytes
+}
+
+// Remove undoes Add.
+func (t *Table) Remove(term string, doc uint32) {
+	b, _ := t.blocks.Get(Block{Term: term, high: high(doc)})
+	old, bytes := b, b.bytes()
+	if b.remove(doc, t.generation); b.Len() == 0 {
+		if t.blocks.Delete(b); !t.Has(term) {
+			t.size.Terms--
+		}
+	} else if b != old {
+		t.blocks.Set(b)
+	}
+	t.size.Postings--
+	t.size.Bytes += b.bytes() - bytes
+}
+
+// Replace changes the terms of a document from one list to another, and returns the work.
+func (t *Table) Replace(doc uint32, from, to List) (work int64) {
+	if from == to {
+		return 0
+	}
+	for i, j := 0, 0; i < from.Len() || j < to.Len(); {
+		switch {
+		case j == to.Len() || i < from.Len() && from.Term(i) < to.Term(j):
+			t.Remove(from.Term(i), doc)
+			i, work = i+1, work+WorkChange
+		case i == from.Len() || from.Term(i) > to.Term(j):
+			t.Add(to.Term(j), doc)
+			j, work = j+1, work+WorkChange
+		default:
+			i, j, work = i+1, j+1, work+2
+		}
+	}
+	return work
+}
+
+// From returns the blocks of all terms that are not lower than first, in order.
+func (t *Table) From(first string) iter.Seq[Block] {
+	return func(yield func(Block) bool) { t.blocks.Ascend(Block{Term: first}, yield) }
+}
+
+// Between returns the blocks of the terms from first to last, both included.
+func (t *Table) Between(first, last string) iter.Seq[Block] {
+	return func(yield func(Block) bool) {
+		t.blocks.Ascend(Block{Term: first}, func(b Block) bool { return b.Term <= last && yield(b) })
+	}
+}
+
+// Has reports whether any document has a term.
+func (t *Table) Has(term string) bool {
+	for range t.Between(term, term) {
+		return true
+	}
+	return false
+}

@@ -1,0 +1,132 @@
+// Package query parses the query language of FT.SEARCH and FT.AGGREGATE:
+//
+//	(@title:(red shoe*) -@brand:{acme} @price:[10 (50])=>[KNN 5 @picture $blob]
+//
+// [Parse] returns a tree of nodes, which package index evaluates. The tree needs nothing else: fields are resolved, parameters are filled
+// in, stop words are gone, terms have the form in which they are indexed, and a word has become the union of itself and its stem.
+//
+// The dialects differ in precedence (parser.go), and dialect 1 lacks parameters, vectors and a few operators.
+package query
+
+import (
+	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+)
+
+// The limits of a query.
+const (
+	MaxDepth     = 128     // of parentheses and operators inside each other
+	MaxTokens    = 1 << 18 // words and operators
+	MaxDistances = 64      // named distances
+)
+
+// Options are the arguments of a command that affect the meaning of its query. The zero value has the defaults.
+type Options struct {
+	Dialect     int               // 0 means 1; higher ones have the syntax of 2
+	Params      map[string][]byte // PARAMS
+	Verbatim    bool              // words do not match by their stems
+	NoStopWords bool              // stop words stay in the query
+	Language    string            // empty for that of the index
+	Slop        *int              // SLOP; nil or negative for no limit
+	InOrder     bool              // INORDER
+	InFields    []string          // the TEXT fields to search; empty for all
+	Filters     [][][]byte        // the three arguments of each FILTER
+	GeoFilters  [][][]byte        // the five arguments of each GEOFILTER
+}
+
+// A Query is a parsed query. It is immutable, and belongs to the definition with which it was parsed.
+type Query struct {
+	Root    *Node       // chooses the documents
+	Nearest *Similarity // the KNN clause, which keeps the nearest of them; nil for none
+
+	def       *schema.Definition
+	language  text.Language
+	distances []string
+}
+
+// Distances returns the names of the distances that the query yields for each hit.
+func (q *Query) Distances() []string { return q.distances }
+
+// KNN returns the K of the KNN clause and the position of its distance in Distances, if there is such a clause.
+func (q *Query) KNN() (k, distance int, ok bool) {
+	if q.Nearest == nil {
+		return 0, 0, false
+	}
+	return q.Nearest.K, q.Nearest.Distance, true
+}
+
+// An Op says which documents a Node matches.
+type Op uint8
+
+// A node matches
+const (
+	Nothing  Op = iota // no document
+	All                // every document
+	And                // those that all Children match, within the Proximity
+	Or                 // those that one of the Children matches
+	Not                // those that the only child does not match
+	Optional           // every document; those that the only child matches score higher
+	Words              // those with one of the Terms or Patterns in one of the TEXT Fields
+	Tags               // the same for a TAG field
+	Numbers            // those with a number in the Range
+	Places             // those with a point in the Circle
+	Vectors            // those with a vector within the radius of the Similarity
+	Missing            // those without the field
+)
+
+// A Node is a part of a query. Its Op says which of the other members it uses.
+type Node struct {
+	Op        Op
+	Weight    float64 // a factor of the score
+	Children  []*Node
+	Proximity Proximity
+
+	Fields     []*schema.Field // in the order of the definition; only Words can have another number than one
+	Terms      []string
+	Patterns   []text.Pattern
+	Expanded   bool // the term is the stem of a word of the query
+	Range      Range
+	Circle     *geo.Shape
+	Similarity *Similarity
+}
+
+// AnySlop is the Slop without a limit.
+const AnySlop = -1
+
+// Proximity restricts the positions of the words of an intersection.
+type Proximity struct {
+	Slop    int // how many other words may stand between them, in total
+	InOrder bool
+	Phrase  bool // the words were in quotes
+}
+
+// Restricts reports whether positions matter.
+func (p Proximity) Restricts() bool { return p.Slop != AnySlop || p.InOrder }
+
+// A Range is an interval of numbers.
+type Range struct{ Min, Max Bound }
+
+// A Bound is an end of a Range.
+type Bound struct {
+	Value     float64
+	Exclusive bool
+}
+
+// Contains reports whether x is in the range.
+func (r Range) Contains(x float64) bool {
+	return (x > r.Min.Value || x == r.Min.Value && !r.Min.Exclusive) && (x < r.Max.Value || x == r.Max.Value && !r.Max.Exclusive)
+}
+
+// A Similarity is a search for vectors: KNN or VECTOR_RANGE.
+type Similarity struct {
+	Field    *schema.Field
+	Query    vector.Query // without Filter and Compare
+	K        int          // of KNN
+	Radius   float64      // of VECTOR_RANGE
+	Distance int          // the position in Query.Distances, or -1
+
+	parameter string // the name of the vector
+	knn       bool
+}

@@ -1,0 +1,163 @@
+package query
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// workToken is the work of parsing a token, and of making its nodes.
+const workToken = 20
+
+// tokens reads the tokens of a query and their values. It keeps the first error, and is at the end from then on.
+type tokens struct {
+	lexer
+	token, following token  // the next two
+	lastText         string // of the latest token that had one, for errors
+	count            int
+	params           map[string][]byte
+	meter            module.Meter
+	err              error
+}
+
+func newTokens(input []byte, o Options, m module.Meter) tokens {
+	m.Spend(2 * int64(len(input)))
+	s := tokens{lexer: lexer{input: string(input), dialect1: o.Dialect < 2}, params: o.Params, meter: m}
+	s.token = s.next()
+	s.following = s.next()
+	return s
+}
+
+func (s *tokens) fail(err error) {
+	if s.err == nil {
+		s.err, s.token, s.following, s.offset = err, token{}, token{}, len(s.input)
+	}
+}
+
+func (s *tokens) failAt(t token, err schema.Error) {
+	if t.text == "" {
+		t.text = s.lastText
+	}
+	s.fail(errAt.With(err, t.offset, t.text))
+}
+
+// advance returns the next token, and moves on.
+func (s *tokens) advance() token {
+	t := s.token
+	if t.text != "" {
+		s.lastText = t.text
+	}
+	s.token, s.following = s.following, s.next()
+	s.countToken()
+	return t
+}
+
+func (s *tokens) countToken() {
+	s.meter.Spend(workToken)
+	if s.count++; s.count > MaxTokens {
+		s.fail(errLimit.With(MaxTokens, "words and operators"))
+	}
+}
+
+// accept skips the next token if it is of a kind.
+func (s *tokens) accept(k kind) bool {
+	if s.token.kind != k {
+		return false
+	}
+	s.advance()
+	return true
+}
+
+// require is advance if ok is true, and a syntax error otherwise.
+func (s *tokens) require(ok bool) token {
+	if !ok {
+		s.failAt(s.token, errSyntax)
+	}
+	return s.advance()
+}
+
+func (s *tokens) expect(k kind) token { return s.require(s.token.kind == k && !s.token.isPattern()) }
+
+// term reads a token that stands for one string, and returns the string.
+func (s *tokens) term() string { return s.value(s.require(s.token.isTerm())) }
+
+// value returns the text of a token without escapes, or the value of a parameter.
+func (s *tokens) value(t token) string {
+	if t.kind == parameter {
+		return string(s.parameter(t))
+	}
+	return unescape(t.text)
+}
+
+func (s *tokens) parameter(t token) []byte {
+	v, ok := s.params[t.text]
+	if s.dialect1 {
+		s.failAt(t, errSyntax)
+	} else if !ok {
+		s.fail(errNoParameter.With(t.text))
+	}
+	s.meter.Spend(int64(len(v)))
+	return v
+}
+
+// pattern reads a token for which isPattern is true.
+func (s *tokens) pattern() text.Pattern {
+	switch t := s.advance(); {
+	case t.kind == wildcard && t.text[0] == '$':
+		return text.Pattern{Form: text.Wildcard, Text: s.value(token{kind: parameter, text: t.text[1:]})}
+	case t.kind == wildcard:
+		return text.Pattern{Form: text.Wildcard, Text: t.text}
+	case t.starBefore && t.starAfter:
+		return text.Pattern{Form: text.Infix, Text: s.value(t)}
+	case t.starBefore:
+		return text.Pattern{Form: text.Suffix, Text: s.value(t)}
+	default:
+		return text.Pattern{Form: text.Prefix, Text: s.value(t)}
+	}
+}
+
+// bound reads an end of a range. The "(" of an exclusive one may also be part of a parameter.
+func (s *tokens) bound() Bound {
+	exclusive, sign := s.accept('('), 1.0
+	for s.accept('-') {
+		sign = -sign
+	}
+	t := s.require(s.token.isTerm() && s.token.kind != quoted)
+	written := s.value(t)
+	b, ok := parseBound(written)
+	if !ok && t.kind == parameter {
+		s.fail(errParameterNumber.With(written, t.text))
+	} else if !ok {
+		s.failAt(t, errSyntax)
+	}
+	return Bound{sign * b.Value, exclusive || b.Exclusive}
+}
+
+func parseBound(s string) (b Bound, ok bool) {
+	if s != "" && s[0] == '(' {
+		b.Exclusive, s = true, s[1:]
+	}
+	b.Value, ok = text.ParseNumber(s)
+	return b, ok
+}
+
+func (s *tokens) number() float64 {
+	t := s.token
+	b := s.bound()
+	if b.Exclusive {
+		s.failAt(t, errSyntax)
+	}
+	return b.Value
+}
+
+// size reads an integer that is not negative. No index is large enough to tell the greatest ones apart.
+func (s *tokens) size() int {
+	t := s.token
+	x := s.number()
+	if x < 0 || x != math.Trunc(x) || math.IsInf(x, 0) {
+		s.failAt(t, errSyntax)
+	}
+	return int(min(x, math.MaxInt32))
+}

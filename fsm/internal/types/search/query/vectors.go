@@ -1,0 +1,113 @@
+package query
+
+import (
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+)
+
+// knn reads "[KNN k @field $vector options]" with its attributes.
+func (p *parser) knn() *Similarity {
+	p.expect('[')
+	p.require(p.token.is("KNN"))
+	k := p.size()
+	s := p.similarity(p.expect(modifier))
+	if p.err != nil {
+		return nil
+	}
+	s.K, s.knn = k, true
+	for p.token.kind == word {
+		if t := p.expect(word); t.is("AS") {
+			p.yieldDistance(s, p.term())
+		} else {
+			p.setVectorOption(s, t.text, p.term())
+		}
+	}
+	p.expect(']')
+	if p.accept(arrow) {
+		p.attributes(func(name, value string) { p.setVectorOption(s, name, value) })
+	}
+	if s.Distance < 0 {
+		p.yieldDistance(s, "__"+s.Field.Name+"_score")
+	}
+	return s
+}
+
+// vectorRange reads "VECTOR_RANGE radius $vector".
+func (p *parser) vectorRange(name token) *Node {
+	p.advance()
+	radius := p.number()
+	if radius < 0 {
+		p.fail(errVector.With(errNegativeRadius.With(radius)))
+	}
+	s := p.similarity(name)
+	n := fieldNode(Vectors, s.Field)
+	n.Similarity, s.Radius = s, radius
+	return n
+}
+
+// similarity reads the parameter that has the vector to compare a field with.
+func (p *parser) similarity(name token) *Similarity {
+	t := p.expect(parameter)
+	s := &Similarity{Field: p.field(name, schema.Vector), Distance: -1, parameter: t.text}
+	blob := p.parameter(t)
+	if p.err != nil {
+		return s
+	}
+	if size := s.Field.Vector.BlobSize(); len(blob) != size {
+		p.fail(errVector.With(errBlobSize.With(len(blob), size)))
+	}
+	var err error
+	if s.Query.Vector, err = s.Field.Vector.FromBlob(blob); err != nil {
+		p.fail(errVector.With(err))
+	}
+	return s
+}
+
+// setVectorOption applies an option. BATCH_SIZE and SHARD_K_RATIO allow a search to save work, and need not be used.
+func (p *parser) setVectorOption(s *Similarity, name, value string) {
+	x, ok := text.ParseNumber(value)
+	ok = ok && x > 0 && !math.IsInf(x, 0)
+	graph := s.Field.Vector.Algorithm == vector.HNSW
+	switch name = text.Keyword(name); {
+	case name == "YIELD_DISTANCE_AS":
+		p.yieldDistance(s, value)
+		return
+	case name == "EF_RUNTIME" && graph && s.knn:
+		s.Query.EF, ok = int(min(x, math.MaxInt32)), ok && x == math.Trunc(x)
+	case name == "EPSILON" && graph && !s.knn:
+		s.Query.Epsilon = x
+	case name == "HYBRID_POLICY" && s.knn:
+		s.Query.Exact = text.Keyword(value) == "ADHOC_BF"
+		ok = s.Query.Exact || text.Keyword(value) == "BATCHES"
+	case name == "BATCH_SIZE" && s.knn:
+		ok = ok && x == math.Trunc(x)
+	case name == "SHARD_K_RATIO" && s.knn:
+		ok = ok && x <= 1
+	default:
+		p.fail(errVectorOption)
+	}
+	if !ok {
+		p.fail(errVectorValue)
+	}
+}
+
+// yieldDistance gives the distance of a search a name.
+func (p *parser) yieldDistance(s *Similarity, name string) {
+	q := p.query
+	switch _, isField := q.def.Field(name); {
+	case s.Distance >= 0:
+		p.fail(errDistanceTwice.With(q.distances[s.Distance], name))
+	case isField:
+		p.fail(errDistanceInSchema.With(name))
+	case slices.Contains(q.distances, name):
+		p.fail(errDistanceRepeated.With(name))
+	case len(q.distances) == MaxDistances:
+		p.fail(errLimit.With(MaxDistances, "named distances"))
+	default:
+		s.Distance, q.distances = len(q.distances), append(q.distances, name)
+	}
+}

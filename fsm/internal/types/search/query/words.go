@@ -1,0 +1,129 @@
+package query
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// inFields reads the operand of "@a|b:".
+func (p *parser) inFields(modifiers []token) *Node {
+	var names []string
+	for _, t := range modifiers {
+		if f := p.field(t, schema.Text); f != nil {
+			names = append(names, f.Name)
+		}
+	}
+	outer := p.scope
+	p.narrow(names)
+	p.scope.named = true
+	n := p.operand()
+	p.scope = outer
+	return n
+}
+
+// narrow removes all but the named fields from the scope.
+func (p *parser) narrow(names []string) {
+	if p.query.def.NoFields {
+		return
+	}
+	var inner scope
+	for _, f := range p.scope.fields {
+		p.meter.Spend(int64(len(names)) * int64(1+len(f.Name)/64))
+		if !slices.Contains(names, f.Name) {
+			continue
+		}
+		if inner.fields = append(inner.fields, f); !f.NoStem {
+			inner.stemmed = append(inner.stemmed, f)
+		}
+	}
+	p.scope = inner
+}
+
+// word reads a word. It matches itself, the words with the same stem, and the stem as a word.
+func (p *parser) word() *Node {
+	term := text.Lower(p.term())
+	n := p.termNode(term)
+	if n == nil || term == "" || p.options.Verbatim || len(p.scope.stemmed) == 0 {
+		return n
+	}
+	expansion := func(term string) *Node {
+		e := newNode(Words)
+		e.Fields, e.Terms, e.Expanded = p.scope.stemmed, []string{term}, true
+		return e
+	}
+	p.meter.Spend(text.WorkStem)
+	stem := p.query.language.Stem(term)
+	if stem == term {
+		return newNode(Or, n, expansion(text.StemMark+stem))
+	}
+	return newNode(Or, n, expansion(text.StemMark+stem), expansion(stem))
+}
+
+// termNode returns the node for exactly one term, or nil for a stop word.
+func (p *parser) termNode(term string) *Node {
+	switch {
+	case term == "":
+		p.requireIndexEmpty(p.scope.fields)
+	case term < text.FirstWord: // from a parameter
+		return newNode(Nothing)
+	case !p.options.NoStopWords && p.query.def.StopWords.Has(term):
+		return nil
+	}
+	n := newNode(Words)
+	n.Fields, n.Terms = p.scope.fields, []string{term}
+	return n
+}
+
+func (p *parser) requireIndexEmpty(fields []*schema.Field) {
+	if len(fields) > 0 && !slices.ContainsFunc(fields, func(f *schema.Field) bool { return f.IndexEmpty }) {
+		p.fail(errNoIndexEmpty)
+	}
+}
+
+func (p *parser) patternNode(pattern text.Pattern) *Node {
+	pattern.Text = text.Lower(pattern.Text)
+	n := newNode(Words)
+	n.Fields, n.Patterns = p.scope.fields, []text.Pattern{pattern}
+	return n
+}
+
+// fuzzy reads a word between percent signs.
+func (p *parser) fuzzy() *Node {
+	pattern := text.Pattern{Form: text.Fuzzy}
+	for pattern.Edits < text.MaxEdits && p.accept('%') {
+		pattern.Edits++
+	}
+	pattern.Text = p.term()
+	for range pattern.Edits {
+		p.expect('%')
+	}
+	return p.patternNode(pattern)
+}
+
+// phrase reads words in quotes.
+func (p *parser) phrase() *Node {
+	var words []*Node
+	switch t := p.advance(); {
+	case p.dialect1:
+		for more := true; more; more = p.token.isTerm() {
+			words = append(words, p.termNode(text.Lower(p.term())))
+		}
+		p.expect('"')
+	case t.text == "":
+		return p.termNode("")
+	default:
+		for w := range text.Words(t.text) {
+			if p.countToken(); p.err != nil {
+				return nil
+			}
+			words = append(words, p.termNode(w.Term))
+		}
+	}
+	n := p.combine(And, words)
+	if n != nil && n.Op == And {
+		n.Proximity = Proximity{InOrder: true, Phrase: true}
+	}
+	return n
+}

@@ -1,0 +1,120 @@
+package schema
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on.
+type arguments struct {
+	rest [][]byte
+	err  error
+	work counter // of parsing paths and expressions
+}
+
+// A counter is a module.Meter that never stops its caller.
+type counter int64
+
+func (c *counter) Spend(units int64) { *c += counter(units) }
+
+func newArguments(args [][]byte) *arguments {
+	a := &arguments{rest: args}
+	for _, arg := range args {
+		if len(arg) > MaxArgument {
+			a.fail(errLongArgument.With(MaxArgument))
+			break
+		}
+	}
+	return a
+}
+
+func (a *arguments) fail(err error) {
+	if a.err == nil {
+		a.rest, a.err = nil, err
+	}
+}
+
+func (a *arguments) more() bool { return len(a.rest) > 0 }
+
+// peek returns the argument after the next i ones as a keyword, or "".
+func (a *arguments) peek(i int) string {
+	if i >= len(a.rest) {
+		return ""
+	}
+	return text.Keyword(string(a.rest[i]))
+}
+
+// accept skips the next argument if it is the keyword.
+func (a *arguments) accept(keyword string) bool {
+	if !a.more() || len(a.rest[0]) != len(keyword) || a.peek(0) != keyword {
+		return false
+	}
+	a.rest = a.rest[1:]
+	return true
+}
+
+// acceptFlag sets the flag that the next argument names, if there is one.
+func (a *arguments) acceptFlag(flags []flag) bool {
+	for _, f := range flags {
+		if a.accept(f.name) {
+			*f.set = true
+			return true
+		}
+	}
+	return false
+}
+
+// next returns the next argument. Here and below, option is what an error calls it.
+func (a *arguments) next(option string) string {
+	if !a.more() {
+		a.fail(errMissing.With(option))
+		return ""
+	}
+	arg := a.rest[0]
+	a.rest = a.rest[1:]
+	return string(arg)
+}
+
+func (a *arguments) integer(option string, least, most int) int {
+	n, err := strconv.Atoi(a.next(option))
+	switch {
+	case err != nil:
+		a.fail(errConvert.With(option))
+	case n < least || n > most:
+		a.fail(errBounds.With(option))
+	default:
+		return n
+	}
+	return 0
+}
+
+// number reads a finite number that is not negative.
+func (a *arguments) number(option string) float64 {
+	x, ok := text.ParseNumber(a.next(option))
+	if !ok {
+		a.fail(errConvert.With(option))
+	} else if x < 0 || math.IsInf(x, 0) {
+		a.fail(errBounds.With(option))
+	}
+	return x
+}
+
+// list reads a count, and that many arguments.
+func (a *arguments) list(option string, most int) []string {
+	all := make([]string, a.integer(option, 0, most))
+	for i := range all {
+		all[i] = a.next(option)
+	}
+	return all
+}
+
+// choice reads the name of a constant.
+func choice[T any](a *arguments, option string, parse func(string) (T, bool)) T {
+	v, ok := parse(text.Keyword(a.next(option)))
+	if !ok {
+		a.fail(errUnknown.With(option))
+	}
+	return v
+}

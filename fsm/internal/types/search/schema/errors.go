@@ -1,0 +1,56 @@
+package schema
+
+import "fmt"
+
+// An Error is the whole text of an error reply.
+type Error string
+
+// Error returns the text.
+func (e Error) Error() string { return string(e) }
+
+// With fills in the verbs of an error that is a format of package fmt.
+func (e Error) With(args ...any) Error { return Error(fmt.Sprintf(string(e), args...)) }
+
+// ErrUnsupported refuses a feature of Redis by name.
+const ErrUnsupported Error = "ERR %s is not supported"
+
+// The errors of Redis.
+const (
+	errNoSchema        Error = "No schema found"
+	errNoFields        Error = "Fields arguments are missing"
+	errUnknownArgument Error = "Unknown argument `%s`"
+	errRuleType        Error = "Invalid rule type: %s"
+	errLanguage        Error = "Invalid language"
+	errScore           Error = "Invalid score"
+	errFilter          Error = "Invalid expression: %s"
+	errPath            Error = "Invalid JSONPath '%s' in attribute '%s' in index '%s'"
+	errIndexAll        Error = "Invalid argument for `INDEXALL`, use ENABLE/DISABLE"
+	errAlterSchema     Error = "ALTER must be followed by SCHEMA"
+	errAlterAction     Error = "Unknown action passed to ALTER SCHEMA"
+
+	errMissing Error = "Bad arguments for %s: Expected an argument, but none provided"
+	errConvert Error = "Bad arguments for %s: Could not convert argument to expected type"
+	errBounds  Error = "Bad arguments for %s: Value is outside acceptable bounds"
+	errUnknown Error = "Bad arguments for %s: Unknown argument"
+
+	errEmptyName      Error = "Field name cannot be empty"
+	errNoType         Error = "Field `%s` does not have a type"
+	errFieldType      Error = "Invalid field type for field `%s`"
+	errDuplicate      Error = "Duplicate field in schema - %s"
+	errSeparator      Error = "Tag separator must be a single character. Got `%s`"
+	errNoIndexMissing Error = "'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `%s` '"
+	errFieldLimit     Error = "Schema is limited to %d fields"
+	errTextLimit      Error = "Schema is limited to %d TEXT fields"
+
+	errVectorOption    Error = "Bad arguments for algorithm %s: %s"
+	errVectorMandatory Error = "Missing mandatory parameter: cannot create %s index without specifying %s argument"
+	errVectorCount     Error = "Bad number of arguments for vector similarity index: got %d but expected even number as algorithm " +
+		"parameters (should be submitted as named arguments)"
+)
+
+// The errors that Redis does not have.
+const (
+	errVectorLimit  Error = "ERR %s"
+	errLongArgument Error = "ERR an argument of an index definition is limited to %d bytes"
+	errOptionAsName Error = "ERR the field `%s` cannot be added, because the last field has an option of that name"
+)

@@ -1,0 +1,78 @@
+package schema
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+)
+
+// Args returns the arguments from which Parse makes an equal definition. Equal definitions have equal arguments.
+func (d *Definition) Args() [][]byte {
+	var c commandLine
+	if d.OnJSON {
+		c.add(d.Name, "ON", "JSON")
+	} else {
+		c.add(d.Name, "ON", "HASH")
+	}
+	c.addList("PREFIX", d.Prefixes)
+	if d.Filter != "" {
+		c.add("FILTER", d.Filter)
+	}
+	c.add("LANGUAGE", d.Language.String(), "SCORE", text.FormatNumber(d.Score))
+	for _, p := range d.properties() {
+		if p.source.Identifier != "" {
+			c.add(p.name, p.source.Identifier)
+		}
+	}
+	c.addFlags(d.flags())
+	if d.CustomStopWords {
+		c.addList("STOPWORDS", d.StopWords)
+	}
+	c.add("SCHEMA")
+	for i := range d.Fields {
+		c.addField(&d.Fields[i])
+	}
+	return c
+}
+
+// A commandLine collects arguments.
+type commandLine [][]byte
+
+func (c *commandLine) add(args ...string) {
+	for _, arg := range args {
+		*c = append(*c, []byte(arg))
+	}
+}
+
+func (c *commandLine) addList(name string, list []string) {
+	c.add(name, strconv.Itoa(len(list)))
+	c.add(list...)
+}
+
+func (c *commandLine) addFlags(flags []flag) {
+	for _, f := range flags {
+		if *f.set {
+			c.add(f.name)
+		}
+	}
+}
+
+func (c *commandLine) addField(f *Field) {
+	c.add(f.Identifier, "AS", f.Name, f.Kind.String())
+	switch {
+	case f.Kind == Text:
+		c.add("WEIGHT", text.FormatNumber(f.Weight))
+	case f.Kind == Tag && f.Separator != 0:
+		c.add("SEPARATOR", string([]byte{f.Separator}))
+	case f.Kind == Vector:
+		o := f.Vector
+		list := []string{"TYPE", o.Element.String(), "DIM", strconv.Itoa(o.Dim), "DISTANCE_METRIC", o.Metric.String()}
+		if o.Algorithm == vector.HNSW {
+			list = append(list, "M", strconv.Itoa(o.M), "EF_CONSTRUCTION", strconv.Itoa(o.EFConstruction),
+				"EF_RUNTIME", strconv.Itoa(o.EFRuntime), "EPSILON", text.FormatNumber(o.Epsilon))
+		}
+		c.addList(o.Algorithm.String(), list)
+	}
+	c.addFlags(f.flags())
+}

@@ -1,0 +1,176 @@
+// Package schema has the definition of a search index: which keys it covers, and which of their fields it indexes in which way.
+//
+// [Parse] reads the arguments of FT.CREATE, and [Definition.Args] writes them again with all defaults spelled out. Snapshots store that
+// form, so Parse must accept it for ever. A Definition never changes; FT.ALTER makes a new one with more fields.
+package schema
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+)
+
+// The limits of a definition.
+const (
+	MaxFields     = 1024
+	MaxTextFields = 128
+	MaxPrefixes   = 1024
+	MaxStopWords  = 1024
+	MaxArgument   = 4096 // bytes of a name, a prefix, a path or a filter
+)
+
+// A Definition describes an index. It is immutable.
+type Definition struct {
+	Name      string
+	OnJSON    bool       // the index covers JSON documents instead of hashes
+	Prefixes  []string   // of the covered keys; at least one, which may be empty
+	Filter    string     // an expression that a document must satisfy; empty for none
+	Condition *expr.Expr // the parsed Filter, or nil
+	Fields    []Field
+
+	Language text.Language // of a document that has no LanguageField
+	Score    float64       // of a document that has no ScoreField
+	// Where a document has its own language, score and payload. The Identifier is empty if it has none.
+	LanguageField, ScoreField, PayloadField Source
+
+	StopWords       text.StopWords
+	CustomStopWords bool // STOPWORDS was given
+
+	Flags
+}
+
+// Flags are the options of an index that have no argument.
+type Flags struct {
+	SkipInitialScan bool // the latest FT.CREATE or FT.ALTER does not apply to a key until the key changes
+	MaxTextFields   bool // has no effect: every index has room for the constant of that name
+	NoOffsets       bool // queries do not look at the positions of words
+	NoHighlight     bool // HIGHLIGHT and SUMMARIZE are refused
+	NoFields        bool // queries cannot be limited to some TEXT fields
+	NoFrequencies   bool // each term of a document scores as if it occurred once
+}
+
+// A Source is a place in a document.
+type Source struct {
+	Identifier string         // a field of a hash, or a JSON path
+	Path       *jsonpath.Path // the parsed Identifier; nil for hashes
+}
+
+// A Kind is the type of a field.
+type Kind uint8
+
+// The kinds.
+const (
+	Text Kind = iota
+	Tag
+	Numeric
+	Geo
+	Vector
+)
+
+var kindNames = [...]string{"TEXT", "TAG", "NUMERIC", "GEO", "VECTOR"}
+
+// String returns the name that the kind has in FT.CREATE.
+func (k Kind) String() string { return kindNames[k] }
+
+// A Field is an indexed part of the documents.
+type Field struct {
+	Source
+	Name     string // by which queries know the field
+	Position int    // in Definition.Fields
+	Kind     Kind
+
+	Weight    float64        // of TEXT
+	Separator byte           // of TAG; 0 if a string is one tag
+	Vector    vector.Options // of VECTOR
+
+	FieldFlags
+}
+
+// FieldFlags are the options of a field that have no argument.
+type FieldFlags struct {
+	Sortable       bool // the index keeps the value
+	Unnormalized   bool // UNF: the kept value is not put in lower case
+	NoIndex        bool // no query matches the field
+	IndexMissing   bool // ismissing finds the documents without the field
+	IndexEmpty     bool // of TEXT and TAG: the empty string can be found
+	WithSuffixTrie bool // of TEXT and TAG; has no effect on results
+	NoStem         bool // of TEXT
+	CaseSensitive  bool // of TAG
+}
+
+// Covers reports whether a key has one of the prefixes.
+func (d *Definition) Covers(key []byte) bool {
+	for _, p := range d.Prefixes {
+		if len(key) >= len(p) && string(key[:len(p)]) == p {
+			return true
+		}
+	}
+	return false
+}
+
+// Field returns the field that queries know by a name.
+func (d *Definition) Field(name string) (*Field, bool) {
+	for i := range d.Fields {
+		if d.Fields[i].Name == name {
+			return &d.Fields[i], true
+		}
+	}
+	return nil, false
+}
+
+// TextFields returns the fields of the kind Text, in order.
+func (d *Definition) TextFields() []*Field {
+	var fields []*Field
+	for i := range d.Fields {
+		if d.Fields[i].Kind == Text {
+			fields = append(fields, &d.Fields[i])
+		}
+	}
+	return fields
+}
+
+// FoldTag returns a tag in the case in which the field indexes it.
+func (f *Field) FoldTag(tag string) string {
+	if f.CaseSensitive {
+		return tag
+	}
+	return text.Lower(tag)
+}
+
+// A flag connects an option that has no argument with the variable that it sets.
+type flag struct {
+	name string
+	set  *bool
+}
+
+func (f *Flags) flags() []flag {
+	return []flag{{"MAXTEXTFIELDS", &f.MaxTextFields}, {"NOOFFSETS", &f.NoOffsets}, {"NOHL", &f.NoHighlight}, {"NOFIELDS", &f.NoFields},
+		{"NOFREQS", &f.NoFrequencies}, {"SKIPINITIALSCAN", &f.SkipInitialScan}}
+}
+
+// flags returns the flags that the field's kind allows, in the order that Redis requires.
+func (f *Field) flags() []flag {
+	missing, empty, suffixes := flag{"INDEXMISSING", &f.IndexMissing}, flag{"INDEXEMPTY", &f.IndexEmpty},
+		flag{"WITHSUFFIXTRIE", &f.WithSuffixTrie}
+	var own []flag
+	switch f.Kind {
+	case Vector:
+		return []flag{missing}
+	case Text:
+		own = []flag{{"NOSTEM", &f.NoStem}, suffixes, empty}
+	case Tag:
+		own = []flag{{"CASESENSITIVE", &f.CaseSensitive}, suffixes, empty}
+	}
+	return append(own, missing, flag{"SORTABLE", &f.Sortable}, flag{"UNF", &f.Unnormalized}, flag{"NOINDEX", &f.NoIndex})
+}
+
+// A property connects an option such as SCORE_FIELD with the source that it sets.
+type property struct {
+	name   string
+	source *Source
+}
+
+func (d *Definition) properties() []property {
+	return []property{{"LANGUAGE_FIELD", &d.LanguageField}, {"SCORE_FIELD", &d.ScoreField}, {"PAYLOAD_FIELD", &d.PayloadField}}
+}

@@ -1,0 +1,109 @@
+package text
+
+import (
+	"slices"
+	"unicode/utf8"
+
+	"github.com/blevesearch/snowballstem"
+	"github.com/blevesearch/snowballstem/arabic"
+	"github.com/blevesearch/snowballstem/danish"
+	"github.com/blevesearch/snowballstem/dutch"
+	"github.com/blevesearch/snowballstem/english"
+	"github.com/blevesearch/snowballstem/finnish"
+	"github.com/blevesearch/snowballstem/french"
+	"github.com/blevesearch/snowballstem/german"
+	"github.com/blevesearch/snowballstem/hungarian"
+	"github.com/blevesearch/snowballstem/irish"
+	"github.com/blevesearch/snowballstem/italian"
+	"github.com/blevesearch/snowballstem/norwegian"
+	"github.com/blevesearch/snowballstem/portuguese"
+	"github.com/blevesearch/snowballstem/romanian"
+	"github.com/blevesearch/snowballstem/russian"
+	"github.com/blevesearch/snowballstem/spanish"
+	"github.com/blevesearch/snowballstem/swedish"
+	"github.com/blevesearch/snowballstem/tamil"
+	"github.com/blevesearch/snowballstem/turkish"
+)
+
+// A Language chooses a stemmer. The zero value is English.
+type Language uint8
+
+var languages = [...]struct {
+	name string
+	stem func(*snowballstem.Env) bool
+}{
+	{"english", english.Stem},
+	{"arabic", arabic.Stem},
+	{"danish", danish.Stem},
+	{"dutch", dutch.Stem},
+	{"finnish", finnish.Stem},
+	{"french", french.Stem},
+	{"german", german.Stem},
+	{"hungarian", hungarian.Stem},
+	{"irish", irish.Stem},
+	{"italian", italian.Stem},
+	{"norwegian", norwegian.Stem},
+	{"portuguese", portuguese.Stem},
+	{"romanian", romanian.Stem},
+	{"russian", russian.Stem},
+	{"spanish", spanish.Stem},
+	{"swedish", swedish.Stem},
+	{"tamil", tamil.Stem},
+	{"turkish", turkish.Stem},
+}
+
+// ParseLanguage returns the language with a name, in any case.
+func ParseLanguage(name string) (Language, bool) {
+	name = Lower(name)
+	for i, l := range languages {
+		if l.name == name {
+			return Language(i), true
+		}
+	}
+	return 0, false
+}
+
+// LacksLanguage reports whether Redis has a language with that name, but this package does not.
+func LacksLanguage(name string) bool {
+	return slices.Contains([]string{"armenian", "basque", "catalan", "chinese", "greek", "hindi", "indonesian", "lithuanian", "malay",
+		"nepali", "serbian", "tagalog", "yiddish"}, Lower(name))
+}
+
+// String returns the name of the language, in lower case.
+func (l Language) String() string { return languages[l].name }
+
+const (
+	minStemmed = 4  // bytes of the shortest term that an index files under its stem
+	maxStemmed = 96 // bytes of the longest term that has a stem; the time of a stemmer can grow with the square of the length
+)
+
+// WorkStem is the work of finding a stem, in the units of package call.
+const WorkStem = 60
+
+// Stem returns the stem of a term. That may be the term itself.
+func (l Language) Stem(term string) string {
+	if len(term) > maxStemmed || !utf8.ValidString(term) {
+		return term
+	}
+	env := snowballstem.NewEnv(term)
+	languages[l].stem(env)
+	if env.Current() == "" {
+		return term
+	}
+	return env.Current()
+}
+
+// IndexedStem is Stem for a term of a document. As in Redis, a short one is its own stem.
+func (l Language) IndexedStem(term string) string {
+	if len(term) < minStemmed {
+		return term
+	}
+	return l.Stem(term)
+}
+
+// StemMark precedes a stem among the terms of an index, which tells the stem "run" from the word. No word contains it, and it sorts
+// before FirstWord.
+const StemMark = "\x01"
+
+// FirstWord is the lowest term that a word can have.
+const FirstWord = " "
