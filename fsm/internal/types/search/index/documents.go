@@ -1,0 +1,149 @@
+package index
+
+import (
+	"github.com/RoaringBitmap/roaring/v2"
+	"github.com/tidwall/btree"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// A record is what the index knows of a document. It is immutable.
+type record struct {
+	key      string
+	payload  string
+	cells    []cell // one for each field that the definition had when the key was read
+	deadline int64  // when the key or its first field expires, in ms since the epoch; 0 for never
+	length   int64  // the number of words, each counted with the weight of its field
+	score    float32
+	slot     uint16
+	language text.Language
+}
+
+// A cell is one field of a record.
+type cell struct {
+	terms  posting.List
+	first  string  // the first value, if the index keeps it (keepsValue); of a number its term
+	digest *digest // of TEXT: tells whether the text has changed
+	words  int32   // of TEXT: without stop words
+	span   int32   // of TEXT: the highest position
+	state  state
+}
+
+// A state says whether a document has a field.
+type state uint8
+
+const (
+	unread    state = iota // the field is newer than the record
+	absent                 // the document does not have it
+	valueless              // JSON has null, or an array without values
+	present
+)
+
+// cell returns a cell of a record, which may be nil.
+func (r *record) cell(position int) cell {
+	if r == nil || position >= len(r.cells) {
+		return cell{}
+	}
+	return r.cells[position]
+}
+
+// bytes estimates the memory of the record, and of its places in documents.
+func (r *record) bytes() int64 {
+	const perRecord, perCell = 144, 64
+	n := perRecord + len(r.key) + len(r.payload)
+	for _, c := range r.cells {
+		n += perCell + len(c.terms) + len(c.terms)/16 + len(c.first)
+		if c.digest != nil {
+			n += len(c.digest)
+		}
+	}
+	return int64(n)
+}
+
+// documents has the records of an index.
+type documents struct {
+	records   paged.Array[*record] // by id; nil if the id is free
+	ids       *btree.Map[string, uint32]
+	free      *roaring.Bitmap // the free ids below records.Len(); nil in a frozen copy
+	all       *posting.Table  // a set of the ids in use
+	deadlines *posting.Table  // finds the records that have a deadline by it
+
+	length, bytes int64 // sums over the records
+}
+
+func (d *documents) freeze() documents {
+	return documents{records: d.records.Freeze(), ids: d.ids.Copy(), all: d.all.Freeze(), deadlines: d.deadlines.Freeze(),
+		length: d.length, bytes: d.bytes}
+}
+
+// find returns the id and the record of a key. The record is nil if the key is no document.
+func (d *documents) find(key string) (uint32, *record) {
+	if id, ok := d.ids.Get(key); ok {
+		return id, d.records.Get(id)
+	}
+	return 0, nil
+}
+
+// newID returns the lowest free id.
+func (d *documents) newID() uint32 {
+	if d.free.IsEmpty() {
+		return uint32(d.records.Len())
+	}
+	return d.free.Minimum()
+}
+
+// replace stores the record of an id. One of old and now may be nil.
+func (d *documents) replace(id uint32, old, now *record) (work int64) {
+	d.records.Set(id, now)
+	var from, to int64 // deadlines
+	if old != nil {
+		from, d.length, d.bytes = old.deadline, d.length-old.length, d.bytes-old.bytes()
+	} else {
+		d.ids.Set(now.key, id)
+		d.free.Remove(id)
+	}
+	if now != nil {
+		to, d.length, d.bytes = now.deadline, d.length+now.length, d.bytes+now.bytes()
+	} else {
+		d.ids.Delete(old.key)
+		d.free.Add(id)
+	}
+	return changeMember(d.all, id, old != nil, now != nil) + d.deadlines.Replace(id, deadlineTerms(from), deadlineTerms(to))
+}
+
+func deadlineTerms(at int64) posting.List {
+	if at == 0 {
+		return ""
+	}
+	return posting.NewList([]posting.Item{{Term: deadlineTerm(at)}})
+}
+
+func deadlineTerm(at int64) string { return posting.UintTerm(uint64(max(at, 0))) }
+
+// failures has the keys that an index covers, but could not index.
+type failures struct {
+	reasons             *btree.Map[string, string] // by key
+	bytes               int64                      // of reasons
+	lastKey, lastReason string                     // they stay when the key is repaired
+}
+
+// set records why a key has failed, or that it has not.
+func (f *failures) set(key string, err error) {
+	const perFailure = 64
+	old, had := f.reasons.Get(key)
+	if had {
+		f.reasons.Delete(key)
+		f.bytes -= int64(perFailure + len(key) + len(old))
+	}
+	if err == nil {
+		return
+	}
+	reason := err.Error()
+	f.reasons.Set(key, reason)
+	f.bytes += int64(perFailure + len(key) + len(reason))
+	if reason != old {
+		f.lastKey, f.lastReason = key, reason
+	}
+}

@@ -1,0 +1,23 @@
+package index
+
+import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+
+// Replies of Redis.
+const (
+	errNoField     schema.Error = "No such field"
+	errNotTagField schema.Error = "Not a tag field"
+	errScorer      schema.Error = "No such scorer %.100s"
+)
+
+// The reasons for which a key is not indexed. They are part of the replicated state.
+const (
+	errNumber       schema.Error = "Invalid numeric value: '%.100s'"
+	errPoint        schema.Error = "Invalid geo string"
+	errCoordinates  schema.Error = "Invalid geo coordinates: %g, %g"
+	errBlobSize     schema.Error = "Could not add vector with blob size %d (expected size %d)"
+	errVectorLength schema.Error = "Invalid vector length. Expected %d, got %d"
+	errVectorNumber schema.Error = "Invalid vector element at index %d"
+	errJSONType     schema.Error = "Invalid JSON type: %s type cannot represent the %s field `%.100s`"
+	errLanguage     schema.Error = "LANGUAGE %s is not supported"
+	errLimit        schema.Error = "A document is limited to %d %s"
+)

@@ -1,0 +1,162 @@
+// Package index keeps a search index in agreement with the keys of a database, and evaluates queries on it.
+//
+// A key that an index covers is a document, and has a small number, its id. The index is a table with a record for each document and a
+// column for each field of the definition. A cell lists the terms that one document has in one field. Words, tags, numbers and points
+// are all terms (terms.go). A column maps each term back to its documents, or has the vectors of a VECTOR field.
+//
+// [Index.Update] reads a key into a new record (read.go), and changes the columns by the difference from the old one. [Index.Search]
+// gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions (positions.go) and
+// scores (score.go).
+//
+// An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go).
+// Results, work and Bytes are the same before and after a snapshot.
+package index
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2"
+	"github.com/tidwall/btree"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// An Index has the documents of one definition. Update and Extend must run alone. The other methods may run in parallel, but only one
+// Freeze at a time.
+type Index struct {
+	def       *schema.Definition
+	documents documents
+	columns   []column        // one for each field
+	texts     []*schema.Field // def.TextFields()
+	failures  failures
+}
+
+// A column finds documents by one field.
+type column struct {
+	terms   *posting.Table
+	missing *posting.Table // a set: with INDEXMISSING, the documents without the field
+	vectors *vector.Index  // nil for other kinds
+}
+
+// member is the only term of a table that serves as a set.
+const member = ""
+
+// New returns an index without documents.
+func New(def *schema.Definition) *Index {
+	x := &Index{
+		documents: documents{ids: new(btree.Map[string, uint32]), all: posting.NewTable(), deadlines: posting.NewTable(), free: roaring.New()},
+		failures:  failures{reasons: new(btree.Map[string, string])},
+	}
+	x.Extend(def)
+	return x
+}
+
+// Extend replaces the definition by a result of its Alter. A document gets the new fields with its next Update.
+func (x *Index) Extend(def *schema.Definition) {
+	for _, f := range def.Fields[len(x.columns):] {
+		c := column{terms: posting.NewTable(), missing: posting.NewTable()}
+		if f.Kind == schema.Vector {
+			c.vectors = vector.New(f.Vector)
+		}
+		x.columns = append(x.columns, c)
+	}
+	x.def, x.texts = def, def.TextFields()
+}
+
+// Definition returns the definition of the index.
+func (x *Index) Definition() *schema.Definition { return x.def }
+
+// Len returns the number of documents, with hidden and expired ones.
+func (x *Index) Len() int { return x.documents.ids.Len() }
+
+// Has reports whether a key is a document.
+func (x *Index) Has(key []byte) bool {
+	_, ok := x.documents.ids.Get(string(key))
+	return ok
+}
+
+// Keys returns the keys of all documents in order. The index must not change meanwhile.
+func (x *Index) Keys() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		x.documents.ids.Scan(func(key string, _ uint32) bool { return yield(key) })
+	}
+}
+
+// Freeze returns a copy that other goroutines may read while x changes. The copy must not be changed. The time depends only on the
+// number of fields.
+func (x *Index) Freeze() *Index {
+	frozen := &Index{def: x.def, documents: x.documents.freeze(), columns: slices.Clone(x.columns), texts: x.texts, failures: x.failures}
+	frozen.failures.reasons = x.failures.reasons.Copy()
+	for i := range frozen.columns {
+		c := &frozen.columns[i]
+		c.terms, c.missing = c.terms.Freeze(), c.missing.Freeze()
+		if c.vectors != nil {
+			c.vectors = c.vectors.Freeze()
+		}
+	}
+	return frozen
+}
+
+// Update makes the index agree with a key as db stores it, even if it is hidden or has expired. The caller calls it after each change
+// of a key or of its deadlines. A key that cannot be indexed is no document, and counts as a failure in Stats. Update returns the
+// work that it has done, which the limits of a document bound.
+func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
+	if !x.def.Covers(key) {
+		return 1
+	}
+	name := string(key)
+	id, old := x.documents.find(name)
+	var now *record
+	var err error
+	r, ok := newReader(x.def, db, key)
+	if ok {
+		ok, err = r.passesFilter(name)
+	}
+	if ok {
+		now, err = r.record(name, len(x.columns), old)
+	}
+	x.failures.set(name, err)
+	work = 2*posting.WorkSeek + int64(len(key)/call.DigitsPerUnit) + r.work
+	if old == nil && now == nil {
+		return work
+	}
+	if old == nil {
+		id = x.documents.newID()
+	}
+	for i, c := range x.columns {
+		if c.vectors != nil {
+			work += c.vectors.Set(id, r.vectors[i])
+		}
+	}
+	return work + x.replace(id, old, now)
+}
+
+// replace changes all but the vectors of a document. Either record may be nil.
+func (x *Index) replace(id uint32, old, now *record) (work int64) {
+	for i, c := range x.columns {
+		from, to := old.cell(i), now.cell(i)
+		work += 1 + c.terms.Replace(id, from.terms, to.terms)
+		if x.def.Fields[i].IndexMissing {
+			work += changeMember(c.missing, id, from.state == absent, to.state == absent)
+		}
+	}
+	return work + x.documents.replace(id, old, now)
+}
+
+// changeMember adds a document to a set or removes it, if that has changed.
+func changeMember(set *posting.Table, id uint32, was, is bool) (work int64) {
+	switch {
+	case was == is:
+		return 0
+	case is:
+		set.Add(member, id)
+	default:
+		set.Remove(member, id)
+	}
+	return posting.WorkChange
+}

@@ -1,0 +1,206 @@
+package index
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// A match is a node of a query with the documents that it has found.
+type match struct {
+	*query.Node
+	docs  *roaring.Bitmap // immutable
+	parts []*match        // for the Children, except under Not
+	words []string        // of Words: the terms of the index that the node stands for, sorted
+}
+
+// match evaluates a node for the documents within a set. The result may have hidden and expired documents, but none that match by an
+// expired field.
+func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
+	s.meter.Spend(call.WorkCopy)
+	m := &match{Node: n, docs: roaring.New()}
+	if within != nil && within.IsEmpty() {
+		return m
+	}
+	switch n.Op {
+	case query.All:
+		m.docs = s.all(within)
+	case query.And:
+		s.intersect(m, within)
+	case query.Or:
+		for _, child := range n.Children {
+			part := s.match(child, within)
+			if !part.docs.IsEmpty() {
+				m.parts = append(m.parts, part)
+				s.add(m.docs, part.docs)
+			}
+		}
+	case query.Not:
+		m.docs = s.without(s.all(within), s.match(n.Children[0], within).docs)
+	case query.Optional:
+		m.docs, m.parts = s.all(within), []*match{s.match(n.Children[0], within)}
+	case query.Words, query.Tags:
+		s.matchTerms(m, within)
+	case query.Numbers:
+		m.docs = s.matchIntervals(n.Fields[0], numberIntervals(n.Range), within)
+	case query.Places:
+		m.docs = s.matchIntervals(n.Fields[0], circleIntervals(n.Circle), within)
+	case query.Vectors:
+		vectors := s.columns[n.Fields[0].Position].vectors
+		m.docs = s.keep(n.Similarity, vectors.Within(s.vectorQuery(n.Similarity, within), n.Similarity.Radius, s.meter))
+	case query.Missing:
+		m.docs = s.restrict(s.missing(n.Fields[0]), within)
+	}
+	return m
+}
+
+// intersect evaluates each child within the result of those before it. Children that gain from few candidates come last.
+func (s *search) intersect(m *match, within *roaring.Bitmap) {
+	m.parts = make([]*match, len(m.Children))
+	for pass := range passes {
+		for i, child := range m.Children {
+			if passOf(child.Op) == pass {
+				m.parts[i] = s.match(child, within)
+				within = m.parts[i].docs
+			}
+		}
+	}
+	if m.docs = within; m.Proximity.Restricts() && !s.def.NoOffsets {
+		m.docs = s.filter(within, func(id uint32, rec *record) bool { return candidate{s.view, id, rec}.isClose(m) })
+	}
+}
+
+const passes = 4
+
+func passOf(op query.Op) int {
+	switch op {
+	case query.Tags, query.Words, query.Missing, query.Nothing:
+		return 0
+	case query.And, query.Or:
+		return 1
+	case query.Numbers, query.Places:
+		return 2
+	}
+	return 3
+}
+
+func (s *search) missing(f *schema.Field) *roaring.Bitmap {
+	docs := s.union(s.columns[f.Position].missing.From(member))
+	if expired := s.expiredFields[f.Position]; expired != nil {
+		s.add(docs, expired)
+	}
+	return docs
+}
+
+func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
+	m.words = slices.Clone(m.Terms)
+	for _, f := range m.Fields {
+		table, docs := s.columns[f.Position].terms, roaring.New()
+		for _, term := range m.Terms {
+			s.meter.Spend(int64(len(term) / call.DigitsPerUnit))
+			s.addBlocks(docs, table.Between(term, term))
+		}
+		for _, p := range m.Patterns {
+			s.expand(m, table, p, docs)
+		}
+		if docs = s.unexpired(s.restrict(docs, within), f); m.docs.IsEmpty() {
+			m.docs = docs
+		} else {
+			s.add(m.docs, docs)
+		}
+	}
+	if len(m.Fields) > 1 {
+		s.meter.SpendSorting(len(m.words), 0)
+		slices.Sort(m.words)
+	}
+	m.words = slices.Compact(m.words)
+}
+
+// expand adds the documents of all terms that match a pattern. Only the work of the command limits their number.
+func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *roaring.Bitmap) {
+	s.meter.Spend(workSeek(len(p.Text)))
+	start := p.Start()
+	first := start
+	if m.Op == query.Words {
+		first = max(start, text.FirstWord) // not the stems
+	}
+	for b := range table.From(first) {
+		if !strings.HasPrefix(b.Term, start) {
+			break
+		}
+		if !p.Match(b.Term, s.meter) {
+			continue
+		}
+		if b.AddTo(docs, s.meter); m.Op == query.Words {
+			m.words = append(m.words, b.Term)
+		}
+	}
+}
+
+// intervals describe the terms of a NUMERIC or GEO condition: those between two ends that also pass a test.
+type intervals struct {
+	ends     [][2]string
+	contains func(term string) bool // false for all terms outside of the ends
+	work     int64                  // of a call of contains
+}
+
+func numberIntervals(r query.Range) intervals {
+	return intervals{
+		ends:     [][2]string{{posting.FloatTerm(r.Min.Value), posting.FloatTerm(r.Max.Value)}},
+		contains: func(term string) bool { return r.Contains(posting.Float(term)) },
+		work:     1,
+	}
+}
+
+func circleIntervals(circle *geo.Shape) intervals {
+	in := intervals{work: 15, contains: func(term string) bool {
+		_, ok := circle.Contains(geo.Decode(posting.Uint(term)))
+		return ok
+	}}
+	for _, r := range circle.Ranges() {
+		in.ends = append(in.ends, [2]string{posting.UintTerm(r.Low), posting.UintTerm(r.High)})
+	}
+	return in
+}
+
+// matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a wide
+// range beside a rare tag costs at most about twice as much as the better of the two ways.
+func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.Bitmap) *roaring.Bitmap {
+	table, docs := s.columns[f.Position].terms, roaring.New()
+	var seen, candidates uint64
+	if within != nil {
+		candidates = within.GetCardinality()
+	}
+	for _, ends := range in.ends {
+		s.meter.Spend(posting.WorkSeek)
+		for b := range table.Between(ends[0], ends[1]) {
+			if seen++; within != nil && seen > candidates {
+				return s.testCandidates(f, in, within)
+			}
+			if s.meter.Spend(in.work); in.contains(b.Term) {
+				b.AddTo(docs, s.meter)
+			}
+		}
+	}
+	return s.unexpired(s.restrict(docs, within), f)
+}
+
+func (s *search) testCandidates(f *schema.Field, in intervals, candidates *roaring.Bitmap) *roaring.Bitmap {
+	return s.filter(candidates, func(_ uint32, rec *record) bool {
+		terms := rec.cell(f.Position).terms
+		for i := range terms.Len() {
+			if s.meter.Spend(call.WorkVisit + in.work); in.contains(terms.Term(i)) {
+				return true
+			}
+		}
+		return false
+	})
+}

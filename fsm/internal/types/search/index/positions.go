@@ -1,0 +1,132 @@
+package index
+
+import (
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+)
+
+// A candidate is a document whose record a search examines.
+type candidate struct {
+	*view
+	id  uint32
+	rec *record
+}
+
+func (c candidate) matches(m *match) bool {
+	c.meter.Spend(2)
+	return m.docs.Contains(c.id)
+}
+
+// workFind returns the work of finding a term in a list.
+func workFind(term string) int64 { return call.WorkFind + int64(len(term)/call.DigitsPerUnit) }
+
+// eachWord calls visit with the number of each term in a list that m stands for. It goes through the shorter of the two.
+func (c candidate) eachWord(m *match, terms posting.List, visit func(i int)) {
+	c.meter.Spend(1)
+	if len(m.words) <= terms.Len() {
+		for _, word := range m.words {
+			c.meter.Spend(workFind(word))
+			if i, found := terms.Find(word); found {
+				visit(i)
+			}
+		}
+		return
+	}
+	for i := range terms.Len() {
+		c.meter.Spend(workFind(terms.Term(i)))
+		if _, found := slices.BinarySearch(m.words, terms.Term(i)); found {
+			visit(i)
+		}
+	}
+}
+
+// appendPositions appends the positions of the words by which the document matches m. As in Redis, the positions of each TEXT field
+// continue those of the one before.
+func (c candidate) appendPositions(dst []int, m *match) []int {
+	if !c.matches(m) {
+		return dst
+	}
+	for _, part := range m.parts {
+		dst = c.appendPositions(dst, part)
+	}
+	if m.Op != query.Words {
+		return dst
+	}
+	c.meter.Spend(int64(len(c.texts)))
+	base, wanted := 0, m.Fields
+	for _, f := range c.texts {
+		cell := c.rec.cell(f.Position)
+		if len(wanted) > 0 && wanted[0].Position == f.Position {
+			wanted = wanted[1:]
+			c.eachWord(m, cell.terms, func(i int) {
+				c.meter.Spend(call.WorkVisit * int64(cell.terms.Count(i)))
+				dst = cell.terms.AppendPositions(dst, i, base)
+			})
+		}
+		base += int(cell.span)
+	}
+	return dst
+}
+
+// positions returns the sorted positions for each part of m that has any.
+func (c candidate) positions(m *match) (lists [][]int) {
+	for _, part := range m.parts {
+		if list := c.appendPositions(nil, part); len(list) > 0 {
+			c.meter.SpendSorting(len(list), 0)
+			slices.Sort(list)
+			lists = append(lists, list)
+		}
+	}
+	return lists
+}
+
+// isClose reports whether the parts of an intersection are as near to each other as it requires.
+func (c candidate) isClose(m *match) bool {
+	lists := c.positions(m)
+	if len(lists) < 2 {
+		return true
+	}
+	width, ok := narrowest(lists, m.Proximity.InOrder, c.meter)
+	return ok && (m.Proximity.Slop == query.AnySlop || width-(len(lists)-1) <= m.Proximity.Slop)
+}
+
+// narrowest chooses a position from each list so that the first and the last are nearest, and returns their distance. With inOrder the
+// positions must ascend, which may be impossible. It consumes the lists: the choice is always their first elements, and the
+// lowest of these is dropped, because no narrower choice can begin with it.
+func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bool) {
+	for width = math.MaxInt; ; ok = true {
+		meter.Spend(1 + int64(len(lists)/4))
+		lowest, last := 0, 0
+		for i := range lists {
+			for inOrder && len(lists[i]) > 0 && lists[i][0] <= last {
+				lists[i] = lists[i][1:]
+			}
+			if len(lists[i]) == 0 {
+				return width, ok
+			}
+			if last = max(last, lists[i][0]); lists[i][0] < lists[lowest][0] {
+				lowest = i
+			}
+		}
+		width = min(width, last-lists[lowest][0])
+		lists[lowest] = lists[lowest][1:]
+	}
+}
+
+// spread returns the divisor by which TFIDF and BM25 prefer words that stand together. It is the Euclidean norm of the distances between
+// successive parts of m, rounded down, and at least 1.
+func (c candidate) spread(m *match) float64 {
+	if c.def.NoOffsets || len(m.parts) < 2 {
+		return 1
+	}
+	lists, squares := c.positions(m), 0.0
+	for i := 1; i < len(lists); i++ {
+		width, _ := narrowest([][]int{lists[i-1], lists[i]}, false, c.meter)
+		squares += float64(width * width)
+	}
+	return max(1, math.Floor(math.Sqrt(squares)))
+}

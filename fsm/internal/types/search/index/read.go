@@ -1,0 +1,172 @@
+package index
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// The limits of a document, over all fields of one index. They bound the time of Update, which cannot be stopped. Load checks them too,
+// so they must never fall.
+const (
+	MaxBytes    = 16 << 20 // of the values that the index reads
+	MaxTerms    = 1 << 18  // distinct words and stems of each field, and all tags, numbers and points
+	MaxVectors  = vector.MaxPerDocument
+	MaxPathWork = 1 << 24 // units for finding the values in JSON, and as many for FILTER
+)
+
+// A failure is the panic by which a reader gives up. It also unwinds the evaluation of a JSON path.
+type failure struct{ reason error }
+
+func fail(reason error) { panic(failure{reason}) }
+
+// catch turns a failure into an error. It must be deferred.
+func catch(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case failure:
+		*err = p.reason
+	default:
+		panic(p)
+	}
+}
+
+// A quota is one of the limits of a document. It is a module.Meter.
+type quota struct {
+	used, limit int64
+	of          string
+}
+
+// Spend uses up a part of the quota, or fails.
+func (q *quota) Spend(n int64) {
+	if n > q.limit-q.used {
+		fail(errLimit.With(q.limit, q.of))
+	}
+	q.used += n
+}
+
+type quotas struct{ bytes, terms, vectors, paths quota }
+
+// A reader reads one key. Whether it fails depends only on the key's content, not on what it can reuse of an old record.
+type reader struct {
+	def      *schema.Definition
+	hash     value.Hash    // unless def.OnJSON
+	root     document.Node // if def.OnJSON
+	deadline int64
+	slot     uint16
+	quota    quotas
+
+	work    int64
+	vectors map[int][]vector.Vector // by field; set when a record is complete
+}
+
+// newReader returns a reader for a key. ok is false unless the key exists, and has the type that the index covers.
+func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *reader, ok bool) {
+	ref, found := db.Find(key)
+	r = &reader{def: def, deadline: ref.Deadline(), slot: command.Slot(key)}
+	switch {
+	case found && def.OnJSON:
+		doc, ok := db.ModuleAt(ref).(*document.Document)
+		if ok {
+			r.root = doc.Root()
+		}
+		return r, ok
+	case found && ref.Type() == keyspace.TypeHash:
+		r.hash = db.HashAt(ref)
+		if at := r.hash.NextDeadline(0); at != 0 && (r.deadline == 0 || at < r.deadline) {
+			r.deadline = at
+		}
+		return r, true
+	}
+	return r, false
+}
+
+// limited calls read with full quotas, and returns the reason if it fails.
+func (r *reader) limited(read func()) (err error) {
+	r.quota = quotas{
+		bytes:   quota{limit: MaxBytes, of: "bytes of indexed values"},
+		terms:   quota{limit: MaxTerms, of: "terms"},
+		vectors: quota{limit: MaxVectors, of: "vectors"},
+		paths:   quota{limit: MaxPathWork, of: "units of work for finding its values"},
+	}
+	defer func() { r.work += r.quota.paths.used + r.quota.bytes.used/call.DigitsPerUnit }()
+	defer catch(&err)
+	read()
+	return nil
+}
+
+// passesFilter reports whether the key satisfies the FILTER of the index.
+func (r *reader) passesFilter(key string) (passes bool, err error) {
+	condition := r.def.Condition
+	if condition == nil {
+		return true, nil
+	}
+	err = r.limited(func() {
+		values := make([]expr.Value, len(condition.Properties()))
+		for i, name := range condition.Properties() {
+			r.quota.paths.Spend(int64(len(r.def.Fields) / 4))
+			switch f, isField := r.def.Field(name); {
+			case name == "__key":
+				values[i] = expr.String(key)
+			case isField:
+				values[i] = r.property(f.Source, f.Kind == schema.Numeric)
+			case !r.def.OnJSON:
+				values[i] = r.property(schema.Source{Identifier: name}, false)
+			}
+		}
+		passes = condition.Matches(values, &r.quota.paths)
+	})
+	return passes, err
+}
+
+// record reads the given number of fields. old is the key's previous record, or nil.
+func (r *reader) record(key string, fields int, old *record) (complete *record, err error) {
+	if old != nil {
+		key = old.key // the memory that documents.ids keeps
+	}
+	err = r.limited(func() {
+		rec := &record{key: key, cells: make([]cell, fields), deadline: r.deadline, slot: r.slot}
+		r.readProperties(rec)
+		if old != nil && old.language != rec.language {
+			old = nil // its stems are of no use
+		}
+		vectors := map[int][]vector.Vector{}
+		for i := range rec.cells {
+			f := &r.def.Fields[i]
+			v := r.values(f)
+			rec.cells[i] = r.cell(f, v, rec.language, old.cell(i))
+			rec.length += int64(rec.cells[i].words) * wordWeight(f)
+			if v.vectors != nil {
+				vectors[i] = v.vectors
+			}
+		}
+		complete, r.vectors = rec, vectors
+	})
+	return complete, err
+}
+
+// readProperties sets the language, score and payload of a record. As in Redis, a value that makes no sense stands for the default.
+func (r *reader) readProperties(rec *record) {
+	rec.language, rec.score = r.def.Language, float32(r.def.Score)
+	rec.payload = r.property(r.def.PayloadField, false).Text()
+	if name := r.property(r.def.LanguageField, false).Text(); name != "" {
+		if l, ok := text.ParseLanguage(name); ok {
+			rec.language = l
+		} else if text.LacksLanguage(name) {
+			fail(errLanguage.With(name))
+		}
+	}
+	if v := r.property(r.def.ScoreField, true); v.Kind() == expr.KindNumber {
+		if x, _ := v.Float(); math.Abs(x) <= math.MaxFloat32 {
+			rec.score = float32(x)
+		}
+	}
+}

@@ -1,0 +1,177 @@
+package index
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// The first byte of a piece says what it has. docs/internals/formats/search-index.md describes the rest.
+const (
+	pieceHeader    = 1
+	pieceDocuments = 2
+	pieceFailures  = 3
+	pieceVectors   = 4
+)
+
+// pieceSize is the size in bytes from which on a piece gets no more items.
+const pieceSize = 64 << 10
+
+var errDamaged = errors.New("the data are damaged")
+
+// Save writes what Load cannot find in the keys: which of them are documents, their ids, the failures, and the graphs of the vectors.
+// Indexes that behave alike write the same bytes. emit may keep a piece.
+func (x *Index) Save(emit func(piece []byte)) {
+	header := binary.AppendUvarint([]byte{pieceHeader}, uint64(x.Len()))
+	header = binary.AppendUvarint(header, uint64(x.failures.reasons.Len()))
+	emit(wire.AppendBytes(wire.AppendBytes(header, x.failures.lastKey), x.failures.lastReason))
+
+	piece := []byte{pieceDocuments}
+	flush := func(above int) {
+		if len(piece) > above {
+			kind := piece[0]
+			emit(piece)
+			piece = []byte{kind}
+		}
+	}
+	for id, left := uint32(0), x.Len(); left > 0; id++ {
+		if rec := x.documents.records.Get(id); rec != nil {
+			piece, left = wire.AppendBytes(binary.AppendUvarint(piece, uint64(len(rec.cells))), rec.key), left-1
+		} else {
+			piece = append(piece, 0)
+		}
+		flush(pieceSize)
+	}
+	flush(1)
+
+	piece = []byte{pieceFailures}
+	x.failures.reasons.Scan(func(key, reason string) bool {
+		piece = wire.AppendBytes(wire.AppendBytes(piece, key), reason)
+		flush(pieceSize)
+		return true
+	})
+	flush(1)
+
+	for i, c := range x.columns {
+		if c.vectors != nil {
+			c.vectors.Save(func(graph []byte) { emit(append(binary.AppendUvarint([]byte{pieceVectors}, uint64(i)), graph...)) })
+		}
+	}
+}
+
+// Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must have all documents as they were then.
+// Load does not keep the pieces.
+func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Index, error) {
+	l := loader{Index: New(def), db: db, fields: make([]loadedField, len(def.Fields))}
+	if err := l.load(pieces); err != nil {
+		return nil, fmt.Errorf("search index %q: %w", def.Name, err)
+	}
+	return l.Index, nil
+}
+
+type loader struct {
+	*Index
+	db     *keyspace.Database
+	fields []loadedField
+}
+
+// A loadedField has what vector.Load needs.
+type loadedField struct {
+	pieces [][]byte
+	byID   map[uint32][]vector.Vector
+}
+
+func (l *loader) load(pieces [][]byte) error {
+	if len(pieces) == 0 {
+		return errDamaged
+	}
+	for _, piece := range pieces[1:] {
+		if err := l.piece(wire.NewReader(piece)); err != nil {
+			return err
+		}
+	}
+	header := wire.NewReader(pieces[0])
+	agrees := header.Byte() == pieceHeader && header.Uvarint() == uint64(l.Len()) && header.Uvarint() == uint64(l.failures.reasons.Len())
+	l.failures.lastKey, l.failures.lastReason = string(header.Bytes()), string(header.Bytes())
+	if !agrees || !header.Done() {
+		return errDamaged
+	}
+	for i, f := range l.fields {
+		if l.columns[i].vectors == nil {
+			continue
+		}
+		loaded, err := vector.Load(l.def.Fields[i].Vector, f.pieces, func(id uint32) []vector.Vector { return f.byID[id] })
+		if err != nil {
+			return fmt.Errorf("field %q: %w", l.def.Fields[i].Name, err)
+		}
+		if l.columns[i].vectors = loaded; loaded.Len() != len(f.byID) {
+			return errDamaged
+		}
+	}
+	return nil
+}
+
+func (l *loader) piece(r wire.Reader) error {
+	switch r.Byte() {
+	case pieceDocuments:
+		for r.Len() > 0 {
+			if err := l.document(&r); err != nil {
+				return err
+			}
+		}
+	case pieceFailures:
+		for r.Len() > 0 {
+			l.failures.set(string(r.Bytes()), schema.Error(r.Bytes()))
+		}
+	case pieceVectors:
+		i := r.Uvarint()
+		if i >= uint64(len(l.columns)) || l.columns[i].vectors == nil {
+			return errDamaged
+		}
+		l.fields[i].pieces = append(l.fields[i].pieces, r.Rest())
+	default:
+		return errDamaged
+	}
+	if r.Failed() {
+		return errDamaged
+	}
+	return nil
+}
+
+// document reads the item of the next id, and indexes its key. FILTER is not checked again: FT.ALTER may have changed what a name in
+// it means.
+func (l *loader) document(piece *wire.Reader) error {
+	id, fields := uint32(l.documents.records.Len()), piece.Uvarint()
+	if fields == 0 {
+		l.documents.records.Set(id, nil)
+		l.documents.free.Add(id)
+		return nil
+	}
+	key := piece.Bytes()
+	if piece.Failed() || fields > uint64(len(l.columns)) || l.Has(key) || !l.def.Covers(key) {
+		return errDamaged
+	}
+	r, ok := newReader(l.def, l.db, key)
+	if !ok {
+		return fmt.Errorf("key %.100q is missing or has another type", key)
+	}
+	rec, err := r.record(string(key), int(fields), nil)
+	if err != nil {
+		return fmt.Errorf("key %.100q: %w", key, err)
+	}
+	l.replace(id, nil, rec)
+	for i := range l.fields {
+		if f := &l.fields[i]; r.vectors[i] != nil {
+			if f.byID == nil {
+				f.byID = map[uint32][]vector.Vector{}
+			}
+			f.byID[id] = r.vectors[i]
+		}
+	}
+	return nil
+}

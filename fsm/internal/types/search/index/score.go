@@ -1,0 +1,207 @@
+package index
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/elementary"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// A Scorer is a formula for the relevance of a document. docs/reference/search-queries.md describes them.
+type Scorer uint8
+
+// The scorers of Redis. The zero value is the default.
+const (
+	BM25Std Scorer = iota
+	BM25StdTanh
+	BM25StdNorm
+	BM25
+	TFIDF
+	TFIDFDocNorm
+	DisMax
+	DocScore
+	Hamming
+)
+
+var scorerNames = [...]string{"BM25STD", "BM25STD.TANH", "BM25STD.NORM", "BM25", "TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", "HAMMING"}
+
+// ParseScorer returns the scorer with a name, in any case. The text of an error is the whole reply.
+func ParseScorer(name string) (Scorer, error) {
+	if i := slices.Index(scorerNames[:], text.Keyword(name)); i >= 0 {
+		return Scorer(i), nil
+	}
+	return 0, errScorer.With(name)
+}
+
+func (s Scorer) isStandardBM25() bool { return s <= BM25StdNorm }
+
+// The parameters of BM25. Redis has them in single precision, which shows in the scores.
+const (
+	saturation   = float64(float32(1.2)) // k1
+	ceiling      = float64(float32(2.2)) // k1 + 1
+	lengthEffect = 0.75                  // b
+	tanhStretch  = 4
+)
+
+// scoring scores the hits of one search. Each product is converted before it is added, so that no processor fuses the two.
+type scoring struct {
+	*view
+	SearchOptions
+	averageLength float64
+	idfs          map[string]float64 // by term
+}
+
+func newScoring(v *view, o SearchOptions) *scoring {
+	return &scoring{v, o, float64(v.documents.length) / float64(max(v.Len(), 1)), map[string]float64{}}
+}
+
+func (s *scoring) score(root *match, c candidate) (score float64) {
+	own := float64(c.rec.score)
+	switch s.Scorer {
+	case BM25Std, BM25StdNorm:
+		score = own * s.sum(root, c)
+	case BM25StdTanh:
+		score = elementary.Tanh(own * s.sum(root, c) / tanhStretch)
+	case BM25:
+		score = own * s.sum(root, c) / c.spread(root)
+	case TFIDF:
+		score = own * s.sum(root, c) / c.highestFrequency() / c.spread(root)
+	case TFIDFDocNorm:
+		score = own * s.sum(root, c) / float64(max(c.rec.length, 1)) / c.spread(root)
+	case DisMax:
+		score = s.sum(root, c)
+	case DocScore:
+		score = own
+	case Hamming:
+		score = s.hamming(c.rec.payload)
+	}
+	if math.IsNaN(score) { // weights have overflowed
+		return 0
+	}
+	return min(score, math.MaxFloat64)
+}
+
+// normalize completes the scores of BM25StdNorm: the best one becomes 1.
+func (s *scoring) normalize(hits []Hit) {
+	if s.Scorer != BM25StdNorm {
+		return
+	}
+	best := 0.0
+	for _, h := range hits {
+		best = max(best, h.Score)
+	}
+	for i := 0; i < len(hits) && best > 0; i++ {
+		hits[i].Score /= best
+	}
+}
+
+// sum returns what a node and those below it contribute to a score.
+func (s *scoring) sum(m *match, c candidate) (sum float64) {
+	if m.Op == query.Not || !c.matches(m) {
+		return 0
+	}
+	switch {
+	case m.Op == query.Words: // of the words of a pattern, the best one counts
+		for _, f := range m.Fields {
+			terms := c.rec.cell(f.Position).terms
+			c.eachWord(m, terms, func(i int) { sum = max(sum, s.word(terms.Term(i), c)) })
+		}
+	case m.Op == query.All, len(m.parts) == 0 && !s.Scorer.isStandardBM25():
+		sum = s.formula(1, 1, c.rec)
+	}
+	for _, part := range m.parts {
+		if m.Op == query.Or && s.Scorer == DisMax {
+			sum = max(sum, s.sum(part, c))
+		} else {
+			sum += s.sum(part, c)
+		}
+	}
+	return float64(m.Weight * sum)
+}
+
+func (s *scoring) word(term string, c candidate) float64 {
+	if s.def.NoFrequencies {
+		return s.formula(1, s.idf(term), c.rec)
+	}
+	return s.formula(c.frequency(term), s.idf(term), c.rec)
+}
+
+// formula returns the score of one term.
+func (s *scoring) formula(frequency, idf float64, rec *record) float64 {
+	switch s.Scorer {
+	case DisMax:
+		return frequency
+	case TFIDF, TFIDFDocNorm:
+		return frequency * idf
+	case BM25:
+		return idf * frequency / (frequency + float64(saturation*((1+s.averageLength)/2)))
+	}
+	length := 1.0
+	if s.averageLength > 0 {
+		length = 1 - lengthEffect + lengthEffect*float64(rec.length)/s.averageLength
+	}
+	return idf * frequency * ceiling / (frequency + float64(saturation*length))
+}
+
+// idf returns the inverse document frequency of a term, over all TEXT fields.
+func (s *scoring) idf(term string) float64 {
+	idf, ok := s.idfs[term]
+	if ok {
+		return idf
+	}
+	docs := roaring.New()
+	for _, f := range s.texts {
+		s.addBlocks(docs, s.columns[f.Position].terms.Between(term, term))
+	}
+	if all, having := float64(s.Len()), float64(docs.GetCardinality()); s.Scorer.isStandardBM25() {
+		idf = elementary.Log(1 + (all-having+0.5)/(having+0.5))
+	} else {
+		idf = math.Logb(1 + (all+1)/having)
+	}
+	s.idfs[term] = idf
+	return idf
+}
+
+func (s *scoring) hamming(payload string) float64 {
+	if payload == "" || len(payload) != len(s.Payload) {
+		return 0
+	}
+	s.meter.Spend(int64(len(payload) / call.DigitsPerUnit))
+	distance := 0
+	for i, b := range s.Payload {
+		distance += bits.OnesCount8(b ^ payload[i])
+	}
+	return 1 / float64(1+distance)
+}
+
+// frequency returns how often the document has a term in all TEXT fields, each counted with its weight.
+func (c candidate) frequency(term string) float64 {
+	c.meter.Spend(int64(len(c.texts)) * workFind(term))
+	var n int64
+	for _, f := range c.texts {
+		terms := c.rec.cell(f.Position).terms
+		if i, found := terms.Find(term); found {
+			n += int64(terms.Count(i)) * wordWeight(f)
+		}
+	}
+	return float64(n)
+}
+
+// highestFrequency returns the frequency of the document's most frequent term, or 1.
+func (c candidate) highestFrequency() float64 {
+	c.meter.Spend(int64(len(c.texts)))
+	highest := 1.0
+	for _, f := range c.texts {
+		terms := c.rec.cell(f.Position).terms
+		for i := range terms.Len() {
+			highest = max(highest, c.frequency(terms.Term(i)))
+		}
+	}
+	return highest
+}

@@ -1,0 +1,144 @@
+package index
+
+import (
+	"math"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+)
+
+// SearchOptions say how Search scores, and which keys it may find.
+type SearchOptions struct {
+	Scores  bool // without it all scores are 0
+	Scorer  Scorer
+	Payload []byte   // with which Hamming compares
+	InKeys  [][]byte // nil for all keys
+}
+
+// A Hit is a document that matches a query.
+type Hit struct {
+	Key       string
+	Score     float64   // never NaN
+	Distances []float64 // one for each of Query.Distances; NaN if the document does not match that clause
+
+	record *record
+}
+
+// Payload returns the value of the document's PAYLOAD_FIELD, unless that is missing or empty.
+func (h Hit) Payload() (payload string, ok bool) { return h.record.payload, h.record.payload != "" }
+
+// SortValue returns the first value that a hit has in a field, in the form by which it sorts. The index keeps that for SORTABLE and
+// NUMERIC fields. If kept is false, the caller has to read the key.
+func (x *Index) SortValue(h Hit, f *schema.Field) (v expr.Value, kept bool) {
+	switch c := h.record.cell(f.Position); {
+	case !keepsValue(f) || c.state == unread:
+		return v, false
+	case c.state != present:
+		return v, true
+	case f.Kind == schema.Numeric:
+		return expr.Number(posting.Float(c.first)), true
+	default:
+		return expr.String(c.first), true
+	}
+}
+
+// A search is the evaluation of one query.
+type search struct {
+	*view
+	distances []map[uint32]float64 // for each of Query.Distances, by id
+}
+
+// Search returns all documents that match a query, in an order that is the same on all nodes. The query must be parsed with the present
+// definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before KNN chooses.
+func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) ([]Hit, error) {
+	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
+	root, docs := s.find(q, s.keys(o.InKeys))
+	ctx.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
+	hits := make([]Hit, 0, docs.GetCardinality())
+	scoring := newScoring(s.view, o)
+	for id := range roaring.Values(docs) {
+		rec := s.record(id)
+		hit := Hit{Key: rec.key, Distances: s.distancesOf(id), record: rec}
+		if o.Scores {
+			hit.Score = scoring.score(root, candidate{s.view, id, rec})
+		}
+		hits = append(hits, hit)
+	}
+	scoring.normalize(hits)
+	return hits, nil
+}
+
+// keys returns the documents with the given keys, or nil for nil.
+func (s *search) keys(keys [][]byte) *roaring.Bitmap {
+	if keys == nil {
+		return nil
+	}
+	docs := roaring.New()
+	for _, key := range keys {
+		s.meter.Spend(workSeek(len(key)))
+		if id, rec := s.documents.find(string(key)); rec != nil {
+			docs.Add(id)
+		}
+	}
+	return docs
+}
+
+// find returns the documents of the result, and the match that gives them their scores.
+func (s *search) find(q *query.Query, within *roaring.Bitmap) (root *match, docs *roaring.Bitmap) {
+	knn := q.Nearest
+	if knn == nil || q.Root.Op != query.All || !s.complete() {
+		root = s.match(q.Root, within)
+		within = s.visible(root.docs)
+	}
+	if knn == nil {
+		return root, within
+	}
+	docs = s.keep(knn, s.columns[knn.Field.Position].vectors.Nearest(s.vectorQuery(knn, within), knn.K, s.meter))
+	if q.Root.Op == query.All {
+		root = &match{Node: &query.Node{Op: query.Vectors, Weight: 1}, docs: docs}
+	}
+	return root, docs
+}
+
+func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitmap) vector.Query {
+	q := similarity.Query
+	if q.Filter = within; len(s.expiredFields) > 0 {
+		q.Filter = s.unexpired(s.all(within), similarity.Field)
+	}
+	q.Compare = func(a, b uint32) int { return expr.CompareKeys(s.record(a).key, s.record(b).key) }
+	return q
+}
+
+// keep returns the documents of the neighbors, and notes their distances if the query yields them.
+func (s *search) keep(similarity *query.Similarity, neighbors []vector.Neighbor) *roaring.Bitmap {
+	s.meter.Spend(int64(len(neighbors)) * call.WorkFind)
+	docs, byID := roaring.New(), make(map[uint32]float64, len(neighbors))
+	for _, n := range neighbors {
+		docs.Add(n.Doc)
+		byID[n.Doc] = n.Distance
+	}
+	if similarity.Distance >= 0 {
+		s.distances[similarity.Distance] = byID
+	}
+	return docs
+}
+
+func (s *search) distancesOf(id uint32) (all []float64) {
+	for _, byID := range s.distances {
+		d, ok := byID[id]
+		if !ok {
+			d = math.NaN()
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+// workSeek returns the work of finding a string of some size in a tree.
+func workSeek(size int) int64 { return posting.WorkSeek * int64(1+size/call.BytesPerUnit) }

@@ -1,0 +1,91 @@
+package index
+
+import (
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// Stats are the figures of FT.INFO.
+type Stats struct {
+	Documents int64 // without hidden and expired ones
+	Terms     int64 // the distinct words and stems of each TEXT field, added up
+	Records   int64 // pairs of a document and a term of any kind
+
+	InvertedBytes, VectorBytes, DocumentBytes int64 // the parts of Index.Bytes
+
+	Failures                int64  // keys that cannot be indexed as they are now, without hidden ones
+	LastError, LastErrorKey string // of the latest failure; empty if there was none
+}
+
+// Stats returns the figures of the index. ctx.DB must be its database.
+func (x *Index) Stats(ctx *call.Context) Stats {
+	ctx.Spend(int64(len(x.columns)))
+	s, v := x.sizes(), x.view(ctx)
+	s.Documents, s.Failures = int64(x.Len())-int64(v.expired.GetCardinality()), int64(x.failures.reasons.Len())
+	s.LastError, s.LastErrorKey = x.failures.lastReason, x.failures.lastKey
+	if v.hidden == nil {
+		return s
+	}
+	s.Documents = int64(v.visible(v.all(nil)).GetCardinality())
+	x.failures.reasons.Scan(func(key, _ string) bool {
+		if ctx.Spend(workFind(key)); v.hidden.Has(int(command.Slot([]byte(key)))) {
+			s.Failures--
+		}
+		return true
+	})
+	return s
+}
+
+// Bytes estimates the memory of the index from its content. The time depends only on the number of fields.
+func (x *Index) Bytes() int64 {
+	s := x.sizes()
+	return s.InvertedBytes + s.VectorBytes + s.DocumentBytes
+}
+
+// sizes returns those Stats that are sums over the parts of the index.
+func (x *Index) sizes() Stats {
+	const perIndex, perColumn = 1024, 512
+	d := &x.documents
+	s := Stats{DocumentBytes: perIndex + d.bytes + d.all.Size().Bytes + d.deadlines.Size().Bytes + x.failures.bytes}
+	for i, c := range x.columns {
+		size := c.terms.Size()
+		s.Records += size.Postings
+		s.InvertedBytes += perColumn + size.Bytes + c.missing.Size().Bytes
+		switch x.def.Fields[i].Kind {
+		case schema.Text:
+			s.Terms += size.Terms
+		case schema.Vector:
+			s.VectorBytes += c.vectors.Bytes()
+		}
+	}
+	return s
+}
+
+// TagValues returns the distinct tags that visible documents have in a field, in order. The text of an error is the whole reply.
+func (x *Index) TagValues(ctx *call.Context, field string) ([]string, error) {
+	f, ok := x.def.Field(field)
+	if !ok {
+		return nil, errNoField
+	}
+	if f.Kind != schema.Tag {
+		return nil, errNotTagField
+	}
+	v := x.view(ctx)
+	var tags []string
+	for b := range x.columns[f.Position].terms.From("") {
+		if ctx.Spend(workFind(b.Term)); len(tags) > 0 && tags[len(tags)-1] == b.Term {
+			continue
+		}
+		if !v.complete() {
+			docs := roaring.New()
+			if b.AddTo(docs, ctx); v.visible(v.unexpired(docs, f)).IsEmpty() {
+				continue
+			}
+		}
+		tags = append(tags, b.Term)
+	}
+	return tags, nil
+}

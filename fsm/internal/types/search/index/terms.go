@@ -1,0 +1,185 @@
+package index
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// The work of
+const (
+	workWord = 8  // splitting a word from a text, and noting its position
+	workTerm = 25 // sorting a term into a list
+)
+
+// valueGap is the distance between the last word of a value and the first of the next one. It keeps phrases inside one element of an array.
+const valueGap = 100
+
+// keepsValue reports whether the cells of a field have its first value, for sorting.
+func keepsValue(f *schema.Field) bool { return f.Sortable || f.Kind == schema.Numeric }
+
+// wordWeight returns how many times a word in a field counts. Redis, too, rounds the weight down to a positive integer.
+func wordWeight(f *schema.Field) int64 { return int64(min(max(f.Weight, 1), 1<<20)) }
+
+// cell turns the values of a field into terms. old is the previous cell, if that has the same language.
+func (r *reader) cell(f *schema.Field, v values, language text.Language, old cell) (c cell) {
+	switch {
+	case !v.found:
+		return cell{state: absent}
+	case len(v.strings)+len(v.numbers)+len(v.vectors) == 0:
+		return cell{state: valueless}
+	case f.NoIndex, f.Kind == schema.Vector:
+	case f.Kind != schema.Text:
+		c.terms = r.plainTerms(f, v)
+	default:
+		d := digestOf(v.strings)
+		if old.digest != nil && *old.digest == d {
+			r.quota.terms.Spend(int64(old.terms.Len()))
+			return old
+		}
+		c = r.textCell(f, v.strings, language)
+		c.digest = &d
+	}
+	switch c.state = present; {
+	case f.Kind == schema.Numeric:
+		c.first = posting.FloatTerm(v.numbers[0])
+	case f.Unnormalized:
+		c.first = v.strings[0]
+	case f.Sortable:
+		r.work += int64(len(v.strings[0]))
+		c.first = text.Lower(v.strings[0])
+	}
+	return c
+}
+
+// A digest identifies a text. It is cryptographic: after a collision, a node that has rebuilt its index would differ from the others.
+type digest [sha256.Size]byte
+
+func digestOf(texts []string) digest {
+	b := make([]byte, 0, 256)
+	for _, s := range texts {
+		b = append(binary.AppendUvarint(b, uint64(len(s))), s...)
+	}
+	return sha256.Sum256(b)
+}
+
+// plainTerms returns the terms of a TAG, NUMERIC or GEO field.
+func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
+	var items []posting.Item
+	add := func(term string) {
+		r.quota.terms.Spend(1)
+		r.work += workTerm
+		items = append(items, posting.Item{Term: term})
+	}
+	for _, x := range v.numbers {
+		add(posting.FloatTerm(x))
+	}
+	for _, s := range v.strings {
+		if r.work += int64(len(s)); f.Kind == schema.Geo {
+			add(posting.UintTerm(geo.Encode(parsePoint(s))))
+		} else {
+			splitTags(f, s, add)
+		}
+	}
+	return posting.NewList(items)
+}
+
+// splitTags calls add with the tags in a string. White space around a tag is dropped only if the field has a separator.
+func splitTags(f *schema.Field, s string, add func(tag string)) {
+	for more := true; more; {
+		tag := s
+		if more = false; f.Separator != 0 {
+			tag, s, more = strings.Cut(s, string([]byte{f.Separator}))
+			tag = strings.Trim(tag, text.Spaces)
+		}
+		if tag != "" || f.IndexEmpty {
+			add(f.FoldTag(tag))
+		}
+	}
+}
+
+// parsePoint parses a longitude and a latitude with a comma or a space between them, or fails.
+func parsePoint(s string) geo.Point {
+	first, second, ok := strings.Cut(s, ",")
+	if !ok {
+		first, second, _ = strings.Cut(s, " ")
+	}
+	longitude, ok1 := text.ParseNumber(strings.Trim(first, text.Spaces))
+	latitude, ok2 := text.ParseNumber(strings.Trim(second, text.Spaces))
+	if !ok1 || !ok2 {
+		fail(errPoint)
+	}
+	p := geo.Point{Longitude: longitude, Latitude: latitude}
+	if !p.Valid() {
+		fail(errCoordinates.With(longitude, latitude))
+	}
+	return p
+}
+
+// textCell returns the words of a TEXT field with their positions, which begin at 1. Stop words have none.
+func (r *reader) textCell(f *schema.Field, texts []string, language text.Language) (c cell) {
+	v := vocabulary{reader: r, language: language, stems: !f.NoStem, known: map[string]knownTerm{}}
+	add := func(term string) {
+		c.words, c.span = c.words+1, c.span+1
+		v.add(term, c.span)
+	}
+	for i, s := range texts {
+		if r.work += int64(len(s)); i > 0 {
+			c.span += valueGap - 1
+		}
+		if s == "" && f.IndexEmpty {
+			add("")
+		}
+		for w := range text.Words(s) {
+			if r.work += workWord; !r.def.StopWords.Has(w.Term) {
+				add(w.Term)
+			}
+		}
+	}
+	c.terms = posting.NewList(v.items)
+	return c
+}
+
+// A vocabulary collects the terms of a text. It stems each distinct word once.
+type vocabulary struct {
+	reader   *reader
+	language text.Language
+	stems    bool
+	items    []posting.Item
+	known    map[string]knownTerm
+}
+
+// A knownTerm says where in vocabulary.items a term is, and where its stem. Both are equal if it is its own stem.
+type knownTerm struct{ item, stem int }
+
+func (v *vocabulary) add(word string, position int32) {
+	k := v.intern(word, v.stems)
+	v.items[k.item].Positions = append(v.items[k.item].Positions, position)
+	if k.stem != k.item {
+		v.items[k.stem].Positions = append(v.items[k.stem].Positions, position)
+	}
+}
+
+func (v *vocabulary) intern(term string, withStem bool) knownTerm {
+	k, ok := v.known[term]
+	if ok {
+		return k
+	}
+	v.reader.quota.terms.Spend(1)
+	v.reader.work += workTerm
+	k = knownTerm{len(v.items), len(v.items)}
+	v.items = append(v.items, posting.Item{Term: term})
+	if withStem {
+		v.reader.work += text.WorkStem
+		if stem := v.language.IndexedStem(term); stem != term {
+			k.stem = v.intern(text.StemMark+stem, false).item
+		}
+	}
+	v.known[term] = k
+	return k
+}

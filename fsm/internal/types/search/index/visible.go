@@ -1,0 +1,154 @@
+package index
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A view is an index as one command sees it: without the keys of hidden slots, and without the keys and fields that have expired but are
+// not deleted yet.
+type view struct {
+	*Index
+	meter *call.Meter
+
+	hidden        *slots.Set              // nil for none
+	expired       *roaring.Bitmap         // documents
+	expiredFields map[int]*roaring.Bitmap // by the position of the field
+	reduced       map[uint32]*record      // by id: records without their expired fields
+}
+
+// view looks up the documents whose deadline has passed. ctx.DB must be the database of the index.
+func (x *Index) view(ctx *call.Context) *view {
+	v := &view{Index: x, meter: &ctx.Meter, hidden: ctx.DB.HiddenSlots(), expired: roaring.New()}
+	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
+		return v
+	}
+	v.expiredFields, v.reduced = map[int]*roaring.Bitmap{}, map[uint32]*record{}
+	for id := range roaring.Values(v.union(x.documents.deadlines.Between("", deadlineTerm(ctx.Now)))) {
+		key := v.record(id).key
+		ctx.Spend(call.WorkKey + ctx.WorkFinding(len(key)))
+		if ref, found := ctx.DB.Find([]byte(key)); !found || ctx.HasExpired(ref) {
+			v.expired.Add(id)
+		} else if ref.Type() == keyspace.TypeHash {
+			v.expireFields(ctx, id, ref)
+		}
+	}
+	return v
+}
+
+func (v *view) expireFields(ctx *call.Context, id uint32, ref keyspace.Ref) {
+	hash, rec := ctx.DB.HashAt(ref), *v.record(id)
+	hash.HideExpired(ctx.FieldExpiryTime())
+	if hash.Deadlines() == hash.Len() && hash.NextDeadline(ctx.FieldExpiryTime()) == 0 {
+		v.expired.Add(id) // no field is left
+		return
+	}
+	rec.cells = slices.Clone(rec.cells)
+	for i := range rec.cells {
+		name := v.def.Fields[i].Identifier
+		if ctx.Spend(ctx.WorkFinding(len(name) + len(hash.Small()))); !hash.Hidden([]byte(name)) {
+			continue
+		}
+		if v.expiredFields[i] == nil {
+			v.expiredFields[i] = roaring.New()
+		}
+		v.expiredFields[i].Add(id)
+		rec.cells[i] = cell{state: absent}
+	}
+	v.reduced[id] = &rec
+}
+
+func (v *view) record(id uint32) *record {
+	if rec, ok := v.reduced[id]; ok {
+		return rec
+	}
+	return v.documents.records.Get(id)
+}
+
+// complete reports whether all documents are visible with all their fields.
+func (v *view) complete() bool {
+	return v.hidden == nil && v.expired.IsEmpty() && len(v.expiredFields) == 0
+}
+
+// visible returns docs without those that are hidden or have expired.
+func (v *view) visible(docs *roaring.Bitmap) *roaring.Bitmap {
+	docs = v.without(docs, v.expired)
+	if v.hidden == nil {
+		return docs
+	}
+	return v.filter(docs, func(_ uint32, rec *record) bool { return !v.hidden.Has(int(rec.slot)) })
+}
+
+// unexpired returns docs without those in which a field has expired.
+func (v *view) unexpired(docs *roaring.Bitmap, f *schema.Field) *roaring.Bitmap {
+	return v.without(docs, v.expiredFields[f.Position])
+}
+
+// The methods below count the work on sets of documents. Except for add they do not change their arguments, but may return them.
+// Where a set is called within, nil stands for all documents.
+
+func (v *view) spendSets(a, b *roaring.Bitmap) {
+	const perSet, docsPerUnit = 10, 16
+	v.meter.Spend(perSet + int64(a.GetCardinality()+b.GetCardinality())/docsPerUnit)
+}
+
+func (v *view) add(to, docs *roaring.Bitmap) {
+	v.spendSets(to, docs)
+	to.Or(docs)
+}
+
+func (v *view) restrict(docs, within *roaring.Bitmap) *roaring.Bitmap {
+	if within == nil || docs.IsEmpty() {
+		return docs
+	}
+	v.spendSets(docs, within)
+	return roaring.And(docs, within)
+}
+
+// without returns the difference of two sets. excluded may be nil for none.
+func (v *view) without(docs, excluded *roaring.Bitmap) *roaring.Bitmap {
+	if excluded == nil || excluded.IsEmpty() {
+		return docs
+	}
+	v.spendSets(docs, excluded)
+	return roaring.AndNot(docs, excluded)
+}
+
+// all returns within as a set.
+func (v *view) all(within *roaring.Bitmap) *roaring.Bitmap {
+	if within != nil {
+		return within
+	}
+	return v.union(v.documents.all.From(member))
+}
+
+func (v *view) union(blocks iter.Seq[posting.Block]) *roaring.Bitmap {
+	docs := roaring.New()
+	v.addBlocks(docs, blocks)
+	return docs
+}
+
+func (v *view) addBlocks(to *roaring.Bitmap, blocks iter.Seq[posting.Block]) {
+	v.meter.Spend(posting.WorkSeek)
+	for b := range blocks {
+		b.AddTo(to, v.meter)
+	}
+}
+
+func (v *view) filter(docs *roaring.Bitmap, keep func(id uint32, rec *record) bool) *roaring.Bitmap {
+	kept := roaring.New()
+	for id := range roaring.Values(docs) {
+		if v.meter.Spend(call.WorkVisit); keep(id, v.record(id)) {
+			kept.Add(id)
+		}
+	}
+	return kept
+}
