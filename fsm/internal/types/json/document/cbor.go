@@ -206,4 +206,26 @@ func (ff floatFormat) value(bits uint64) float64 {
 	return f
 }
 
-func (ff floatFormat) shortest(bits uint64, m Meter) float64 { _ = strconv.Itoa; return ff.value(bits) }
+// shortest is value for an element of a typed array. Redis shows that with the fewest digits that tell it from its neighbours in the format:
+// 0.3, not 0.30000001192092896. Clients are to see the same here.
+func (ff floatFormat) shortest(bits uint64, m Meter) float64 {
+	f := ff.value(bits)
+	rounded := func(decimals int) float64 {
+		m.Spend(2 * workFloat)
+		var digits [32]byte
+		r, _ := strconv.ParseFloat(string(strconv.AppendFloat(digits[:0], f, 'e', decimals, 32)), 64) // the digits are our own
+		return r
+	}
+	switch {
+	case ff == ieeeFormat(4):
+		return rounded(-1)
+	case ff == ieeeFormat(8) || f == math.Trunc(f):
+		return f
+	}
+	for decimals := range 5 {
+		if r := rounded(decimals); math.Abs(r-f) < min(math.Abs(r-ff.value(bits-1)), math.Abs(r-ff.value(bits+1))) {
+			return r
+		}
+	}
+	return f
+}

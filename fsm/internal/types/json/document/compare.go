@@ -12,7 +12,8 @@ func Compare(a, b Node, m Meter) (order int, ok bool) {
 	case a.Kind() == Int && b.Kind() == Int:
 		return cmp.Compare(a.Int(), b.Int()), true
 	case a.IsNumber() && b.IsNumber():
-		return cmp.Compare(a.CountedFloat(m), b.CountedFloat(m)), true
+		m.Spend(a.WorkDecoding() + b.WorkDecoding())
+		return cmp.Compare(a.Float(), b.Float()), true
 	case a.Kind() != b.Kind() || a.IsContainer():
 		return 0, false
 	case a.Kind() == String:

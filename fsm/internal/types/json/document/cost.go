@@ -1,6 +1,7 @@
 package document
 
 import (
+	"bytes"
 	"math"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
@@ -50,13 +51,21 @@ func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked
 // WorkChild returns the work of Child.
 func (n Node) WorkChild(s Step) int64 { return n.WorkLen() + int64(len(s.Name)/scannedPerUnit) }
 
-// CountedFloat is Float, and counts the work.
-func (n Node) CountedFloat(m Meter) float64 {
-	f := n.Float()
-	if m.Spend(workFloat); f != 0 && isTiny(f) {
-		m.Spend(workSlowFloat)
+// WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. It takes Work to find out.
+func (n Node) WorkDecoding() int64 {
+	switch {
+	case n.Kind() == Float && bytes.HasPrefix(n.packed[max(0, len(n.packed)-len("e-308")):], []byte("e-3")): // perhaps subnormal
+		return workSlowFloat
+	case n.Kind() == Float:
+		return workFloat
+	case !n.IsContainer():
+		return n.Work()
 	}
-	return f
+	work := int64(workValue)
+	for e := range n.stored {
+		work += e.name.Work() + e.value.WorkDecoding()
+	}
+	return work
 }
 
 // isTiny reports whether f is zero or subnormal. strconv has no quick way to such a result.

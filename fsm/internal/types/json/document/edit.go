@@ -78,3 +78,16 @@ func (ed Editor) Merge(target, patch Node) Node {
 	}
 	return target
 }
+
+// Names returns an array with the names of an object's members.
+func (ed Editor) Names(object Node) Node {
+	ed.Meter.Spend(workValue * int64(object.Len()))
+	b := builder{meter: ed.Meter}
+	at := b.begin(tagArray)
+	for e := range object.ordered {
+		ed.Meter.Spend(e.name.Work())
+		b.run = b.appendField(e.name)
+	}
+	b.end(at)
+	return b.result()
+}

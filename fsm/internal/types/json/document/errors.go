@@ -39,5 +39,5 @@ var (
 	errMalformed = errors.New("malformed document")
 	errNotJSON   = errors.New("the document has a value that JSON cannot express")
 	errTooDeep   = errors.New("the document has more than 128 levels")
-	errTooLarge  = errors.New("the document is larger than 256 MB")
+	errTooLarge  = errors.New("the document is larger than 80 MB")
 )

@@ -9,8 +9,8 @@ import (
 const (
 	// MaxNesting is the number of arrays and objects that may enclose a value, which makes 128 levels. Redis loads no deeper document.
 	MaxNesting = 127
-	// MaxSize is the largest Size.
-	MaxSize = 256 << 20
+	// MaxSize is the largest Size. Escapes can make the text six times as long, which still fits a string of 512 MB in an RDB file.
+	MaxSize = 80 << 20
 )
 
 // maxPacked is the Size above which a value is large: it has memory of its own, and is a tree unless it is a string.

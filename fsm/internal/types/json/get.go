@@ -1,0 +1,233 @@
+package json
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+)
+
+func getCommands() []*command.Spec {
+	return []*command.Spec{
+		{Name: "json.get", Usage: "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT format] [path [path ...]]", Since: "1.0.0",
+			Summary: "Return the values at paths as JSON text", Complexity: perByte, Flags: command.ReadOnly,
+			Keys: command.OneKey(command.RO | command.Access), Handler: handler(getCommand)},
+		{Name: "json.mget", Usage: "key [key ...] path", Since: "1.0.0",
+			Summary: "Return the values at a path in several documents", Complexity: perByte, Flags: command.ReadOnly,
+			Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinInKeyOrder, Divide: divideMGet},
+			Keys:   command.KeyRange(1, -2, 1, command.RO|command.Access), Handler: handler(mgetCommand)},
+	}
+}
+
+// maxReply limits the text in a reply, in bytes.
+const maxReply = 512 << 20
+
+// A replyFormat is the value of the option FORMAT.
+type replyFormat uint8
+
+const (
+	formatText replyFormat = iota
+	formatShallow
+	formatExpanded
+)
+
+// parseReplyFormat needs the command's word for formatText.
+func parseReplyFormat(arg []byte, text string) (replyFormat, error) {
+	switch string(arg) {
+	case text:
+		return formatText, nil
+	case "EXPAND1":
+		return formatShallow, nil
+	case "EXPAND":
+		return formatExpanded, nil
+	}
+	return 0, errReplyFormat
+}
+
+type getOptions struct {
+	style     document.Style
+	format    replyFormat
+	hasFormat bool
+}
+
+// parse appends the arguments that are no options to paths.
+func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err error) {
+	var format []byte
+	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
+		var option *[]byte
+		switch {
+		case command.IsWord(args[0], "INDENT"):
+			option = &o.style.Indent
+		case command.IsWord(args[0], "NEWLINE"):
+			option = &o.style.Newline
+		case command.IsWord(args[0], "SPACE"):
+			option = &o.style.Space
+		case command.IsWord(args[0], "FORMAT"):
+			option, o.hasFormat = &format, true
+		case command.IsWord(args[0], "NOESCAPE"): // asks for what is done anyway: characters beyond ASCII stay as they are
+			continue
+		default:
+			paths = append(paths, args[0])
+			continue
+		}
+		if args = args[1:]; len(args) == 0 {
+			return nil, errArity(ctx)
+		}
+		*option = args[0]
+	}
+	if o.hasFormat {
+		o.format, err = parseReplyFormat(format, "STRING")
+	}
+	if len(paths) == 0 {
+		paths = append(paths, pathIn(nil))
+	}
+	return paths, err
+}
+
+// refusal returns the error for a reply that is ready, but cannot be sent. The protocol is checked so late because work must not depend on it.
+func (o *getOptions) refusal(ctx *call.Context, p *document.Printer) error {
+	switch {
+	case o.hasFormat && !ctx.Out.RESP3():
+		return errFormatRESP2
+	case p.Overflowed():
+		return errLongReply
+	}
+	return nil
+}
+
+func getCommand(ctx *call.Context) error {
+	var o getOptions
+	paths, err := o.parse(ctx, make([][]byte, 0, 1))
+	if err != nil {
+		return err
+	}
+	doc, err := read(ctx, ctx.Args[1])
+	p := document.Printer{Text: ctx.Scratch[:0], Style: o.style, Meter: ctx, Limit: maxReply}
+	switch {
+	case err != nil:
+	case doc == nil:
+		return nullOr(ctx, o.refusal(ctx, &p))
+	case o.format != formatText:
+		return o.answerTyped(ctx, &p, doc.Root(), paths)
+	case len(paths) == 1:
+		err = printPath(ctx, &p, doc.Root(), paths[0])
+	default:
+		err = printPaths(ctx, &p, doc.Root(), paths)
+	}
+	if err == nil {
+		err = o.refusal(ctx, &p)
+	}
+	if ctx.Scratch = p.Text; err == nil {
+		ctx.Out.Bulk(p.Text)
+	}
+	return err
+}
+
+// printPath prints nothing if it returns an error.
+func printPath(ctx *call.Context, p *document.Printer, root document.Node, path []byte) error {
+	legacy := jsonpath.IsLegacy(path)
+	values, err := selectValues(ctx, new([1]document.Node), root, path, legacy)
+	if err != nil {
+		return err
+	}
+	return printValues(p, values, legacy)
+}
+
+func printValues(p *document.Printer, values []document.Node, legacy bool) error {
+	if legacy {
+		if len(values) == 0 {
+			return errNoPath
+		}
+		p.Value(values[0])
+		return nil
+	}
+	p.Open('[')
+	for _, n := range values {
+		p.Next(nil)
+		p.Value(n)
+	}
+	p.Close(']')
+	return nil
+}
+
+// printPaths prints an object with a member for each path. As in Redis, an invalid path has none.
+func printPaths(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
+	legacy := !slices.ContainsFunc(paths, func(path []byte) bool { return !jsonpath.IsLegacy(path) })
+	printed := map[string]bool{}
+	p.Open('{')
+	for _, path := range paths {
+		values, err := selectValues(ctx, new([1]document.Node), root, path, legacy)
+		if err != nil || printed[string(path)] {
+			continue
+		}
+		printed[string(path)] = true
+		p.Next(path)
+		if err := printValues(p, values, legacy); err != nil {
+			return err
+		}
+		if p.Overflowed() {
+			break
+		}
+	}
+	p.Close('}')
+	return nil
+}
+
+// answerTyped answers with an array of values for each path. As in Redis, an invalid path has no values.
+func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
+	selected, work := make([][]document.Node, len(paths)), int64(0)
+	for i, path := range paths {
+		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
+		for j, n := range selected[i] {
+			if from := len(p.Text); o.format == formatShallow && isShallowText(n) {
+				p.Value(n)
+				selected[i][j] = document.NewString(p.Text[from:])
+			}
+			work += call.WorkVisit + workOfReply(ctx, selected[i][j])
+		}
+		ctx.Afford(work) // limits the memory of selected
+	}
+	ctx.Spend(work)
+	if err := o.refusal(ctx, p); err != nil {
+		return err
+	}
+	ctx.Out.Array(len(selected))
+	for _, values := range selected {
+		ctx.Out.Array(len(values))
+		for _, n := range values {
+			answerExpanded(ctx, n)
+		}
+	}
+	return nil
+}
+
+func mgetCommand(ctx *call.Context) error {
+	keys, path := ctx.Args[1:len(ctx.Args)-1], ctx.Args[len(ctx.Args)-1]
+	p := document.Printer{Text: ctx.Scratch[:0], Meter: ctx, Limit: maxReply}
+	offsets := make([]int, len(keys)+1)
+	for i, key := range keys {
+		if doc, _ := read(ctx, key); doc != nil {
+			_ = printPath(ctx, &p, doc.Root(), path) // every error becomes a null
+		}
+		if offsets[i+1] = len(p.Text); p.Overflowed() {
+			return errLongReply
+		}
+	}
+	ctx.Scratch = p.Text
+	ctx.Out.Array(len(keys))
+	for i := range keys {
+		if text := p.Text[offsets[i]:offsets[i+1]]; len(text) > 0 {
+			ctx.Out.Bulk(text)
+		} else {
+			ctx.Out.Null()
+		}
+	}
+	return nil
+}
+
+func divideMGet(args [][]byte) command.Division {
+	last := len(args) - 1
+	return command.Division{Keys: args[1:last], Part: func(nameAndKeys [][]byte) [][]byte { return append(nameAndKeys, args[last]) }}
+}

@@ -1,0 +1,86 @@
+// Package json has the commands on JSON documents, as Redis 8.6 answers them. Package document stores the values, and package jsonpath
+// selects them.
+//
+// Most commands take a path, and have two forms of reply. For a JSONPath they answer with an array that has an element for each match, and
+// a null where the match has the wrong kind. For a legacy path they answer for one match, or with an error. A query (query.go) declares
+// such a command if it reads, and an update (update.go) if it writes.
+//
+// A write computes a new root in a draft, and stores it when nothing can fail any more. So a command that fails changes nothing.
+package json
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value/number"
+)
+
+// Type returns the declaration of the type.
+func Type() datatype.Type {
+	return datatype.Type{
+		Module: command.Module{Name: "ReJSON", Version: 80600, Category: "json"},
+		Level:  call.LevelModules,
+		Codec:  document.Codec(),
+		Commands: func() []*command.Spec {
+			return slices.Concat(getCommands(), setCommands(), deleteCommands(), scalarCommands(), arrayCommands(), inspectCommands())
+		},
+	}
+}
+
+// stores are the flags of a command that stores its arguments at every match.
+const stores = command.Write | command.DenyOOM | command.Amplifies
+
+// Values of command.Spec.Complexity.
+const (
+	perMatch = "O(M log N) for M matches in containers of N values"
+	perByte  = "O(N) for N bytes in the matches"
+)
+
+// handler adapts a function that either answers, or returns the error to answer with.
+func handler(run func(*call.Context) error) call.Handler {
+	return func(ctx *call.Context) {
+		if err := run(ctx); err != nil {
+			ctx.Out.Error(err.Error())
+		}
+	}
+}
+
+// read looks up a key for reading. The document is nil if the key does not exist.
+func read(ctx *call.Context, key []byte) (*document.Document, error) {
+	ref, found := ctx.Lookup(key)
+	return documentAt(ctx, ref, found)
+}
+
+func documentAt(ctx *call.Context, ref keyspace.Ref, found bool) (*document.Document, error) {
+	if !found {
+		return nil, nil
+	}
+	if doc, ok := datatype.At[*document.Document](ctx.DB, ref); ok {
+		return doc, nil
+	}
+	return nil, errWrongType
+}
+
+// pathIn returns the first of args, or the legacy path of the root if there is none. As in Redis, further arguments do not matter.
+func pathIn(args [][]byte) []byte {
+	if len(args) == 0 {
+		return []byte(".")
+	}
+	return args[0]
+}
+
+// indexes parses as many indexes as args has. It limits them to a range that is beyond both ends of every array.
+func indexes(args [][]byte, into ...*int) error {
+	for i, arg := range args {
+		n, ok := number.ParseInt(arg)
+		if !ok {
+			return errNotInteger
+		}
+		*into[i] = int(min(max(n, -document.MaxSize), document.MaxSize))
+	}
+	return nil
+}

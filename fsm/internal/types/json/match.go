@@ -1,0 +1,108 @@
+package json
+
+import (
+	"bytes"
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+)
+
+// simpleSteps is the number of steps up to which a simple path takes no memory from the heap.
+const simpleSteps = 8
+
+// selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.
+func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
+	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
+		if room[0], ok = root.At(at, ctx); !ok {
+			return nil, nil
+		}
+		return room[:], nil
+	}
+	compiled, err := jsonpath.Parse(path, ctx)
+	if err != nil {
+		return nil, err
+	}
+	var values []document.Node
+	compiled.Locate(root, ctx, func(_ document.Location, n document.Node) bool {
+		// The budget of a long read is renewed. So only work that is counted at once limits the memory.
+		if bits.OnesCount(uint(len(values))) == 1 {
+			ctx.Spend(call.WorkCopy * int64(len(values)))
+		}
+		values = append(values, n)
+		return !onlyFirst
+	})
+	return values, nil
+}
+
+// A match is a value that a write has selected.
+type match struct {
+	at     document.Location
+	value  document.Node // before the command
+	number int           // of the match, in the order of the path
+}
+
+// locate returns the matches of a path. If the path can have at most one, named is where that is or would be.
+func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, named document.Location, err error) {
+	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
+		named = append(make(document.Location, 0, len(at)), at...)
+		if n, found := root.At(at, ctx); found {
+			return []match{{at: named, value: n}}, named, nil
+		}
+		return nil, named, nil
+	}
+	compiled, err := jsonpath.Parse(path, ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	var matches []match
+	compiled.Locate(root, ctx, func(at document.Location, n document.Node) bool {
+		ctx.Spend(call.WorkStore + call.WorkVisit*int64(len(at)))
+		matches = append(matches, match{slices.Clone(at), n, len(matches)})
+		return true
+	})
+	named, _ = compiled.Location()
+	return matches, named, nil
+}
+
+// sortForChange orders matches so that changing or removing one does not move those that follow: a value comes before its container, and
+// an element before those with lower indexes.
+func sortForChange(ctx *call.Context, matches []match) {
+	size := 0
+	for _, m := range matches {
+		for _, s := range m.at {
+			size += call.BytesPerUnit + len(s.Name)
+		}
+	}
+	ctx.SpendSorting(len(matches), size)
+	slices.SortFunc(matches, func(a, b match) int {
+		return cmp.Or(compareShared(a.at, b.at), len(b.at)-len(a.at), a.number-b.number)
+	})
+}
+
+// compareShared compares as many steps as both locations have. The result is 0 if one location contains the other.
+func compareShared(a, b document.Location) int {
+	n := min(len(a), len(b))
+	return slices.CompareFunc(a[:n], b[:n], func(x, y document.Step) int {
+		if x.Name != nil {
+			return bytes.Compare(x.Name, y.Name)
+		}
+		return y.Index - x.Index
+	})
+}
+
+// outermost sorts matches for a change, and leaves out those that repeat another one or lie within it.
+func outermost(ctx *call.Context, matches []match) []match {
+	sortForChange(ctx, matches)
+	kept := matches[:0]
+	for _, m := range matches {
+		for len(kept) > 0 && compareShared(kept[len(kept)-1].at, m.at) == 0 {
+			kept = kept[:len(kept)-1]
+		}
+		kept = append(kept, m)
+	}
+	return kept
+}

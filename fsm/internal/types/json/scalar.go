@@ -1,0 +1,135 @@
+package json
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+)
+
+func scalarCommands() []*command.Spec {
+	const overflows = "An integer that overflows is an error. In Redis 8.6 it wraps around."
+	key, asIs := command.OneKey(command.RW|command.Access|command.Update), call.Replicator(call.AsIs)
+	sum := arithmetic{addInts, func(a, b float64) float64 { return a + b }}
+	product := arithmetic{multiplyInts, func(a, b float64) float64 { return a * b }}
+	strlen := query{accepts: is(document.String), compute: length, answer: answerExpanded,
+		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errExpectedString}
+	return []*command.Spec{
+		{Name: "json.numincrby", Usage: "key path value", Since: "1.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
+			Summary: "Add to the numbers at a path", Differs: overflows, Keys: key, Handler: handler(sum.run), Replicate: asIs},
+		{Name: "json.nummultby", Usage: "key path value", Since: "1.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
+			Summary: "Multiply the numbers at a path", Differs: overflows, Keys: key, Handler: handler(product.run), Replicate: asIs},
+		{Name: "json.toggle", Usage: "key path", Since: "2.0.0", Complexity: perMatch, Flags: command.Write,
+			Summary: "Negate the booleans at a path", Keys: key, Handler: handler(toggleCommand), Replicate: asIs},
+		{Name: "json.strappend", Usage: "key [path] value", Since: "1.0.0", Complexity: perByte, Flags: stores,
+			Summary: "Append to the strings at a path",
+			Keys:    command.OneKey(command.RW | command.Insert), Handler: handler(strappendCommand), Replicate: asIs},
+		{Name: "json.strlen", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+			Summary: "Return the lengths of the strings at a path, in bytes", Keys: command.OneKey(command.RO), Handler: handler(strlen.run)},
+	}
+}
+
+// arithmetic is an operation on numbers. Two integers give an integer.
+type arithmetic struct {
+	ints   func(a, b int64) (_ int64, fits bool)
+	floats func(a, b float64) float64
+}
+
+func addInts(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) }
+
+func multiplyInts(a, b int64) (int64, bool) {
+	return a * b, b == 0 || a*b/b == a && (a != math.MinInt64 || b != -1)
+}
+
+func (op arithmetic) run(ctx *call.Context) error {
+	operand, invalid := document.Parse(ctx.Args[3], ctx) // as in Redis, that matters only if there is a match
+	if invalid == nil && !operand.IsNumber() {
+		invalid = errOperand
+	}
+	change := func(old document.Node, _ int) (document.Node, result, error) {
+		if invalid != nil {
+			return old, result{}, invalid
+		}
+		ctx.Spend(old.WorkDecoding() + operand.WorkDecoding())
+		n, err := op.apply(old, operand)
+		return n, result{n, true}, err
+	}
+	return update{document.Node.IsNumber, change, answerNumbers}.run(ctx, ctx.Args[2])
+}
+
+func (op arithmetic) apply(a, b document.Node) (document.Node, error) {
+	if a.Kind() == document.Int && b.Kind() == document.Int {
+		if i, fits := op.ints(a.Int(), b.Int()); fits {
+			return document.NewInt(i), nil
+		}
+		return a, errOverflow
+	}
+	if f := op.floats(a.Float(), b.Float()); !math.IsInf(f, 0) {
+		return document.NewFloat(f), nil
+	}
+	return a, errNotFinite
+}
+
+// answerNumbers writes an array in RESP3, even for a legacy path, and text in RESP2.
+func answerNumbers(ctx *call.Context, o outcome) error {
+	switch {
+	case ctx.Out.RESP3():
+		answerEach(ctx, o.results, answerExpanded)
+	case o.legacy:
+		return o.answer(ctx, answerText, o.lastMatched, errNoNumber)
+	default:
+		text := append(ctx.Scratch[:0], '[')
+		for i, r := range o.results {
+			if i > 0 {
+				text = append(text, ',')
+			}
+			text = r.value.AppendJSON(text)
+		}
+		ctx.Scratch = append(text, ']')
+		ctx.Out.Bulk(ctx.Scratch)
+	}
+	return nil
+}
+
+func toggleCommand(ctx *call.Context) error {
+	change := func(old document.Node, _ int) (document.Node, result, error) {
+		n := document.NewBool(!old.Bool())
+		return n, result{n, true}, nil
+	}
+	answer := func(ctx *call.Context, o outcome) error {
+		if o.legacy {
+			return o.answer(ctx, answerText, o.lastMatched, errNoBool)
+		}
+		answerEach(ctx, o.results, answerBit)
+		return nil
+	}
+	return update{is(document.Bool), change, answer}.run(ctx, ctx.Args[2])
+}
+
+func answerBit(ctx *call.Context, n document.Node) {
+	if n.Bool() {
+		ctx.Out.Int(1)
+	} else {
+		ctx.Out.Int(0)
+	}
+}
+
+func strappendCommand(ctx *call.Context) error {
+	last := min(3, len(ctx.Args)-1)
+	suffix, invalid := document.Parse(ctx.Args[last], ctx) // as in Redis, that matters only if there is a match
+	if invalid == nil && suffix.Kind() != document.String {
+		invalid = errExpectedString
+	}
+	change := func(old document.Node, _ int) (document.Node, result, error) {
+		if invalid != nil {
+			return old, result{}, invalid
+		}
+		ctx.Spend(old.Work() + suffix.Work())
+		return withLength(ctx, document.NewString(old.Text(), suffix.Text()))
+	}
+	answer := func(ctx *call.Context, o outcome) error {
+		return o.answer(ctx, answerExpanded, o.lastMatched, errNoString)
+	}
+	return update{is(document.String), change, answer}.run(ctx, pathIn(ctx.Args[2:last]))
+}

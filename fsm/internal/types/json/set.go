@@ -1,0 +1,203 @@
+package json
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+)
+
+func setCommands() []*command.Spec {
+	key, asIs := command.OneKey(command.RW|command.Update), call.Replicator(call.AsIs)
+	return []*command.Spec{
+		{Name: "json.set", Usage: "key path value [NX | XX]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused.",
+			Keys: key, Handler: handler(setCommand), Replicate: asIs},
+		{Name: "json.merge", Usage: "key path value", Since: "2.6.0", Complexity: perMatch, Flags: stores,
+			Summary: "Apply a merge patch to the values at a path",
+			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
+		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
+			Summary: "Set values in several documents", Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
+			Keys: command.KeyRange(1, -1, 3, command.RW|command.Update), Handler: handler(msetCommand), Replicate: asIs},
+	}
+}
+
+// An assignment stores a value at the matches of a path. If there is none, and the path names a member of an object, it adds that.
+type assignment struct {
+	path   []byte
+	value  document.Node
+	merges bool // value is a patch for the matches
+	nx, xx bool // it may only add, or only replace
+}
+
+func setCommand(ctx *call.Context) error   { return assignment{}.run(ctx) }
+func mergeCommand(ctx *call.Context) error { return assignment{merges: true}.run(ctx) }
+
+func (a assignment) run(ctx *call.Context) error {
+	if err := a.parseOptions(ctx); err != nil {
+		return err
+	}
+	d, err := open(ctx, ctx.Args[1])
+	if err != nil {
+		return err
+	}
+	a.path = ctx.Args[2]
+	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], ctx); err != nil {
+		return err
+	}
+	if !a.overwrite(&d) {
+		if err := a.apply(&d); err != nil || d.changes == 0 {
+			return nullOr(ctx, err)
+		}
+		d.reserve()
+		d.store(ctx.Name())
+	}
+	ctx.Out.Status("OK")
+	return nil
+}
+
+func (a *assignment) parseOptions(ctx *call.Context) error {
+	for args := ctx.Args[4:]; len(args) > 0; args = args[1:] {
+		switch unconditional := !a.merges && !a.nx && !a.xx; {
+		case unconditional && command.IsWord(args[0], "NX"):
+			a.nx = true
+		case unconditional && command.IsWord(args[0], "XX"):
+			a.xx = true
+		case command.IsWord(args[0], "FPHA"):
+			return errFPHA
+		case !command.IsWord(args[0], "FORMAT"):
+			return errSyntax
+		case len(args) == 1:
+			return errArity(ctx)
+		case string(args[1]) == "JSON" || string(args[1]) == "STRING":
+			args = args[1:]
+		case string(args[1]) == "BSON":
+			return errBSON
+		default:
+			return errInputFormat
+		}
+	}
+	return nil
+}
+
+// overwrite tries to carry out the assignment in place.
+func (a *assignment) overwrite(d *draft) bool {
+	at, simple := jsonpath.Simple(make(document.Location, 0, simpleSteps), a.path)
+	return simple && d.stored != nil && !a.nx && d.overwrite(at, a.value, d.ctx.Name())
+}
+
+// apply carries out the assignment in a draft. As in Redis, the path refers to the document as it was before the command.
+func (a *assignment) apply(d *draft) error {
+	switch {
+	case d.stored != nil:
+	case a.xx:
+		return nil
+	case jsonpath.IsRoot(a.path):
+		return d.set(nil, a.value)
+	default:
+		return errNotAtRoot
+	}
+	matches, named, err := locate(d.ctx, d.stored.Root(), a.path)
+	switch {
+	case err != nil:
+		return err
+	case len(matches) > 0 && !a.nx:
+		return a.replace(d, matches)
+	case a.xx:
+		return nil
+	case named == nil:
+		return errNotStatic
+	case len(matches) > 0:
+		return nil
+	}
+	return a.add(d, named)
+}
+
+func (a *assignment) replace(d *draft, matches []match) error {
+	if !a.merges {
+		matches = outermost(d.ctx, matches)
+	}
+	nesting := a.value.Nesting()
+	for _, m := range matches {
+		old, found := d.current(m)
+		if !found {
+			continue
+		}
+		if len(m.at)+nesting > document.MaxNesting {
+			return errTooDeep
+		}
+		value := a.value
+		if a.merges {
+			value = editor(d.ctx).Merge(old, value)
+		}
+		if err := d.set(m.at, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *assignment) add(d *draft, at document.Location) error {
+	last := len(at) - 1
+	if at[last].Name == nil {
+		return errNoElement
+	}
+	_, hadParent := d.stored.Root().At(at[:last], d.ctx)
+	parent, _ := d.root.At(at[:last], d.ctx)
+	if _, exists := parent.At(at[last:], d.ctx); exists || !hadParent || parent.Kind() != document.Object {
+		return nil
+	}
+	if len(at)+a.value.Nesting() > document.MaxNesting {
+		return errTooDeep
+	}
+	return d.set(at, a.value)
+}
+
+func msetCommand(ctx *call.Context) error {
+	if len(ctx.Args)%3 != 1 {
+		return errArity(ctx)
+	}
+	b := batch{byKey: map[string]*draft{}}
+	for args := range slices.Chunk(ctx.Args[1:], 3) {
+		if err := b.assign(ctx, args[0], args[1], args[2]); err != nil {
+			return err
+		}
+	}
+	for _, d := range b.drafts {
+		d.reserve()
+	}
+	for _, d := range b.changed {
+		d.store(ctx.Name())
+	}
+	ctx.Out.Status("OK")
+	return nil
+}
+
+// A batch has the drafts of JSON.MSET.
+type batch struct {
+	byKey   map[string]*draft
+	drafts  []*draft // one for each key
+	changed []*draft // one for each assignment that has changed something, because each has an event
+}
+
+func (b *batch) assign(ctx *call.Context, key, path, text []byte) (err error) {
+	ctx.Spend(call.WorkStore)
+	d := b.byKey[string(key)]
+	if d == nil {
+		d = new(draft)
+		if *d, err = open(ctx, key); err != nil {
+			return err
+		}
+		b.byKey[string(key)], b.drafts = d, append(b.drafts, d)
+	}
+	a, before := assignment{path: path}, d.changes
+	if a.value, err = document.Parse(text, ctx); err != nil {
+		return err
+	}
+	if err = a.apply(d); d.changes > before {
+		b.changed = append(b.changed, d)
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+package json
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+)
+
+// An update is a command that changes each match of a suitable kind. Its event has the name of the command.
+type update struct {
+	accepts func(document.Node) bool
+	// change returns the new value for one that lies within some containers. If the result is not valid, the value stays.
+	change func(old document.Node, nesting int) (document.Node, result, error)
+	// answer writes the reply, and counts no work. It returns an error only if nothing was changed.
+	answer func(*call.Context, outcome) error
+}
+
+// An outcome is what an update has done.
+type outcome struct {
+	results  []result // for all matches, in the order of the path
+	legacy   bool     // the path is a legacy path
+	accepted bool     // a match had a suitable kind
+
+	// A legacy path gets the result for one of the accepted matches. Which one depends on the command.
+	lastMatched, lastChanged int
+}
+
+func (u update) run(ctx *call.Context, path []byte) error {
+	d, matches, err := openMatches(ctx, path)
+	if err != nil {
+		return err
+	}
+	o := outcome{results: make([]result, len(matches)), legacy: jsonpath.IsLegacy(path)}
+	sortForChange(ctx, matches)
+	for _, m := range matches {
+		if !u.accepts(m.value) {
+			continue
+		}
+		o.accepted, o.lastMatched, o.lastChanged = true, max(o.lastMatched, m.number), m.number
+		if o.results[m.number], err = u.apply(&d, m, len(matches) == 1); err != nil {
+			return err
+		}
+	}
+	d.reserve()
+	err = u.answer(ctx, o) // first, because results may be parts of the old value
+	d.store(ctx.Name())
+	return err
+}
+
+// apply changes one match, which may be the only one.
+func (u update) apply(d *draft, m match, only bool) (result, error) {
+	old, _ := d.current(m) // see sortForChange
+	changed, r, err := u.change(old, len(m.at))
+	if err != nil || !r.valid {
+		return result{}, err
+	}
+	if d.ctx.Spend(workOfReply(d.ctx, r.value)); only && d.overwrite(m.at, changed, d.ctx.Name()) {
+		return r, nil
+	}
+	return r, d.set(m.at, changed)
+}
+
+// answer writes all results for a JSONPath. For a legacy path it writes the chosen one, or returns none.
+func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.Node), chosen int, none error) error {
+	switch {
+	case !o.legacy:
+		answerEach(ctx, o.results, write)
+	case !o.accepted:
+		return none
+	case o.results[chosen].valid:
+		write(ctx, o.results[chosen].value)
+	default:
+		ctx.Out.Null()
+	}
+	return nil
+}
+
+// withLength is what update.change returns if the result is the new length.
+func withLength(ctx *call.Context, changed document.Node) (document.Node, result, error) {
+	return changed, result{length(ctx, changed), true}, nil
+}
