@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/bloom"
+	"github.com/redraftdb/redraft/fsm/internal/types/json"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -12,6 +13,7 @@ import (
 func dataTypes() []datatype.Type {
 	return []datatype.Type{
 		bloom.Type(),
+		json.Type(),
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 func setCommands() []*command.Spec {
 	key, asIs := command.OneKey(command.RW|command.Update), call.Replicator(call.AsIs)
 	return []*command.Spec{
-		{Name: "json.set", Usage: "key path value [NX | XX]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused.",
 			Keys: key, Handler: handler(setCommand), Replicate: asIs},
-		{Name: "json.merge", Usage: "key path value", Since: "2.6.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
 			Summary: "Apply a merge patch to the values at a path",
 			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
 		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
