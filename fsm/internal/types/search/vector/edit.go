@@ -75,13 +75,10 @@ func (e *editor) insert(v Vector, doc uint32) {
 	surroundings := e.surroundings(v, e.height(id))
 	e.create(id, v, doc)
 	for layer, near := range surroundings {
-		var chosen []uint32
-		for _, c := range near {
-			if len(chosen) < e.m && !e.covered(c, chosen) {
-				chosen = append(chosen, c.id)
+		for i, other := range e.choose(near, e.m) {
+			if i >= DefaultM && e.walk.exhausted() {
+				break
 			}
-		}
-		for _, other := range chosen {
 			e.offer(id, other, layer)
 			e.offer(other, id, layer)
 		}
@@ -151,7 +148,8 @@ func (e *editor) nodesChanged() {
 	e.entry, e.size = highest.second(), e.byHeight.Len()
 }
 
-// bypass gives a node a substitute for its link to a deleted node, which had links to targets.
+// bypass gives a node a substitute for its link to a deleted node, which had links to targets. That is the nearest target that its
+// other links do not cover. A node with few links takes a covered one too, and without a budget any one will do.
 func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	if e.walk.exhausted() && len(targets) > 0 {
 		e.offer(from, targets[from%uint32(len(targets))], layer)
@@ -159,12 +157,14 @@ func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	}
 	e.walk.spend(int64(len(targets)))
 	targets = slices.DeleteFunc(slices.Clone(targets), func(to uint32) bool { return !e.canLink(from, to, layer) })
-	for _, c := range e.byDistance(from, targets) {
-		if !e.covered(c, e.out(from, layer)) {
-			e.offer(from, c.id, layer)
-			e.offer(c.id, from, layer)
-			return
-		}
+	near := e.byDistance(from, targets)
+	i := slices.IndexFunc(near, func(c candidate) bool { return !e.covered(c, e.out(from, layer)) })
+	if i < 0 && len(near) > 0 && len(e.out(from, layer)) < e.m/2 {
+		i = 0
+	}
+	if i >= 0 {
+		e.offer(from, near[i].id, layer)
+		e.offer(near[i].id, from, layer)
 	}
 }
 
@@ -183,7 +183,7 @@ func (e *editor) rescue(id uint32, near []candidate, layer int) {
 // offer adds a link if it can. If the source then has too many, it keeps the best ones.
 func (e *editor) offer(from, to uint32, layer int) {
 	full := len(e.out(from, layer)) == e.maxOut(layer)
-	if !e.canLink(from, to, layer) || full && e.walk.exhausted() {
+	if !e.canLink(from, to, layer) || full && e.walk.exhausted() || !e.admit(from, to, layer) {
 		return
 	}
 	if e.link(from, to, layer, true); full {
@@ -191,29 +191,56 @@ func (e *editor) offer(from, to uint32, layer int) {
 	}
 }
 
-// prune removes at least one link from a node that has one too many. It drops links that shorter ones cover, or else the longest.
-// It spares nodes with few incoming links, as far as it can.
+// admit reports whether a node has room for a new incoming link. If it has maxIn, a longer link from a small sample may give way.
+func (e *editor) admit(from, to uint32, layer int) bool {
+	const sample = 8
+	in := e.in(to, layer)
+	if len(in) < e.maxIn() {
+		return true
+	}
+	start := from % uint32(len(in)-sample+1)
+	farthest := e.byDistance(to, withID(in[start:start+sample], from))[sample].id
+	if farthest != from {
+		e.link(farthest, to, layer, false)
+	}
+	return farthest != from
+}
+
+// prune chooses anew among the links of a node that has one too many. As far as there is room, it spares targets with few incoming links.
 func (e *editor) prune(from uint32, layer int) {
 	targets := e.byDistance(from, e.out(from, layer))
-	kept := make([]uint32, 0, len(targets))
-	longest := targets[len(targets)-1].id
+	chosen := e.choose(targets, e.maxOut(layer))
+	room := e.maxOut(layer) - len(chosen)
 	for _, c := range targets {
 		switch {
-		case len(e.in(c.id, layer)) <= fewLinks:
-			kept = append(kept, c.id)
-		case e.covered(c, kept):
-			e.link(from, c.id, layer, false)
+		case slices.Contains(chosen, c.id):
+		case room > 0 && len(e.in(c.id, layer)) <= fewLinks:
+			room--
 		default:
-			kept, longest = append(kept, c.id), c.id
+			e.link(from, c.id, layer, false)
 		}
-	}
-	if len(kept) == len(targets) {
-		e.link(from, longest, layer, false)
 	}
 }
 
-// covered reports whether a node that links to the given targets needs no link to c, because one of them is nearer to c than the node is,
-// or in the same place as c. This spreads the links over all directions, and keeps those that lead to other clusters.
+// choose returns at most limit of the candidates for a node's links, which must be sorted by distance. It takes those that no nearer
+// choice covers. One node in the middle can cover all others, so it then fills half of the limit with the nearest of the rest.
+func (e *editor) choose(near []candidate, limit int) []uint32 {
+	chosen := make([]uint32, 0, limit)
+	for _, c := range near {
+		if len(chosen) < limit && !e.covered(c, chosen) {
+			chosen = append(chosen, c.id)
+		}
+	}
+	for _, c := range near {
+		if len(chosen) < limit/2 && !slices.Contains(chosen, c.id) {
+			chosen = append(chosen, c.id)
+		}
+	}
+	return chosen
+}
+
+// covered reports whether a node that links to the given targets needs no link to c, because a walk gets there by way of one of them.
+// Omitting such links spreads the others over all directions, and keeps those that lead to other clusters.
 func (e *editor) covered(c candidate, targets []uint32) bool {
 	v := e.vector(c.id)
 	for _, id := range targets {
@@ -221,7 +248,7 @@ func (e *editor) covered(c candidate, targets []uint32) bool {
 			break
 		}
 		e.walk.spend(e.space.work)
-		if d := e.space.distance(v, e.vector(id), ""); d < c.distance || d == 0 && e.space.metric != IP {
+		if e.space.covers(e.vector(id), v, c.distance) {
 			return true
 		}
 	}

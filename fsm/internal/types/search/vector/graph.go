@@ -73,10 +73,10 @@ func (g *graph) vector(id uint32) Vector           { return g.nodes.Get(id).vect
 func (g *graph) out(id uint32, layer int) []uint32 { return g.links.Get(id)[layer].out }
 func (g *graph) in(id uint32, layer int) []uint32  { return g.links.Get(id)[layer].in }
 
-// canLink reports whether a link would be new, and its target has room for it.
+// canLink reports whether a link would be new, and join two different nodes.
 func (g *graph) canLink(from, to uint32, layer int) bool {
 	_, linked := slices.BinarySearch(g.out(from, layer), to)
-	return from != to && !linked && len(g.in(to, layer)) < g.maxIn()
+	return from != to && !linked
 }
 
 // setLink adds a link that does not exist, or removes one that does.

@@ -77,6 +77,19 @@ func (s space) distance(a, b Vector, next string) float64 {
 	return ordered(s.round(1 - similarity))
 }
 
+// covers reports whether via is nearer to v than the given distance, or in the same place as v.
+func (s space) covers(via, v Vector, distance float64) bool {
+	d := s.distance(v, via, "")
+	if s.metric != IP {
+		return d < distance || d == 0
+	}
+	// By the inner product, the longest vector would cover nearly all others. So via counts as no longer than v.
+	if via.square > v.square {
+		d = 1 - float64((1-d)*math.Sqrt(v.square/via.square))
+	}
+	return d < distance
+}
+
 // cosine returns the cosine of two vectors from their inner product and their squares. For equal vectors it is exactly 1.
 func cosine(product, a, b float64) float64 {
 	if a == 0 || b == 0 {
