@@ -3,6 +3,7 @@
 //	bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 //	bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
+//	bench [flags] json|json-memory|vectors|indexing SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
 // ratios of the same run mean anything, and only if nothing else runs on the machine. docs/reference/performance.md has results.
@@ -18,6 +19,14 @@ import (
 	"time"
 )
 
+const usage = `bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
+bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
+bench [flags] restart|failover|join|idle SYSTEM
+bench [flags] json|json-memory|vectors|indexing SYSTEM
+
+flags:
+`
+
 // options are the flags.
 type options struct {
 	binary       string // of redraft, unless a system names another
@@ -27,7 +36,15 @@ type options struct {
 	rounds       int
 	length       time.Duration // of a run
 	keys         int
+	dim          int           // elements of a vector
 	rtt          time.Duration // added to each round trip between two nodes
+}
+
+// withoutKeys returns the options for starting an empty system.
+func (o *options) withoutKeys() *options {
+	empty := *o
+	empty.keys = 0
+	return &empty
 }
 
 func main() {
@@ -45,10 +62,12 @@ func run(args []string) error {
 	flags.StringVar(&o.redisVersion, "redis-version", "", "the parameter redis-version of redraft, if not the default")
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
-	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values; 0: 100000 for throughput, 10000000 for sizes, 1000000 otherwise")
+	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
+		"0: 100000 for throughput and for documents, 10000000 for sizes, 1000000 otherwise")
+	flags.IntVar(&o.dim, "dim", 768, "floats in a vector, for vectors and indexing")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
-		fmt.Fprint(os.Stderr, "bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]\nbench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]\nbench [flags] restart|failover|join|idle SYSTEM\n\nflags:\n")
+		fmt.Fprint(os.Stderr, usage)
 		flags.PrintDefaults()
 		fmt.Fprintf(os.Stderr, "\nsystems, which can name a binary (redraft=/path/to/redraft):\n%s\nworkloads:\n%s", listSystems(), listWorkloads())
 	}
@@ -70,35 +89,53 @@ func run(args []string) error {
 		// A goroutine in sleepUntil keeps its processor for a while. The other goroutines must not have to wait for that.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 8)
 	}
-	what, systems := flags.Arg(0), strings.Split(flags.Arg(1), ",")
 	if o.keys == 0 {
-		if o.keys = 1_000_000; what == "throughput" {
-			o.keys = 100_000
-		} else if what == "sizes" {
-			o.keys = fullKeys
-		}
+		o.keys = defaultKeys(flags.Arg(0))
 	}
+	return dispatch(&o, flags.Arg(0), strings.Split(flags.Arg(1), ","), flags.Args()[2:])
+}
+
+func defaultKeys(what string) int {
+	switch what {
+	case "throughput", "json", "json-memory", "vectors", "indexing":
+		return 100_000
+	case "sizes":
+		return fullKeys
+	}
+	return 1_000_000
+}
+
+// dispatch runs the measurement that the command line names.
+func dispatch(o *options, what string, systems, workloads []string) error {
 	switch what {
 	case "throughput":
-		return throughput(&o, systems, flags.Args()[2:])
+		return throughput(o, systems, workloads)
 	case "memory":
-		return memory(&o, systems)
+		return memory(o, systems)
 	case "node-memory":
-		return nodeMemory(&o, systems)
+		return nodeMemory(o, systems)
 	case "files":
-		return files(&o, systems)
+		return files(o, systems)
 	case "latency":
-		return latency(&o, systems)
+		return latency(o, systems)
 	case "sizes":
-		return sizes(&o, systems)
+		return sizes(o, systems)
 	case "restart":
-		return onOneSystem(&o, systems[0], measureRestart)
+		return onOneSystem(o, systems[0], measureRestart)
 	case "failover":
-		return onOneSystem(&o, systems[0], measureFailover)
+		return onOneSystem(o, systems[0], measureFailover)
 	case "join":
-		return onOneSystem(&o, systems[0], measureJoin)
+		return onOneSystem(o, systems[0], measureJoin)
 	case "idle":
-		return onOneSystem(&o, systems[0], measureIdle)
+		return onOneSystem(o, systems[0], measureIdle)
+	case "json":
+		return jsonPaths(o, systems[0])
+	case "json-memory":
+		return jsonMemory(o, systems[0])
+	case "vectors":
+		return vectors(o, systems[0])
+	case "indexing":
+		return indexing(o, systems[0])
 	}
 	return fmt.Errorf("%q is nothing to measure; bench -help lists what is", what)
 }

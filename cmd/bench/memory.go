@@ -54,14 +54,12 @@ func collections(about string, n int, format string) dataset {
 
 // memory prints how much memory each dataset takes on each system, and the ratios to the first system.
 func memory(o *options, names []string) error {
-	empty := *o
-	empty.keys = 0
 	width := labelWidth(names)
 	fmt.Printf("%-50s%-*s%10s%8s%14s%8s\n", "", width, "", "used MB", "ratio", "resident MB", "ratio")
 	for _, d := range datasets() {
 		var first footprint
 		for i, name := range names {
-			own, err := measureMemory(&empty, name, d)
+			own, err := measureMemory(o.withoutKeys(), name, d)
 			if err != nil {
 				return fmt.Errorf("%s on %s: %w", d.about, name, err)
 			}

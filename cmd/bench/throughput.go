@@ -99,8 +99,7 @@ func throughput(o *options, names, chosen []string) error {
 		return err
 	}
 	width := labelWidth(names)
-	fmt.Printf("%-4s%-*s%12s%10s%10s%12s%12s%8s%8s\n", "", width, "", "commands/s", "p50 ms", "p99 ms", "CPU µs each", "at node 1",
-		"errors", "ratio")
+	printHeading(width)
 	for _, w := range list {
 		samples, err := inRounds(o, names, func(i int) (sample, error) { return measure(o, w, clusters[i]) })
 		if err != nil {
@@ -136,12 +135,15 @@ func measure(o *options, w workload, c *cluster) (sample, error) {
 	if w.traits&piped != 0 {
 		return measurePipe(o, w, c)
 	}
-	l := w.loadOn(o, c)
 	if w.mix[0].Command == load.Script {
 		if _, err := c.nodes[0].Ask(10*time.Second, "SCRIPT", "LOAD", load.TokenBucket); err != nil {
 			return sample{}, err
 		}
 	}
+	return measureLoad(o, c, w.loadOn(o, c))
+}
+
+func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
 	used, usedFirst := c.cpuTime(), cpuTimeOf(c.nodes[0])
 	r, err := load.Run(l)
 	if err != nil {
@@ -166,6 +168,12 @@ func labelWidth(names []string) int {
 		width = max(width, len(name)+2)
 	}
 	return width
+}
+
+// printHeading prints the heading for printSamples.
+func printHeading(width int) {
+	fmt.Printf("%-4s%-*s%12s%10s%10s%12s%12s%8s%8s\n", "", width, "", "commands/s", "p50 ms", "p99 ms", "CPU µs each", "at node 1",
+		"errors", "ratio")
 }
 
 // printSamples prints medians, and the median ratio to the runs of the first system in the same rounds.

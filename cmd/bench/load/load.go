@@ -28,6 +28,9 @@ type Options struct {
 	// KeysAt, if not nil, has for each address the numbers of the keys that its connections use.
 	KeysAt map[string][]int32
 
+	// Requests are what the command Prepared sends. Each is one command in RESP.
+	Requests [][]byte
+
 	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.
 	InTurn bool
 

@@ -21,6 +21,7 @@ const (
 	LPush
 	Transaction // MULTI, INCR, EXPIRE and EXEC on one key, which count as one command
 	Script      // EVALSHA of TokenBucket on one key
+	Prepared    // a random one of Options.Requests
 )
 
 // TokenBucket is a rate limiter in Lua. The servers must have loaded it before a run with Script. Its argument is the time in ms.
@@ -104,6 +105,8 @@ func (r *requests) appendCommand(b []byte, c Command) []byte {
 		return AppendRequest[string](b, "EXEC")
 	case Script:
 		return AppendRequest(b, "EVALSHA", r.sha, []byte("1"), r.nextKey("lim:"), strconv.AppendInt(nil, time.Now().UnixMilli(), 10))
+	case Prepared:
+		return append(b, r.o.Requests[r.random.IntN(len(r.o.Requests))]...)
 	default:
 		return AppendRequest(b, "LPUSH", []byte("list"), r.value())
 	}
