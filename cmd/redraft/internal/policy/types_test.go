@@ -23,9 +23,10 @@ func typeImports() map[string][]string {
 		search + "/vector":        values(search+"/paged", search+"/vector/kernel"),
 		search + "/vector/kernel": nil,
 
+		search + "/quota":   nil,
 		search + "/text":    values(),
 		search + "/posting": values(),
-		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", json+"/jsonpath"),
+		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", search+"/quota", json+"/jsonpath"),
 		search + "/query":   values(search+"/text", search+"/vector", search+"/schema", "fsm/geo"),
 		search + "/index":   commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 

@@ -9,6 +9,8 @@ const (
 	errScorer      schema.Error = "No such scorer %.100s"
 )
 
+const errMaxMemory = "ERR a query is limited to %d bytes of intermediate results"
+
 // The reasons for which a key is not indexed. They are part of the replicated state.
 const (
 	errNumber       schema.Error = "Invalid numeric value: '%.100s'"
@@ -19,5 +21,9 @@ const (
 	errVectorNumber schema.Error = "Invalid vector element at index %d"
 	errJSONType     schema.Error = "Invalid JSON type: %s type cannot represent the %s field `%.100s`"
 	errLanguage     schema.Error = "LANGUAGE %s is not supported"
-	errLimit        schema.Error = "A document is limited to %d %s"
+
+	errMaxBytes    = "A document is limited to %d bytes of indexed values"
+	errMaxTerms    = "A document is limited to %d terms"
+	errMaxVectors  = "A document is limited to %d vectors"
+	errMaxPathWork = "A document is limited to %d units of work for finding its values"
 )

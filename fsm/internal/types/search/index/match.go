@@ -6,7 +6,6 @@ import (
 
 	"github.com/RoaringBitmap/roaring/v2"
 
-	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
@@ -20,6 +19,16 @@ type match struct {
 	docs  *roaring.Bitmap // immutable
 	parts []*match        // for the Children, except under Not
 	words []string        // of Words: the terms of the index that the node stands for, sorted
+}
+
+// bytes estimates the memory of a match without its parts. A set takes two bytes for each document, or one bit for each id.
+func (m *match) bytes() int64 {
+	const perWord = 16
+	n := perWord * int64(len(m.words))
+	if m.docs.IsEmpty() {
+		return n
+	}
+	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192)
 }
 
 // match evaluates a node for the documents within a set. The result may have hidden and expired documents, but none that match by an
@@ -59,6 +68,7 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	case query.Missing:
 		m.docs = s.restrict(s.missing(n.Fields[0]), within)
 	}
+	s.memory.Spend(m.bytes())
 	return m
 }
 
@@ -158,17 +168,6 @@ func numberIntervals(r query.Range) intervals {
 		contains: func(term string) bool { return r.Contains(posting.Float(term)) },
 		work:     1,
 	}
-}
-
-func circleIntervals(circle *geo.Shape) intervals {
-	in := intervals{work: 15, contains: func(term string) bool {
-		_, ok := circle.Contains(geo.Decode(posting.Uint(term)))
-		return ok
-	}}
-	for _, r := range circle.Ranges() {
-		in.ends = append(in.ends, [2]string{posting.UintTerm(r.Low), posting.UintTerm(r.High)})
-	}
-	return in
 }
 
 // matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a wide

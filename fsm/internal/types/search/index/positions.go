@@ -56,6 +56,7 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 	if m.Op != query.Words {
 		return dst
 	}
+	const perPosition = 16 // with the unused room of dst
 	c.meter.Spend(int64(len(c.texts)))
 	base, wanted := 0, m.Fields
 	for _, f := range c.texts {
@@ -63,7 +64,9 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 		if len(wanted) > 0 && wanted[0].Position == f.Position {
 			wanted = wanted[1:]
 			c.eachWord(m, cell.terms, func(i int) {
-				c.meter.Spend(call.WorkVisit * int64(cell.terms.Count(i)))
+				n := int64(cell.terms.Count(i))
+				c.meter.Spend(call.WorkVisit + n)
+				c.memory.Spend(perPosition * n)
 				dst = cell.terms.AppendPositions(dst, i, base)
 			})
 		}
@@ -74,6 +77,7 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 
 // positions returns the sorted positions for each part of m that has any.
 func (c candidate) positions(m *match) (lists [][]int) {
+	used := c.memory.Used
 	for _, part := range m.parts {
 		if list := c.appendPositions(nil, part); len(list) > 0 {
 			c.meter.SpendSorting(len(list), 0)
@@ -81,6 +85,7 @@ func (c candidate) positions(m *match) (lists [][]int) {
 			lists = append(lists, list)
 		}
 	}
+	c.memory.Used = used // the caller drops the lists before it needs more
 	return lists
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
@@ -23,37 +24,7 @@ const (
 	MaxPathWork = 1 << 24 // units for finding the values in JSON, and as many for FILTER
 )
 
-// A failure is the panic by which a reader gives up. It also unwinds the evaluation of a JSON path.
-type failure struct{ reason error }
-
-func fail(reason error) { panic(failure{reason}) }
-
-// catch turns a failure into an error. It must be deferred.
-func catch(err *error) {
-	switch p := recover().(type) {
-	case nil:
-	case failure:
-		*err = p.reason
-	default:
-		panic(p)
-	}
-}
-
-// A quota is one of the limits of a document. It is a module.Meter.
-type quota struct {
-	used, limit int64
-	of          string
-}
-
-// Spend uses up a part of the quota, or fails.
-func (q *quota) Spend(n int64) {
-	if n > q.limit-q.used {
-		fail(errLimit.With(q.limit, q.of))
-	}
-	q.used += n
-}
-
-type quotas struct{ bytes, terms, vectors, paths quota }
+type quotas struct{ bytes, terms, vectors, paths quota.Quota }
 
 // A reader reads one key. Whether it fails depends only on the key's content, not on what it can reuse of an old record.
 type reader struct {
@@ -90,17 +61,16 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 }
 
 // limited calls read with full quotas, and returns the reason if it fails.
-func (r *reader) limited(read func()) (err error) {
+func (r *reader) limited(read func()) error {
 	r.quota = quotas{
-		bytes:   quota{limit: MaxBytes, of: "bytes of indexed values"},
-		terms:   quota{limit: MaxTerms, of: "terms"},
-		vectors: quota{limit: MaxVectors, of: "vectors"},
-		paths:   quota{limit: MaxPathWork, of: "units of work for finding its values"},
+		bytes:   quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
+		terms:   quota.Quota{Limit: MaxTerms, Exceeded: errMaxTerms},
+		vectors: quota.Quota{Limit: MaxVectors, Exceeded: errMaxVectors},
+		paths:   quota.Quota{Limit: MaxPathWork, Exceeded: errMaxPathWork},
 	}
-	defer func() { r.work += r.quota.paths.used + r.quota.bytes.used/call.DigitsPerUnit }()
-	defer catch(&err)
-	read()
-	return nil
+	err := quota.Run(read)
+	r.work += r.quota.paths.Used + r.quota.bytes.Used/call.DigitsPerUnit
+	return err
 }
 
 // passesFilter reports whether the key satisfies the FILTER of the index.
@@ -161,7 +131,7 @@ func (r *reader) readProperties(rec *record) {
 		if l, ok := text.ParseLanguage(name); ok {
 			rec.language = l
 		} else if text.LacksLanguage(name) {
-			fail(errLanguage.With(name))
+			quota.Fail(errLanguage.With(name))
 		}
 	}
 	if v := r.property(r.def.ScoreField, true); v.Kind() == expr.KindNumber {

@@ -9,9 +9,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
+
+// MaxMemory limits the intermediate results of a search, in bytes.
+const MaxMemory = 512 << 20
 
 // SearchOptions say how Search scores, and which keys it may find.
 type SearchOptions struct {
@@ -56,10 +60,17 @@ type search struct {
 
 // Search returns all documents that match a query, in an order that is the same on all nodes. The query must be parsed with the present
 // definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before KNN chooses.
-func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) ([]Hit, error) {
+// The text of an error is the whole reply.
+func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
+	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
+	err = quota.Run(func() { hits = s.hits(q, o) })
+	return hits, err
+}
+
+func (s *search) hits(q *query.Query, o SearchOptions) []Hit {
 	root, docs := s.find(q, s.keys(o.InKeys))
-	ctx.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
+	s.meter.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
 	hits := make([]Hit, 0, docs.GetCardinality())
 	scoring := newScoring(s.view, o)
 	for id := range roaring.Values(docs) {
@@ -71,7 +82,7 @@ func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) ([]Hi
 		hits = append(hits, hit)
 	}
 	scoring.normalize(hits)
-	return hits, nil
+	return hits
 }
 
 // keys returns the documents with the given keys, or nil for nil.
@@ -124,6 +135,8 @@ func (s *search) keep(similarity *query.Similarity, neighbors []vector.Neighbor)
 		byID[n.Doc] = n.Distance
 	}
 	if similarity.Distance >= 0 {
+		const perDistance = 32
+		s.memory.Spend(perDistance * int64(len(neighbors)))
 		s.distances[similarity.Distance] = byID
 	}
 	return docs

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
@@ -81,7 +80,7 @@ func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 	}
 	for _, s := range v.strings {
 		if r.work += int64(len(s)); f.Kind == schema.Geo {
-			add(posting.UintTerm(geo.Encode(parsePoint(s))))
+			add(posting.UintTerm(pointBits(parsePoint(s))))
 		} else {
 			splitTags(f, s, add)
 		}
@@ -101,24 +100,6 @@ func splitTags(f *schema.Field, s string, add func(tag string)) {
 			add(f.FoldTag(tag))
 		}
 	}
-}
-
-// parsePoint parses a longitude and a latitude with a comma or a space between them, or fails.
-func parsePoint(s string) geo.Point {
-	first, second, ok := strings.Cut(s, ",")
-	if !ok {
-		first, second, _ = strings.Cut(s, " ")
-	}
-	longitude, ok1 := text.ParseNumber(strings.Trim(first, text.Spaces))
-	latitude, ok2 := text.ParseNumber(strings.Trim(second, text.Spaces))
-	if !ok1 || !ok2 {
-		fail(errPoint)
-	}
-	p := geo.Point{Longitude: longitude, Latitude: latitude}
-	if !p.Valid() {
-		fail(errCoordinates.With(longitude, latitude))
-	}
-	return p
 }
 
 // textCell returns the words of a TEXT field with their positions, which begin at 1. Stop words have none.

@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
@@ -35,13 +36,13 @@ func (r *reader) values(f *schema.Field) (v values) {
 	case schema.Numeric:
 		x, ok := text.ParseNumber(string(b))
 		if !ok {
-			fail(errNumber.With(b))
+			quota.Fail(errNumber.With(b))
 		}
 		v.numbers = []float64{x}
 	case schema.Vector:
 		one, err := f.Vector.FromBlob(b)
 		if err != nil {
-			fail(errBlobSize.With(len(b), f.Vector.BlobSize()))
+			quota.Fail(errBlobSize.With(len(b), f.Vector.BlobSize()))
 		}
 		v.vectors = []vector.Vector{one}
 	default:
@@ -95,13 +96,13 @@ func (r *reader) addValue(v *values, f *schema.Field, n document.Node) {
 	case kind == document.Array && f.Kind == schema.Vector:
 		v.vectors = append(v.vectors, r.jsonVector(f.Vector, n))
 	default:
-		fail(errJSONType.With(jsonKinds[kind], f.Kind, f.Name))
+		quota.Fail(errJSONType.With(jsonKinds[kind], f.Kind, f.Name))
 	}
 }
 
 func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector {
 	if array.Len() != o.Dim {
-		fail(errVectorLength.With(o.Dim, array.Len()))
+		quota.Fail(errVectorLength.With(o.Dim, array.Len()))
 	}
 	r.quota.vectors.Spend(1)
 	r.quota.bytes.Spend(int64(o.BlobSize()))
@@ -109,13 +110,13 @@ func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector
 	numbers := make([]float64, 0, o.Dim)
 	for n := range array.Elements() {
 		if !n.IsNumber() {
-			fail(errVectorNumber.With(len(numbers)))
+			quota.Fail(errVectorNumber.With(len(numbers)))
 		}
 		numbers = append(numbers, n.CountedFloat(&r.quota.paths))
 	}
 	v, err := o.FromNumbers(numbers)
 	if err != nil {
-		fail(err)
+		quota.Fail(err)
 	}
 	return v
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -17,7 +18,8 @@ import (
 // not deleted yet.
 type view struct {
 	*Index
-	meter *call.Meter
+	meter  *call.Meter
+	memory quota.Quota // of a search; a long read may get more work without end, but not more memory
 
 	hidden        *slots.Set              // nil for none
 	expired       *roaring.Bitmap         // documents

@@ -1,7 +1,9 @@
 package posting
 
 import (
+	"encoding/binary"
 	"slices"
+	"strings"
 
 	"github.com/RoaringBitmap/roaring/v2"
 
@@ -14,6 +16,7 @@ const maxFew = 6
 // A Block has those documents of a term whose numbers agree in the upper 16 bits.
 type Block struct {
 	Term  string
+	head  uint64  // the first bytes of Term. Most comparisons need no more, which saves cache misses (BenchmarkBuild of index)
 	many  *bitmap // if there are more than maxFew documents
 	high  uint16
 	count uint16         // elements of few that are in use
@@ -25,7 +28,20 @@ type bitmap struct {
 	generation uint64 // of the table when it made the bitmap
 }
 
-func high(doc uint32) uint16 { return uint16(doc >> 16) }
+// emptyBlock returns the block into which a document with a term belongs.
+func emptyBlock(term string, doc uint32) Block {
+	var head [8]byte
+	copy(head[:], term)
+	return Block{Term: term, head: binary.BigEndian.Uint64(head[:]), high: uint16(doc >> 16)}
+}
+
+func less(a, b Block) bool {
+	if a.head != b.head {
+		return a.head < b.head
+	}
+	order := strings.Compare(a.Term, b.Term)
+	return order < 0 || order == 0 && a.high < b.high
+}
 
 // Len returns the number of documents.
 func (b *Block) Len() int {
@@ -93,7 +109,7 @@ func (b *Block) writable(generation uint64) *roaring.Bitmap {
 
 // bytes estimates the memory of the block, with the unused room of tree nodes and arrays.
 func (b *Block) bytes() int64 {
-	const inTree, emptyBitmap, fullBitmap = 76, 150, 8192
+	const inTree, emptyBitmap, fullBitmap = 88, 150, 8192
 	switch n := b.Len(); {
 	case n == 0:
 		return 0

@@ -39,10 +39,6 @@ type Size struct {
 
 // NewTable returns an empty table.
 func NewTable() *Table {
-	less := func(a, b Block) bool {
-		order := strings.Compare(a.Term, b.Term)
-		return order < 0 || order == 0 && a.high < b.high
-	}
 	return &Table{blocks: btree.NewBTreeGOptions(less, btree.Options{Degree: 16, NoLocks: true})}
 }
 
@@ -57,12 +53,12 @@ func (t *Table) Size() Size { return t.size }
 
 // Add records that a document has a term. It must not have it yet.
 func (t *Table) Add(term string, doc uint32) {
-	b, found := t.blocks.Get(Block{Term: term, high: high(doc)})
+	b, found := t.blocks.Get(emptyBlock(term, doc))
 	if !found {
 		if !t.Has(term) {
 			t.size.Terms++
 		}
-		b = Block{Term: strings.Clone(term), high: high(doc)}
+		b = emptyBlock(strings.Clone(term), doc)
 	}
 	old, bytes := b, b.bytes()
 	if b.add(doc, t.generation); b != old {
@@ -74,7 +70,7 @@ func (t *Table) Add(term string, doc uint32) {
 
 // Remove undoes Add.
 func (t *Table) Remove(term string, doc uint32) {
-	b, _ := t.blocks.Get(Block{Term: term, high: high(doc)})
+	b, _ := t.blocks.Get(emptyBlock(term, doc))
 	old, bytes := b, b.bytes()
 	if b.remove(doc, t.generation); b.Len() == 0 {
 		if t.blocks.Delete(b); !t.Has(term) {
@@ -109,13 +105,13 @@ func (t *Table) Replace(doc uint32, from, to List) (work int64) {
 
 // From returns the blocks of all terms that are not lower than first, in order.
 func (t *Table) From(first string) iter.Seq[Block] {
-	return func(yield func(Block) bool) { t.blocks.Ascend(Block{Term: first}, yield) }
+	return func(yield func(Block) bool) { t.blocks.Ascend(emptyBlock(first, 0), yield) }
 }
 
 // Between returns the blocks of the terms from first to last, both included.
 func (t *Table) Between(first, last string) iter.Seq[Block] {
 	return func(yield func(Block) bool) {
-		t.blocks.Ascend(Block{Term: first}, func(b Block) bool { return b.Term <= last && yield(b) })
+		t.blocks.Ascend(emptyBlock(first, 0), func(b Block) bool { return b.Term <= last && yield(b) })
 	}
 }
 

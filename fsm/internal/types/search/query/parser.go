@@ -37,6 +37,7 @@ type parser struct {
 type scope struct {
 	fields  []*schema.Field
 	stemmed []*schema.Field // those in which a word also matches by its stem
+	bytes   int             // of the names of the fields, if they were chosen; Explain repeats them for each word
 	named   bool            // the parser is inside of "@field:"
 }
 

@@ -16,15 +16,17 @@ type tokens struct {
 	lexer
 	token, following token  // the next two
 	lastText         string // of the latest token that had one, for errors
-	count            int
+	count, bytes     int    // towards MaxTokens and MaxBytes
 	params           map[string][]byte
 	meter            module.Meter
 	err              error
 }
 
 func newTokens(input []byte, o Options, m module.Meter) tokens {
-	m.Spend(2 * int64(len(input)))
-	s := tokens{lexer: lexer{input: string(input), dialect1: o.Dialect < 2}, params: o.Params, meter: m}
+	s := tokens{lexer: lexer{dialect1: o.Dialect < 2}, params: o.Params, meter: m}
+	if s.countBytes(len(input)) {
+		s.input = string(input)
+	}
 	s.token = s.next()
 	s.following = s.next()
 	return s
@@ -59,6 +61,16 @@ func (s *tokens) countToken() {
 	if s.count++; s.count > MaxTokens {
 		s.fail(errLimit.With(MaxTokens, "words and operators"))
 	}
+}
+
+// countBytes reports whether the query may have n more bytes.
+func (s *tokens) countBytes(n int) bool {
+	if s.bytes += n; s.bytes > MaxBytes {
+		s.fail(errLimit.With(MaxBytes, "bytes"))
+		return false
+	}
+	s.meter.Spend(int64(n))
+	return true
 }
 
 // accept skips the next token if it is of a kind.
@@ -98,7 +110,9 @@ func (s *tokens) parameter(t token) []byte {
 	} else if !ok {
 		s.fail(errNoParameter.With(t.text))
 	}
-	s.meter.Spend(int64(len(v)))
+	if !s.countBytes(len(v)) {
+		return nil
+	}
 	return v
 }
 

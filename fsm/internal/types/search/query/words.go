@@ -34,11 +34,20 @@ func (p *parser) narrow(names []string) {
 		if !slices.Contains(names, f.Name) {
 			continue
 		}
+		inner.bytes += len(f.Name)
 		if inner.fields = append(inner.fields, f); !f.NoStem {
 			inner.stemmed = append(inner.stemmed, f)
 		}
 	}
 	p.scope = inner
+}
+
+// wordsNode returns a node that searches the fields of the scope.
+func (p *parser) wordsNode() *Node {
+	p.countBytes(p.scope.bytes)
+	n := newNode(Words)
+	n.Fields = p.scope.fields
+	return n
 }
 
 // word reads a word. It matches itself, the words with the same stem, and the stem as a word.
@@ -49,7 +58,7 @@ func (p *parser) word() *Node {
 		return n
 	}
 	expansion := func(term string) *Node {
-		e := newNode(Words)
+		e := p.wordsNode()
 		e.Fields, e.Terms, e.Expanded = p.scope.stemmed, []string{term}, true
 		return e
 	}
@@ -71,8 +80,8 @@ func (p *parser) termNode(term string) *Node {
 	case !p.options.NoStopWords && p.query.def.StopWords.Has(term):
 		return nil
 	}
-	n := newNode(Words)
-	n.Fields, n.Terms = p.scope.fields, []string{term}
+	n := p.wordsNode()
+	n.Terms = []string{term}
 	return n
 }
 
@@ -84,8 +93,8 @@ func (p *parser) requireIndexEmpty(fields []*schema.Field) {
 
 func (p *parser) patternNode(pattern text.Pattern) *Node {
 	pattern.Text = text.Lower(pattern.Text)
-	n := newNode(Words)
-	n.Fields, n.Patterns = p.scope.fields, []text.Pattern{pattern}
+	n := p.wordsNode()
+	n.Patterns = []text.Pattern{pattern}
 	return n
 }
 

@@ -11,13 +11,7 @@ import (
 type arguments struct {
 	rest [][]byte
 	err  error
-	work counter // of parsing paths and expressions
 }
-
-// A counter is a module.Meter that never stops its caller.
-type counter int64
-
-func (c *counter) Spend(units int64) { *c += counter(units) }
 
 func newArguments(args [][]byte) *arguments {
 	a := &arguments{rest: args}

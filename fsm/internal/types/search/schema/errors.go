@@ -53,4 +53,6 @@ const (
 	errVectorLimit  Error = "ERR %s"
 	errLongArgument Error = "ERR an argument of an index definition is limited to %d bytes"
 	errOptionAsName Error = "ERR the field `%s` cannot be added, because the last field has an option of that name"
+
+	errMaxWork = "ERR the paths and the filter of an index are limited to %d units of work"
 )

@@ -27,7 +27,6 @@ func (d *Definition) parseFields(a *arguments) {
 		case f.Kind == Text && len(d.TextFields()) == MaxTextFields:
 			a.fail(errTextLimit.With(MaxTextFields))
 		}
-		d.compilePath(a, &f.Source, f.Name)
 		d.Fields = append(d.Fields, f)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
@@ -19,12 +20,7 @@ func Parse(args [][]byte) (*Definition, error) {
 		d.Prefixes = []string{""}
 	}
 	d.NoHighlight = d.NoHighlight || d.NoOffsets
-	d.compile(a)
-	d.parseFields(a)
-	if a.err != nil {
-		return nil, a.err
-	}
-	return d, nil
+	return d.complete(a)
 }
 
 // Alter returns the definition after FT.ALTER, given the arguments that follow the name of the index. The old fields keep their positions.
@@ -42,11 +38,7 @@ func (d *Definition) Alter(args [][]byte) (*Definition, error) {
 	if last, probe := d.Fields[len(d.Fields)-1], *a; last.parseOption(&probe) {
 		a.fail(errOptionAsName.With(a.rest[0]))
 	}
-	altered.parseFields(a)
-	if a.err != nil {
-		return nil, a.err
-	}
-	return &altered, nil
+	return altered.complete(a)
 }
 
 // parseOption reads one of the options before SCHEMA.
@@ -107,26 +99,35 @@ func parseLanguage(a *arguments) text.Language {
 	return l
 }
 
-// compile parses the filter and the paths among the options.
-func (d *Definition) compile(a *arguments) {
-	for _, p := range d.properties() {
-		d.compilePath(a, p.source, p.name)
+// complete reads the fields, and returns the finished definition.
+func (d *Definition) complete(a *arguments) (*Definition, error) {
+	if d.parseFields(a); a.err != nil {
+		return nil, a.err
 	}
-	if d.Filter == "" {
-		return
+	if err := quota.Run(d.compile); err != nil {
+		return nil, err
 	}
-	var err error
-	if d.Condition, err = expr.Parse(d.Filter, &a.work); err != nil {
-		a.fail(errFilter.With(err))
-	}
+	return d, nil
 }
 
-func (d *Definition) compilePath(a *arguments, s *Source, name string) {
-	if !d.OnJSON || s.Identifier == "" {
-		return
-	}
+// compile parses the filter and the paths. After FT.ALTER it parses the old ones again, so that it counts the same work as Parse will.
+func (d *Definition) compile() {
+	work := &quota.Quota{Limit: MaxWork, Exceeded: errMaxWork}
 	var err error
-	if s.Path, err = jsonpath.Parse([]byte(s.Identifier), &a.work); err != nil {
-		a.fail(errPath.With(s.Identifier, name, d.Name))
+	if d.Filter != "" {
+		if d.Condition, err = expr.Parse(d.Filter, work); err != nil {
+			quota.Fail(errFilter.With(err))
+		}
+	}
+	sources := d.properties()
+	for i := range d.Fields {
+		sources = append(sources, property{d.Fields[i].Name, &d.Fields[i].Source})
+	}
+	for _, p := range sources {
+		if s := p.source; d.OnJSON && s.Identifier != "" {
+			if s.Path, err = jsonpath.Parse([]byte(s.Identifier), work); err != nil {
+				quota.Fail(errPath.With(s.Identifier, p.name, d.Name))
+			}
+		}
 	}
 }

@@ -17,7 +17,8 @@ const (
 	MaxTextFields = 128
 	MaxPrefixes   = 1024
 	MaxStopWords  = 1024
-	MaxArgument   = 4096 // bytes of a name, a prefix, a path or a filter
+	MaxArgument   = 4096    // bytes of a name, a prefix, a path or a filter
+	MaxWork       = 1 << 22 // units for parsing all paths and the filter
 )
 
 // A Definition describes an index. It is immutable.

@@ -1,0 +1,41 @@
+// Package quota bounds a task that no command's budget covers, such as indexing a key after a write or while a snapshot is loaded.
+//
+// A task runs inside of [Run]. When it exceeds a [Quota] or calls [Fail], a panic unwinds it, and Run returns the reason. So a Quota can
+// stop any code that takes a module.Meter. The task must change nothing that outlives it until it cannot fail any more.
+package quota
+
+import "fmt"
+
+// A Quota is a limit on something that a task counts.
+type Quota struct {
+	Used, Limit int64
+	Exceeded    string // the text of the error, with %d for the limit
+}
+
+// Spend counts n more, or ends the task if that exceeds the limit.
+func (q *Quota) Spend(n int64) {
+	if n > q.Limit-q.Used {
+		Fail(fmt.Errorf(q.Exceeded, q.Limit))
+	}
+	q.Used += n
+}
+
+type failure struct{ reason error }
+
+// Fail ends the task.
+func Fail(reason error) { panic(failure{reason}) }
+
+// Run calls task, and returns the reason if it fails. Other panics pass.
+func Run(task func()) (err error) {
+	defer func() {
+		switch p := recover().(type) {
+		case nil:
+		case failure:
+			err = p.reason
+		default:
+			panic(p)
+		}
+	}()
+	task()
+	return nil
+}
