@@ -24,7 +24,7 @@ type editor struct {
 	ef int
 
 	byBlob   map[string]uint32 // the node of each vector
-	byHeight btree.Set[pair]   // height and id of each node
+	byHeight btree.Set[pair]   // the rank of each node
 	unused   btree.Set[uint32] // ids below nodes.Len()
 
 	walk walk // reused for its buffers; its budget also pays for choosing links
@@ -108,7 +108,7 @@ func (e *editor) create(id uint32, v Vector, doc uint32) {
 	e.nodes.Set(id, node{vector: v, first: doc, owners: 1})
 	e.links.Set(id, make([]links, e.height(id)))
 	e.byBlob[v.blob] = id
-	e.byHeight.Insert(pairOf(uint32(e.height(id)), id))
+	e.byHeight.Insert(e.rank(id))
 	e.nodesChanged()
 }
 
@@ -131,7 +131,7 @@ func (e *editor) delete(id uint32) {
 		}
 	}
 	delete(e.byBlob, e.vector(id).blob)
-	e.byHeight.Delete(pairOf(uint32(e.height(id)), id))
+	e.byHeight.Delete(e.rank(id))
 	e.release(id)
 	e.nodesChanged()
 }
@@ -143,8 +143,11 @@ func (e *editor) release(id uint32) {
 	e.unused.Insert(id)
 }
 
+// rank orders nodes by falling height, and then by id. The first one is the entry.
+func (e *editor) rank(id uint32) pair { return pairOf(^uint32(e.height(id)), id) }
+
 func (e *editor) nodesChanged() {
-	highest, _ := e.byHeight.Max()
+	highest, _ := e.byHeight.Min()
 	e.entry, e.size = highest.second(), e.byHeight.Len()
 }
 
@@ -192,6 +195,7 @@ func (e *editor) offer(from, to uint32, layer int) {
 }
 
 // admit reports whether a node has room for a new incoming link. If it has maxIn, a longer link from a small sample may give way.
+// The loser links to one of the winners instead. Otherwise it might become a dead end, and split the graph if it is the entry.
 func (e *editor) admit(from, to uint32, layer int) bool {
 	const sample = 8
 	in := e.in(to, layer)
@@ -199,11 +203,18 @@ func (e *editor) admit(from, to uint32, layer int) bool {
 		return true
 	}
 	start := from % uint32(len(in)-sample+1)
-	farthest := e.byDistance(to, withID(in[start:start+sample], from))[sample].id
-	if farthest != from {
-		e.link(farthest, to, layer, false)
+	rivals := e.byDistance(to, withID(in[start:start+sample], from))
+	loser := rivals[sample].id
+	if loser != from {
+		e.link(loser, to, layer, false)
 	}
-	return farthest != from
+	for _, c := range rivals {
+		if len(e.out(loser, layer)) < e.m/2 && e.canLink(loser, c.id, layer) && len(e.in(c.id, layer)) < e.maxIn() {
+			e.link(loser, c.id, layer, true)
+			break
+		}
+	}
+	return loser != from
 }
 
 // prune chooses anew among the links of a node that has one too many. As far as there is room, it spares targets with few incoming links.
@@ -222,20 +233,27 @@ func (e *editor) prune(from uint32, layer int) {
 	}
 }
 
-// choose returns at most limit of the candidates for a node's links, which must be sorted by distance. It takes those that no nearer
-// choice covers. One node in the middle can cover all others, so it then fills half of the limit with the nearest of the rest.
+// choose returns at most limit of the candidates for a node's links, which must be sorted by distance. It takes
+//
+//  1. those that no earlier choice covers;
+//  2. for Vamana, those to which no choice is nearer by the factor alpha, unless the metric is IP, whose distances have no ratios;
+//     this leaves a quarter of the limit free, so that not every new link causes a pruning;
+//  3. the nearest of the rest, up to half of the limit, because one node in the middle can cover all others.
 func (e *editor) choose(near []candidate, limit int) []uint32 {
+	const alpha = 1.2
 	chosen := make([]uint32, 0, limit)
-	for _, c := range near {
-		if len(chosen) < limit && !e.covered(c, chosen) {
-			chosen = append(chosen, c.id)
+	take := func(most int, wanted func(candidate) bool) {
+		for _, c := range near {
+			if len(chosen) < most && !slices.Contains(chosen, c.id) && wanted(c) {
+				chosen = append(chosen, c.id)
+			}
 		}
 	}
-	for _, c := range near {
-		if len(chosen) < limit/2 && !slices.Contains(chosen, c.id) {
-			chosen = append(chosen, c.id)
-		}
+	take(limit, func(c candidate) bool { return !e.covered(c, chosen) })
+	if e.vamana && e.space.metric != IP {
+		take(limit*3/4, func(c candidate) bool { return !e.covered(candidate{c.distance / alpha, c.id}, chosen) })
 	}
+	take(limit/2, func(candidate) bool { return true })
 	return chosen
 }
 

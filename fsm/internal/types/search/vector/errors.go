@@ -17,6 +17,8 @@ type clientError string
 
 func (e clientError) Error() string { return string(e) }
 
+const errVamanaElement = clientError("Not supported data type is given. Expected: FLOAT16, FLOAT32")
+
 func errRange(a Algorithm, option string, lowest, highest int) error {
 	return clientError(fmt.Sprintf("Bad arguments for vector similarity %s index `%s`: Value is outside acceptable bounds (%d to %d)",
 		a, option, lowest, highest))

@@ -10,16 +10,18 @@ import (
 )
 
 // A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer about one in m of those below it.
-// In each of its layers, a node has directed links to nodes near it.
+// In each of its layers, a node has directed links to nodes near it. The graph of Vamana has only layer 0.
 //
 // Invariants:
 //   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
-//   - A node is in the layers below height(id). The entry is the node with the greatest height, and then the greatest id.
+//   - A node is in the layers below height(id). The entry is the node with the greatest height, and then the lowest id.
 //   - A link joins two different nodes of its layer, and both list it. The lists are sorted, and have at most maxOut and maxIn ids.
 //   - A stored slice never changes, because frozen copies share it.
 type graph struct {
-	space space
-	m     int
+	space  space
+	m      int // the most links that a new node gets in a layer
+	degree int // the most links from a node in layer 0
+	vamana bool
 
 	nodes    paged.Array[node]
 	links    paged.Array[[]links] // by node, and then by layer; nil for an unused id
@@ -27,6 +29,13 @@ type graph struct {
 	entry    uint32               // where walks begin, if there are nodes
 
 	size, linkCount int
+}
+
+func newGraph(o Options) *graph {
+	if o.Algorithm == Vamana {
+		return &graph{space: newSpace(o), m: o.M, degree: o.M, vamana: true}
+	}
+	return &graph{space: newSpace(o), m: o.M, degree: 2 * o.M}
 }
 
 type node struct {
@@ -48,6 +57,9 @@ func (p pair) second() uint32          { return uint32(p) }
 // height returns the number of layers of a node. A hash of its id (SplitMix64) takes the place of a random number.
 func (g *graph) height(id uint32) int {
 	const maxHeight = 32
+	if g.vamana {
+		return 1
+	}
 	h := (uint64(id) + 1) * 0x9e3779b97f4a7c15
 	h = (h ^ h>>30) * 0xbf58476d1ce4e5b9
 	h = (h ^ h>>27) * 0x94d049bb133111eb
@@ -61,7 +73,7 @@ func (g *graph) height(id uint32) int {
 
 func (g *graph) maxOut(layer int) int {
 	if layer == 0 {
-		return 2 * g.m
+		return g.degree
 	}
 	return g.m
 }

@@ -2,7 +2,7 @@
 //
 // An Index has the vectors of one field. A document may have several, and its distance is that of the nearest one. Every search ends with
 // a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that the query's filter allows.
-// With HNSW, a walk through a graph first narrows them to a few candidates (walk.go). If the walk would cost more than it saves, or finds
+// Otherwise a walk through a graph first narrows them to a few candidates (walk.go). If the walk would cost more than it saves, or finds
 // too few, the scan gets all documents. So the graph decides how near the results of Nearest are, but never how many there are.
 //
 // An Index is deterministic. The same calls of Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every machine.
@@ -34,8 +34,8 @@ type Index struct {
 // New returns an empty index. The options must have passed Check.
 func New(o Options) *Index {
 	x := &Index{options: o.WithDefaults(), space: newSpace(o)}
-	if o.Algorithm == HNSW {
-		x.graph = &graph{space: x.space, m: x.options.M}
+	if o.Algorithm != Flat {
+		x.graph = newGraph(x.options)
 		x.editor = newEditor(x.graph, x.options.EFConstruction)
 	}
 	return x
@@ -47,7 +47,11 @@ func (x *Index) Len() int { return x.length }
 // Bytes estimates the memory of the index from its content.
 func (x *Index) Bytes() int64 {
 	const perDocument, perVector = 24, 24
-	bytes := int64(x.length)*perDocument + int64(x.vectors)*int64(perVector+x.options.BlobSize())
+	size := x.options.BlobSize()
+	if x.options.Compressed {
+		size = scaleSize + x.options.Dim
+	}
+	bytes := int64(x.length)*perDocument + int64(x.vectors)*int64(perVector+size)
 	if x.graph != nil {
 		bytes += x.graph.bytes()
 	}

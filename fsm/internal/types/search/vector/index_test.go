@@ -119,7 +119,10 @@ func saved(x *Index) (pieces [][]byte) {
 // TestModel compares an index with the model, and with a twin that is saved and loaded again and again.
 func TestModel(t *testing.T) {
 	const span = 1500
-	for _, o := range []Options{{Metric: L2}, {Algorithm: HNSW}, {Algorithm: HNSW, Metric: IP}, {Algorithm: HNSW, Metric: Cosine}} {
+	for _, o := range []Options{
+		{Metric: L2}, {Algorithm: HNSW}, {Algorithm: HNSW, Metric: IP}, {Algorithm: HNSW, Metric: Cosine},
+		{Algorithm: Vamana, Compressed: true},
+	} {
 		o.Dim, o.M, o.EFConstruction = 4, 3, 8
 		t.Run(fmt.Sprint(o.Algorithm, o.Metric), func(t *testing.T) {
 			f, twin := newFixture(o), New(o)

@@ -13,8 +13,9 @@ type Algorithm uint8
 
 // The algorithms.
 const (
-	Flat Algorithm = iota // compares the query with every vector
-	HNSW                  // walks through a graph, and may miss some neighbors
+	Flat   Algorithm = iota // compares the query with every vector
+	HNSW                    // walks through a graph, and may miss some neighbors
+	Vamana                  // like HNSW, but the graph has one layer, and more links in it
 )
 
 // An Element is the type of the numbers in a vector.
@@ -41,7 +42,7 @@ const (
 )
 
 var (
-	algorithmNames = []string{Flat: "FLAT", HNSW: "HNSW"}
+	algorithmNames = []string{Flat: "FLAT", HNSW: "HNSW", Vamana: "SVS-VAMANA"}
 	elementNames   = []string{Float32: "FLOAT32", Float64: "FLOAT64", Float16: "FLOAT16", BFloat16: "BFLOAT16", Int8: "INT8", Uint8: "UINT8"}
 	metricNames    = []string{L2: "L2", IP: "IP", Cosine: "COSINE"}
 )
@@ -73,14 +74,17 @@ func parse[T ~uint8](names []string, name string) (T, bool) {
 	return 0, false
 }
 
-// Options describe an index. M and the fields after it concern only HNSW, and zero stands for their defaults.
+// Options describe an index. M and the fields after it do not concern Flat, and zero stands for their defaults.
 type Options struct {
 	Algorithm Algorithm
 	Element   Element
 	Dim       int // elements of a vector
 	Metric    Metric
 
-	M              int     // the most links from a node in one layer; the bottom layer allows twice as many
+	// Compressed rounds each element of documents and queries to 8 bits. Distances are then approximate, also in an exact search.
+	Compressed bool
+
+	M              int     // the most links from a node in one layer; the bottom layer of HNSW allows twice as many
 	EFConstruction int     // candidates from which a new node chooses its links
 	EFRuntime      int     // candidates from which Nearest chooses
 	Epsilon        float64 // how far beyond its radius Within walks, as a fraction of the radius
@@ -89,6 +93,7 @@ type Options struct {
 // The defaults of Options, as in Redis.
 const (
 	DefaultM              = 16
+	DefaultVamanaM        = 32
 	DefaultEFConstruction = 200
 	DefaultEFRuntime      = 10
 	DefaultEpsilon        = 0.01
@@ -101,8 +106,19 @@ const (
 	MaxEFConstruction = 4096
 )
 
+// OptionNames returns the names that FT.CREATE uses for three of the Options.
+func (a Algorithm) OptionNames() (m, efConstruction, efRuntime string) {
+	if a == Vamana {
+		return "GRAPH_MAX_DEGREE", "CONSTRUCTION_WINDOW_SIZE", "SEARCH_WINDOW_SIZE"
+	}
+	return "M", "EF_CONSTRUCTION", "EF_RUNTIME"
+}
+
 // WithDefaults returns o with the defaults in place of zeros.
 func (o Options) WithDefaults() Options {
+	if o.Algorithm == Vamana {
+		o.M = cmp.Or(o.M, DefaultVamanaM)
+	}
 	o.M = cmp.Or(o.M, DefaultM)
 	o.EFConstruction = cmp.Or(o.EFConstruction, DefaultEFConstruction)
 	o.EFRuntime = cmp.Or(o.EFRuntime, DefaultEFRuntime)
@@ -112,20 +128,23 @@ func (o Options) WithDefaults() Options {
 
 // Check returns an error for a client, without an error code, if an option is out of range.
 func (o Options) Check() error {
+	m, efConstruction, efRuntime := o.Algorithm.OptionNames()
 	switch o = o.WithDefaults(); {
+	case (o.Algorithm == Vamana || o.Compressed) && o.Element != Float32 && o.Element != Float16:
+		return errVamanaElement
 	case o.Dim < 1 || o.Dim > MaxDim:
 		return errRange(o.Algorithm, "DIM", 1, MaxDim)
 	case o.M < 2 || o.M > MaxM:
-		return errRange(o.Algorithm, "M", 2, MaxM)
+		return errRange(o.Algorithm, m, 2, MaxM)
 	case o.EFConstruction < 1 || o.EFConstruction > MaxEFConstruction:
-		return errRange(o.Algorithm, "EF_CONSTRUCTION", 1, MaxEFConstruction)
+		return errRange(o.Algorithm, efConstruction, 1, MaxEFConstruction)
 	case o.EFRuntime < 1 || o.EFRuntime > math.MaxInt32:
-		return errRange(o.Algorithm, "EF_RUNTIME", 1, math.MaxInt32)
+		return errRange(o.Algorithm, efRuntime, 1, math.MaxInt32)
 	case !(o.Epsilon >= 0 && o.Epsilon <= math.MaxInt32):
 		return errRange(o.Algorithm, "EPSILON", 0, math.MaxInt32)
 	}
 	return nil
 }
 
-// BlobSize returns the bytes of a vector.
+// BlobSize returns the bytes of a vector as a client sends it.
 func (o Options) BlobSize() int { return o.Dim * kernel.Format(o.Element).Size() }

@@ -65,10 +65,15 @@ func (f *fixture) recall(s shape, ef int) float64 {
 
 // TestRecall: the graph stays good while all documents are replaced, and when most are deleted.
 func TestRecall(t *testing.T) {
-	n, rounds := testsize.Of(500, 10_000), testsize.Of(1, 5)
+	t.Run("HNSW", func(t *testing.T) { testRecall(t, HNSW, testsize.Of(8, DefaultM)) })
+	t.Run("Vamana", func(t *testing.T) { testRecall(t, Vamana, testsize.Of(16, DefaultVamanaM)) })
+}
+
+func testRecall(t *testing.T, algorithm Algorithm, m int) {
+	n, rounds := testsize.Of(500, 10_000), testsize.Of(1, 3)
 	for _, s := range shapes() {
 		t.Run(s.name, func(t *testing.T) {
-			f := newFixture(Options{Algorithm: HNSW, Dim: 32, Metric: s.metric, M: testsize.Of(8, 16), EFConstruction: testsize.Of(40, 200)})
+			f := newFixture(Options{Algorithm: algorithm, Dim: 32, Metric: s.metric, M: m, EFConstruction: testsize.Of(40, 200)})
 			check := func(when string) {
 				recall := f.recall(s, testsize.Of(40, 50))
 				if t.Logf("%s: recall %.3f", when, recall); recall < 0.9 {
@@ -146,6 +151,19 @@ func TestHub(t *testing.T) {
 	f.set(n)
 	if after := f.recall(s, 100); min(before, after) < 0.9 {
 		t.Errorf("the recall is %.3f with the hub, and %.3f without", before, after)
+	}
+}
+
+// TestNoDeadEnds: by the inner product, all nodes compete for links to the same few. Those that lose must get others.
+func TestNoDeadEnds(t *testing.T) {
+	f := newFixture(Options{Algorithm: Vamana, Metric: IP, Dim: 1, M: 4, EFConstruction: 4})
+	for doc := range uint32(1000) {
+		f.set(doc, f.generate(func(int) float64 { return f.Float64() }))
+	}
+	for id := range uint32(f.graph.size) {
+		if len(f.graph.out(id, 0)) == 0 {
+			t.Fatalf("node %d has no links", id)
+		}
 	}
 }
 

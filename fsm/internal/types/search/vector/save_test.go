@@ -30,12 +30,14 @@ func TestGoldenBytes(t *testing.T) {
 
 // TestGoldenGraph: graph, results, work and Bytes are the same on every processor. They may change only with the feature level.
 func TestGoldenGraph(t *testing.T) {
-	for _, c := range []struct {
-		element Element
-		metric  Metric
-		want    uint32
-	}{{Float32, Cosine, 0xa010615b}, {Float64, IP, 0xc8292be7}, {BFloat16, L2, 0x8dc12160}} {
-		f := newFixture(Options{Algorithm: HNSW, Element: c.element, Dim: 35, Metric: c.metric, M: 3, EFConstruction: 8})
+	for o, want := range map[Options]uint32{
+		{Algorithm: HNSW, Element: Float32, Metric: Cosine}:     0xaa261e5f,
+		{Algorithm: HNSW, Element: Float64, Metric: IP}:         0x20ac6ea4,
+		{Algorithm: HNSW, Element: BFloat16, Metric: L2}:        0x6f84257e,
+		{Algorithm: Vamana, Element: Float16, Compressed: true}: 0x64d86f9e,
+	} {
+		o.Dim, o.M, o.EFConstruction = 35, 4, 8
+		f := newFixture(o)
 		var work module.Tally
 		for range 1200 {
 			work.Spend(f.Set(f.change(2000)))
@@ -43,8 +45,8 @@ func TestGoldenGraph(t *testing.T) {
 		q := Query{Vector: f.random()}
 		nearest := f.Nearest(q, 10, &work)
 		within := f.Within(q, nearest[9].Distance, &work)
-		if got := crc32.ChecksumIEEE(fmt.Append(nil, saved(f.Index), nearest, within, work, f.Bytes())); got != c.want {
-			t.Errorf("%s: the checksum is %#08x, want %#08x", c.metric, got, c.want)
+		if got := crc32.ChecksumIEEE(fmt.Append(nil, saved(f.Index), nearest, within, work, f.Bytes())); got != want {
+			t.Errorf("%+v: the checksum is %#08x, want %#08x", o, got, want)
 		}
 	}
 }

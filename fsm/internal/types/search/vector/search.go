@@ -84,14 +84,14 @@ func (x *Index) allowedVectors(q Query) int64 {
 	return min(int64(q.Filter.GetCardinality()), int64(x.length)) * int64(x.vectors) / int64(x.length)
 }
 
-// worthWalking reports whether a walk for ef candidates promises to be cheaper than a scan. The walk measures about M nodes for each
+// worthWalking reports whether a walk for ef candidates promises to be cheaper than a scan. The walk measures about m nodes for each
 // candidate, and n times as many if the filter allows one vector in n.
 func (x *Index) worthWalking(q Query, ef int) bool {
 	if x.graph == nil || q.Exact || !q.Vector.finite() || ef >= x.graph.size {
 		return false
 	}
 	allowed := x.allowedVectors(q)
-	return allowed > alwaysExact && int64(ef)*int64(x.vectors)/allowed*int64(x.options.M) < allowed
+	return allowed > alwaysExact && int64(ef)*int64(x.vectors)/allowed*int64(x.graph.m) < allowed
 }
 
 // scan measures all documents that the filter allows, and returns the k nearest of those within radius.

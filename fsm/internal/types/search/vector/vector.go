@@ -19,8 +19,12 @@ func (o Options) FromBlob(b []byte) (Vector, error) {
 	if len(b) != o.BlobSize() {
 		return Vector{}, errBlobSize(len(b), o.BlobSize())
 	}
-	blob := string(b)
-	return Vector{blob, ordered(kernel.Sum(kernel.Format(o.Element), kernel.Product, blob, blob, ""))}, nil
+	format, blob := kernel.Format(o.Element), string(b)
+	v := Vector{blob, ordered(kernel.Sum(format, kernel.Product, blob, blob, ""))}
+	if o.Compressed {
+		v = compress(v, format)
+	}
+	return v, nil
 }
 
 // FromNumbers returns the vector of Dim numbers, rounded to the type of the elements. Int8 and Uint8 accept only their own values.
@@ -50,15 +54,16 @@ func distinct(vectors []Vector) []Vector {
 
 // A space measures distances.
 type space struct {
-	format kernel.Format
-	metric Metric
-	work   int64 // of one distance, with fetching the vector from main memory
+	format     kernel.Format
+	metric     Metric
+	compressed bool
+	work       int64 // of one distance, with fetching the vector from main memory
 }
 
 func newSpace(o Options) space {
 	const workCall, bytesPerUnit = 3, 256
 	widened := max(o.BlobSize(), 4*o.Dim)
-	return space{kernel.Format(o.Element), o.Metric, workCall + int64(widened/bytesPerUnit)}
+	return space{kernel.Format(o.Element), o.Metric, o.Compressed, workCall + int64(widened/bytesPerUnit)}
 }
 
 // distance returns the distance between a and b. It is never NaN: a vector that is not finite is infinitely far from all vectors.
@@ -67,14 +72,21 @@ func (s space) distance(a, b Vector, next string) float64 {
 	switch {
 	case !a.finite() || !b.finite():
 		return math.Inf(1)
-	case s.metric == L2:
-		return kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next)
+	case s.metric == IP:
+		return ordered(s.round(1 - s.product(a, b, next)))
+	case s.metric == Cosine:
+		return ordered(s.round(1 - s.round(cosine(s.product(a, b, next), a.square, b.square))))
+	case s.compressed:
+		return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, next))))
 	}
-	similarity := kernel.Sum(s.format, kernel.Product, a.blob, b.blob, next)
-	if s.metric == Cosine {
-		similarity = s.round(cosine(similarity, a.square, b.square))
+	return kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next)
+}
+
+func (s space) product(a, b Vector, next string) float64 {
+	if s.compressed {
+		return compressedProduct(a, b, next)
 	}
-	return ordered(s.round(1 - similarity))
+	return kernel.Sum(s.format, kernel.Product, a.blob, b.blob, next)
 }
 
 // covers reports whether via is nearer to v than the given distance, or in the same place as v.

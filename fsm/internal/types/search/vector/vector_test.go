@@ -29,6 +29,27 @@ func TestDistances(t *testing.T) {
 	}
 }
 
+// TestCompressed: distances are close to the true ones, and the index needs little more than a quarter of the memory.
+func TestCompressed(t *testing.T) {
+	for metric, tolerance := range map[Metric]float64{L2: 1, IP: 0.3, Cosine: 0.001} {
+		o := Options{Dim: 777, Metric: metric}
+		plain := newFixture(o)
+		o.Compressed = true
+		small := newFixture(o)
+		plain.fill(50)
+		small.fill(50)
+		for doc := range uint32(50) {
+			got, want := small.shortest(small.model[0][0], small.model[doc], ""), plain.shortest(plain.model[0][0], plain.model[doc], "")
+			if math.Abs(got-want) > tolerance || want == 0 && got != 0 {
+				t.Errorf("%s = %v, want about %v", metric, got, want)
+			}
+		}
+		if small.Bytes()*3 > plain.Bytes() {
+			t.Errorf("%d bytes, and %d without compression", small.Bytes(), plain.Bytes())
+		}
+	}
+}
+
 func TestNotFinite(t *testing.T) {
 	for metric := range Cosine + 1 {
 		o := Options{Dim: 1, Metric: metric}
@@ -51,6 +72,8 @@ func TestErrors(t *testing.T) {
 		"FLAT index `DIM`":              Options{}.Check(),
 		"HNSW index `M`":                Options{Algorithm: HNSW, Dim: 1, M: 1}.Check(),
 		"`EF_CONSTRUCTION`":             Options{Dim: 1, EFConstruction: MaxEFConstruction + 1}.Check(),
+		"`GRAPH_MAX_DEGREE`":            Options{Algorithm: Vamana, Dim: 1, M: 1}.Check(),
+		"FLOAT16, FLOAT32":              Options{Algorithm: Vamana, Dim: 1, Element: Int8}.Check(),
 		"`EF_RUNTIME`":                  Options{Dim: 1, EFRuntime: -1}.Check(),
 		"`EPSILON`":                     Options{Dim: 1, Epsilon: math.NaN()}.Check(),
 	} {

@@ -52,6 +52,17 @@ func (f Format) Append(dst []byte, x float64) ([]byte, bool) {
 	return append(dst, byte(int(x))), true
 }
 
+// Elements returns the elements of a vector. The format must not be Float64.
+func (f Format) Elements(vector string) []float32 {
+	elements := make([]float32, 0, len(vector)/f.Size())
+	var block [lanes]float32
+	for at, size := 0, lanes*f.Size(); at < len(vector); at += size {
+		n := f.widen(&block, vector[at:min(at+size, len(vector))])
+		elements = append(elements, block[:n]...)
+	}
+	return elements
+}
+
 // widen converts the elements of s, at most one block, and returns their number. The format must not be Float64.
 func (f Format) widen(dst *[lanes]float32, s string) (n int) {
 	b := []byte(s) // not copied, because it is only read

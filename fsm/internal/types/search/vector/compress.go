@@ -1,0 +1,45 @@
+package vector
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
+)
+
+// The blob of a compressed vector is a scale, as a float64, and then an int8 for each element. The element is the product of the two.
+// Each vector has its own scale, so nothing is learned from the data, and nothing goes stale when the data change.
+const scaleSize = 8
+
+// compress returns v with each element rounded to a multiple of 1/127 of the largest magnitude.
+func compress(v Vector, f kernel.Format) Vector {
+	elements := f.Elements(v.blob)
+	blob := make([]byte, scaleSize+len(elements))
+	var largest float64
+	for _, x := range elements {
+		largest = max(largest, math.Abs(float64(x)))
+	}
+	switch {
+	case !v.finite():
+		binary.LittleEndian.PutUint64(blob, math.Float64bits(math.Inf(1)))
+	case largest > 0:
+		scale := largest / math.MaxInt8
+		binary.LittleEndian.PutUint64(blob, math.Float64bits(scale))
+		for i, x := range elements {
+			blob[scaleSize+i] = byte(int8(math.RoundToEven(float64(x) / scale)))
+		}
+	}
+	v.blob = string(blob)
+	v.square = ordered(compressedProduct(v, v, ""))
+	return v
+}
+
+// compressedProduct returns the inner product of two compressed vectors, and prefetches the blob next.
+func compressedProduct(a, b Vector, next string) float64 {
+	sum := kernel.Sum(kernel.Int8, kernel.Product, a.blob[scaleSize:], b.blob[scaleSize:], next)
+	return float64(a.scale() * b.scale() * sum)
+}
+
+func (v Vector) scale() float64 {
+	return math.Float64frombits(binary.LittleEndian.Uint64([]byte(v.blob[:scaleSize])))
+}
