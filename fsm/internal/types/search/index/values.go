@@ -92,7 +92,7 @@ func (r *reader) addValue(v *values, f *schema.Field, n document.Node) {
 	case kind == document.Bool && f.Kind == schema.Tag:
 		v.strings = append(v.strings, strconv.FormatBool(n.Bool()))
 	case n.IsNumber() && f.Kind == schema.Numeric:
-		v.numbers = append(v.numbers, n.CountedFloat(&r.quota.paths))
+		v.numbers = append(v.numbers, n.Float())
 	case kind == document.Array && f.Kind == schema.Vector:
 		v.vectors = append(v.vectors, r.jsonVector(f.Vector, n))
 	default:
@@ -106,13 +106,13 @@ func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector
 	}
 	r.quota.vectors.Spend(1)
 	r.quota.bytes.Spend(int64(o.BlobSize()))
-	r.quota.paths.Spend(int64(o.Dim))
+	r.quota.paths.Spend(array.Work())
 	numbers := make([]float64, 0, o.Dim)
 	for n := range array.Elements() {
 		if !n.IsNumber() {
 			quota.Fail(errVectorNumber.With(len(numbers)))
 		}
-		numbers = append(numbers, n.CountedFloat(&r.quota.paths))
+		numbers = append(numbers, n.Float())
 	}
 	v, err := o.FromNumbers(numbers)
 	if err != nil {
