@@ -30,8 +30,10 @@ func typeImports() map[string][]string {
 		search + "/query":   values(search+"/text", search+"/vector", search+"/schema", "fsm/geo"),
 		search + "/index":   commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
-		search + "/expr":    values("fsm/geo"),
-		search + "/request": commands(search+"/*", json+"/*"),
+		search + "/expr":      values("fsm/geo"),
+		search + "/highlight": {search + "/text"},
+		search + "/pipeline":  values(search+"/expr", search+"/schema", search+"/text", "fsm/random"),
+		search + "/request":   commands(search+"/*", json+"/*"),
 
 		search: commands(search + "/*"),
 	}

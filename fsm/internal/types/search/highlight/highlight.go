@@ -1,0 +1,110 @@
+// Package highlight marks the words of a text that a query has matched, and shortens the text to the passages around them. It serves
+// HIGHLIGHT and SUMMARIZE of FT.SEARCH. The caller finds the matches.
+//
+// Matches that are close together form a fragment. A summary consists of the fragments with the most matches, each with some context.
+package highlight
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+const (
+	wordBytes = 6             // the assumed length of a word, as in Redis
+	maxGap    = 8 * wordBytes // between two matches of a fragment
+)
+
+// A Span is a range of bytes in a text. The spans of a list are in order, and do not overlap.
+type Span struct{ Start, End int }
+
+// Tags surround each match. The zero value marks nothing.
+type Tags struct{ Open, Close string }
+
+// Mark returns s with tags around the matches.
+func (t Tags) Mark(s string, matches []Span) string {
+	var b strings.Builder
+	t.write(&b, s, Span{0, len(s)}, matches)
+	return b.String()
+}
+
+func (t Tags) write(b *strings.Builder, s string, passage Span, matches []Span) {
+	for _, m := range matches {
+		for _, piece := range [...]string{s[passage.Start:m.Start], t.Open, s[m.Start:m.End], t.Close} {
+			b.WriteString(piece)
+		}
+		passage.Start = m.End
+	}
+	b.WriteString(s[passage.Start:passage.End])
+}
+
+// A Summary says how to shorten a text.
+type Summary struct {
+	Fragments int    // at most
+	Words     int    // of context for each fragment, about
+	Separator string // follows each fragment
+}
+
+// A fragment is a run of matches.
+type fragment []Span
+
+func (f fragment) start() int { return f[0].Start }
+func (f fragment) end() int   { return f[len(f)-1].End }
+
+// Of returns the best fragments of s in their order, with tags around the matches. Without matches it returns the beginning of s.
+func (o Summary) Of(s string, matches []Span, tags Tags) string {
+	if len(matches) == 0 {
+		if n := (o.Fragments*o.Words + 1) * wordBytes; n < len(s) {
+			return s[:wordsEnd(s, 0, n)]
+		}
+		return s
+	}
+	var b strings.Builder
+	best, context, written := o.choose(matches), o.Words/2*wordBytes, 0
+	for i, f := range best {
+		limit := len(s)
+		if i+1 < len(best) {
+			limit = best[i+1].start()
+		}
+		passage := Span{wordsStart(s, max(written, f.start()-context), f.start()), wordsEnd(s, f.end(), min(limit, f.end()+context+1))}
+		tags.write(&b, s, passage, f)
+		b.WriteString(o.Separator)
+		written = passage.End
+	}
+	return b.String()
+}
+
+func (o Summary) choose(matches []Span) []fragment {
+	var all []fragment
+	for len(matches) > 0 {
+		n := 1
+		for n < min(len(matches), o.Words) && matches[n].Start-matches[n-1].End <= maxGap {
+			n++
+		}
+		all, matches = append(all, matches[:n]), matches[n:]
+	}
+	slices.SortFunc(all, func(a, b fragment) int { return cmp.Or(len(b)-len(a), a.start()-b.start()) })
+	all = all[:min(len(all), o.Fragments)]
+	slices.SortFunc(all, func(a, b fragment) int { return a.start() - b.start() })
+	return all
+}
+
+func isSeparator(r rune) bool { return r <= ' ' || r < 0x80 && r != '_' && text.IsPunctuation(byte(r)) }
+func isLetter(r rune) bool    { return !isSeparator(r) }
+
+// wordsStart returns where the first whole word of s[from:to] begins.
+func wordsStart(s string, from, to int) int {
+	context := s[from:to]
+	if from > 0 {
+		context = strings.TrimLeftFunc(context, isLetter)
+	}
+	return to - len(strings.TrimLeftFunc(context, isSeparator))
+}
+
+// wordsEnd returns the end of the last word in s[from:to] that a separator follows. If there is none, one separator stays, as in Redis.
+func wordsEnd(s string, from, to int) int {
+	context := strings.TrimRightFunc(s[from:to], isLetter)
+	return from + max(len(strings.TrimRightFunc(context, isSeparator)), min(1, len(context)))
+}

@@ -1,0 +1,93 @@
+package pipeline
+
+import "github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+
+// workFind is the work of looking up a short key in a map, in units.
+const workFind = 6
+
+// A group is the stage of GROUPBY. Its rows are in the order of their first members.
+type group struct {
+	by       []int // columns of the input
+	reducers []reducer
+	output   *layout // by, reducers, and what later stages compute
+}
+
+func (g *group) run(t Table, b *Budget) (Table, error) {
+	p := partition{group: g, budget: b, numbers: map[string]int{}, values: make([]expr.Value, len(g.by))}
+	for _, r := range t.Rows {
+		if err := p.spread(r, 0); err != nil {
+			return t, err
+		}
+	}
+	for i, r := range p.rows {
+		for j, reduce := range g.reducers {
+			v, err := reduce(p.members[i], b)
+			if err == nil {
+				err = b.Set(&r.Values[len(g.by)+j], v)
+			}
+			if err != nil {
+				return t, err
+			}
+		}
+	}
+	return Table{p.rows, len(p.rows)}, nil
+}
+
+// A partition assigns rows to groups.
+type partition struct {
+	*group
+	budget  *Budget
+	rows    []Row          // one for each group
+	members [][]Row        // of each group
+	numbers map[string]int // of the groups, by the identity of their values
+
+	values   []expr.Value // of the group that spread is choosing
+	identity []byte       // scratch
+}
+
+// spread chooses the values from position i on, and adds r to the group. A row with a list joins a group for each element.
+func (p *partition) spread(r Row, i int) error {
+	if i == len(p.by) {
+		return p.join(r)
+	}
+	v := r.Values[p.by[i]]
+	choices := v.Elements()
+	if len(choices) == 0 {
+		if v.IsMissing() || v.Kind() == expr.KindList {
+			v = expr.Null()
+		}
+		choices = []expr.Value{v}
+	}
+	for _, p.values[i] = range choices {
+		if err := p.spread(r, i+1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *partition) join(r Row) error {
+	p.budget.Spend(workFind + int64(2*sizeOf(p.values)/bytesPerUnit))
+	p.identity = appendIdentity(p.identity[:0], p.values...)
+	size := rowSize
+	n, ok := p.numbers[string(p.identity)]
+	if !ok {
+		row := Row{Values: make([]expr.Value, len(p.output.columns))}
+		copy(row.Values, p.values)
+		n, size = len(p.rows), size+row.Size()+sizeOf(p.values)
+		p.numbers[string(p.identity)], p.rows, p.members = n, append(p.rows, row), append(p.members, nil)
+	}
+	p.members[n] = append(p.members[n], r)
+	return p.budget.Reserve(size)
+}
+
+// appendIdentity appends bytes that are the same for equal values.
+func appendIdentity(dst []byte, values ...expr.Value) []byte {
+	for _, v := range values {
+		if v.Kind() == expr.KindNumber && !v.IsTrue() {
+			v = expr.Number(0) // not -0
+		}
+		dst = appendValue(dst, v)
+	}
+	return dst
+}

@@ -1,0 +1,222 @@
+// Package pipeline filters, groups, sorts and limits the rows of a search. It knows neither indexes nor keys.
+//
+// A Plan is a list of stages, and the columns that they need. It follows from the arguments of a command alone, so every node makes the
+// same one. A plan runs in two phases:
+//
+//  1. Where the documents are, a Selection gets one row for each. It runs the leading stages that look at one row at a time. If a
+//     limit comes next, it keeps only the rows that can be within it.
+//  2. Finish gets the rows of all selections, puts them in one order, and runs the other stages.
+//
+// That order, by rank and key, does not depend on how the documents were divided. Every stage keeps it among rows that it considers
+// equal, and adds up numbers in it. So the result is the same for every division, to the last bit.
+package pipeline
+
+import (
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+)
+
+const (
+	maxColumns   = 4096
+	maxStages    = 1024
+	DefaultLimit = 10            // rows that a sort keeps if no limit is given
+	MaxLimit     = math.MaxInt32 // of an offset, and of a number of rows
+)
+
+// An Origin says where the values of a column come from. The caller of a Selection fills all columns that are not Computed.
+type Origin uint8
+
+// The origins. The numbers are sent between nodes.
+const (
+	Computed  Origin = iota // a stage sets it
+	Loaded                  // LOAD or RETURN names its Path
+	Implied                 // a sort or a group names it, although it was not loaded
+	Operand                 // an expression names it, although it was not loaded
+	Content                 // all fields of the document: a list of names and values in turn
+	Distances               // all distances that the query yields, in the same form
+	Score                   // of the document
+	Payload                 // of the document
+)
+
+// A Column describes one value of each row.
+type Column struct {
+	Name   string // empty if stages cannot name the column, and replies do not list it by a name
+	Path   string // a field of the index, a field of a hash, or a JSON path
+	Origin Origin
+	Used   bool // by a stage. Other columns need to be filled only in the rows that a Selection keeps
+}
+
+// Spreads reports whether each value of the column is a list of names and values in turn.
+func (c Column) Spreads() bool { return c.Origin == Content || c.Origin == Distances }
+
+// A layout is the columns of the rows before the first group, or after some group.
+type layout struct {
+	columns   []Column
+	positions map[string]int
+}
+
+func newLayout() *layout { return &layout{positions: map[string]int{}} }
+
+// A Plan is built by its methods, in the order of the stages. They record the first error, which Err returns.
+// A Plan serves one request, in one goroutine.
+type Plan struct {
+	input, output *layout // the same if there is no group
+	stages        []stage
+	window        *window           // the last one after the last group, or nil
+	origins       [Payload + 1]bool // that Add has seen
+	err           error
+}
+
+// NewPlan returns a plan without columns and stages.
+func NewPlan() *Plan {
+	l := newLayout()
+	return &Plan{input: l, output: l}
+}
+
+// Err returns the first error. Its text is the whole reply. A plan with an error must not be run.
+func (p *Plan) Err() error { return p.err }
+
+func (p *Plan) fail(err error) {
+	if p.err == nil {
+		p.err = err
+	}
+}
+
+// Input returns the columns of the rows that enter the plan.
+func (p *Plan) Input() []Column { return p.input.columns }
+
+// Output returns the columns of the rows that Finish returns.
+func (p *Plan) Output() []Column { return p.output.columns }
+
+// HasInput reports whether an input column has that name.
+func (p *Plan) HasInput(name string) bool {
+	_, ok := p.input.positions[name]
+	return ok
+}
+
+// Reads reports whether a column with that origin was added.
+func (p *Plan) Reads(o Origin) bool { return p.origins[o] }
+
+// Limited reports whether a sort or a limit follows the last group.
+func (p *Plan) Limited() bool { return p.window != nil }
+
+// Grouped reports whether the plan has a group.
+func (p *Plan) Grouped() bool { return p.input != p.output }
+
+// Add adds an input column and returns its position. If the name exists, the earlier column stays, unless it was only named by a stage.
+func (p *Plan) Add(c Column) int {
+	p.origins[c.Origin] = true
+	i := p.define(p.input, c)
+	if earlier := &p.input.columns[i]; earlier.Origin == Implied || earlier.Origin == Operand {
+		earlier.Path, earlier.Origin = c.Path, c.Origin
+	}
+	return i
+}
+
+// define returns the position of the column with c's name, and appends c if there is none.
+func (p *Plan) define(l *layout, c Column) int {
+	if i, ok := l.positions[c.Name]; ok {
+		return i
+	}
+	if len(l.columns) == maxColumns {
+		p.fail(errTooComplex)
+		return 0
+	}
+	if c.Name != "" {
+		l.positions[c.Name] = len(l.columns)
+	}
+	l.columns = append(l.columns, c)
+	return len(l.columns) - 1
+}
+
+// use returns the position of a column that the next stage reads or writes. A new column gets the given origin.
+func (p *Plan) use(name string, origin Origin) int {
+	if _, ok := p.output.positions[name]; !ok && p.Grouped() && origin != Computed {
+		p.fail(ErrNotLoaded.With(name))
+	}
+	i := p.define(p.output, Column{Name: name, Path: name, Origin: origin})
+	p.output.columns[i].Used = true
+	return i
+}
+
+// Property returns the position of a column by which the next stage sorts.
+func (p *Plan) Property(name string) int { return p.use(name, Implied) }
+
+func (p *Plan) push(s stage) {
+	if p.stages = append(p.stages, s); len(p.stages) > maxStages {
+		p.fail(errTooComplex)
+	}
+}
+
+func (p *Plan) bind(e *expr.Expr) *formula {
+	f := &formula{expr: e}
+	for _, name := range e.Properties() {
+		f.operands = append(f.operands, p.use(name, Operand))
+	}
+	return f
+}
+
+// Apply adds a stage that stores the value of e in a column.
+func (p *Plan) Apply(e *expr.Expr, name string) {
+	f := p.bind(e)
+	f.target = p.use(name, Computed)
+	p.push(f)
+}
+
+// Filter adds a stage that drops the rows for which e is false.
+func (p *Plan) Filter(e *expr.Expr) {
+	f := p.bind(e)
+	f.filters = true
+	p.push(f)
+}
+
+// Sort adds a stage that sorts. As in Redis, a limit directly before it applies after it.
+func (p *Plan) Sort(keys ...SortKey) {
+	if w := p.window; w == nil || w.keys != nil || p.stages[len(p.stages)-1] != w {
+		p.pushWindow()
+	}
+	p.window.keys = keys
+	for _, k := range keys {
+		p.output.columns[k.Column].Used = true
+	}
+}
+
+// Limit skips offset rows and keeps the next count. As in Redis, it becomes a part of the last sort or limit, unless a group is in between.
+func (p *Plan) Limit(offset, count int) {
+	if p.window == nil {
+		p.pushWindow()
+	}
+	p.window.offset, p.window.count = offset, count
+}
+
+func (p *Plan) pushWindow() {
+	w := &window{count: DefaultLimit}
+	if p.window != nil {
+		w.count = p.window.count
+	}
+	p.window = w
+	p.push(w)
+}
+
+// Group adds a stage that makes one row for each combination of the values of some properties. The new rows have these properties, and
+// one for each reduction.
+func (p *Plan) Group(properties []string, reductions []Reduction) {
+	g := &group{output: newLayout()}
+	yield := func(name string) {
+		if _, ok := g.output.positions[name]; ok {
+			p.fail(errRepeated.With(name))
+		}
+		p.define(g.output, Column{Name: name})
+	}
+	for _, name := range properties {
+		g.by = append(g.by, p.Property(name))
+		yield(name)
+	}
+	for _, r := range reductions {
+		g.reducers = append(g.reducers, p.reducer(r))
+		yield(r.name())
+	}
+	p.output, p.window = g.output, nil
+	p.push(g)
+}

@@ -1,0 +1,139 @@
+package pipeline
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+)
+
+const (
+	maxBytes     = 512 << 20 // of the rows that a request has at one time
+	rowSize      = 48        // bytes of a Row without its key and values
+	bytesPerUnit = 64        // copied or compared in a unit of work
+)
+
+// A Row is a document, or a group of rows.
+type Row struct {
+	Key    string       // empty for a group
+	Rank   float64      // rows enter the stages in ascending order of this, and then of their keys
+	Values []expr.Value // one for each column
+}
+
+// Size returns the memory that is counted for r, in bytes.
+func (r Row) Size() int { return rowSize + len(r.Key) + sizeOf(r.Values) }
+
+func sizeOf(values []expr.Value) (size int) {
+	for _, v := range values {
+		size += v.Size()
+	}
+	return size
+}
+
+// compareRanks orders rows by rank, and then by key.
+func compareRanks(a, b Row) int {
+	if order := cmp.Compare(a.Rank, b.Rank); order != 0 {
+		return order
+	}
+	return expr.CompareKeys(a.Key, b.Key)
+}
+
+// A Table is the input or the result of a stage.
+type Table struct {
+	Rows  []Row
+	Total int // the number of rows, and of those that limits have dropped since the last group
+}
+
+// A Budget counts the work of one request, and limits its memory.
+type Budget struct {
+	meter module.Meter
+	spent int64
+	bytes int
+}
+
+// NewBudget returns a budget that passes its work on to m.
+func NewBudget(m module.Meter) *Budget { return &Budget{meter: m} }
+
+// Spend counts units of work. It may panic, as every module.Meter.
+func (b *Budget) Spend(units int64) {
+	b.meter.Spend(units)
+	b.spent += units
+}
+
+// Spent returns the work so far.
+func (b *Budget) Spent() int64 { return b.spent }
+
+// Reserve counts bytes of memory, and the work of filling them. The text of its error is the whole reply.
+func (b *Budget) Reserve(bytes int) error {
+	if err := b.Room(bytes); err != nil {
+		return err
+	}
+	b.bytes += bytes
+	b.Spend(1 + int64(2*bytes/bytesPerUnit))
+	return nil
+}
+
+// Room returns the error that Reserve would return, but counts nothing.
+func (b *Budget) Room(bytes int) error {
+	if b.bytes+bytes > maxBytes {
+		return errMemory
+	}
+	return nil
+}
+
+// Set reserves the memory for v, and stores it in a row. The slot must have been reserved.
+func (b *Budget) Set(slot *expr.Value, v expr.Value) error {
+	b.bytes -= slot.Size()
+	*slot = v
+	return b.Reserve(v.Size())
+}
+
+func (b *Budget) release(rows ...Row) {
+	for _, r := range rows {
+		b.bytes -= r.Size()
+	}
+}
+
+// SpendSorting counts the work of sorting n things of size bytes together. The comparisons themselves are not counted, because their
+// number may change with the version of Go.
+func (b *Budget) SpendSorting(n, size int) {
+	b.Spend(int64(n+size/bytesPerUnit) * int64(bits.Len(uint(n))))
+}
+
+// Sort sorts rows by some columns, then by rank, and then by key.
+func (b *Budget) Sort(rows []Row, keys ...SortKey) {
+	size := 0
+	for _, r := range rows {
+		size += len(r.Key)
+		for _, k := range keys {
+			size += r.Values[k.Column].Size()
+		}
+	}
+	b.SpendSorting(len(rows), size)
+	slices.SortFunc(rows, func(x, y Row) int { return compareRows(keys, x, y) })
+}
+
+// A SortKey is a column by which rows are sorted. Rows without a value come last in both directions.
+type SortKey struct {
+	Column     int
+	Descending bool
+}
+
+func (k SortKey) compare(a, b Row) int {
+	x, y := a.Values[k.Column], b.Values[k.Column]
+	if k.Descending || x.IsMissing() || y.IsMissing() {
+		return expr.Compare(y, x)
+	}
+	return expr.Compare(x, y)
+}
+
+func compareRows(keys []SortKey, a, b Row) int {
+	for _, k := range keys {
+		if order := k.compare(a, b); order != 0 {
+			return order
+		}
+	}
+	return compareRanks(a, b)
+}

@@ -1,0 +1,69 @@
+package pipeline
+
+import (
+	"math"
+	"slices"
+)
+
+// A Selection is the first phase of a plan. To find the best n rows, it collects up to 2n, sorts them and drops the worse half. A later
+// row that is worse than all that were kept costs one comparison, and no memory.
+type Selection struct {
+	budget   *Budget
+	formulas []*formula
+	keys     []SortKey
+	needed   int  // rows that can be within the limit
+	trimmed  bool // rows have been dropped, and the first needed ones are sorted
+	table    Table
+}
+
+// Select begins the first phase.
+func (p *Plan) Select(b *Budget) *Selection {
+	formulas, rest := p.leading()
+	s := &Selection{budget: b, formulas: formulas, needed: math.MaxInt}
+	if len(rest) > 0 {
+		if w, ok := rest[0].(*window); ok {
+			s.keys, s.needed = w.keys, w.offset+w.count
+		}
+	}
+	return s
+}
+
+// Best returns a Selection that runs no stage, and keeps the first n rows in the order of Budget.Sort.
+func Best(n int, b *Budget, keys ...SortKey) *Selection {
+	return &Selection{budget: b, keys: keys, needed: n}
+}
+
+// Add offers a row, whose memory the caller has reserved. If Add does not keep the row, it releases that memory. In either case the
+// caller may reuse r.Values.
+func (s *Selection) Add(r Row) error {
+	for _, f := range s.formulas {
+		if keep, err := f.runOne(r, s.budget); err != nil || !keep {
+			s.budget.release(r)
+			return err
+		}
+	}
+	s.table.Total++
+	if s.needed == 0 || s.trimmed && compareRows(s.keys, r, s.table.Rows[s.needed-1]) > 0 {
+		s.budget.release(r)
+		return nil
+	}
+	r.Values = slices.Clone(r.Values)
+	if s.table.Rows = append(s.table.Rows, r); len(s.table.Rows)/2 >= s.needed {
+		s.trim()
+	}
+	return nil
+}
+
+func (s *Selection) trim() {
+	if rows := s.table.Rows; len(rows) > s.needed {
+		s.budget.Sort(rows, s.keys...)
+		s.budget.release(rows[s.needed:]...)
+		s.table.Rows, s.trimmed = slices.Delete(rows, s.needed, len(rows)), true
+	}
+}
+
+// Table returns the rows that were kept, in no particular order.
+func (s *Selection) Table() Table {
+	s.trim()
+	return s.table
+}

@@ -1,0 +1,142 @@
+package request
+
+import (
+	"math"
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+// maxKeyword is the most bytes of a keyword or a number.
+const maxKeyword = 64
+
+// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on. In its methods,
+// option is what an error calls the argument.
+type arguments struct {
+	all      [][]byte
+	position int
+	err      error
+	budget   *pipeline.Budget
+}
+
+// newArguments skips the names of the command and the index.
+func newArguments(args [][]byte, m module.Meter) *arguments {
+	return &arguments{all: args[min(2, len(args)):], budget: pipeline.NewBudget(m)}
+}
+
+// fail records an error. It does nothing for nil.
+func (a *arguments) fail(err error) {
+	if a.err == nil {
+		a.err = err
+	}
+}
+
+func (a *arguments) more() bool { return a.err == nil && a.position < len(a.all) }
+
+// keywordOf returns an argument in upper case, or "" if it is too long for a keyword.
+func keywordOf[T string | []byte](arg T) string {
+	if len(arg) > maxKeyword {
+		return ""
+	}
+	return text.Keyword(string(arg))
+}
+
+// keyword reads an argument as a keyword.
+func (a *arguments) keyword() string { return keywordOf(a.bytes("the command")) }
+
+// accept skips the next argument if it is the keyword.
+func (a *arguments) accept(keyword string) bool {
+	if !a.more() || len(a.all[a.position]) != len(keyword) || keywordOf(a.all[a.position]) != keyword {
+		return false
+	}
+	a.position++
+	return true
+}
+
+func (a *arguments) expect(keyword string) {
+	if !a.accept(keyword) {
+		a.fail(errExpected.With(keyword))
+	}
+}
+
+// failUnknown refuses the argument that was read last.
+func (a *arguments) failUnknown() { a.fail(errUnknown.With(a.all[a.position-1], a.position-1)) }
+
+// several reads n arguments, or returns nil.
+func (a *arguments) several(option string, n int) [][]byte {
+	if a.err != nil || n > len(a.all)-a.position {
+		a.fail(errMissing.With(option))
+		return nil
+	}
+	a.position += n
+	return a.all[a.position-n : a.position]
+}
+
+// bytes reads an argument of any length.
+func (a *arguments) bytes(option string) []byte {
+	if one := a.several(option, 1); one != nil {
+		return one[0]
+	}
+	return nil
+}
+
+// next reads a short argument.
+func (a *arguments) next(option string) string { return a.short(a.bytes(option)) }
+
+func (a *arguments) short(arg []byte) string {
+	if len(arg) > schema.MaxArgument {
+		a.fail(errLongName.With(schema.MaxArgument))
+		return ""
+	}
+	a.fail(a.budget.Reserve(len(arg)))
+	return string(arg)
+}
+
+func (a *arguments) integer(option string, least, most int) int {
+	n, err := strconv.Atoi(a.next(option))
+	if err != nil {
+		a.fail(errConvert.With(option))
+	} else if n < least || n > most {
+		a.fail(errBounds.With(option))
+	}
+	return max(least, min(n, most))
+}
+
+// rows reads a number of rows. Clients give huge ones to get all rows.
+func (a *arguments) rows(option string) int {
+	return min(a.integer(option, 0, math.MaxInt), pipeline.MaxLimit)
+}
+
+// number reads a finite number that is not negative.
+func (a *arguments) number(option string) float64 {
+	x, ok := text.ParseNumber(a.next(option))
+	if !ok {
+		a.fail(errConvert.With(option))
+	} else if x < 0 || math.IsInf(x, 0) {
+		a.fail(errBounds.With(option))
+	}
+	return x
+}
+
+// counted reads a count, and that many arguments.
+func (a *arguments) counted(option string) [][]byte { return a.several(option, a.rows(option)) }
+
+// names is counted for short arguments.
+func (a *arguments) names(option string) (names []string) {
+	for _, arg := range a.counted(option) {
+		names = append(names, a.short(arg))
+	}
+	return names
+}
+
+// within reads a count, and calls read until that many arguments are used up. read sees only these.
+func (a *arguments) within(option string, read func(inner *arguments)) {
+	inner := &arguments{all: a.counted(option), budget: a.budget}
+	for inner.more() {
+		read(inner)
+	}
+	a.fail(inner.err)
+}

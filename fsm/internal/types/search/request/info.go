@@ -1,0 +1,213 @@
+package request
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out the figures
+// of structures that do not exist here.
+type info struct {
+	budget   *pipeline.Budget
+	def      *schema.Definition
+	stats    index.Stats
+	progress float64 // of the group that is furthest behind
+}
+
+// counters returns the figures that add up over groups, in their order in a part.
+func (n *info) counters() []*int64 {
+	s := &n.stats
+	return []*int64{&s.Documents, &s.Terms, &s.Records, &s.InvertedBytes, &s.VectorBytes, &s.DocumentBytes, &s.Failures}
+}
+
+func (n *info) gather(ctx *call.Context, t Target, _ bool) error {
+	n.def, n.stats, n.progress = t.Index.Definition(), t.Index.Stats(ctx), t.Progress
+	for _, arg := range n.def.Args() {
+		ctx.Spend(call.WorkCopy + int64(len(arg)/call.BytesPerUnit))
+	}
+	return nil
+}
+
+func (n *info) appendPart(dst []byte) []byte {
+	dst = binary.LittleEndian.AppendUint64(appendList(dst, n.def.Args()), math.Float64bits(n.progress))
+	for _, counter := range n.counters() {
+		dst = binary.AppendUvarint(dst, uint64(*counter))
+	}
+	return wire.AppendBytes(wire.AppendBytes(dst, n.stats.LastError), n.stats.LastErrorKey)
+}
+
+func (n *info) readPart(r *wire.Reader) error {
+	args, err := readList[[]byte](r, n.budget)
+	if err != nil {
+		return err
+	}
+	def, err := schema.Parse(args)
+	progress := math.Float64frombits(r.Uint64())
+	if err != nil || math.IsNaN(progress) || progress < 0 || progress > 1 {
+		return pipeline.ErrDamaged
+	}
+	if n.def == nil || progress < n.progress {
+		n.progress = progress
+	}
+	if n.def == nil || len(def.Fields) < len(n.def.Fields) { // an FT.ALTER has not reached all groups
+		n.def = def
+	}
+	for _, counter := range n.counters() {
+		more := r.Uvarint()
+		if more > uint64(math.MaxInt64-*counter) {
+			return pipeline.ErrDamaged
+		}
+		*counter += int64(more)
+	}
+	// Groups have no common time, so the failure with the greatest key counts as the last.
+	if problem, key := string(r.Bytes()), string(r.Bytes()); problem != "" && key >= n.stats.LastErrorKey {
+		n.stats.LastError, n.stats.LastErrorKey = problem, key
+	}
+	return nil
+}
+
+func (n *info) answer(out reply.Sink) error {
+	def := n.def
+	if def == nil {
+		return pipeline.ErrDamaged
+	}
+	var r report
+	r.word("index_name", def.Name)
+	r.words("index_options", setFlags([]flag{{"NOFREQS", def.NoFrequencies}, {"NOFIELDS", def.NoFields}, {"NOOFFSETS", def.NoOffsets},
+		{"NOHL", def.NoHighlight}, {"MAXTEXTFIELDS", def.MaxTextFields}}))
+	r.add("index_definition", n.writeDefinition)
+	r.add("attributes", func(out reply.Sink) {
+		out.Array(len(def.Fields))
+		for i := range def.Fields {
+			writeField(out, &def.Fields[i])
+		}
+	})
+	n.addFigures(&r)
+	if def.CustomStopWords {
+		r.words("stopwords_list", def.StopWords)
+	}
+	r.add("Index Errors", n.writeErrors)
+	r.write(out)
+	return nil
+}
+
+func (n *info) addFigures(r *report) {
+	const mb = 1 << 20
+	s, indexing := n.stats, int64(0)
+	if n.progress < 1 {
+		indexing = 1
+	}
+	r.integer("num_docs", s.Documents)
+	r.integer("num_terms", s.Terms)
+	r.integer("num_records", s.Records)
+	r.number("inverted_sz_mb", float64(s.InvertedBytes)/mb)
+	r.number("vector_index_sz_mb", float64(s.VectorBytes)/mb)
+	r.number("doc_table_size_mb", float64(s.DocumentBytes)/mb)
+	r.number("total_index_memory_sz_mb", float64(s.InvertedBytes+s.VectorBytes+s.DocumentBytes)/mb)
+	r.number("records_per_doc_avg", float64(s.Records)/float64(max(1, s.Documents)))
+	r.number("bytes_per_record_avg", float64(s.InvertedBytes)/float64(max(1, s.Records)))
+	r.integer("hash_indexing_failures", s.Failures)
+	r.integer("indexing", indexing)
+	r.number("percent_indexed", n.progress)
+}
+
+func (n *info) writeErrors(out reply.Sink) {
+	var r report
+	r.integer("indexing failures", n.stats.Failures)
+	r.word("last indexing error", cmp.Or(n.stats.LastError, "N/A"))
+	r.add("last indexing error key", func(out reply.Sink) { out.Text(cmp.Or(n.stats.LastErrorKey, "N/A")) })
+	r.word("background indexing status", "OK")
+	r.write(out)
+}
+
+func (n *info) writeDefinition(out reply.Sink) {
+	var r report
+	optional := func(name, s string) {
+		if s != "" {
+			r.word(name, s)
+		}
+	}
+	def, keyType := n.def, "HASH"
+	if def.OnJSON {
+		keyType = "JSON"
+	}
+	r.word("key_type", keyType)
+	r.words("prefixes", def.Prefixes)
+	optional("filter", def.Filter)
+	if def.Language != text.Language(0) {
+		r.word("default_language", def.Language.String())
+	}
+	optional("language_field", def.LanguageField.Identifier)
+	r.number("default_score", def.Score)
+	optional("score_field", def.ScoreField.Identifier)
+	optional("payload_field", def.PayloadField.Identifier)
+	r.word("indexes_all", "false")
+	r.write(out)
+}
+
+// writeField describes a field. In RESP2 its flags follow the pairs in the same array.
+func writeField(out reply.Sink, f *schema.Field) {
+	var r report
+	r.word("identifier", f.Identifier)
+	r.word("attribute", f.Name)
+	r.word("type", f.Kind.String())
+	switch f.Kind {
+	case schema.Text:
+		r.number("WEIGHT", f.Weight)
+	case schema.Tag:
+		r.word("SEPARATOR", strings.TrimSuffix(string([]byte{f.Separator}), "\x00"))
+	case schema.Vector:
+		addVectorOptions(&r, f.Vector)
+	}
+	flags := setFlags([]flag{{"CASESENSITIVE", f.CaseSensitive}, {"SORTABLE", f.Sortable},
+		{"UNF", f.Unnormalized || f.Sortable && f.Kind == schema.Numeric}, {"NOSTEM", f.NoStem}, {"NOINDEX", f.NoIndex},
+		{"WITHSUFFIXTRIE", f.WithSuffixTrie}, {"INDEXEMPTY", f.IndexEmpty}, {"INDEXMISSING", f.IndexMissing}})
+	if out.RESP3() {
+		r.words("flags", flags)
+		r.write(out)
+		return
+	}
+	out.Array(2*len(r) + len(flags))
+	r.writeItems(out)
+	for _, name := range flags {
+		out.Status(name)
+	}
+}
+
+func addVectorOptions(r *report, o vector.Options) {
+	r.word("algorithm", o.Algorithm.String())
+	r.word("data_type", o.Element.String())
+	r.integer("dim", int64(o.Dim))
+	r.word("distance_metric", o.Metric.String())
+	if o.Algorithm == vector.HNSW {
+		r.integer("M", int64(o.M))
+		r.integer("ef_construction", int64(o.EFConstruction))
+		r.integer("ef_runtime", int64(o.EFRuntime))
+	}
+}
+
+type flag struct {
+	name string
+	set  bool
+}
+
+// setFlags returns the names of the flags that are set.
+func setFlags(flags []flag) (names []string) {
+	for _, f := range flags {
+		if f.set {
+			names = append(names, f.name)
+		}
+	}
+	return names
+}

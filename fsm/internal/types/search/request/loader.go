@@ -1,0 +1,266 @@
+package request
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// The properties that are no part of a document's content.
+const (
+	keyProperty   = "__key"
+	scoreProperty = "__score"
+)
+
+// A style is what the commands want of a loader in different ways.
+type style struct {
+	asStored   bool // loaded numbers keep their text, because nothing calculates with them
+	decoration decoration
+	supplied   []string // properties that the command fills in itself
+}
+
+// A loader fills the input columns of a plan. It does so in two steps, so that content is copied only for the rows that survive the first
+// phase: begin fills what stages need and what only the hit has, and complete fills the rest.
+type loader struct {
+	style
+	index  *index.Index
+	def    *schema.Definition
+	query  *query.Query
+	plan   *pipeline.Plan
+	budget *pipeline.Budget
+	arrays bool // a JSON path gives an array of all that it selects, as from dialect 3 on
+
+	early, late []filler
+	hit         index.Hit // of the current row, during begin
+	stored      storedKey // of the current row
+}
+
+// A getter returns a value of the loader's current row.
+type getter func() expr.Value
+
+type filler struct {
+	column int
+	get    getter
+}
+
+// newLoader decides how each column is filled. It returns an error if the plan names a property that it cannot have.
+func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s style) (*loader, error) {
+	def := t.Index.Definition()
+	l := &loader{style: s, index: t.Index, def: def, query: q, plan: r.plan, budget: r.budget, arrays: def.OnJSON && r.syntax.Dialect >= 3,
+		stored: storedKey{ctx: ctx, budget: r.budget, deadlines: ctx.DB.ExpiringHashes() > 0}}
+	for i, c := range r.plan.Input() {
+		if c.Origin == pipeline.Computed || slices.Contains(s.supplied, c.Path) {
+			continue
+		}
+		if get := l.fromHit(c); get != nil {
+			l.early = append(l.early, filler{i, get})
+			continue
+		}
+		switch get, err := l.fromDocument(c); {
+		case err != nil:
+			return nil, err
+		case c.Used:
+			l.early = append(l.early, filler{i, get})
+		default:
+			l.late = append(l.late, filler{i, get})
+		}
+	}
+	return l, nil
+}
+
+// begin makes the row of a hit in values, and reserves its memory.
+func (l *loader) begin(hit index.Hit, values []expr.Value) (pipeline.Row, error) {
+	clear(values)
+	row := pipeline.Row{Key: hit.Key, Values: values}
+	if _, distance, ok := l.query.KNN(); ok {
+		row.Rank = hit.Distances[distance]
+	}
+	if err := l.budget.Reserve(row.Size()); err != nil {
+		return row, err
+	}
+	l.hit = hit
+	return row, l.fill(row, l.early)
+}
+
+// complete fills the columns that begin has left out.
+func (l *loader) complete(rows []pipeline.Row) error {
+	for _, row := range rows {
+		if err := l.fill(row, l.late); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *loader) fill(row pipeline.Row, fillers []filler) error {
+	l.stored.moveTo(row.Key)
+	for _, f := range fillers {
+		if err := l.stored.store(&row.Values[f.column], f.get()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fromHit returns the getter of a column whose values the hits have, or nil.
+func (l *loader) fromHit(c pipeline.Column) getter {
+	switch distance := slices.Index(l.query.Distances(), c.Path); {
+	case c.Origin == pipeline.Score, c.Path == scoreProperty && !l.asStored && l.plan.Reads(pipeline.Score):
+		return func() expr.Value { return expr.Number(l.hit.Score) }
+	case c.Origin == pipeline.Payload:
+		return l.payload
+	case c.Origin == pipeline.Distances:
+		return l.distances
+	case c.Origin != pipeline.Content && distance >= 0:
+		return func() expr.Value { return l.distance(distance) }
+	}
+	return nil
+}
+
+func (l *loader) payload() expr.Value {
+	if payload, ok := l.hit.Payload(); ok {
+		return expr.String(payload)
+	}
+	return expr.Value{}
+}
+
+func (l *loader) distance(i int) expr.Value {
+	if d := l.hit.Distances[i]; !math.IsNaN(d) {
+		return expr.Number(d)
+	}
+	return expr.Value{}
+}
+
+// distances lists the distances that have no column of their own.
+func (l *loader) distances() expr.Value {
+	var pairs []expr.Value
+	for i, name := range l.query.Distances() {
+		if d := l.distance(i); !d.IsMissing() && !l.plan.HasInput(name) {
+			pairs = append(pairs, expr.String(name), d)
+		}
+	}
+	if pairs == nil {
+		return expr.Value{}
+	}
+	return expr.List(pairs)
+}
+
+// workFindField returns the work of comparing a name with those of all fields.
+func workFindField(def *schema.Definition, name string) int64 {
+	return int64(len(def.Fields) * (8 + len(name)) / call.BytesPerUnit)
+}
+
+// fromDocument returns the getter of any other column. As in Redis, sorts and groups may name any field of the index without LOAD, but
+// expressions only a SORTABLE one. After LOAD * both may name any field of a hash.
+func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
+	l.budget.Spend(workFindField(l.def, c.Path))
+	f, indexed := l.def.Field(c.Path)
+	switch {
+	case c.Origin == pipeline.Content:
+		return l.content(), nil
+	case c.Path == keyProperty:
+		return func() expr.Value { return expr.String(l.stored.key) }, nil
+	case c.Path == expr.MatchedTerms:
+		return l.matchedTerms, nil
+	case c.Origin == pipeline.Loaded, c.Name != "" && !l.def.OnJSON && l.plan.Reads(pipeline.Content):
+		return l.loaded(c, f), nil
+	case indexed && (c.Origin == pipeline.Implied || f.Sortable):
+		return func() expr.Value { return l.sortValue(f) }, nil
+	case c.Origin == pipeline.Implied:
+		return nil, errNotInSchema.With(c.Path)
+	}
+	return nil, pipeline.ErrNotLoaded.With(c.Path)
+}
+
+// loaded returns a getter that reads the key. f is nil if the column is not a field of the index.
+func (l *loader) loaded(c pipeline.Column, f *schema.Field) getter {
+	source := schema.Source{Identifier: c.Path}
+	if f != nil {
+		source = f.Source
+	} else if l.def.OnJSON && strings.HasPrefix(c.Path, "$") {
+		source.Path, _ = jsonpath.Parse([]byte(c.Path), l.budget) // as in Redis, an invalid path selects nothing
+	}
+	switch {
+	case l.arrays && !c.Used && !l.decoration.given():
+		return func() expr.Value { return l.stored.all(source) }
+	case f != nil && !l.asStored:
+		return func() expr.Value { return l.typed(f) }
+	}
+	return func() expr.Value { return l.decorate(f, l.stored.first(source, l.asStored)) }
+}
+
+// typed reads a field from the key, as a number if it is NUMERIC.
+func (l *loader) typed(f *schema.Field) expr.Value {
+	v := l.stored.first(f.Source, false)
+	if f.Kind == schema.Numeric {
+		if x, ok := v.Float(); ok {
+			return expr.Number(x)
+		}
+	}
+	return v
+}
+
+// sortValue reads a field from the index, or from the key if the index does not keep it.
+func (l *loader) sortValue(f *schema.Field) expr.Value {
+	v, kept := l.index.SortValue(l.hit, f)
+	if !kept {
+		v = l.typed(f)
+	}
+	if v.Kind() == expr.KindNull || kept && l.stored.hasExpired(f.Source) {
+		return expr.Value{}
+	}
+	return v
+}
+
+// content returns the getter of all fields. A JSON document has one, "$".
+func (l *loader) content() getter {
+	const root = "$"
+	switch {
+	case !l.def.OnJSON:
+		return l.hashContent
+	case l.plan.HasInput(root):
+		return func() expr.Value { return expr.Value{} }
+	}
+	get := l.loaded(pipeline.Column{Path: root}, nil)
+	return func() expr.Value { return expr.List([]expr.Value{expr.String(root), get()}) }
+}
+
+func (l *loader) hashContent() expr.Value {
+	var pairs []expr.Value
+	l.stored.eachField(func(name, v expr.Value) {
+		if l.omits(name.Text()) {
+			return
+		}
+		if l.decoration.given() {
+			v = l.decorate(l.textField(name.Text()), v)
+		}
+		pairs = append(pairs, name, v)
+	})
+	return expr.List(pairs)
+}
+
+// omits reports whether the content leaves out a field of a hash: because the row has that name already, or as Redis does with the
+// language, the score and the payload.
+func (l *loader) omits(name string) bool {
+	return l.plan.HasInput(name) || slices.Contains(l.query.Distances(), name) ||
+		name != "" && (name == l.def.LanguageField.Identifier || name == l.def.ScoreField.Identifier || name == l.def.PayloadField.Identifier)
+}
+
+// textField returns the first TEXT field that indexes a field of a hash, or nil.
+func (l *loader) textField(identifier string) *schema.Field {
+	l.budget.Spend(workFindField(l.def, identifier))
+	for i := range l.def.Fields {
+		if f := &l.def.Fields[i]; f.Kind == schema.Text && f.Identifier == identifier {
+			return f
+		}
+	}
+	return nil
+}

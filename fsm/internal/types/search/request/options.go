@@ -1,0 +1,103 @@
+package request
+
+import (
+	"math"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// parseOption reads an option that all searching commands have, or refuses the keyword.
+func (r *retrieval) parseOption(keyword string, a *arguments) {
+	switch keyword {
+	case "PARAMS":
+		r.parseParams(a)
+	case "TIMEOUT":
+		a.rows(keyword) // it allows a partial result, and there is none; the limits of all reads apply
+	case "FORMAT":
+		if format := a.next(keyword); keywordOf(format) != "STRING" {
+			a.fail(schema.ErrUnsupported.With("FORMAT " + format))
+		}
+	case "WITHCOUNT", "WITHOUTCOUNT": // the total is always exact
+	case "EXPLAINSCORE", "EXPANDER", "WITHRAWIDS", "BM25STD_TANH_FACTOR":
+		a.fail(schema.ErrUnsupported.With(keyword))
+	default:
+		a.failUnknown()
+	}
+}
+
+// parseQueryOption reads an option that FT.SEARCH and FT.AGGREGATE have, or refuses the keyword.
+func (r *retrieval) parseQueryOption(keyword string, a *arguments) {
+	switch keyword {
+	case "VERBATIM":
+		r.syntax.Verbatim = true
+	case "NOSTOPWORDS":
+		r.syntax.NoStopWords = true
+	case "INORDER":
+		r.syntax.InOrder = true
+	case "SLOP":
+		r.syntax.Slop = new(a.integer(keyword, math.MinInt32, math.MaxInt32))
+	case "LANGUAGE":
+		r.syntax.Language = a.next(keyword)
+	case "INFIELDS":
+		r.syntax.InFields = a.names(keyword)
+	case "DIALECT":
+		if r.syntax.Dialect = a.rows(keyword); r.syntax.Dialect < 1 || r.syntax.Dialect > 4 {
+			a.fail(errDialect)
+		}
+	case "INKEYS":
+		r.matching.InKeys = a.counted(keyword)
+	case "PAYLOAD":
+		r.matching.Payload = a.bytes(keyword)
+	case "SCORER":
+		r.parseScorer(a)
+	default:
+		r.parseOption(keyword, a)
+	}
+}
+
+func (r *retrieval) parseScorer(a *arguments) {
+	var err error
+	r.matching.Scorer, err = index.ParseScorer(a.next("SCORER"))
+	a.fail(err)
+}
+
+func (r *retrieval) parseParams(a *arguments) {
+	if r.syntax.Params != nil {
+		a.fail(errParamsTwice)
+	}
+	r.syntax.Params = map[string][]byte{}
+	a.within("PARAMS", func(a *arguments) {
+		name := a.next("PARAMS")
+		if _, ok := r.syntax.Params[name]; ok {
+			a.fail(errParamTwice.With(name))
+		} else if !a.more() {
+			a.fail(errParamsPairs)
+		}
+		r.syntax.Params[name] = a.bytes("PARAMS")
+	})
+}
+
+func parseLimit(a *arguments) (offset, count int) {
+	if offset, count = a.rows("LIMIT"), a.rows("LIMIT"); count == 0 && offset > 0 {
+		a.fail(errLimitOffset)
+	}
+	return offset, count
+}
+
+// parseColumns reads the list of LOAD or RETURN: paths, each with an optional AS and name. It removes a prefix from the paths.
+func (r *retrieval) parseColumns(option, prefix string, a *arguments) {
+	a.within(option, func(a *arguments) {
+		path := strings.TrimPrefix(a.next(option), prefix)
+		c := pipeline.Column{Name: path, Path: path, Origin: pipeline.Loaded}
+		if a.accept("AS") {
+			if !a.more() {
+				a.fail(errAlias.With(option))
+			}
+			c.Name = a.next(option)
+		}
+		r.plan.Add(c)
+	})
+}

@@ -1,0 +1,157 @@
+// Package request answers the commands that read an index: FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.INFO, FT.TAGVALS and FT.EXPLAIN.
+//
+// A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer takes
+// both steps at once. In a spread cluster each group gathers from its own keys and encodes the result (Part), and the client's node
+// combines the parts and makes the reply (Merge). docs/internals/formats/search-parts.md describes the encoding.
+//
+// The three commands that search differ in their arguments and replies. Each translates its arguments into a plan of package pipeline. A
+// loader fills the rows of that plan from the hits of the index.
+package request
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A Target is the index that a command names.
+type Target struct {
+	Index    *index.Index
+	Progress float64 // the fraction of the existing keys that it has seen; 1 if it is built
+}
+
+// A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its parts.
+type Command byte
+
+// The commands.
+const (
+	Search Command = iota + 1
+	Aggregate
+	Hybrid
+	Info
+	TagValues
+)
+
+// A job is one execution of a command. The text of each error is the whole reply.
+type job interface {
+	// gather reads the index and the keys. whole says that no other group has keys.
+	gather(ctx *call.Context, t Target, whole bool) error
+	// appendPart encodes what gather has found.
+	appendPart(dst []byte) []byte
+	// readPart adds what another job has gathered.
+	readPart(r *wire.Reader) error
+	// answer writes the reply, or nothing if it returns an error.
+	answer(out reply.Sink) error
+}
+
+// start parses the arguments of the command, which begin with its name and that of the index.
+func (c Command) start(args [][]byte, m module.Meter) (job, error) {
+	a := newArguments(args, m)
+	var j job
+	switch c {
+	case Search:
+		j = parseSearch(a)
+	case Aggregate:
+		j = parseAggregate(a)
+	case Hybrid:
+		j = parseHybrid(a)
+	case Info:
+		j = &info{budget: a.budget}
+	case TagValues:
+		j = &tagValues{field: a.next("the field"), budget: a.budget}
+	}
+	return j, a.err
+}
+
+func (c Command) gather(ctx *call.Context, t Target, whole bool) (job, error) {
+	j, err := c.start(ctx.Args, ctx)
+	if err != nil {
+		return nil, err
+	}
+	return j, j.gather(ctx, t, whole)
+}
+
+// Answer writes the reply to ctx.Args.
+func (c Command) Answer(ctx *call.Context, t Target) {
+	j, err := c.gather(ctx, t, true)
+	if err == nil {
+		err = j.answer(ctx.Out)
+	}
+	if err != nil {
+		ctx.Out.Error(err.Error())
+	}
+}
+
+// Part answers with one string, which has what this group adds to the reply to ctx.Args, or with an error.
+func (c Command) Part(ctx *call.Context, t Target) {
+	j, err := c.gather(ctx, t, false)
+	if err != nil {
+		ctx.Out.Error(err.Error())
+		return
+	}
+	ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
+}
+
+// Merge writes the reply to args. Together the parts must cover each key once; their order does not matter. Merge answers with an error if
+// a part is malformed. It calls m only before it writes to out.
+func (c Command) Merge(args, parts [][]byte, out reply.Sink, m module.Meter) {
+	if err := c.merge(args, parts, out, m); err != nil {
+		out.Error(err.Error())
+	}
+}
+
+func (c Command) merge(args, parts [][]byte, out reply.Sink, m module.Meter) error {
+	j, err := c.start(args, m)
+	if err != nil {
+		return err
+	}
+	for _, part := range parts {
+		r := wire.NewReader(part)
+		if r.Byte() != byte(c) {
+			return pipeline.ErrDamaged
+		}
+		if err := j.readPart(&r); err != nil {
+			return err
+		}
+		if !r.Done() {
+			return pipeline.ErrDamaged
+		}
+	}
+	return j.answer(out)
+}
+
+// Explain answers FT.EXPLAIN, which has the arguments of FT.SEARCH.
+func Explain(ctx *call.Context, t Target) {
+	if tree, ok := explain(ctx, t); ok {
+		ctx.Out.Text(tree)
+	}
+}
+
+// ExplainCLI answers FT.EXPLAINCLI, with the lines of FT.EXPLAIN.
+func ExplainCLI(ctx *call.Context, t Target) {
+	if tree, ok := explain(ctx, t); ok {
+		ctx.Spend(int64(strings.Count(tree, "\n")) * call.WorkVisit)
+		writeWords(ctx.Out, strings.Split(tree, "\n"))
+	}
+}
+
+// explain returns the tree of the query, or answers with an error.
+func explain(ctx *call.Context, t Target) (tree string, ok bool) {
+	a := newArguments(ctx.Args, ctx)
+	s := parseSearch(a)
+	var q *query.Query
+	if a.err == nil {
+		q, a.err = s.parseQuery(s.text, t)
+	}
+	if a.err != nil {
+		ctx.Out.Error(a.err.Error())
+		return "", false
+	}
+	return q.Explain(ctx), true
+}

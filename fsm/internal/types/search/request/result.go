@@ -1,0 +1,129 @@
+package request
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// A result is the rows of a reply.
+type result struct {
+	pipeline.Table
+	columns []pipeline.Column
+}
+
+// write writes the frame that FT.SEARCH and FT.AGGREGATE share. For each row, writeRow writes a fixed number of items, each after
+// a call of label.
+func (r result) write(out reply.Sink, items int, writeRow func(pipeline.Row)) {
+	if !out.RESP3() {
+		out.Array(1 + items*len(r.Rows))
+		out.Int(int64(r.Total))
+		for _, row := range r.Rows {
+			writeRow(row)
+		}
+		return
+	}
+	out.Map(5)
+	label(out, "attributes").Array(0)
+	label(out, "format").Status("STRING")
+	label(out, "results").Array(len(r.Rows))
+	for _, row := range r.Rows {
+		out.Map(items + 1)
+		writeRow(row)
+		label(out, "values").Array(0)
+	}
+	label(out, "total_results").Int(int64(r.Total))
+	label(out, "warning").Array(0)
+}
+
+// label writes the name of the next item, which only RESP3 has. It returns out.
+func label(out reply.Sink, name string) reply.Sink {
+	if out.RESP3() {
+		out.Status(name)
+	}
+	return out
+}
+
+// writeProperties writes the names and values of a row as a map.
+func (r result) writeProperties(out reply.Sink, row pipeline.Row) {
+	n := 0
+	r.eachProperty(row, func(string, expr.Value) { n++ })
+	out.Map(n)
+	r.eachProperty(row, func(name string, v expr.Value) {
+		out.Text(name)
+		writeValue(out, v)
+	})
+}
+
+func (r result) eachProperty(row pipeline.Row, visit func(name string, v expr.Value)) {
+	for i, c := range r.columns {
+		switch v := row.Values[i]; {
+		case c.Spreads():
+			for pairs := v.Elements(); len(pairs) > 0; pairs = pairs[2:] {
+				visit(pairs[0].Text(), pairs[1])
+			}
+		case c.Name != "" && c.Name != expr.MatchedTerms && !v.IsMissing():
+			visit(c.Name, v)
+		}
+	}
+}
+
+func writeValue(out reply.Sink, v expr.Value) {
+	switch v.Kind() {
+	case expr.KindMissing, expr.KindNull:
+		out.Null()
+	case expr.KindList:
+		out.Array(len(v.Elements()))
+		for _, element := range v.Elements() {
+			writeValue(out, element)
+		}
+	default:
+		out.Text(v.Text())
+	}
+}
+
+// writeWord writes a simple string, as Redis does, unless s has a line break.
+func writeWord(out reply.Sink, s string) {
+	if strings.ContainsAny(s, "\r\n") {
+		out.Text(s)
+	} else {
+		out.Status(s)
+	}
+}
+
+func writeWords(out reply.Sink, words []string) {
+	out.Array(len(words))
+	for _, s := range words {
+		writeWord(out, s)
+	}
+}
+
+// A report is a map in a reply. It is collected first, because its length precedes it.
+type report []reportItem
+
+type reportItem struct {
+	name  string
+	write func(reply.Sink)
+}
+
+func (r *report) add(name string, write func(reply.Sink)) { *r = append(*r, reportItem{name, write}) }
+func (r *report) word(name, s string)                     { r.add(name, func(out reply.Sink) { writeWord(out, s) }) }
+func (r *report) words(name string, s []string) {
+	r.add(name, func(out reply.Sink) { writeWords(out, s) })
+}
+func (r *report) integer(name string, n int64)  { r.add(name, func(out reply.Sink) { out.Int(n) }) }
+func (r *report) number(name string, f float64) { r.add(name, func(out reply.Sink) { out.Double(f) }) }
+
+func (r *report) write(out reply.Sink) {
+	out.Map(len(*r))
+	r.writeItems(out)
+}
+
+func (r *report) writeItems(out reply.Sink) {
+	for _, item := range *r {
+		out.Status(item.name)
+		item.write(out)
+	}
+}

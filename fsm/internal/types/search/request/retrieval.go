@@ -1,0 +1,108 @@
+package request
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A retrieval is what the searching commands have in common: a query, a plan for its hits, and the rows that were gathered.
+type retrieval struct {
+	text     []byte // of the query
+	syntax   query.Options
+	matching index.SearchOptions
+	plan     *pipeline.Plan
+	budget   *pipeline.Budget
+
+	gathered pipeline.Table
+	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
+	// because it does not know which of them are among the K nearest of all groups.
+	nearest int
+	parts   int // that were read
+}
+
+// newRetrieval reads the query.
+func newRetrieval(a *arguments) retrieval {
+	return retrieval{text: a.bytes("the query"), plan: pipeline.NewPlan(), budget: a.budget}
+}
+
+func (r *retrieval) parseQuery(text []byte, t Target) (*query.Query, error) {
+	return query.Parse(text, t.Index.Definition(), r.syntax, r.budget)
+}
+
+// retrieve runs the query and the first phase of the plan.
+func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) error {
+	q, err := r.parseQuery(r.text, t)
+	if err != nil {
+		return err
+	}
+	l, err := r.newLoader(ctx, t, q, s)
+	if err != nil {
+		return err
+	}
+	r.matching.Scores = r.plan.Reads(pipeline.Score)
+	hits, err := t.Index.Search(ctx, q, r.matching)
+	if err != nil {
+		return err
+	}
+	selection := r.plan.Select(r.budget)
+	if k, _, knn := q.KNN(); knn && !whole {
+		r.nearest = min(k, pipeline.MaxLimit)
+		selection = pipeline.Best(r.nearest, r.budget)
+	}
+	values := make([]expr.Value, len(r.plan.Input()))
+	for _, hit := range hits {
+		row, err := l.begin(hit, values)
+		if err == nil {
+			err = selection.Add(row)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	r.gathered = selection.Table()
+	return l.complete(r.gathered.Rows)
+}
+
+func (r *retrieval) appendPart(dst []byte) []byte {
+	return r.plan.AppendTable(binary.AppendUvarint(dst, uint64(r.nearest)), r.gathered)
+}
+
+func (r *retrieval) readPart(in *wire.Reader) error {
+	nearest := in.Uvarint()
+	if nearest > pipeline.MaxLimit || r.parts > 0 && int(nearest) != r.nearest {
+		return pipeline.ErrDamaged
+	}
+	t, err := r.plan.ReadTable(in, r.budget)
+	r.gathered = pipeline.Table{Rows: append(r.gathered.Rows, t.Rows...), Total: r.gathered.Total + t.Total}
+	r.nearest, r.parts = int(nearest), r.parts+1
+	return err
+}
+
+// finish runs the rest of the plan.
+func (r *retrieval) finish() (result, error) {
+	if r.nearest == 0 {
+		return r.resultOf(r.plan.Finish(r.gathered, r.budget))
+	}
+	rows := r.gathered.Rows
+	r.budget.Sort(rows)
+	return r.resultOf(r.plan.Run(rows[:min(len(rows), r.nearest)], r.budget))
+}
+
+// resultOf counts what it takes to answer with the table that the plan has returned.
+func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
+	if err != nil {
+		return result{}, err
+	}
+	columns, names := r.plan.Output(), 0
+	for _, c := range columns {
+		names += len(c.Name)
+	}
+	r.budget.Spend(int64(len(t.Rows)) * int64(1+len(columns)) * call.WorkVisit)
+	return result{t, columns}, r.budget.Reserve(len(t.Rows) * names)
+}

@@ -1,0 +1,154 @@
+package request
+
+import (
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/value"
+)
+
+// A storedKey reads the hash or JSON document of one row after the other. It looks the key up when the first value is needed, and does not
+// update its access time. The values are copies. If they do not fit into the budget they are missing, and err is set.
+type storedKey struct {
+	ctx       *call.Context
+	budget    *pipeline.Budget
+	deadlines bool // some hash of the database has a field with a deadline
+	err       error
+
+	key    string
+	opened bool
+	isHash bool
+	hash   value.Hash // without its expired fields
+	json   *document.Document
+	made   int // bytes that were allocated for the value that is being read, and that the budget does not know yet
+}
+
+func (s *storedKey) moveTo(key string) { s.key, s.opened = key, false }
+
+func (s *storedKey) open() {
+	if s.opened {
+		return
+	}
+	s.budget.Spend(call.WorkKey + s.ctx.WorkFinding(len(s.key)))
+	ref, found := s.ctx.DB.Find([]byte(s.key))
+	s.opened, s.isHash = true, found && ref.Type() == keyspace.TypeHash
+	if s.json, _ = datatype.At[*document.Document](s.ctx.DB, ref); s.isHash {
+		s.hash = s.ctx.DB.HashAt(ref)
+		s.hash.HideExpired(s.ctx.FieldExpiryTime())
+	}
+}
+
+// fits counts bytes that are about to be allocated, and reports whether there is room for them.
+func (s *storedKey) fits(bytes int) bool {
+	if s.made += bytes; s.err == nil {
+		s.err = s.budget.Room(s.made)
+	}
+	if s.err == nil {
+		s.budget.Spend(int64(bytes / call.BytesPerUnit))
+	}
+	return s.err == nil
+}
+
+// store puts a value that was read into its row.
+func (s *storedKey) store(slot *expr.Value, v expr.Value) error {
+	if s.made = 0; s.err != nil {
+		return s.err
+	}
+	return s.budget.Set(slot, v)
+}
+
+func (s *storedKey) text(v value.Value) expr.Value {
+	if !s.fits(expr.ValueSize + v.Len()) {
+		return expr.Value{}
+	}
+	return expr.String(string(v.Bytes(s.ctx.Digits[:])))
+}
+
+// field looks up a field of a hash.
+func (s *storedKey) field(name string) (v value.Value, ok bool) {
+	if s.open(); !s.isHash {
+		return v, false
+	}
+	s.budget.Spend(s.ctx.WorkFinding(len(name) + len(s.hash.Small())))
+	return s.hash.Get([]byte(name))
+}
+
+// hasExpired reports whether an indexed value belongs to a field of a hash that has expired, but is not deleted yet.
+func (s *storedKey) hasExpired(source schema.Source) bool {
+	if source.Path != nil || !s.deadlines {
+		return false
+	}
+	_, ok := s.field(source.Identifier)
+	return !ok
+}
+
+// eachField visits the fields of a hash.
+func (s *storedKey) eachField(visit func(name, v expr.Value)) {
+	if s.open(); s.isHash {
+		s.budget.Spend(int64(s.hash.Len()) * 2 * call.WorkVisit)
+		s.hash.Each(func(name, v value.Value) bool {
+			visit(s.text(name), s.text(v))
+			return s.err == nil
+		})
+	}
+}
+
+// eachNode visits the nodes of a JSON document that the path of a source selects.
+func (s *storedKey) eachNode(source schema.Source, visit func(document.Node)) {
+	if s.open(); s.json != nil && source.Path != nil {
+		source.Path.Select(s.json.Root(), s.budget, visit)
+	}
+}
+
+// first returns a field of a hash, or the first node that a path selects. With asStored a number becomes a string with all its digits.
+func (s *storedKey) first(source schema.Source, asStored bool) (v expr.Value) {
+	if field, ok := s.field(source.Identifier); ok {
+		return s.text(field)
+	}
+	s.eachNode(source, func(n document.Node) {
+		if v.IsMissing() {
+			v = s.valueOf(n, asStored)
+		}
+	})
+	return v
+}
+
+func (s *storedKey) valueOf(n document.Node, asStored bool) expr.Value {
+	switch n.Kind() {
+	case document.Null:
+		return expr.Null()
+	case document.Bool:
+		return expr.Bool(n.Bool())
+	case document.String:
+		return s.text(value.Text(n.Text()))
+	case document.Int, document.Float:
+		if !asStored {
+			return expr.Number(n.Float())
+		}
+	}
+	return expr.String(strings.TrimSuffix(string(s.appendJSON(nil, n)), ".0"))
+}
+
+// all returns the nodes that a path selects as the text of a JSON array.
+func (s *storedKey) all(source schema.Source) expr.Value {
+	var text []byte
+	s.eachNode(source, func(n document.Node) { text = s.appendJSON(append(text, ','), n) })
+	if text == nil {
+		return expr.Value{}
+	}
+	return expr.String("[" + string(text[1:]) + "]")
+}
+
+func (s *storedKey) appendJSON(dst []byte, n document.Node) []byte {
+	if !s.fits(int(n.Size())) {
+		return dst
+	}
+	s.budget.Spend(n.Work())
+	return n.AppendJSON(dst)
+}
