@@ -27,8 +27,8 @@ type style struct {
 	supplied   []string // properties that the command fills in itself
 }
 
-// A loader fills the input columns of a plan. It does so in two steps, so that content is copied only for the rows that survive the first
-// phase: begin fills what stages need and what only the hit has, and complete fills the rest.
+// A loader fills the input columns of a plan. It does so in two steps, so that content is copied only for the rows that can be in the
+// reply: begin fills what stages need and what only the hit has, and complete fills the rest.
 type loader struct {
 	style
 	index  *index.Index
@@ -69,7 +69,7 @@ func (r *retrieval) newLoader(ctx *call.Context, t Target, q *query.Query, s sty
 			return nil, err
 		case c.Used:
 			l.early = append(l.early, filler{i, get})
-		default:
+		case !r.plan.Grouped(): // a group drops the columns that no stage uses
 			l.late = append(l.late, filler{i, get})
 		}
 	}

@@ -20,6 +20,7 @@ type retrieval struct {
 	budget   *pipeline.Budget
 
 	gathered pipeline.Table
+	loader   *loader // set if the keys are still at hand after the plan has run. Then only the rows of the reply are completed
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
 	// because it does not know which of them are among the K nearest of all groups.
 	nearest int
@@ -66,6 +67,10 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 		}
 	}
 	r.gathered = selection.Table()
+	if whole {
+		r.loader = l
+		return nil
+	}
 	return l.complete(r.gathered.Rows)
 }
 
@@ -94,8 +99,11 @@ func (r *retrieval) finish() (result, error) {
 	return r.resultOf(r.plan.Run(rows[:min(len(rows), r.nearest)], r.budget))
 }
 
-// resultOf counts what it takes to answer with the table that the plan has returned.
+// resultOf completes the table that the plan has returned, and counts the work of answering with it.
 func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
+	if err == nil && r.loader != nil {
+		err = r.loader.complete(t.Rows)
+	}
 	if err != nil {
 		return result{}, err
 	}

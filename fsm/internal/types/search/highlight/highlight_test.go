@@ -1,0 +1,51 @@
+package highlight
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+)
+
+func foxes(s string) (matches []Span) {
+	for w := range text.Words(s) {
+		if w.Term == "fox" {
+			matches = append(matches, Span{w.Start, w.End})
+		}
+	}
+	return matches
+}
+
+func TestSummary(t *testing.T) {
+	t.Parallel()
+	gap := strings.Repeat(" über", 20)
+	long := "A fox" + gap + " Fox and fox" + gap + " fox ran."
+	for _, c := range []struct {
+		fragments  int
+		text, want string
+	}{
+		{1, long, "über [Fox] and [fox] über über|"},
+		{2, long, "A [fox] über über|über [Fox] and [fox] über über|"},
+		{0, long, ""},
+		{1, "fox", "[fox]|"},
+		{1, "no match", "no match"},
+		{1, "no" + gap, "no über über über über"},
+	} {
+		if got := (Summary{c.fragments, 4, "|"}).Of(c.text, foxes(c.text), Tags{"[", "]"}); got != c.want {
+			t.Errorf("%d of %q: got %q, want %q", c.fragments, c.text, got, c.want)
+		}
+	}
+}
+
+// FuzzSummary: tags and separators are all that is added, and no byte is repeated.
+func FuzzSummary(f *testing.F) {
+	f.Add("fox fox, the quick fox\xff fox", uint8(3), uint8(2))
+	f.Fuzz(func(t *testing.T, s string, fragments, words uint8) {
+		if got := (Tags{}).Mark(s, foxes(s)); got != s {
+			t.Errorf("marked without tags: %q", got)
+		}
+		if got := (Summary{int(fragments), int(words), ""}).Of(s, foxes(s), Tags{}); len(got) > len(s) {
+			t.Errorf("the summary is longer than the text: %q", got)
+		}
+	})
+}
