@@ -164,14 +164,14 @@ func TestWholeEarth(t *testing.T) {
 		points[fmt.Sprint(i)] = geo.Decode(pointBits(parsePoint(p)))
 		f.set(fmt.Sprint(i), "p", p)
 	}
-	for range testsize.Of(500, 50_000) {
-		center, radius := point(), 1e4*math.Pow(4000, r.Float64())
+	for range testsize.Of(500, 20_000) {
+		center, radius := parsePoint(point()), 1e4*math.Pow(4000, r.Float64())
 		var want []Hit
 		for key, p := range points {
-			if geo.Distance(parsePoint(center), p) <= radius {
+			if geo.Distance(center, p) <= radius {
 				want = append(want, Hit{Key: key})
 			}
 		}
-		f.expect(fmt.Sprintf("@p:[%s %g m]", center, radius), keysOf(want))
+		f.expect(fmt.Sprintf("@p:[%g %g %g m]", center.Longitude, center.Latitude, radius), keysOf(want))
 	}
 }

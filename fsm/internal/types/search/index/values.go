@@ -92,6 +92,7 @@ func (r *reader) addValue(v *values, f *schema.Field, n document.Node) {
 	case kind == document.Bool && f.Kind == schema.Tag:
 		v.strings = append(v.strings, strconv.FormatBool(n.Bool()))
 	case n.IsNumber() && f.Kind == schema.Numeric:
+		r.quota.paths.Spend(n.WorkDecoding())
 		v.numbers = append(v.numbers, n.Float())
 	case kind == document.Array && f.Kind == schema.Vector:
 		v.vectors = append(v.vectors, r.jsonVector(f.Vector, n))
@@ -106,7 +107,7 @@ func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector
 	}
 	r.quota.vectors.Spend(1)
 	r.quota.bytes.Spend(int64(o.BlobSize()))
-	r.quota.paths.Spend(array.Work())
+	r.quota.paths.Spend(array.WorkDecoding())
 	numbers := make([]float64, 0, o.Dim)
 	for n := range array.Elements() {
 		if !n.IsNumber() {
@@ -151,6 +152,7 @@ func (r *reader) jsonProperty(n document.Node) expr.Value {
 	case document.Bool:
 		return expr.Bool(n.Bool())
 	case document.Int, document.Float:
+		r.quota.paths.Spend(n.WorkDecoding())
 		return expr.Number(n.Float())
 	case document.String:
 		return expr.String(string(n.Text()))

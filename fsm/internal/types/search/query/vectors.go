@@ -67,26 +67,30 @@ func (p *parser) similarity(name token) *Similarity {
 	return s
 }
 
-// setVectorOption applies an option. BATCH_SIZE and SHARD_K_RATIO allow a search to save work, and need not be used.
+// setVectorOption applies an option. Those from BATCH_SIZE on tune the internals of Redis, and are only checked.
 func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	x, ok := text.ParseNumber(value)
 	ok = ok && x > 0 && !math.IsInf(x, 0)
-	graph := s.Field.Vector.Algorithm == vector.HNSW
+	algorithm := s.Field.Vector.Algorithm
+	graph, vamana := algorithm != vector.Flat, algorithm == vector.Vamana
+	_, _, efRuntime := algorithm.OptionNames()
 	switch name = text.Keyword(name); {
 	case name == "YIELD_DISTANCE_AS":
 		p.yieldDistance(s, value)
 		return
-	case name == "EF_RUNTIME" && graph && s.knn:
+	case name == efRuntime && graph && (s.knn || vamana):
 		s.Query.EF, ok = int(min(x, math.MaxInt32)), ok && x == math.Trunc(x)
 	case name == "EPSILON" && graph && !s.knn:
 		s.Query.Epsilon = x
 	case name == "HYBRID_POLICY" && s.knn:
 		s.Query.Exact = text.Keyword(value) == "ADHOC_BF"
 		ok = s.Query.Exact || text.Keyword(value) == "BATCHES"
-	case name == "BATCH_SIZE" && s.knn:
+	case name == "BATCH_SIZE" && s.knn, name == "SEARCH_BUFFER_CAPACITY" && vamana:
 		ok = ok && x == math.Trunc(x)
 	case name == "SHARD_K_RATIO" && s.knn:
 		ok = ok && x <= 1
+	case name == "USE_SEARCH_HISTORY" && vamana:
+		ok = slices.Contains([]string{"ON", "OFF", "AUTO"}, text.Keyword(value))
 	default:
 		p.fail(errVectorOption)
 	}

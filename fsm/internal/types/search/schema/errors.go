@@ -42,6 +42,9 @@ const (
 	errFieldLimit     Error = "Schema is limited to %d fields"
 	errTextLimit      Error = "Schema is limited to %d TEXT fields"
 
+	errThreshold       Error = "Invalid TRAINING_THRESHOLD: cannot be lower than DEFAULT_BLOCK_SIZE (%d)"
+	errNoCompression   Error = "TRAINING_THRESHOLD is irrelevant when compression was not requested"
+	errNoLeanVec       Error = "REDUCE is irrelevant when compression is not of type LeanVec"
 	errVectorOption    Error = "Bad arguments for algorithm %s: %s"
 	errVectorMandatory Error = "Missing mandatory parameter: cannot create %s index without specifying %s argument"
 	errVectorCount     Error = "Bad number of arguments for vector similarity index: got %d but expected even number as algorithm " +

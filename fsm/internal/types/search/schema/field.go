@@ -1,12 +1,6 @@
 package schema
 
-import (
-	"math"
-	"slices"
-
-	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
-	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
-)
+import "slices"
 
 // parseFields reads all remaining arguments, and appends their fields.
 func (d *Definition) parseFields(a *arguments) {
@@ -50,7 +44,8 @@ func (d *Definition) parseField(a *arguments) Field {
 	case a.accept("GEO"):
 		f.Kind = Geo
 	case a.accept("VECTOR"):
-		f.Kind, f.Vector = Vector, parseVector(a)
+		f.Kind = Vector
+		f.parseVector(a)
 	case a.accept("GEOSHAPE"):
 		a.fail(ErrUnsupported.With("GEOSHAPE"))
 	default:
@@ -82,56 +77,4 @@ func (f *Field) parseOption(a *arguments) bool {
 		return false
 	}
 	return true
-}
-
-// parseVector reads what follows VECTOR.
-func parseVector(a *arguments) vector.Options {
-	if a.accept("SVS-VAMANA") {
-		a.fail(ErrUnsupported.With("SVS-VAMANA"))
-	}
-	o := vector.Options{Algorithm: choice(a, "vector similarity algorithm", vector.ParseAlgorithm)}
-	count := a.integer("vector similarity number of parameters", 0, math.MaxUint8)
-	if count%2 != 0 {
-		a.fail(errVectorCount.With(count))
-	}
-	var given []string
-	for range count / 2 {
-		given = append(given, a.peek(0))
-		parseVectorOption(a, &o)
-	}
-	for _, name := range []string{"TYPE", "DIM", "DISTANCE_METRIC"} {
-		if !slices.Contains(given, name) {
-			a.fail(errVectorMandatory.With(o.Algorithm, name))
-		}
-	}
-	if err := o.Check(); err != nil {
-		a.fail(errVectorLimit.With(err))
-	}
-	return o.WithDefaults()
-}
-
-func parseVectorOption(a *arguments, o *vector.Options) {
-	written := a.next("vector similarity")
-	name, graph := text.Keyword(written), o.Algorithm == vector.HNSW
-	option := "vector similarity " + o.Algorithm.String() + " index `" + name + "`"
-	switch {
-	case name == "TYPE":
-		o.Element = choice(a, option, vector.ParseElement)
-	case name == "DIM":
-		o.Dim = a.integer(option, 1, math.MaxInt32)
-	case name == "DISTANCE_METRIC":
-		o.Metric = choice(a, option, vector.ParseMetric)
-	case name == "INITIAL_CAP", name == "BLOCK_SIZE" && !graph: // hints for Redis' allocator
-		a.integer(option, 0, math.MaxInt)
-	case name == "M" && graph:
-		o.M = a.integer(option, 1, math.MaxInt32)
-	case name == "EF_CONSTRUCTION" && graph:
-		o.EFConstruction = a.integer(option, 1, math.MaxInt32)
-	case name == "EF_RUNTIME" && graph:
-		o.EFRuntime = a.integer(option, 1, math.MaxInt32)
-	case name == "EPSILON" && graph:
-		o.Epsilon = a.number(option)
-	default:
-		a.fail(errVectorOption.With(o.Algorithm, written))
-	}
 }

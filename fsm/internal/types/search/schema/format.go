@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
-	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 )
 
 // Args returns the arguments from which Parse makes an equal definition. Equal definitions have equal arguments.
@@ -66,13 +65,7 @@ func (c *commandLine) addField(f *Field) {
 	case f.Kind == Tag && f.Separator != 0:
 		c.add("SEPARATOR", string([]byte{f.Separator}))
 	case f.Kind == Vector:
-		o := f.Vector
-		list := []string{"TYPE", o.Element.String(), "DIM", strconv.Itoa(o.Dim), "DISTANCE_METRIC", o.Metric.String()}
-		if o.Algorithm == vector.HNSW {
-			list = append(list, "M", strconv.Itoa(o.M), "EF_CONSTRUCTION", strconv.Itoa(o.EFConstruction),
-				"EF_RUNTIME", strconv.Itoa(o.EFRuntime), "EPSILON", text.FormatNumber(o.Epsilon))
-		}
-		c.addList(o.Algorithm.String(), list)
+		c.addList(f.Vector.Algorithm.String(), f.vectorArgs())
 	}
 	c.addFlags(f.flags())
 }

@@ -81,9 +81,10 @@ type Field struct {
 	Position int    // in Definition.Fields
 	Kind     Kind
 
-	Weight    float64        // of TEXT
-	Separator byte           // of TAG; 0 if a string is one tag
-	Vector    vector.Options // of VECTOR
+	Weight      float64        // of TEXT
+	Separator   byte           // of TAG; 0 if a string is one tag
+	Vector      vector.Options // of VECTOR
+	Compression Compression    // of VECTOR
 
 	FieldFlags
 }
