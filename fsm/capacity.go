@@ -91,7 +91,7 @@ func (g *growth) measure(st *state) {
 
 // dataBytes returns the size of the data. Between two commands it is the same on all nodes.
 func (st *state) dataBytes() int64 {
-	size := st.uploads.Bytes()
+	size := st.uploads.Bytes() + st.indexes.Bytes()
 	for _, db := range st.Databases {
 		if db.Stored() > 0 {
 			size += db.DataBytes()

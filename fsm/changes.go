@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Every change of the keys that clients can see is announced in this file, and only here. Something new that depends on keys, such as an
-// index, needs a line in each of these functions:
+// Every change of the keys that clients can see is announced in this file, and only here. Something new that depends on keys
+// needs a line in each of these functions:
 //
 //	keyChanged       one key: writes, expiry, eviction
 //	flushDatabases   FLUSHDB and FLUSHALL
@@ -18,17 +18,22 @@ import (
 //	slotsGained      slots have arrived; their keys were hidden until then
 //	replaceState     a snapshot or a file was loaded
 //
-// They run under the machine's write lock. A value that gets another encoding and stays the same is announced as InPlace.
+// They run under the machine's write lock. A value that gets another encoding and stays the same is announced as InPlace. Search
+// indexes also follow the keys that clients cannot see, in loadPage and sweep.
 
 // keyChanged informs everything that depends on a key. It is called after the change, but before an expired key is deleted.
 //
 //	                                     Written   Expired   Failed   InPlace
 //	moves of slots (Sender)              yes       yes       yes      yes
+//	search indexes                       yes       yes       yes      yes
 //	replicas that are Redis servers      yes       yes       yes
 //	WATCH, Tracker, blocking commands    yes       yes
 //	XREAD BLOCK (Tail)                   yes
 func (m *Machine) keyChanged(db int, key []byte, how call.Change) {
 	st := m.state
+	if db == 0 {
+		st.indexes.KeyChanged(key)
+	}
 	if len(m.senders) > 0 {
 		m.changedForSenders(db, key)
 	}
@@ -87,7 +92,9 @@ func (m *Machine) flushDatabases(from, to int) (keys uint64) {
 			m.unsent.flushed = append(m.unsent.flushed, db)
 		}
 		st.Databases[db] = st.newDatabase()
-		st.restrict()
+		if st.restrict(); db == 0 {
+			st.indexes.Rebuild(st.Databases[0])
+		}
 		m.reportAdded()
 		st.signalAll(db)
 	}
@@ -104,6 +111,9 @@ func (m *Machine) swapDatabases(a, b int) {
 	m.databaseReplaced(a, dbs[b])
 	m.databaseReplaced(b, dbs[a])
 	dbs[a], dbs[b] = dbs[b], dbs[a]
+	if (a == 0) != (b == 0) {
+		st.indexes.Rebuild(dbs[0])
+	}
 	m.reportAdded()
 	for _, db := range []int{a, b} {
 		st.recent.DatabaseSwapped(st.index, db)

@@ -73,6 +73,9 @@ func (ctx *commandContext) flush(name string, from, to int) {
 	} else if from == 0 && st.Guarded {
 		ctx.machine.changeOwnership(func(o *Ownership) { o.Flush() }) // in the stage Given the command was refused
 	}
+	if from == 0 && !named && st.hasAllKeys() { // as in Redis. For a spread cluster, see DropIndexes
+		st.dropIndexes()
+	}
 	ctx.Result.Changes += ctx.machine.flushDatabases(from, to)
 	if note.Keys = before - st.keys(); note.Part {
 		note.Slots = done

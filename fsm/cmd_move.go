@@ -218,12 +218,13 @@ func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
 	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
 	if len(file) > 0 || !hasRecords {
 		options := keyspace.ReadOptions{Limits: st.parameters.data.Limits, Modules: ModuleCodecs(st.Level)}
-		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, func([]byte) {})
+		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, st.indexes.KeyChanged)
 		if ctx.Overspend(int64(keys) * call.WorkStore); err != nil || !hasRecords {
 			return err == nil
 		}
 	}
-	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: ctx.machine.table, Level: st.Level, Codecs: ModuleCodecs(st.Level)}
+	target := move.Target{DB: st.Databases[0], Slots: arriving, Commands: ctx.machine.table, Level: st.Level, Codecs: ModuleCodecs(st.Level),
+		Changed: st.indexes.KeyChanged}
 	work, ok := target.Load(page[2])
 	ctx.Overspend(work)
 	return ok

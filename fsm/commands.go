@@ -25,6 +25,7 @@ func Commands() []*command.Spec {
 		zset.Commands(),
 		streams.Commands(),
 		typeCommands(),
+		indexCommands(),
 		databaseCommands(),
 		scriptCommands(),
 		functionCommands(),

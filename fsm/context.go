@@ -69,6 +69,13 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial
 }
 
+// finish updates what follows from the keys that a command has changed: their sizes, and the search indexes.
+func (ctx *commandContext) finish() {
+	if ctx.UpdateSizes(); ctx.state.indexes.Outdated() {
+		ctx.Overspend(ctx.state.indexes.Update(ctx.state.Databases[0]))
+	}
+}
+
 // then calls Call.Then after a command has been answered.
 func (ctx *commandContext) then(c *Call) {
 	if c.Reads = ctx.reads; c.Then != nil {

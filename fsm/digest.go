@@ -18,6 +18,10 @@ func digestCommand(ctx *commandContext) {
 	for _, source := range ctx.state.functions.Sources() {
 		s.Mix([]byte(source))
 	}
+	if indexes := &ctx.state.indexes; len(indexes.All()) > 0 {
+		s.Mix(indexes.Encode())
+		indexes.SaveContents(s.Mix)
+	}
 	ctx.state.digest = digest{ctx.state.index, hex.EncodeToString(s[:])}
 	ctx.Out.Array(2)
 	ctx.Out.Int(int64(ctx.state.digest.index))

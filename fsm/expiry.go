@@ -26,7 +26,7 @@ func (m *Machine) expire() {
 	if !m.state.expiresActively() {
 		return
 	}
-	left := expirePerEntry
+	left := m.state.deletionsPerEntry(expirePerEntry)
 	for i, db := range m.state.Databases {
 		left -= db.Expire(now, left, func(key []byte) {
 			m.keyChanged(i, key, call.Expired)

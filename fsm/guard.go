@@ -21,7 +21,7 @@ import (
 
 // usesAllKeys reports whether a command uses all keys of database 0 when it runs in the database db.
 func usesAllKeys(spec *command.Spec, db int) bool {
-	h, _ := spec.Hooks.(call.SlotHooks)
+	h := call.SlotHooksOf(spec)
 	return h.AllKeys != nil && h.AllKeys(db)
 }
 
@@ -75,7 +75,7 @@ func (f *footprint) addCommand(spec *command.Spec, db int, args [][]byte) {
 		}
 	})
 	f.refused = f.refused || !f.state.hasDatabase(db) && !spec.Is(command.PubSub) || f.earlier != nil && f.earlier.all
-	h, _ := spec.Hooks.(call.SlotHooks)
+	h := call.SlotHooksOf(spec)
 	if h.Slot != nil && db == 0 && !f.scripted {
 		if slot := h.Slot(args); slot != command.NoSlot {
 			f.addSlot(slot, false)

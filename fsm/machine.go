@@ -218,7 +218,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.state.sweeping {
 		m.sweep()
 	}
-	m.worked, m.watchers.Budget = 0, watchesPerEntry
+	m.worked, m.watchers.Budget = m.state.advanceIndexes(), watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
 	m.timing.stale, m.flushed = true, flushNote{}
@@ -294,7 +294,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial, Imports: h.Imports}, seed)
+	ctx.begin(m.state, &Call{Spec: spec, DB: h.DB, Args: args, Out: out, Partial: h.Partial, Imports: h.Imports, User: h.User}, seed)
 	ctx.Writing, ctx.Waiting.Item = true, item
 	m.reportAdded()
 	switch {
@@ -305,7 +305,7 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 	default:
 		ended = ctx.handleAndReplicate(m.state.handlerOf(spec), len(item))
 	}
-	ctx.UpdateSizes()
+	ctx.finish()
 	m.changes.Add(ctx.Result.Changes)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
 		m.tracker.Read(m.author, spec, args)
@@ -361,6 +361,9 @@ func (m *Machine) CheckItem(item []byte) error {
 	}
 	if (h.Travels || h.Following > 0) && !m.HasLevel(call.LevelPipelines) {
 		return fmt.Errorf("fsm: the flags of an item need feature level %d", call.LevelPipelines)
+	}
+	if h.User != "" && !m.HasLevel(call.LevelModules) {
+		return fmt.Errorf("fsm: the user of an item needs feature level %d", call.LevelModules)
 	}
 	if check := hooksOf(spec).check; check != nil {
 		return check(m, args)

@@ -31,8 +31,8 @@ type Call struct {
 
 	NoTouch     bool        // leave the access times of keys as they are, as CLIENT NO-TOUCH asks for
 	Imports     bool        // see logitem.Header.Imports
-	Partial     bool        // as in logitem.Header; it matters only for a script
-	User        string      // the ACL user for whom a script runs
+	Partial     bool        // as in logitem.Header; it matters only for a script, and for command.JoinByCommand
+	User        string      // the ACL user for whom a script or a search runs
 	Interrupted func() bool // reports whether to stop a script; nil for never
 
 	// Then, if not nil, is called after the command has been answered and before the lock is released. So no entry is applied

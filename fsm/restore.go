@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/replication"
@@ -98,7 +99,10 @@ func readState(in io.Reader) (*state, error) {
 		}
 		switch e.Op {
 		case snapshot.OpEOF:
-			return st, readRest(in)
+			if err := readRest(in); err != nil {
+				return nil, err
+			}
+			return st, st.loadIndexes()
 		case snapshot.OpAux:
 			if keyspace.IsKeyAux(string(e.Key)) {
 				err = st.Databases[db].ReadKeyAux(last, string(e.Key), e.Value)
@@ -182,6 +186,10 @@ func (st *state) readAux(name, text string) (err error) {
 		return st.readOwnership(text)
 	case auxWaiting:
 		return st.readWaiting(text)
+	case auxIndexes:
+		st.indexes, err = catalog.Decode([]byte(text))
+	case auxIndexContent:
+		st.indexContents = append(st.indexContents, []byte(text))
 	case auxShared:
 		return st.readShared(text)
 	case auxSource:

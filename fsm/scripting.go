@@ -216,13 +216,12 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	} else {
 		out.Error(call.ErrScriptForbidden)
 	}
-	if h.ctx.bounded() {
+	if ctx.finish(); h.ctx.bounded() {
 		out.Work(before - ctx.Budget)
 	}
 	if spec.IsRead() && !ctx.again {
 		h.ctx.trackCall(spec, args)
 	}
-	ctx.UpdateSizes()
 	h.ctx.Result.Changes += ctx.Result.Changes
 	h.ctx.Result.Hits, h.ctx.Result.Misses = h.ctx.Result.Hits+ctx.Result.Hits, h.ctx.Result.Misses+ctx.Result.Misses
 	ctx.Result.Hits, ctx.Result.Misses = 0, 0

@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -34,14 +35,16 @@ type state struct {
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
-	uploads     upload.Set // items that come in parts; see parts.go
+	indexes     catalog.Catalog // of database 0
+	uploads     upload.Set      // items that come in parts; see parts.go
 
 	view *readView // not nil in the copy that a view has
 
 	// These are used only while a snapshot is read.
-	unloaded     *unloadedData    // not nil if the keys were dropped; see Machine.Unload
-	librarySteps map[string]int64 // lua.Library.Steps by the name of the library
-	format       uint64           // the version of the redraft-* fields; 0 for an RDB file of another server
+	unloaded      *unloadedData    // not nil if the keys were dropped; see Machine.Unload
+	librarySteps  map[string]int64 // lua.Library.Steps by the name of the library
+	indexContents [][]byte         // for catalog.Catalog.LoadContents
+	format        uint64           // the version of the redraft-* fields; 0 for an RDB file of another server
 }
 
 func newState() *state {
@@ -59,6 +62,7 @@ func (st *state) clear() {
 		st.Databases[i] = st.newDatabase()
 	}
 	st.restrict()
+	st.indexes.Rebuild(st.Databases[0])
 }
 
 // newDatabase returns an empty database.
@@ -102,9 +106,10 @@ func (st *state) reseed(seed uint64) {
 }
 
 // nextDue returns the earliest deadline of anything that Machine.expire deals with, in ms since the epoch; 0 if there is none.
-// If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
+// If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once,
+// and so are the keys that a new index lacks.
 func (st *state) nextDue() int64 {
-	if st.sweeping {
+	if st.sweeping || st.indexes.Building() {
 		return max(1, st.Clock)
 	}
 	var at int64
@@ -138,7 +143,7 @@ func (st *state) keys() (n uint64) {
 
 // freeze returns a view of the whole state.
 func (st *state) freeze() *view {
-	v := &view{functions: st.functions}
+	v := &view{functions: st.functions, indexes: st.indexes.Freeze()}
 	for i, db := range st.Databases {
 		if db.Stored() > 0 {
 			v.databases = append(v.databases, numberedView{i, db.Freeze()})

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/scripts"
 	"github.com/redraftdb/redraft/fsm/upload"
@@ -23,6 +24,7 @@ type view struct {
 	uploads   upload.View
 	recent    watch.Changes
 	functions *scripts.Libraries
+	indexes   catalog.Catalog
 	databases []numberedView // without empty databases
 	keys      int64          // in all databases
 }
@@ -42,6 +44,10 @@ func (v *view) write(w io.Writer) error {
 	}
 	v.uploads.Encode(func(head string) { out.Aux(auxUpload, []byte(head)) }, func(part string) { out.Aux(auxPart, []byte(part)) })
 	out.Aux(auxRecent, v.recent.Append(nil))
+	if definitions := v.indexes.Encode(); len(definitions) > 0 {
+		out.Aux(auxIndexes, definitions)
+		v.indexes.SaveContents(func(piece []byte) { out.Aux(auxIndexContent, piece) })
+	}
 	v.writeFunctions(out)
 	v.writeKeys(out)
 	return out.Close()

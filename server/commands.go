@@ -57,6 +57,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.replication.ReplicaofCommands(),
 		f.replication.SyncCommands(),
 		admin.ModuleCommands(f.acl.Node),
+		admin.CursorCommands(),
 		session.WaitCommands(),
 		f.migrate.Commands(),
 		f.debug.Commands(),

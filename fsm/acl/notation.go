@@ -30,10 +30,24 @@ func (n Notation) Words(u *User, args []string, channels bool) ([]string, error)
 		return nil, err
 	}
 	_, words, err := u.Set(modifiers, n.Table, channels)
+	if err == nil {
+		err = n.checkCategories(words)
+	}
 	if err != nil || !n.AsGiven {
 		return words, err
 	}
 	return movedToEnd(words), nil
+}
+
+// checkCategories refuses the categories of a higher feature level. A node of an earlier version could not load them from its ACL file.
+func (n Notation) checkCategories(words []string) error {
+	known := append(n.Table.CategoryWords(n.Level), all[1:])
+	for _, w := range words {
+		if (strings.HasPrefix(w, "+@") || strings.HasPrefix(w, "-@")) && !slices.Contains(known, w[2:]) {
+			return &ModifierError{w, errUnknown}
+		}
+	}
+	return nil
 }
 
 // movedToEnd puts the opposite in front of each rule about a command. A rule that a selector has already would keep its position;

@@ -61,4 +61,6 @@ const (
 	JoinByCursor
 	// JoinSame answers with the reply of one part, because all parts that succeed have the same.
 	JoinSame
+	// JoinByCommand lets the command merge what the groups have found; see fsm.Machine.Merge.
+	JoinByCommand
 )

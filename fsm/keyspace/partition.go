@@ -120,6 +120,20 @@ func (db *Database) StoredIn(slot int) int {
 	return db.slots[slot].Len()
 }
 
+// ScanStored is Scan for about one key, which may be hidden.
+func (db *Database) ScanStored(cursor uint64, visit func(Ref)) uint64 {
+	for slot, from := int(cursor>>32), uint32(cursor); slot < len(db.slots); slot, from = slot+1, 0 {
+		if db.slots[slot].Len() == 0 {
+			continue
+		}
+		if next, more := db.scanStored(slot, from, 1, visit); more {
+			return uint64(slot)<<32 | uint64(next)
+		}
+		return uint64(slot+1) << 32
+	}
+	return 0
+}
+
 // countKey counts a key that is added, if n is 1, or deleted, if n is -1.
 func (db *Database) countKey(slot uint16, n int) {
 	db.keys += n
@@ -191,10 +205,15 @@ func (db *Database) nearActive(d deadline) deadline {
 }
 
 // Clear deletes at most limit keys of a slot, in canonical order, and returns their number.
-func (db *Database) Clear(slot, limit int) (n int) {
+func (db *Database) Clear(slot, limit int) (n int) { return db.ClearEach(slot, limit, func([]byte) {}) }
+
+// ClearEach is Clear, and calls before with each key.
+func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) {
 	for ; n < limit && db.StoredIn(slot) > 0; n++ {
 		frag, cell := db.slots[slot].Nth(0)
-		db.Delete(db.refTo(slot, frag, arena.Ref(cell)))
+		ref := db.refTo(slot, frag, arena.Ref(cell))
+		before(db.Key(ref))
+		db.Delete(ref)
 	}
 	return n
 }

@@ -7,8 +7,10 @@
 //	              1<<35: a read that travels with writes (feature level 7)
 //	              1<<36: further items of the same pipeline follow (feature level 7)
 //	              1<<37: the client imports data from another server (feature level 9)
+//	              1<<38: the user follows (feature level 10)
 //	origin        the author, only with 1<<32
 //	number        of these items, only with 1<<36
+//	byte string   the name of the user, only with 1<<38
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
 //
@@ -31,7 +33,8 @@ const (
 	flagTravels   = 1 << 35
 	flagFollowing = 1 << 36
 	flagImports   = 1 << 37
-	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports
+	flagUser      = 1 << 38
+	flags         = flagAuthor | flagTracked | flagPartial | flagTravels | flagFollowing | flagImports | flagUser
 
 	databasesMost = 1 << 31
 	followingMost = 1 << 30
@@ -59,6 +62,8 @@ type Header struct {
 	Following int
 	// Imports is set if the client has sent CLIENT IMPORT-SOURCE ON. With import-mode, the command then finds expired keys.
 	Imports bool
+	// User is the client's ACL user, for a command on a search index. Only the machine knows which keys that has.
+	User string
 }
 
 // Append appends the item of a command to dst.
@@ -99,6 +104,9 @@ func (h Header) appendHeader(dst []byte, args uint64) []byte {
 	if h.Following > 0 {
 		first |= flagFollowing
 	}
+	if h.User != "" {
+		first |= flagUser
+	}
 	if h.Author != nil {
 		dst = h.Author.Append(binary.AppendUvarint(dst, first|flagAuthor))
 	} else {
@@ -106,6 +114,9 @@ func (h Header) appendHeader(dst []byte, args uint64) []byte {
 	}
 	if h.Following > 0 {
 		dst = binary.AppendUvarint(dst, uint64(h.Following))
+	}
+	if h.User != "" {
+		dst = wire.AppendBytes(dst, h.User)
 	}
 	return binary.AppendUvarint(dst, args)
 }
@@ -150,6 +161,9 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 			return h, 0
 		}
 		h.Following = int(following)
+	}
+	if first&flagUser != 0 {
+		h.User = string(r.Bytes())
 	}
 	if first &^= flags; first > databasesMost {
 		return h, 0

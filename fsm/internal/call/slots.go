@@ -13,6 +13,15 @@ type SlotHooks struct {
 	AllKeys func(db int) bool
 }
 
+// SlotHooksOf returns the SlotHooks of a command. They are zero for most.
+func SlotHooksOf(spec *command.Spec) SlotHooks {
+	if h, ok := spec.Hooks.(*IndexHooks); ok {
+		return h.SlotHooks
+	}
+	h, _ := spec.Hooks.(SlotHooks)
+	return h
+}
+
 // InDatabase0 is SlotHooks.AllKeys for a command on all keys of the selected database.
 func InDatabase0(db int) bool { return db == 0 }
 

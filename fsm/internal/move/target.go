@@ -12,10 +12,11 @@ import (
 // A Target loads the records of pages. All that it keeps between two pages is in the keys.
 type Target struct {
 	DB       *keyspace.Database
-	Slots    *slots.Set     // that arrive; no other key is changed
-	Commands *command.Table // of the machine
-	Level    uint64         // the machine's feature level
-	Codecs   module.Codecs  // of that level
+	Slots    *slots.Set       // that arrive; no other key is changed
+	Commands *command.Table   // of the machine
+	Level    uint64           // the machine's feature level
+	Codecs   module.Codecs    // of that level
+	Changed  func(key []byte) // is called with the key of each record; may be nil
 }
 
 // A record is a record of a page while it is loaded. Its Reader has the content.
@@ -41,6 +42,9 @@ func (t *Target) Load(records []byte) (work int64, ok bool) {
 		}
 		r.Reader, records = wire.NewReader(rest[:size]), rest[size:]
 		r.ref, _ = t.DB.Find(r.key)
+		if t.Changed != nil {
+			t.Changed(r.key)
+		}
 		ok := t.load(&r) && r.Done()
 		if work += call.WorkFind + r.work; !ok {
 			return work, false

@@ -26,6 +26,8 @@ type Info struct {
 	Name  string // the full name
 	Index int    // commands are numbered from 0, so that other packages can keep their data about them in a slice
 	Stats stats.Command
+
+	IndexHooks *fsm.IndexHooks // nil unless the command names a search index
 }
 
 // Fast reports whether the command is expected to be fast.

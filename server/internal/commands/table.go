@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
@@ -66,7 +67,7 @@ func (e *Info) checkSpread() error {
 	case scope == command.ScopeEachSlot:
 		joins = []command.Join{command.JoinSum, command.JoinOK, command.JoinInKeyOrder, command.JoinSame}
 	case scope == command.ScopeAllKeys && !e.Writes():
-		joins = []command.Join{command.JoinSum, command.JoinKeys, command.JoinRandomKey, command.JoinByCursor}
+		joins = []command.Join{command.JoinSum, command.JoinKeys, command.JoinRandomKey, command.JoinByCursor, command.JoinByCommand}
 	case scope == command.ScopeAllKeys || scope == command.ScopeAllDatabases:
 		if joins = nil; e.Spec.Is(command.WholeDatabase) {
 			joins = []command.Join{command.JoinOK}
@@ -95,7 +96,7 @@ func (c *Table) AddUnlisted(specs []*command.Spec) (err error) {
 
 // add gives a command the next index.
 func (c *Table) add(s *command.Spec, r Route) *Info {
-	e := &Info{Spec: s, Route: r, Name: s.FullName(), Index: len(c.bySpec)}
+	e := &Info{Spec: s, Route: r, Name: s.FullName(), Index: len(c.bySpec), IndexHooks: fsm.IndexHooksOf(s)}
 	c.bySpec[s] = e
 	return e
 }

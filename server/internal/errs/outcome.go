@@ -95,7 +95,8 @@ func InvitesRetry(text string) bool {
 	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Installing, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
 		return true
 	}
-	return strings.HasPrefix(text, Loading) || strings.HasPrefix(text, NotJoined) // the reason why the node cannot join may follow
+	return fsm.IsIndexBusy(text) ||
+		strings.HasPrefix(text, Loading) || strings.HasPrefix(text, NotJoined) // the reason why the node cannot join may follow
 }
 
 // IsUncertain reports whether a write with this error may have been applied.

@@ -27,6 +27,7 @@ type gathering struct {
 
 	left        slots.Set // that a flush has not reached yet
 	others      bool      // it has not reached the other databases yet
+	keepIndexes bool      // it is meant for only some slots
 	applied     bool      // it has reached a group
 	reachedRoot bool      // it has reached group 0
 }
@@ -67,7 +68,7 @@ func gather(c *Client, call *Call, out *output.Buffer) {
 	}
 	switch complete, text := call.gathering.ask(c, call); {
 	case text != "":
-		out.Error(text)
+		failOrWait(call, text, out)
 	case !complete:
 		out.RefuseSlot()
 	case addsUp && isFormerMaster(c, false): // the node has lost its groups meanwhile
@@ -76,6 +77,8 @@ func gather(c *Client, call *Call, out *output.Buffer) {
 		joinSum(out, call.gathering.found)
 	case join == command.JoinKeys:
 		joinKeys(out, call.gathering.found)
+	case join == command.JoinByCommand:
+		joinByCommand(c, call, out)
 	case join == command.JoinRandomKey:
 		joinRandomKey(out, call.gathering.found)
 	}
@@ -90,7 +93,7 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 	if !divisible {
 		*g = gathering{}
 	}
-	scope, settled := settledScope(c)
+	scope, settled := settledScope(c, call)
 	if !settled {
 		return false, ""
 	}
@@ -114,7 +117,7 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 // askGroups sends a call once to each group that has some of the slots.
 func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
 	r, m, task := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap(), call.task
-	if task == nil {
+	if task == nil || call.usesDocuments() {
 		task = readWithOwnership
 	}
 	for i := range m.Groups {
@@ -141,7 +144,9 @@ func WithOwnership(read Task) Task {
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answerWithOwnership(g, out, func() (seen *ownership.State) {
 		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
-		c.do(in, c.NewCall(call.Info, call.DB, call.Args, false)).writeTo(out)
+		read := plainCall(c, call.Info, call.DB, call.Args, false)
+		read.traits |= partial
+		c.do(in, read).writeTo(out)
 		return cmp.Or(seen, g.Machine.Ownership())
 	})
 }
@@ -230,7 +235,7 @@ const cursorSlotShift = 32
 // A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
 // SCAN allows.
 func scan(c *Client, call *Call, out *output.Buffer) {
-	scope, settled := settledScope(c)
+	scope, settled := settledScope(c, call)
 	if !settled {
 		out.RefuseSlot()
 		return

@@ -90,6 +90,15 @@ func (c *Call) Rejected() bool { return errs.IsShortage(c.Failure) }
 
 // NewCall returns the call for a command on data that has passed the checks of its connection.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
+	call := plainCall(c, e, db, args, remember)
+	if call.usesDocuments() {
+		call.kind, call.traits, call.task = taskKind, call.traits&writes, onIndex
+	}
+	return call
+}
+
+// plainCall is NewCall for a call that gets the reply of one machine, even if it is about a search index.
+func plainCall(c *Client, e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := Call{Info: e, Args: args, DB: db, Remember: remember, slot: unknownSlot, size: logitem.Size(args)}
 	switch e.RouteOf(c.node.Machine, args) {
 	case commands.AsWrite:
@@ -118,8 +127,8 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 	case readsAllKeys(e.Spec):
 		return taskCall(e, db, command.NoSlot, args, readWithOwnership), true
 	}
-	call = c.NewCall(e, db, args, remember)
-	if e.Spec.Is(command.WholeDatabase) {
+	call = plainCall(c, e, db, args, remember)
+	if e.Spec.Is(command.WholeDatabase) || e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil {
 		call.traits |= partial
 	}
 	return call, true

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/internal/commands"
@@ -15,11 +16,11 @@ import (
 // FlushSlots runs e, which is FLUSHDB, for those of some slots that are in the client's scope. It returns the reply.
 func FlushSlots(c *Client, e *commands.Info, set slots.Set) []byte {
 	call := c.NewCall(e, 0, [][]byte{[]byte(e.Name)}, false)
-	call.gathering = &gathering{left: set}
+	call.gathering = &gathering{left: set, keepIndexes: true}
 	return c.do(rules{}, call).Reply
 }
 
-// flush is one round of FLUSHDB in database 0, or of FLUSHALL. It flushes the slots of the client's scope.
+// flush is one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope.
 //
 // Slots may move between groups that are flushed and groups that are not. Each slot must be flushed exactly once: a second flush would
 // delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
@@ -30,10 +31,10 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered}
 	}
 	g, text, before := call.gathering, "", call.gathering.left
-	scope, settled := settledScope(c)
+	scope, settled := settledScope(c, call)
 	switch {
 	case !settled:
-	case !isFormerMaster(c, true):
+	case call.usesDocuments() || !isFormerMaster(c, true):
 		g.left = g.left.Intersect(scope)
 		text = g.flushGroups(c, call)
 	case g.applied:
@@ -41,10 +42,14 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	default:
 		text = errs.NoMaster
 	}
+	done := g.left.IsEmpty() && !g.others
+	if text == "" && done && !g.keepIndexes {
+		text = dropIndexes(c, call)
+	}
 	switch {
 	case text != "":
 		out.Error(text)
-	case g.left.IsEmpty() && !g.others:
+	case done:
 		out.Status("OK")
 	default:
 		out.RefuseSlot()
@@ -67,12 +72,17 @@ func (g *gathering) flushGroups(c *Client, call *Call) string {
 			continue
 		}
 		args := append(slices.Clone(call.Args), []byte(wanted.String())) // see logitem.Header.Partial
-		if number == core.RootGroup && g.reachedRoot {
+		if number == core.RootGroup && g.reachedRoot && call.is(command.WholeDatabase) {
 			args[0] = []byte("FLUSHDB") // the other databases are done
 		}
 		r.Add(Call{Info: call.Info, Args: args, kind: writeKind, traits: writes | logged | partial, slot: command.NoSlot, group: number})
 	}
 	parts := r.do()
+	for i := range parts {
+		if text := output.ErrorText(parts[i].Reply); fsm.IsIndexBusy(text) {
+			parts[i].Refused, parts[i].Failure = true, text
+		}
+	}
 	if text := errorOfParts(parts, g.applied); text != "" {
 		return text
 	}

@@ -39,7 +39,7 @@ func (r *Request) needsSplit(call *Call) bool {
 	if call.kind == transactionKind {
 		return r.client.transactionRefusal(call) != ""
 	}
-	return call.slot == command.SeveralSlots || usesAllKeys(call.Spec, call.DB) || call.gathering != nil
+	return call.slot == command.SeveralSlots || usesAllKeys(call.Spec, call.DB) || call.gathering != nil || call.usesDocuments()
 }
 
 // split runs a call as a request of its parts, or answers that it cannot be split. A call on all keys may end as refused. It then goes on

@@ -229,8 +229,12 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 // itemHeader returns the header for the item of a command.
 func (c *Client) itemHeader(call *Call) logitem.Header {
 	tracked := call.Remember && call.MayRead()
-	return logitem.Header{DB: call.DB, Author: c.Author(tracked), Tracked: tracked, Partial: call.has(partial) || c.scriptSeesShard(call),
+	h := logitem.Header{DB: call.DB, Author: c.Author(tracked), Tracked: tracked, Partial: call.has(partial) || c.scriptSeesShard(call),
 		Imports: c.Options.Imports}
+	if call.IndexHooks != nil {
+		h.User = c.Rights.User
+	}
+	return h
 }
 
 // propose starts the proposal that prepare has made.

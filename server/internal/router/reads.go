@@ -128,7 +128,7 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 // setRead makes a zero fsm.Call that of a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
-	read.Then, read.Partial, read.Imports = c.afterRead(call.Remember), c.scriptSeesShard(call), c.Options.Imports
+	read.Then, read.Partial, read.Imports = c.afterRead(call.Remember), call.has(partial) || c.scriptSeesShard(call), c.Options.Imports
 	read.NoTouch, read.Gone = c.Options.NoTouch && !call.is(command.AlwaysTouch), c.gone
 	if call.Remember && call.Spec.Script != 0 {
 		read.ScriptRead = (&scriptTracker{client: c, spec: call.Spec, args: call.Args}).read

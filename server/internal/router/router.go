@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/cursors"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/relay"
@@ -21,6 +22,7 @@ type Router struct {
 	leaders *leaders.View
 	pool    *relay.Pool
 	tasks   map[*commands.Info]Task
+	cursors cursors.Store
 }
 
 // New returns the router of a node. tasks has the Task of each command that the server declares and that runs in the group of its keys.
@@ -32,8 +34,11 @@ func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*comman
 	return r
 }
 
-// Close closes the connections to members. All clients must have ended.
-func (r *Router) Close() { r.pool.Close() }
+// Close closes the connections to members, and the cursors. All clients must have ended.
+func (r *Router) Close() {
+	r.pool.Close()
+	r.cursors.Close()
+}
 
 // Streams returns the number of open streams to members.
 func (r *Router) Streams() int { return r.pool.Streams() }

@@ -34,12 +34,15 @@ func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 	return scope
 }
 
-// settledScope returns the client's Scope, if the groups have leaders that stay.
+// settledScope returns the client's Scope, if the groups have leaders that stay. A search index always covers all slots.
 //
 // A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
 // client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
 // copy.
-func settledScope(c *Client) (_ slots.Set, settled bool) {
+func settledScope(c *Client, call *Call) (_ slots.Set, settled bool) {
+	if call.usesDocuments() {
+		return slots.All(), true
+	}
 	m := c.node.ClusterMap()
 	scope := c.Scope(m)
 	// A node is listed as a master from a moment before it leads a group until a moment after.

@@ -1,0 +1,129 @@
+package fsm
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// This file connects the search indexes to the machine. Package catalog has the rules.
+
+// The auxiliary fields of a snapshot for catalog.Catalog.Encode, and for each piece of SaveContents.
+const (
+	auxIndexes      = "redraft-indexes"
+	auxIndexContent = "redraft-index-content"
+)
+
+const nameDropIndexes = "redraft-drop-indexes"
+
+func indexCommands() []*command.Spec {
+	return []*command.Spec{{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
+		Flags: command.Write | command.Internal | command.AllGroups, Handler: handler(dropIndexesCommand)}}
+}
+
+// DropIndexes returns the item that deletes all search indexes. It ends a flush of a spread cluster, and answers OK.
+func DropIndexes() []byte { return item(nameDropIndexes) }
+
+func dropIndexesCommand(ctx *commandContext) {
+	ctx.state.dropIndexes()
+	ctx.Out.Status("OK")
+}
+
+func (st *state) dropIndexes() {
+	if len(st.indexes.All()) > 0 {
+		st.indexes.DropAll()
+		st.sharedChanged()
+	}
+}
+
+// HasIndexes reports whether there are search indexes. It waits for the read lock.
+func (m *Machine) HasIndexes() bool {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return len(m.state.indexes.All()) > 0
+}
+
+// loadIndexes fills the indexes of a snapshot, after its keys have been read.
+func (st *state) loadIndexes() error {
+	err := st.indexes.LoadContents(st.Databases[0], st.indexContents)
+	if st.indexContents = nil; err != nil {
+		return fmt.Errorf("reading a snapshot: %w", err)
+	}
+	return nil
+}
+
+// advanceIndexes indexes the keys that have changed, and a few of those that new indexes lack. It returns its work.
+func (st *state) advanceIndexes() int64 {
+	if len(st.indexes.All()) == 0 {
+		return 0
+	}
+	return st.indexes.Update(st.Databases[0]) + st.indexes.Build(st.Databases[0])
+}
+
+// deletionsPerEntry lowers a limit on the keys that an entry deletes by itself, if these must also be removed from indexes.
+func (st *state) deletionsPerEntry(limit int) int {
+	if len(st.indexes.All()) > 0 {
+		return limit / 10
+	}
+	return limit
+}
+
+// SearchModule returns the module of the FT commands.
+func SearchModule() command.Module { return search.Type().Module }
+
+// IndexHooks are what the server needs to know about a command on a search index.
+type IndexHooks = call.IndexHooks
+
+// IndexHooksOf returns the hooks of a command, or nil if it names no search index. Its items need logitem.Header.User.
+func IndexHooksOf(spec *command.Spec) *IndexHooks {
+	h, _ := spec.Hooks.(*IndexHooks)
+	return h
+}
+
+// IsIndexBusy reports whether an error says that a command on a search index has had no effect, and may succeed a moment later.
+func IsIndexBusy(text string) bool { return text == search.ErrBuilding || text == search.ErrChanging }
+
+// Merge writes the reply to a command with command.JoinByCommand. parts are the strings with which the groups have answered it as a
+// Partial call: at least one, and together they cover each slot once. Merge takes no lock.
+func (m *Machine) Merge(spec *command.Spec, args, parts [][]byte, out reply.Sink) {
+	work := m.parameters.Load().commandWork
+	for _, part := range parts {
+		work += viewWorkPerByte * int64(len(part))
+	}
+	IndexHooksOf(spec).Merge(args, parts, out, work)
+}
+
+var _ search.Host = host{}
+
+// Indexes implements search.Host.
+func (h host) Indexes() *catalog.Catalog { return &h.ctx.state.indexes }
+
+// IndexesRedefined implements search.Host. An index over a few keys is complete before the next command.
+func (h host) IndexesRedefined() {
+	h.ctx.state.sharedChanged()
+	h.ctx.Overspend(h.ctx.state.advanceIndexes())
+}
+
+// Ownership implements search.Host.
+func (h host) Ownership() *Ownership { return h.ctx.state.ownership }
+
+// IsPart implements search.Host.
+func (h host) IsPart() bool { return h.ctx.partial }
+
+// AllowsPrefixes implements search.Host. An item that names no user comes from a node or from another server.
+func (h host) AllowsPrefixes(prefixes []string, use command.KeyFlags) bool {
+	ctx := h.ctx
+	u := ctx.state.users.Named(ctx.user)
+	if u == nil || ctx.state.Foreign {
+		return ctx.user == "" || ctx.state.Foreign
+	}
+	left := acl.Budget(ctx.Budget)
+	allowed := u.AllowsPrefixes(ctx.Spec, ctx.Args, prefixes, use, &left)
+	ctx.Spend(ctx.Budget - int64(left))
+	return allowed
+}

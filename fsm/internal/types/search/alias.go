@@ -1,0 +1,79 @@
+package search
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+)
+
+// longestAlias is in bytes. Each change of the shared state copies all aliases to all groups.
+const longestAlias = 4096
+
+func aliasCommands() []*command.Spec {
+	shared, hooks := command.Spread{Scope: command.ScopeShared}, &call.IndexHooks{}
+	return []*command.Spec{
+		{Name: "ft.aliasadd", Usage: "alias index:string", Since: "8.0.0", Summary: "Give a search index another name", Complexity: "O(1)",
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasAddCommand)},
+		{Name: "ft.aliasupdate", Usage: "alias index:string", Since: "8.0.0", Complexity: "O(1)",
+			Summary: "Give a search index another name, and take it from the index that has it",
+			Flags:   defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasUpdateCommand)},
+		{Name: "ft.aliasdel", Usage: "alias", Since: "8.0.0", Summary: "Delete an alias of a search index", Complexity: "O(1)",
+			Flags: defines, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasDelCommand)},
+		{Name: "ft.aliaslist", Usage: "index:string", Since: "8.10.0", Summary: "List the aliases of a search index",
+			Complexity: "O(N) for N aliases", Flags: command.ReadOnly, Spread: shared, Hooks: hooks, Handler: call.Handler(aliasListCommand)},
+	}
+}
+
+func aliasAddCommand(ctx *call.Context) {
+	if hostOf(ctx).Indexes().Aliased(string(ctx.Args[1])) != nil {
+		conflict(ctx, errAliasExists)
+		return
+	}
+	aliasUpdateCommand(ctx)
+}
+
+func aliasUpdateCommand(ctx *call.Context) {
+	indexes, alias := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	switch old, x := indexes.Aliased(alias), indexes.Named(string(ctx.Args[2])); {
+	case x == nil:
+		conflict(ctx, errUnknownToAlias)
+	case indexes.Named(alias) != nil:
+		conflict(ctx, errAliasIsIndex)
+	case len(alias) > longestAlias:
+		ctx.Out.Error(errLongAlias())
+	case old == nil && len(indexes.Aliases()) >= catalog.MaxIndexes:
+		ctx.Out.Error(errTooMany("aliases"))
+	case old != nil && !permitted(ctx, old.Definition(), command.Access):
+	case permitted(ctx, x.Definition(), command.Access):
+		indexes.SetAlias(alias, x)
+		redefined(ctx)
+	}
+}
+
+func aliasDelCommand(ctx *call.Context) {
+	indexes, alias := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	if x := indexes.Aliased(alias); x == nil {
+		conflict(ctx, errNoAlias)
+	} else if permitted(ctx, x.Definition(), command.Access) {
+		indexes.DeleteAlias(alias)
+		redefined(ctx)
+	}
+}
+
+func aliasListCommand(ctx *call.Context) {
+	indexes, name := hostOf(ctx).Indexes(), string(ctx.Args[1])
+	if x := indexes.Named(name); x == nil {
+		ctx.Out.Error(errUnknownToAlias)
+		return
+	} else if !permitted(ctx, x.Definition(), command.Access) {
+		return
+	}
+	ctx.Spend(int64(len(indexes.Aliases())))
+	var names []string
+	for _, a := range indexes.Aliases() {
+		if a.Index == name {
+			names = append(names, a.Name)
+		}
+	}
+	answerNames(ctx, names)
+}

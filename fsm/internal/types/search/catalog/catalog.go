@@ -1,0 +1,151 @@
+// Package catalog has the search indexes of a machine: their names and aliases, and the work that keeps them equal to database 0.
+//
+// An index is replicated state, and changes only while an entry is applied:
+//
+//  1. The machine reports each key that changes (KeyChanged), and calls Update before the next command runs.
+//  2. A new or altered index has a scan over the keys that exist. Each entry advances it by one Build. Rule 1 holds meanwhile, and it does
+//     no harm to index a key twice. So the index is complete when the scan ends.
+//  3. Indexes also have the keys of hidden slots, which searches leave out. So giving or taking slots costs no indexing.
+//
+// In a spread cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
+package catalog
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// MaxIndexes limits the number of indexes, and that of aliases. Each write compares its key with the prefixes of all indexes.
+const MaxIndexes = 1000
+
+// A Catalog is a set of indexes. The zero value is empty. It has one writer, or any number of readers.
+type Catalog struct {
+	indexes  []*Index // sorted by name
+	aliases  []Alias  // sorted by name
+	revision uint64   // counts the definitions and alterations
+	changed  [][]byte // keys that wait for Update
+}
+
+// An Index is an index with its place in the catalog.
+type Index struct {
+	*index.Index
+	revisions
+	scan scan
+}
+
+// revisions are values of Catalog.revision. They are the same in all groups.
+type revisions struct {
+	created uint64
+	altered uint64 // or created
+	scanned uint64 // of the last change that has asked for a scan; 0 if none has
+}
+
+// An Alias is another name for an index.
+type Alias struct{ Name, Index string }
+
+// Name returns the name of the index.
+func (x *Index) Name() string { return x.Definition().Name }
+
+// Revision identifies the definition among all that the cluster has had.
+func (x *Index) Revision() uint64 { return x.altered }
+
+// All returns the indexes, sorted by name. The caller must not change the result.
+func (c *Catalog) All() []*Index { return c.indexes }
+
+// Aliases returns the aliases, sorted by name. The caller must not change the result.
+func (c *Catalog) Aliases() []Alias { return c.aliases }
+
+func (c *Catalog) findIndex(name string) (int, bool) {
+	return slices.BinarySearchFunc(c.indexes, name, func(x *Index, name string) int { return strings.Compare(x.Name(), name) })
+}
+
+func (c *Catalog) findAlias(name string) (int, bool) {
+	return slices.BinarySearchFunc(c.aliases, name, func(a Alias, name string) int { return strings.Compare(a.Name, name) })
+}
+
+// Named returns the index with a name, or nil.
+func (c *Catalog) Named(name string) *Index {
+	if i, found := c.findIndex(name); found {
+		return c.indexes[i]
+	}
+	return nil
+}
+
+// Aliased returns the index with an alias, or nil.
+func (c *Catalog) Aliased(alias string) *Index {
+	if i, found := c.findAlias(alias); found {
+		return c.Named(c.aliases[i].Index)
+	}
+	return nil
+}
+
+// Find returns the index with a name or an alias, or nil.
+func (c *Catalog) Find(name string) *Index {
+	if x := c.Named(name); x != nil {
+		return x
+	}
+	return c.Aliased(name)
+}
+
+// Create adds an index whose name is not in use.
+func (c *Catalog) Create(def *schema.Definition) {
+	x := &Index{Index: index.New(def)}
+	c.revise(x, !def.SkipInitialScan)
+	x.created = x.altered
+	i, _ := c.findIndex(def.Name)
+	c.indexes = slices.Insert(c.indexes, i, x)
+}
+
+// Alter gives an index a definition with more fields. Without rescan, a key gets them only when it changes.
+func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
+	x.Extend(def)
+	c.revise(x, rescan)
+}
+
+func (c *Catalog) revise(x *Index, rescan bool) {
+	c.revision++
+	if x.altered = c.revision; rescan {
+		x.scanned, x.scan = c.revision, scan{running: true}
+	}
+}
+
+// Drop removes an index and its aliases.
+func (c *Catalog) Drop(x *Index) {
+	c.indexes = slices.DeleteFunc(c.indexes, func(other *Index) bool { return other == x })
+	c.aliases = slices.DeleteFunc(c.aliases, func(a Alias) bool { return a.Index == x.Name() })
+}
+
+// DropAll removes all indexes and aliases.
+func (c *Catalog) DropAll() { *c = Catalog{revision: c.revision} }
+
+// SetAlias adds an alias, or gives it to another index.
+func (c *Catalog) SetAlias(alias string, x *Index) {
+	c.DeleteAlias(alias)
+	i, _ := c.findAlias(alias)
+	c.aliases = slices.Insert(c.aliases, i, Alias{alias, x.Name()})
+}
+
+// DeleteAlias removes an alias, if it exists.
+func (c *Catalog) DeleteAlias(alias string) {
+	c.aliases = slices.DeleteFunc(c.aliases, func(a Alias) bool { return a.Name == alias })
+}
+
+// Bytes returns the memory of all indexes. It is the same on all nodes.
+func (c *Catalog) Bytes() (n int64) {
+	for _, x := range c.indexes {
+		n += x.Bytes()
+	}
+	return n
+}
+
+// Freeze returns a copy that may be read while c changes. Others may read c during the call, but not freeze it.
+func (c *Catalog) Freeze() Catalog {
+	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision}
+	for _, x := range c.indexes {
+		frozen.indexes = append(frozen.indexes, &Index{x.Freeze(), x.revisions, x.scan})
+	}
+	return frozen
+}

@@ -1,0 +1,158 @@
+package catalog
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// docs/internals/formats/snapshot.md describes the bytes that this file writes.
+
+var errFormat = errors.New("the search indexes are not in the form that this version writes")
+
+func appendNumbers(dst []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		dst = binary.AppendUvarint(dst, n)
+	}
+	return dst
+}
+
+// Encode returns the definitions and the aliases. The result is empty if there has never been an index.
+func (c *Catalog) Encode() []byte {
+	if c.revision == 0 {
+		return nil
+	}
+	b := appendNumbers(nil, c.revision, uint64(len(c.indexes)))
+	for _, x := range c.indexes {
+		args := x.Definition().Args()
+		b = appendNumbers(b, x.created, x.altered, x.scanned, uint64(len(args)))
+		for _, arg := range args {
+			b = wire.AppendBytes(b, arg)
+		}
+	}
+	b = appendNumbers(b, uint64(len(c.aliases)))
+	for _, a := range c.aliases {
+		b = wire.AppendBytes(wire.AppendBytes(b, a.Name), a.Index)
+	}
+	return b
+}
+
+// Decode reads a result of Encode. The indexes are empty, and their scans are about to begin.
+func Decode(b []byte) (c Catalog, err error) {
+	if len(b) == 0 {
+		return c, nil
+	}
+	r := wire.NewReader(b)
+	c.revision = r.Uvarint()
+	for n := r.Uvarint(); n > 0; n-- {
+		x, err := decodeIndex(&r)
+		if err != nil {
+			return Catalog{}, err
+		}
+		if i, _ := c.findIndex(x.Name()); i < len(c.indexes) {
+			return Catalog{}, errFormat
+		}
+		c.indexes = append(c.indexes, x)
+	}
+	for n := r.Uvarint(); n > 0; n-- {
+		a := Alias{string(r.Bytes()), string(r.Bytes())}
+		if i, _ := c.findAlias(a.Name); i < len(c.aliases) || c.Named(a.Index) == nil {
+			return Catalog{}, errFormat
+		}
+		c.aliases = append(c.aliases, a)
+	}
+	if !r.Done() {
+		return Catalog{}, errFormat
+	}
+	return c, nil
+}
+
+func decodeIndex(r *wire.Reader) (*Index, error) {
+	at := revisions{r.Uvarint(), r.Uvarint(), r.Uvarint()}
+	var args [][]byte
+	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
+		args = append(args, r.Bytes())
+	}
+	if r.Failed() || len(args) == 0 {
+		return nil, errFormat
+	}
+	def, err := schema.Parse(args)
+	if err != nil {
+		return nil, fmt.Errorf("the definition of the index %.64q: %w", args[0], err)
+	}
+	return &Index{index.New(def), at, scan{running: at.scanned != 0}}, nil
+}
+
+// Adopt replaces the definitions and aliases by those of next, a result of Decode. An index that both have keeps its contents.
+func (c *Catalog) Adopt(next Catalog) {
+	for _, x := range next.indexes {
+		old := c.Named(x.Name())
+		if old == nil || old.created != x.created {
+			continue
+		}
+		if old.altered != x.altered {
+			old.Extend(x.Definition())
+		}
+		if x.Index = old.Index; old.scanned == x.scanned {
+			x.scan = old.scan
+		}
+	}
+	*c = next
+}
+
+// SaveContents calls emit with the pieces from which LoadContents restores the indexes. A piece is valid during the call. It begins with the
+// position of its index. The first piece of an index has its scan, and the others are those of index.Index.Save.
+func (c *Catalog) SaveContents(emit func(piece []byte)) {
+	var b []byte
+	for i, x := range c.indexes {
+		if b = appendNumbers(b[:0], uint64(i)); x.Building() {
+			b = appendNumbers(b, x.scan.cursor, x.scan.visited)
+		}
+		emit(b)
+		x.Save(func(piece []byte) {
+			b = append(appendNumbers(b[:0], uint64(i)), piece...)
+			emit(b)
+		})
+	}
+}
+
+// LoadContents fills a result of Decode. db must have the keys that it had at SaveContents.
+func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
+	byIndex := make([][][]byte, len(c.indexes))
+	for _, piece := range pieces {
+		i, n := binary.Uvarint(piece)
+		if n <= 0 || i >= uint64(len(byIndex)) {
+			return errFormat
+		}
+		byIndex[i] = append(byIndex[i], piece[n:])
+	}
+	for i, x := range c.indexes {
+		if err := x.load(db, byIndex[i]); err != nil {
+			return fmt.Errorf("the index %.64q: %w", x.Name(), err)
+		}
+	}
+	return nil
+}
+
+func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
+	if len(pieces) == 0 {
+		return errFormat
+	}
+	r := wire.NewReader(pieces[0])
+	if x.scan = (scan{}); r.Len() > 0 {
+		x.scan = scan{true, r.Uvarint(), r.Uvarint()}
+	}
+	if !r.Done() {
+		return errFormat
+	}
+	loaded, err := index.Load(x.Definition(), db, pieces[1:])
+	if err == nil {
+		x.Index = loaded
+	}
+	return err
+}

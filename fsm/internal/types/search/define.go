@@ -1,0 +1,124 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// defines are the flags of the commands that change definitions or aliases.
+const defines = command.Write | command.AllGroups
+
+func defineCommands() []*command.Spec {
+	shared := command.Spread{Scope: command.ScopeShared}
+	return []*command.Spec{
+		{Name: "ft.create", Usage: "index:string [option [option ...]] SCHEMA field definition [definition ...]", Since: "8.0.0",
+			Summary: "Create a search index over hashes or JSON documents", Complexity: "O(N) for N keys, in the background",
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: inGroup0(createCommand),
+			Differs: "Queries wait until the existing keys are indexed. [Some options](search-queries.md) are refused."},
+		{Name: "ft.alter", Usage: "index:string [SKIPINITIALSCAN] SCHEMA ADD field definition [definition ...]", Since: "8.0.0",
+			Summary: "Add fields to a search index", Complexity: "O(N) for N keys, in the background",
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: inGroup0(alterCommand),
+			Differs: "Queries wait until the existing keys are indexed."},
+		{Name: "ft.dropindex", Usage: "index:string [DD]", Since: "8.0.0",
+			Summary: "Delete a search index and, with DD, its keys", Complexity: "O(1), or O(N) for N deleted keys",
+			Flags: defines, Categories: command.CatDangerous, Spread: shared, Hooks: &call.IndexHooks{DeletesKeys: deletesKeys},
+			Handler: call.Handler(dropCommand), Differs: "In a spread cluster, DD is not atomic."},
+		{Name: "ft._list", Since: "8.0.0", Summary: "List the search indexes", Complexity: "O(N) for N indexes",
+			Flags: command.ReadOnly, Spread: shared, Handler: call.Handler(listCommand)},
+	}
+}
+
+// inGroup0 returns a handler that runs do in group 0. A transaction or a script can bring the command to another group.
+func inGroup0(do call.Handler) call.Handler {
+	return func(ctx *call.Context) {
+		if hostOf(ctx).Ownership().Group != 0 {
+			ctx.Out.Error(errOnlyGroup0)
+			return
+		}
+		ctx.Spend(int64(len(hostOf(ctx).Indexes().All()) + len(hostOf(ctx).Indexes().Aliases())))
+		do(ctx)
+	}
+}
+
+// redefined ends a command that has changed definitions or aliases.
+func redefined(ctx *call.Context) {
+	hostOf(ctx).IndexesRedefined()
+	ctx.Result.Changes++
+	ctx.Out.Status("OK")
+}
+
+// spendParsing counts the work of making an index from arguments.
+func spendParsing(ctx *call.Context, args [][]byte) {
+	for _, arg := range args {
+		ctx.Spend(call.WorkStore + int64(len(arg)))
+	}
+}
+
+func createCommand(ctx *call.Context) {
+	spendParsing(ctx, ctx.Args)
+	indexes := hostOf(ctx).Indexes()
+	switch def, err := schema.Parse(ctx.Args[1:]); {
+	case ctx.DBNumber != 0:
+		ctx.Out.Error(errCreateDatabase)
+	case indexes.Find(string(ctx.Args[1])) != nil:
+		conflict(ctx, errExists)
+	case err != nil:
+		ctx.Out.Error(err.Error())
+	case len(indexes.All()) >= catalog.MaxIndexes:
+		ctx.Out.Error(errTooMany("indexes"))
+	case permitted(ctx, def, command.Access):
+		indexes.Create(def)
+		redefined(ctx)
+	}
+}
+
+func alterCommand(ctx *call.Context) {
+	x := lookup(ctx, ctx.Args[1], errUnknown)
+	if x == nil {
+		return
+	}
+	spendParsing(ctx, slices.Concat(x.Definition().Args(), ctx.Args))
+	def, err := x.Definition().Alter(ctx.Args[2:])
+	if err != nil {
+		ctx.Out.Error(err.Error())
+		return
+	}
+	hostOf(ctx).Indexes().Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
+	redefined(ctx)
+}
+
+func listCommand(ctx *call.Context) {
+	var names []string
+	for _, x := range hostOf(ctx).Indexes().All() {
+		names = append(names, x.Name())
+	}
+	answerNames(ctx, names)
+}
+
+func answerNames(ctx *call.Context, names []string) {
+	for _, name := range names {
+		ctx.Spend(call.WorkVisit + int64(len(name)/call.BytesPerUnit))
+	}
+	ctx.Out.Set(len(names))
+	for _, name := range names {
+		ctx.Out.Text(name)
+	}
+}
+
+// CommandsOf returns the commands that create the indexes and aliases in a result of catalog.Catalog.Encode.
+func CommandsOf(encoded []byte) (commands [][][]byte, err error) {
+	indexes, err := catalog.Decode(encoded)
+	for _, x := range indexes.All() {
+		def := *x.Definition()
+		def.SkipInitialScan = false // the keys that it had must be found again
+		commands = append(commands, append([][]byte{[]byte("FT.CREATE")}, def.Args()...))
+	}
+	for _, a := range indexes.Aliases() {
+		commands = append(commands, [][]byte{[]byte("FT.ALIASADD"), []byte(a.Name), []byte(a.Index)})
+	}
+	return commands, err
+}

@@ -1,0 +1,99 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// partWork is the work after which deletePart begins no other slot, in units: about 20 ms.
+const partWork = 1_000_000
+
+func deletesKeys(args [][]byte) bool { return len(args) == 3 && command.IsWord(args[2], "DD") }
+
+func dropCommand(ctx *call.Context) {
+	if hostOf(ctx).IsPart() {
+		deletePart(ctx)
+	} else {
+		inGroup0(drop)(ctx)
+	}
+}
+
+func drop(ctx *call.Context) {
+	x, host := lookup(ctx, ctx.Args[1], errUnknownToDrop), hostOf(ctx)
+	switch {
+	case x == nil:
+	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py has sent an empty word in the place of DD
+		host.Indexes().Drop(x)
+		redefined(ctx)
+	case !deletesKeys(ctx.Args):
+		ctx.Out.Error(errArgument)
+	case ctx.State.Guarded && (ctx.Scripted || ctx.Access.Nested):
+		ctx.Out.Error(errNestedDelete)
+	case ctx.State.Guarded:
+		ctx.Out.Error(ErrChanging)
+	case mayDeleteKeys(ctx, x):
+		deleteKeys(ctx, slices.Collect(x.Keys()))
+		host.Indexes().Drop(x)
+		redefined(ctx)
+	}
+}
+
+// mayDeleteKeys reports whether the keys of an index can be deleted. If not, it answers with an error.
+func mayDeleteKeys(ctx *call.Context, x *catalog.Index) bool {
+	if x.Building() {
+		ctx.Out.Error(ErrBuilding)
+		return false
+	}
+	return permitted(ctx, x.Definition(), command.Delete)
+}
+
+// deletePart is one group's part of FT.DROPINDEX DD. As for FLUSHDB, a last argument names slots. It deletes the keys of the index in some of
+// them, and answers with those. The server drops the index when all slots are done.
+func deletePart(ctx *call.Context) {
+	wanted, err := slots.Parse(string(ctx.Args[len(ctx.Args)-1]))
+	if err != nil {
+		ctx.Out.Error(call.ErrSyntax)
+		return
+	}
+	x, host := lookup(ctx, ctx.Args[1], errUnknownToDrop), hostOf(ctx)
+	if x == nil || !mayDeleteKeys(ctx, x) {
+		return
+	}
+	var done slots.Set
+	end := ctx.Budget - min(partWork, ctx.Budget/2)
+	for slot := range wanted.Intersect(host.Ownership().Writable()).Slots() {
+		deleteKeys(ctx, keysInSlot(ctx, x, slot))
+		ctx.Overspend(host.Indexes().Update(ctx.DB))
+		if done.Add(slot); ctx.Budget < end {
+			break
+		}
+	}
+	ctx.Out.Text(done.String())
+}
+
+func keysInSlot(ctx *call.Context, x *catalog.Index, slot int) (keys []string) {
+	ctx.Spend(call.WorkKey * int64(ctx.DB.StoredIn(slot)))
+	ctx.DB.ScanSlot(uint16(slot), 0, ctx.DB.StoredIn(slot), func(ref keyspace.Ref) {
+		if key := ctx.DB.Key(ref); x.Has(key) {
+			keys = append(keys, string(key))
+		}
+	})
+	return keys
+}
+
+func deleteKeys(ctx *call.Context, keys []string) {
+	ctx.Spend(call.WorkStore * int64(len(keys)))
+	for _, name := range keys {
+		key := []byte(name)
+		if ref, found := ctx.LookupWrite(key); found {
+			ctx.DB.Delete(ref)
+			ctx.Touched(key)
+			ctx.Event(call.EventGeneric, "del", key)
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package search
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+)
+
+// The texts of RediSearch. Most have no code.
+const (
+	errExists         = "Index already exists"
+	errUnknown        = "Unknown index name"
+	errUnknownToDrop  = "Unknown Index name"
+	errUnknownToAlias = "Unknown index name (or name is an alias itself)"
+	errAliasExists    = "Alias already exists"
+	errAliasIsIndex   = "Alias conflicts with an existing index name"
+	errNoAlias        = "Alias does not exist"
+	errCreateDatabase = "Cannot create index on db != 0"
+	errArgument       = "Unknown argument"
+	errRights         = "NOPERM User does not have the required permissions to query the index"
+)
+
+func errNoIndex(name []byte) string {
+	return "No such index " + call.Quoted(name[:min(len(name), longestAlias)])
+}
+
+// Errors after which the server repeats a query. Redis has neither these nor the following ones.
+const (
+	ErrBuilding = "TRYAGAIN The index is being built; FT.INFO shows the progress"
+	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
+)
+
+const (
+	errDatabase     = "ERR Search indexes are in database 0"
+	errOnlyGroup0   = "ERR In a spread cluster, indexes cannot be changed together with keys"
+	errNestedDelete = "ERR In a spread cluster, FT.DROPINDEX DD is not supported in transactions and scripts"
+	errNestedCursor = "ERR WITHCURSOR is not supported in transactions and scripts"
+	errScriptSpread = "ERR In a spread cluster, scripts cannot query an index"
+	errMergeWork    = "ERR Merging the results of the groups needs more work than max-command-work allows"
+)
+
+func errTooMany(what string) string {
+	return fmt.Sprintf("ERR There are %d %s already, which is the limit", catalog.MaxIndexes, what)
+}
+
+func errLongAlias() string {
+	return fmt.Sprintf("ERR An alias may have at most %d bytes", longestAlias)
+}

@@ -1,0 +1,128 @@
+package search
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+func queryCommands() []*command.Spec {
+	const usage = "index:string query [option [option ...]]"
+	shared, unknown := command.Spread{Scope: command.ScopeShared}, func([]byte) string { return errUnknown }
+	return []*command.Spec{
+		reader{answerer: request.Search, missing: errNoIndex}.declare(command.Spec{Name: "ft.search", Usage: usage,
+			Summary: "Return the documents that match a query", Complexity: "O(N) for N matching documents",
+			Differs: "Documents that rank equally are ordered by their keys."}),
+		reader{answerer: request.Aggregate, missing: errNoIndex, cursor: request.CursorOf}.declare(command.Spec{Name: "ft.aggregate",
+			Usage: usage, Summary: "Group, transform and sort the documents that match a query", Complexity: "O(N) for N matching documents"}),
+		reader{answerer: request.TagValues, missing: unknown}.declare(command.Spec{Name: "ft.tagvals", Usage: "index:string field",
+			Summary: "Return the values of a TAG field", Complexity: "O(N) for N values", Categories: command.CatDangerous}),
+		reader{answerer: request.Info, missing: unknown, whileBuilding: true}.declare(command.Spec{Name: "ft.info", Usage: "index:string",
+			Summary: "Describe a search index", Complexity: "O(1)"}),
+		{Name: "ft.explain", Usage: usage, Since: "8.0.0", Summary: "Show how a query is parsed", Complexity: "O(1)",
+			Flags: command.ReadOnly, Spread: shared, Hooks: &call.IndexHooks{}, Handler: onDefinition(request.Explain)},
+		{Name: "ft.explaincli", Usage: usage, Since: "8.0.0", Summary: "Show how a query is parsed, line by line", Complexity: "O(1)",
+			Flags: command.ReadOnly, Spread: shared, Hooks: &call.IndexHooks{}, Handler: onDefinition(request.ExplainCLI)},
+	}
+}
+
+// onDefinition returns the handler of a command that needs only the definition of an index.
+func onDefinition(answer func(*call.Context, request.Target)) call.Handler {
+	return func(ctx *call.Context) {
+		if x := lookup(ctx, ctx.Args[1], errNoIndex(ctx.Args[1])); x != nil {
+			answer(ctx, request.Target{Index: x.Index})
+		}
+	}
+}
+
+// An answerer makes a reply from one index, or from the parts of it that the groups of a spread cluster have.
+type answerer interface {
+	Answer(ctx *call.Context, t request.Target)
+	Part(ctx *call.Context, t request.Target)
+	Merge(args, parts [][]byte, out reply.Sink, m module.Meter)
+}
+
+// A reader is a command that reads the documents of an index.
+type reader struct {
+	answerer
+	missing       func(name []byte) string // returns the error for an unknown index
+	cursor        call.CursorOption        // nil if the command has none
+	whileBuilding bool                     // it does not need a complete index
+}
+
+// declare completes the declaration of the command.
+func (r reader) declare(s command.Spec) *command.Spec {
+	s.Since, s.Flags, s.Handler = "8.0.0", command.ReadOnly, call.Handler(r.handle)
+	s.Spread = command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCommand}
+	s.Hooks = &call.IndexHooks{SlotHooks: call.SlotHooks{AllKeys: call.InDatabase0}, Merge: r.merge, Cursor: r.cursor}
+	return &s
+}
+
+func (r reader) handle(ctx *call.Context) {
+	x, host := lookup(ctx, ctx.Args[1], r.missing(ctx.Args[1])), hostOf(ctx)
+	if x == nil {
+		return
+	}
+	switch target := (request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)}); {
+	case x.Building() && !r.whileBuilding:
+		ctx.Out.Error(ErrBuilding)
+	case (ctx.Scripted || ctx.Access.Nested) && r.wantsCursor(ctx.Args):
+		ctx.Out.Error(errNestedCursor)
+	case host.IsPart():
+		out := ctx.Out
+		defer func() { ctx.Out = out }()
+		ctx.Out = partSink{out, x.Revision()}
+		r.Part(ctx, target)
+	case !ctx.State.Guarded || host.Ownership().Owned == slots.All():
+		r.Answer(ctx, target)
+	case ctx.Scripted:
+		ctx.Out.Error(errScriptSpread)
+	default:
+		ctx.Out.Error(ErrChanging) // the client's node does not know yet that the cluster is spread
+	}
+}
+
+func (r reader) wantsCursor(args [][]byte) (ok bool) {
+	if r.cursor != nil {
+		_, _, ok = r.cursor(args)
+	}
+	return ok
+}
+
+// A partSink puts the revision of an index in front of a part. Groups learn of a new definition or alias at different moments, and parts
+// of different indexes must not be merged.
+type partSink struct {
+	reply.Sink
+	revision uint64
+}
+
+// Bulk writes the part.
+func (s partSink) Bulk(part []byte) {
+	s.Sink.Bulk(append(binary.AppendUvarint(nil, s.revision), part...))
+}
+
+// merge is call.IndexHooks.Merge.
+func (r reader) merge(args, parts [][]byte, out reply.Sink, work int64) {
+	first, _ := binary.Uvarint(parts[0])
+	for i, part := range parts {
+		revision, n := binary.Uvarint(part)
+		if n <= 0 || revision != first {
+			out.Error(ErrChanging)
+			return
+		}
+		parts[i] = part[n:]
+	}
+	m := call.Meter{Budget: work}
+	defer func() {
+		if m.Stopped != call.NotStopped {
+			_ = recover()
+			out.Error(errMergeWork)
+		}
+	}()
+	r.Merge(args, parts, out, &m)
+}

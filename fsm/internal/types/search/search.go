@@ -1,0 +1,86 @@
+// Package search has the FT commands: secondary indexes over hashes and JSON documents.
+//
+// An index is part of the replicated state. The entry that changes a key also updates the indexes, so a search is a read like any other.
+// The packages below this one are, from the bottom up:
+//
+//	paged, text, vector   copy-on-write arrays; words and stems; nearest neighbors
+//	expr, schema, query   the languages of APPLY, FT.CREATE and queries
+//	index                 one index: follows a key, and finds the documents that match a query
+//	request               sorts, loads and aggregates these, and writes the replies
+//	catalog               all indexes of a machine
+//
+// docs/internals/decisions/search.md gives the reasons.
+package search
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/datatype"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/ownership"
+)
+
+// Type returns the declaration of search. It has no keys of its own.
+func Type() datatype.Type {
+	return datatype.Type{
+		Module:   command.Module{Name: "search", Version: 80600, Category: "search"},
+		Level:    call.LevelModules,
+		Commands: func() []*command.Spec { return slices.Concat(defineCommands(), aliasCommands(), queryCommands()) },
+	}
+}
+
+// A Host is a call.Host that has indexes.
+type Host interface {
+	// Indexes returns the indexes of the state that the command runs on.
+	Indexes() *catalog.Catalog
+	// IndexesRedefined is called after a change of definitions or aliases.
+	IndexesRedefined()
+	// Ownership returns the machine's group and slots.
+	Ownership() *ownership.State
+	// IsPart reports whether the command is one group's part of a client's command.
+	IsPart() bool
+	// AllowsPrefixes reports whether the user may run the command on all keys with these prefixes.
+	AllowsPrefixes(prefixes []string, use command.KeyFlags) bool
+}
+
+func hostOf(ctx *call.Context) Host { return ctx.Host.(Host) }
+
+// lookup returns the index with a name or an alias. If there is none, it answers with missing and returns nil. It also does so, with another
+// error, if the user must not read the keys of the index.
+func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {
+	switch x := hostOf(ctx).Indexes().Find(string(name)); {
+	case x == nil:
+		conflict(ctx, missing)
+	case ctx.DBNumber != 0:
+		ctx.Out.Error(errDatabase)
+	case permitted(ctx, x.Definition(), command.Access):
+		return x
+	}
+	return nil
+}
+
+// permitted reports whether the user may use all keys that an index can have. If not, it answers with an error.
+func permitted(ctx *call.Context, def *schema.Definition, use command.KeyFlags) bool {
+	prefixes := def.Prefixes
+	if len(prefixes) == 0 {
+		prefixes = []string{""}
+	}
+	ok := hostOf(ctx).AllowsPrefixes(prefixes, use)
+	if !ok {
+		ctx.Out.Error(errRights)
+	}
+	return ok
+}
+
+// conflict answers that a name is taken or unknown. A command of another server succeeds instead: RediSearch replicates "if it does not
+// exist" and "if it exists", and an index that cannot be built here may have been skipped.
+func conflict(ctx *call.Context, text string) {
+	if ctx.State.Foreign {
+		ctx.Out.Status("OK")
+	} else {
+		ctx.Out.Error(text)
+	}
+}

@@ -1,0 +1,96 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/cursors"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+)
+
+// A search index covers all keys of database 0, also for a client in cluster mode. With one group, onIndex runs a command on its documents.
+// In a spread cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush. While the index is being built, these
+// commands wait as they would for a slot that moves.
+
+// usesDocuments reports whether the call reads or deletes the documents of a search index.
+func (c *Call) usesDocuments() bool {
+	h := c.IndexHooks
+	return h != nil && c.DB == 0 && (h.Merge != nil || h.DeletesKeys != nil && h.DeletesKeys(c.Args))
+}
+
+// onIndex is the Task of such a call in a cluster with one group.
+func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
+	if result := c.do(rules{in: g}, plainCall(c, call.Info, call.DB, call.Args, false)); result.Refused {
+		out.RefuseSlot()
+	} else {
+		answerFromIndex(c, call, result.Reply, out)
+	}
+}
+
+// joinByCommand merges the parts of a query.
+func joinByCommand(c *Client, call *Call, out *output.Buffer) {
+	var parts [][]byte
+	for i := range call.gathering.found {
+		part, _ := output.BulkIn(call.gathering.found[i].reply)
+		parts = append(parts, part)
+	}
+	merged := c.newOutput()
+	c.node.Machine.Merge(call.Spec, call.Args, parts, merged)
+	if out.Overflowed = merged.Overflowed; !out.Overflowed {
+		answerFromIndex(c, call, merged.Buf, out)
+	}
+}
+
+// answerFromIndex writes a reply, or its first page if the call asks for a cursor.
+func answerFromIndex(c *Client, call *Call, reply []byte, out *output.Buffer) {
+	if text := output.ErrorText(reply); text != "" {
+		failOrWait(call, text, out)
+		return
+	}
+	if option := call.IndexHooks.Cursor; option != nil {
+		if count, idleMS, ok := option(call.Args); ok {
+			store, owner := Cursors(c)
+			store.Open(owner, reply, count, idleMS, out)
+			return
+		}
+	}
+	out.MoveRaw(reply)
+}
+
+// failOrWait answers a call with an error. If that says that an index is not ready, it leaves the call for the next round instead.
+func failOrWait(call *Call, text string, out *output.Buffer) {
+	if !fsm.IsIndexBusy(text) {
+		out.Error(text)
+		return
+	}
+	call.Failure = text
+	out.RefuseSlot()
+}
+
+// Cursors returns the cursors of the node, and who the client is to them.
+func Cursors(c *Client) (*cursors.Store, cursors.Owner) {
+	return &c.router.cursors, cursors.Owner{User: c.Rights.User, Generation: c.Rights.Generation}
+}
+
+// dropIndexes ends a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them. It
+// returns an error text, or "".
+func dropIndexes(c *Client, call *Call) string {
+	root, last := rules{in: c.router.groups.Root}, itemCall(nil, nil, fsm.DropIndexes())
+	switch m := c.node.Machine; {
+	case !call.is(command.WholeDatabase):
+		last = plainCall(c, call.Info, 0, call.Args[:len(call.Args)-1], false)
+	case !m.HasLevel(fsm.LevelModules):
+		return ""
+	case !m.HasIndexes(): // this node may be behind. But a flush of a cluster without indexes must not fail because of group 0
+		c.ProposeOnce(root.in, last.item)
+		return ""
+	}
+	result := c.do(root, last)
+	if text := output.ErrorText(result.Reply); text != "" {
+		return errs.Partial + text
+	} else if result.Refused {
+		return errs.Partial + result.Failure
+	}
+	return ""
+}
