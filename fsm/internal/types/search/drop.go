@@ -32,7 +32,7 @@ func drop(ctx *call.Context) {
 		redefined(ctx)
 	case !deletesKeys(ctx.Args):
 		ctx.Out.Error(errArgument)
-	case ctx.State.Guarded && (ctx.Scripted || ctx.Access.Nested):
+	case ctx.State.Guarded && isNested(ctx):
 		ctx.Out.Error(errNestedDelete)
 	case ctx.State.Guarded:
 		ctx.Out.Error(ErrChanging)
@@ -46,7 +46,7 @@ func drop(ctx *call.Context) {
 // mayDeleteKeys reports whether the keys of an index can be deleted. If not, it answers with an error.
 func mayDeleteKeys(ctx *call.Context, x *catalog.Index) bool {
 	if x.Building() {
-		ctx.Out.Error(ErrBuilding)
+		ctx.Out.Error(errBuilding(ctx))
 		return false
 	}
 	return permitted(ctx, x.Definition(), command.Delete)

@@ -2,6 +2,7 @@ package search
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
@@ -30,6 +31,14 @@ const (
 	ErrBuilding = "TRYAGAIN The index is being built; FT.INFO shows the progress"
 	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
 )
+
+// errBuilding returns ErrBuilding. In a transaction or a script it has another code, because a client must not repeat the writes around it.
+func errBuilding(ctx *call.Context) string {
+	if isNested(ctx) {
+		return strings.Replace(ErrBuilding, "TRYAGAIN", "ERR", 1)
+	}
+	return ErrBuilding
+}
 
 const (
 	errDatabase     = "ERR Search indexes are in database 0"

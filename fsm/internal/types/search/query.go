@@ -5,7 +5,6 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/request"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -15,14 +14,14 @@ func queryCommands() []*command.Spec {
 	const usage = "index:string query [option [option ...]]"
 	shared, unknown := command.Spread{Scope: command.ScopeShared}, func([]byte) string { return errUnknown }
 	return []*command.Spec{
-		reader{answerer: request.Search, missing: errNoIndex}.declare(command.Spec{Name: "ft.search", Usage: usage,
+		reader{Command: request.Search, missing: errNoIndex}.declare(command.Spec{Name: "ft.search", Usage: usage,
 			Summary: "Return the documents that match a query", Complexity: "O(N) for N matching documents",
 			Differs: "Documents that rank equally are ordered by their keys."}),
-		reader{answerer: request.Aggregate, missing: errNoIndex, cursor: request.CursorOf}.declare(command.Spec{Name: "ft.aggregate",
+		reader{Command: request.Aggregate, missing: errNoIndex, cursor: request.CursorOf}.declare(command.Spec{Name: "ft.aggregate",
 			Usage: usage, Summary: "Group, transform and sort the documents that match a query", Complexity: "O(N) for N matching documents"}),
-		reader{answerer: request.TagValues, missing: unknown}.declare(command.Spec{Name: "ft.tagvals", Usage: "index:string field",
+		reader{Command: request.TagValues, missing: unknown}.declare(command.Spec{Name: "ft.tagvals", Usage: "index:string field",
 			Summary: "Return the values of a TAG field", Complexity: "O(N) for N values", Categories: command.CatDangerous}),
-		reader{answerer: request.Info, missing: unknown, whileBuilding: true}.declare(command.Spec{Name: "ft.info", Usage: "index:string",
+		reader{Command: request.Info, missing: unknown, whileBuilding: true}.declare(command.Spec{Name: "ft.info", Usage: "index:string",
 			Summary: "Describe a search index", Complexity: "O(1)"}),
 		{Name: "ft.explain", Usage: usage, Since: "8.0.0", Summary: "Show how a query is parsed", Complexity: "O(1)",
 			Flags: command.ReadOnly, Spread: shared, Hooks: &call.IndexHooks{}, Handler: onDefinition(request.Explain)},
@@ -40,16 +39,9 @@ func onDefinition(answer func(*call.Context, request.Target)) call.Handler {
 	}
 }
 
-// An answerer makes a reply from one index, or from the parts of it that the groups of a spread cluster have.
-type answerer interface {
-	Answer(ctx *call.Context, t request.Target)
-	Part(ctx *call.Context, t request.Target)
-	Merge(args, parts [][]byte, out reply.Sink, m module.Meter)
-}
-
 // A reader is a command that reads the documents of an index.
 type reader struct {
-	answerer
+	request.Command
 	missing       func(name []byte) string // returns the error for an unknown index
 	cursor        call.CursorOption        // nil if the command has none
 	whileBuilding bool                     // it does not need a complete index
@@ -70,8 +62,8 @@ func (r reader) handle(ctx *call.Context) {
 	}
 	switch target := (request.Target{Index: x.Index, Progress: x.Progress(ctx.DB)}); {
 	case x.Building() && !r.whileBuilding:
-		ctx.Out.Error(ErrBuilding)
-	case (ctx.Scripted || ctx.Access.Nested) && r.wantsCursor(ctx.Args):
+		ctx.Out.Error(errBuilding(ctx))
+	case isNested(ctx) && r.wantsCursor(ctx.Args):
 		ctx.Out.Error(errNestedCursor)
 	case host.IsPart():
 		out := ctx.Out

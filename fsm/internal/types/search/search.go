@@ -48,6 +48,9 @@ type Host interface {
 
 func hostOf(ctx *call.Context) Host { return ctx.Host.(Host) }
 
+// isNested reports whether the command is part of a transaction or a script.
+func isNested(ctx *call.Context) bool { return ctx.Scripted || ctx.Access.Nested }
+
 // lookup returns the index with a name or an alias. If there is none, it answers with missing and returns nil. It also does so, with another
 // error, if the user must not read the keys of the index.
 func lookup(ctx *call.Context, name []byte, missing string) *catalog.Index {

@@ -1,0 +1,95 @@
+package routing
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// searchedKeys is so many that an index on them is built in several entries.
+const searchedKeys = 3000
+
+func fillDocuments(t *harness.T, p *harness.Node) {
+	var pairs []string
+	for i := range searchedKeys {
+		pairs = append(pairs, fmt.Sprintf("HSET doc:%d n %[1]d text w%[1]d,of,many,more,words", i), "2")
+	}
+	harness.NewPipeline(t, p, "").Run(pairs...)
+}
+
+func expectAnswer(t *harness.T, p *harness.Node, line, want string) {
+	t.Helper()
+	if got := fmt.Sprint(p.Must(strings.Fields(line)...)); got != want {
+		t.Fatalf("%s: got %s, want %s", line, got, want)
+	}
+}
+
+// TestSearchAtEveryNode: in the spread cluster, each node lacks a copy of some group.
+func TestSearchAtEveryNode(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartUnspread(4)
+		useIndex(t, c.Running())
+		c.Spread()
+		c.Settle()
+		useIndex(t, c.Running())
+	})
+}
+
+func useIndex(t *harness.T, nodes []*harness.Node) {
+	fillDocuments(t, nodes[0])
+	nodes[1].MustAll("SET other 1", "FT.CREATE i PREFIX 1 doc: SCHEMA n NUMERIC SORTABLE text TEXT")
+	for _, p := range nodes {
+		expectAnswer(t, p, "FT.SEARCH i many NOCONTENT SORTBY n LIMIT 1 3", "[3000 doc:1 doc:2 doc:3]")
+		expectAnswer(t, p, "FT.AGGREGATE i * GROUPBY 0 REDUCE SUM 1 @n AS sum", "[1 [sum 4498500]]")
+	}
+	readCursor(t, nodes[1], nodes[2])
+	checkSearchRights(nodes[2])
+	expectAnswer(t, nodes[3], "FT.DROPINDEX i DD", "OK")
+	expectAnswer(t, nodes[0], "KEYS *", "[other]")
+	nodes[1].MustAll("FT.CREATE i SCHEMA n NUMERIC", "FLUSHDB")
+	expectAnswer(t, nodes[2], "FT._LIST", "[]")
+	nodes[3].ExpectError("No such index", "FT.SEARCH", "i", "*")
+}
+
+func readCursor(t *harness.T, p, other *harness.Node) {
+	page := p.Must(strings.Fields("FT.AGGREGATE i * SORTBY 1 @n MAX 5 WITHCURSOR COUNT 2")...).([]any)
+	id, got := fmt.Sprint(page[1]), fmt.Sprint(page[0].([]any)[1:])
+	other.ExpectError("Cursor not found", "FT.CURSOR", "READ", "i", id)
+	p.Must("DEL", "doc:3")
+	for range 2 {
+		page = p.Must("FT.CURSOR", "READ", "i", id).([]any)
+		got += fmt.Sprint(page[0].([]any)[1:])
+	}
+	if want := "[[n 0] [n 1]][[n 2] [n 3]][[n 4]]"; got != want || fmt.Sprint(page[1]) != "0" {
+		t.Errorf("got the pages %s and the cursor %v, want %s and 0", got, page[1], want)
+	}
+	p.ExpectError("Cursor does not exist", "FT.CURSOR", "DEL", "i", id)
+}
+
+func checkSearchRights(p *harness.Node) {
+	p.MustAll("ACL SETUSER reader on nopass +@search %R~doc:*", "ACL SETUSER stranger on nopass +@all ~x*")
+	say := p.Talk()
+	say("AUTH reader x", "OK")
+	say("FT.SEARCH i w7 NOCONTENT", "doc:7")
+	say("FT.DROPINDEX i DD", "NOPERM")
+	say("AUTH stranger x", "OK")
+	say("FT.SEARCH i w7 NOCONTENT", "NOPERM")
+	say("FT.DROPINDEX i", "NOPERM")
+}
+
+// TestSearchWhileSlotsMove: each key is found once while the cluster is being spread.
+func TestSearchWhileSlotsMove(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartUnspread(3)
+		nodes := c.Running()
+		nodes[0].MustAll("FT.CREATE i SCHEMA n NUMERIC")
+		fillDocuments(t, nodes[0])
+		c.Admin("RAFT", "SPREAD")
+		for i := 0; i < 10 || c.Unsettled() != nil; i++ {
+			expectAnswer(t, nodes[i%3], "FT.SEARCH i * LIMIT 0 0", "[3000]")
+			harness.Pace()
+		}
+	})
+}
