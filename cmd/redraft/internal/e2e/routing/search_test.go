@@ -16,7 +16,7 @@ func fillDocuments(t *harness.T, p *harness.Node) {
 	for i := range searchedKeys {
 		pairs = append(pairs, fmt.Sprintf("HSET doc:%d n %[1]d text w%[1]d,of,many,more,words", i), "2")
 	}
-	harness.NewPipeline(t, p, "").Run(pairs...)
+	harness.NewPipeline(t, p, "{tag}").Run(pairs...)
 }
 
 func expectAnswer(t *harness.T, p *harness.Node, line, want string) {
@@ -32,7 +32,6 @@ func TestSearchAtEveryNode(t *testing.T) {
 		c := t.StartUnspread(4)
 		useIndex(t, c.Running())
 		c.Spread()
-		c.Settle()
 		useIndex(t, c.Running())
 	})
 }
