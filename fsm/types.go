@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/bloom"
 	"github.com/redraftdb/redraft/fsm/internal/types/json"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -14,6 +15,7 @@ func dataTypes() []datatype.Type {
 	return []datatype.Type{
 		bloom.Type(),
 		json.Type(),
+		search.Type(),
 	}
 }
 

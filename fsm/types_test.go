@@ -80,7 +80,7 @@ func (l partsLog) logged(out reply.Sink, words []string) {
 // twin returns the log of another machine, which has loaded a snapshot of this one.
 func (l partsLog) twin() partsLog {
 	other := partsLog{new(*l.testLog)}
-	other.m = New()
+	other.m = l.m.NewSibling(l.m.group)
 	if err := other.m.Restore(bytes.NewReader(l.image())); err != nil {
 		l.t.Fatal(err)
 	}

@@ -47,11 +47,15 @@ const (
 type moduleState struct {
 	accepts func(ModuleID) bool // see AcceptModules
 	onData  func(module string) // see SkipModuleData
+	spend   func(units int64)   // see CountModuleWork
 	next    ModuleID            // of the accepted value that is to be read next; zero if there is none
 }
 
 // AcceptModules makes Next and CheckType accept the values of TypeModule2 for which accepts returns true. ReadModule reads them.
 func (r *Reader) AcceptModules(accepts func(ModuleID) bool) { r.modules.accepts = accepts }
+
+// CountModuleWork sets the function that ModuleReader.Spend calls. It may panic, like that of Progress.
+func (r *Reader) CountModuleWork(spend func(units int64)) { r.modules.spend = spend }
 
 // ReadModule reads an accepted value of TypeModule2. read must read all of its items. An error of read means that the value is corrupt.
 func (r *Reader) ReadModule(read func(*ModuleReader) error) error {
@@ -77,6 +81,13 @@ func (m *ModuleReader) ID() ModuleID { return m.id }
 
 // Err returns the first error.
 func (m *ModuleReader) Err() error { return m.err }
+
+// Spend reports work that the caller does beyond reading, such as parsing a string.
+func (m *ModuleReader) Spend(units int64) {
+	if spend := m.r.modules.spend; spend != nil {
+		spend(units)
+	}
+}
 
 // begin reads the kind of the next item, and reports whether it is in a range.
 func (m *ModuleReader) begin(least, most uint64) bool {

@@ -27,7 +27,7 @@ type Codec struct {
 	Version int    // that Value.Save writes
 	Newest  int    // the highest version that Load reads, if that is not Version
 	// Load reads a value of the version r.ID().Version. It must not trust the input. The work of RESTORE is counted for each item and byte
-	// that it reads, so its time and memory must be in proportion to these.
+	// that it reads. For anything more, r is a Meter.
 	Load func(r *snapshot.ModuleReader, m *value.Memory) (Value, error)
 }
 

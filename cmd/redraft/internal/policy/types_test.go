@@ -35,6 +35,7 @@ func typeImports() map[string][]string {
 		search + "/pipeline":  values(search+"/expr", search+"/schema", search+"/text", "fsm/random"),
 		search + "/request":   commands(search+"/*", json+"/*"),
 
-		search: commands(search + "/*"),
+		search + "/catalog": commands(search + "/*"),
+		search:              commands(search+"/*", "fsm/ownership", "fsm/slots"),
 	}
 }

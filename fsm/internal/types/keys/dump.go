@@ -213,6 +213,7 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	}
 	const bytesParsed = 8 // bytes in a unit of work
 	in.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
+	in.CountModuleWork(ctx.Spend)
 	if ctx.ScratchDB == nil || ctx.ScratchDB.Memory().Seed != ctx.State.Seed {
 		ctx.ScratchDB = keyspace.New(ctx.State.Seed)
 	}

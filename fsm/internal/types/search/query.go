@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -19,6 +20,9 @@ func queryCommands() []*command.Spec {
 			Differs: "Documents that rank equally are ordered by their keys."}),
 		reader{Command: request.Aggregate, missing: errNoIndex, cursor: request.CursorOf}.declare(command.Spec{Name: "ft.aggregate",
 			Usage: usage, Summary: "Group, transform and sort the documents that match a query", Complexity: "O(N) for N matching documents"}),
+		reader{Command: request.Hybrid, missing: errNoIndex}.declare(command.Spec{Name: "ft.hybrid", Since: "8.4.0",
+			Usage:   "index:string SEARCH query option [option ...]",
+			Summary: "Combine the rankings of a text query and a vector query", Complexity: "O(N) for N matching documents"}),
 		reader{Command: request.TagValues, missing: unknown}.declare(command.Spec{Name: "ft.tagvals", Usage: "index:string field",
 			Summary: "Return the values of a TAG field", Complexity: "O(N) for N values", Categories: command.CatDangerous}),
 		reader{Command: request.Info, missing: unknown, whileBuilding: true}.declare(command.Spec{Name: "ft.info", Usage: "index:string",
@@ -49,7 +53,7 @@ type reader struct {
 
 // declare completes the declaration of the command.
 func (r reader) declare(s command.Spec) *command.Spec {
-	s.Since, s.Flags, s.Handler = "8.0.0", command.ReadOnly, call.Handler(r.handle)
+	s.Since, s.Flags, s.Handler = cmp.Or(s.Since, "8.0.0"), command.ReadOnly, call.Handler(r.handle)
 	s.Spread = command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCommand}
 	s.Hooks = &call.IndexHooks{SlotHooks: call.SlotHooks{AllKeys: call.InDatabase0}, Merge: r.merge, Cursor: r.cursor}
 	return &s

@@ -31,7 +31,7 @@ func (d *Document) Save(w *snapshot.ModuleWriter) {
 }
 
 func load(r *snapshot.ModuleReader, _ *value.Memory) (module.Value, error) {
-	root, err := readRoot(r, new(module.Tally))
+	root, err := readRoot(r, r)
 	if err != nil {
 		return nil, err
 	}
