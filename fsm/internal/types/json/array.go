@@ -152,7 +152,7 @@ func arrindexCommand(ctx *call.Context) error {
 	if stop == 0 {
 		stop = document.MaxSize
 	}
-	wanted, err := document.Parse(ctx.Args[3], ctx)
+	wanted, err := parseOperand(ctx, ctx.Args[3])
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ const (
 	errOverflow  document.Error = "ERR numeric overflow"
 
 	errInputFormat  document.Error = "ERR wrong format"
+	errFloatFormat  document.Error = "ERR invalid FPHA type"
 	errReplyFormat  document.Error = "ERR wrong reply format"
 	errFormatRESP2  document.Error = "ERR FORMAT argument is not supported on RESP2"
 	errFormatLegacy document.Error = "Legacy paths are supported only with FORMAT STRINGS"
@@ -44,7 +45,6 @@ const (
 	errTooLarge  document.Error = "ERR the document would be larger than 80 MB"
 	errLongReply document.Error = "ERR the reply would be longer than 512 MB"
 	errBSON      document.Error = "ERR FORMAT BSON is not supported"
-	errFPHA      document.Error = "ERR FPHA is not supported"
 )
 
 func errArity(ctx *call.Context) error { return document.Error(call.ErrArity(ctx.Name())) }

@@ -86,7 +86,7 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 	return paths, err
 }
 
-// refusal returns the error for a reply that is ready, but cannot be sent. The protocol is checked so late because work must not depend on it.
+// refusal returns the error for a reply that is ready, but cannot be sent. Work must not depend on the protocol, so it comes last.
 func (o *getOptions) refusal(ctx *call.Context, p *document.Printer) error {
 	switch {
 	case o.hasFormat && !ctx.Out.RESP3():

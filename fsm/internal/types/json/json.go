@@ -9,6 +9,7 @@
 package json
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -71,6 +72,15 @@ func pathIn(args [][]byte) []byte {
 		return []byte(".")
 	}
 	return args[0]
+}
+
+// parseOperand reads a value that is not stored as it is. For these, Redis gives an error in the text a code.
+func parseOperand(ctx *call.Context, text []byte) (document.Node, error) {
+	n, err := document.Parse(text, ctx)
+	if err != nil && !errors.Is(err, document.ErrNotUTF8) {
+		err = document.Error("ERR " + err.Error())
+	}
+	return n, err
 }
 
 // indexes parses as many indexes as args has. It limits them to a range that is beyond both ends of every array.

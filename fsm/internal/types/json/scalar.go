@@ -43,7 +43,7 @@ func multiplyInts(a, b int64) (int64, bool) {
 }
 
 func (op arithmetic) run(ctx *call.Context) error {
-	operand, invalid := document.Parse(ctx.Args[3], ctx) // as in Redis, that matters only if there is a match
+	operand, invalid := parseOperand(ctx, ctx.Args[3]) // as in Redis, that matters only if there is a match
 	if invalid == nil && !operand.IsNumber() {
 		invalid = errOperand
 	}
@@ -117,7 +117,7 @@ func answerBit(ctx *call.Context, n document.Node) {
 
 func strappendCommand(ctx *call.Context) error {
 	last := min(3, len(ctx.Args)-1)
-	suffix, invalid := document.Parse(ctx.Args[last], ctx) // as in Redis, that matters only if there is a match
+	suffix, invalid := parseOperand(ctx, ctx.Args[last]) // as in Redis, that matters only if there is a match
 	if invalid == nil && suffix.Kind() != document.String {
 		invalid = errExpectedString
 	}

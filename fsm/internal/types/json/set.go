@@ -12,9 +12,9 @@ import (
 func setCommands() []*command.Spec {
 	key, asIs := command.OneKey(command.RW|command.Update), call.Replicator(call.AsIs)
 	return []*command.Spec{
-		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
-			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused.",
-			Keys: key, Handler: handler(setCommand), Replicate: asIs},
+		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused. FPHA rounds only the numbers that it sets.",
+			Keys: key, Handler: handler(setCommand), Replicate: call.Replicator(asPlainSet)},
 		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
 			Summary: "Apply a merge patch to the values at a path",
 			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
@@ -30,6 +30,8 @@ type assignment struct {
 	value  document.Node
 	merges bool // value is a patch for the matches
 	nx, xx bool // it may only add, or only replace
+	rounds bool // arrays of numbers in value get the precision of floats
+	floats document.FloatFormat
 }
 
 func setCommand(ctx *call.Context) error   { return assignment{}.run(ctx) }
@@ -44,7 +46,10 @@ func (a assignment) run(ctx *call.Context) error {
 		return err
 	}
 	a.path = ctx.Args[2]
-	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], ctx); err != nil {
+	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], ctx); err == nil && a.rounds {
+		a.value, err = editor(ctx).Round(a.value, a.floats)
+	}
+	if err != nil {
 		return err
 	}
 	if !a.overwrite(&d) {
@@ -65,12 +70,15 @@ func (a *assignment) parseOptions(ctx *call.Context) error {
 			a.nx = true
 		case unconditional && command.IsWord(args[0], "XX"):
 			a.xx = true
-		case command.IsWord(args[0], "FPHA"):
-			return errFPHA
-		case !command.IsWord(args[0], "FORMAT"):
+		case !command.IsWord(args[0], "FORMAT") && (a.merges || !isFPHA(args[0])):
 			return errSyntax
 		case len(args) == 1:
 			return errArity(ctx)
+		case isFPHA(args[0]):
+			if a.floats, a.rounds = document.ParseFloatFormat(args[1]); !a.rounds {
+				return errFloatFormat
+			}
+			args = args[1:]
 		case string(args[1]) == "JSON" || string(args[1]) == "STRING":
 			args = args[1:]
 		case string(args[1]) == "BSON":
@@ -80,6 +88,17 @@ func (a *assignment) parseOptions(ctx *call.Context) error {
 		}
 	}
 	return nil
+}
+
+func isFPHA(arg []byte) bool { return command.IsWord(arg, "FPHA") }
+
+// asPlainSet sends the key instead of a command with FPHA, which Redis knows only from 8.8 on.
+func asPlainSet(ctx *call.Context) {
+	if slices.ContainsFunc(ctx.Args[4:], isFPHA) {
+		ctx.SendOwnKey()
+	} else {
+		call.AsIs(ctx)
+	}
 }
 
 // overwrite tries to carry out the assignment in place.

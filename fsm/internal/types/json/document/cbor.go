@@ -1,9 +1,6 @@
 package document
 
-import (
-	"math"
-	"strconv"
-)
+import "math"
 
 // The major types of CBOR (RFC 8949).
 const (
@@ -135,14 +132,14 @@ func (p *cborParser) container(tag byte, count uint64, nesting int) error {
 type elementType struct {
 	width                int
 	signed, littleEndian bool
-	float                floatFormat // zero for integers
+	float                FloatFormat // zero for integers
 }
 
 // elementTypeOf decodes a tag, whose bits are 010, float, signed, little endian, and two for the width.
 func elementTypeOf(tag uint64) (t elementType, ok bool) {
-	const first, last, bfloat16 = 64, 86, 0x10000
-	if tag == bfloat16 {
-		return elementType{width: 2, littleEndian: true, float: floatFormat{8, 7}}, true
+	const first, last, tagBFloat16 = 64, 86, 0x10000
+	if tag == tagBFloat16 {
+		return elementType{width: 2, littleEndian: true, float: bfloat16()}, true
 	}
 	t = elementType{width: 1 << (tag & 3), signed: tag&8 != 0, littleEndian: tag&4 != 0}
 	if tag&16 != 0 {
@@ -162,7 +159,7 @@ func (p *cborParser) typedArray(tag uint64) error {
 	at := p.begin(tagArray)
 	for ; len(data) > 0; data = data[t.width:] {
 		switch u, unused := unsignedOf(data[:t.width], t.littleEndian), 64-8*t.width; {
-		case t.float != floatFormat{}:
+		case t.float != FloatFormat{}:
 			if err := p.checkedFloat(t.float.shortest(u, p.meter)); err != nil {
 				return err
 			}
@@ -174,58 +171,4 @@ func (p *cborParser) typedArray(tag uint64) error {
 	}
 	p.end(at)
 	return nil
-}
-
-// A floatFormat is a binary format of floating-point numbers, given by the bits of its parts.
-type floatFormat struct{ exponent, fraction int }
-
-func ieeeFormat(width int) floatFormat {
-	switch width {
-	case 2:
-		return floatFormat{5, 10}
-	case 4:
-		return floatFormat{8, 23}
-	}
-	return floatFormat{11, 52}
-}
-
-// value returns the number with some bits, or NaN if that is not finite.
-func (ff floatFormat) value(bits uint64) float64 {
-	infinite := 1<<ff.exponent - 1
-	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
-	if exponent == infinite {
-		return math.NaN()
-	}
-	if exponent > 0 {
-		fraction |= 1 << ff.fraction
-	}
-	f := math.Ldexp(float64(fraction), max(exponent, 1)-infinite/2-ff.fraction)
-	if bits>>(ff.exponent+ff.fraction) != 0 {
-		return -f
-	}
-	return f
-}
-
-// shortest is value for an element of a typed array. Redis shows that with the fewest digits that tell it from its neighbours in the format:
-// 0.3, not 0.30000001192092896. Clients are to see the same here.
-func (ff floatFormat) shortest(bits uint64, m Meter) float64 {
-	f := ff.value(bits)
-	rounded := func(decimals int) float64 {
-		m.Spend(2 * workFloat)
-		var digits [32]byte
-		r, _ := strconv.ParseFloat(string(strconv.AppendFloat(digits[:0], f, 'e', decimals, 32)), 64) // the digits are our own
-		return r
-	}
-	switch {
-	case ff == ieeeFormat(4):
-		return rounded(-1)
-	case ff == ieeeFormat(8) || f == math.Trunc(f):
-		return f
-	}
-	for decimals := range 5 {
-		if r := rounded(decimals); math.Abs(r-f) < min(math.Abs(r-ff.value(bits-1)), math.Abs(r-ff.value(bits+1))) {
-			return r
-		}
-	}
-	return f
 }

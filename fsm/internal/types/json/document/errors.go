@@ -10,6 +10,9 @@ func (e Error) Error() string { return string(e) }
 // ErrNotUTF8 is the error for text or a path that is not valid UTF-8.
 const ErrNotUTF8 Error = "Couldn't parse as UTF-8 string"
 
+// errFloatRange is the error of Editor.Round. The name of the format follows.
+const errFloatRange = "value out of range for "
+
 // What can be wrong with text, in the words of Redis. The line and the column follow.
 const (
 	errEndInValue      = "EOF while parsing a value"

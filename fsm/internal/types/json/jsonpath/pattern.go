@@ -45,7 +45,7 @@ func (p *pattern) matches(text []byte, m module.Meter) bool {
 	return p.expression.Match(text)
 }
 
-// patternSize estimates the instructions of an expression from above. It takes a repeated group to be all that precedes the count.
+// patternSize estimates the instructions of an expression. It takes a repeated group to be all that precedes the count.
 func patternSize(text []byte) int64 {
 	size := int64(2)
 	for i, c := range text {

@@ -1,0 +1,127 @@
+package document
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+)
+
+// A FloatFormat is a binary format of floating-point numbers, given by the bits of its parts.
+type FloatFormat struct{ exponent, fraction int }
+
+// ParseFloatFormat returns the format that the option FPHA names: BF16, FP16, FP32 or FP64.
+func ParseFloatFormat(name []byte) (_ FloatFormat, ok bool) {
+	for _, ff := range []FloatFormat{bfloat16(), ieeeFormat(2), ieeeFormat(4), ieeeFormat(8)} {
+		if bytes.EqualFold(name, []byte(ff.name("FP"))) {
+			return ff, true
+		}
+	}
+	return FloatFormat{}, false
+}
+
+// name needs the prefix for the formats of IEEE 754, which differs between the options and the errors of Redis.
+func (ff FloatFormat) name(prefix string) string {
+	if ff == bfloat16() {
+		prefix = "BF"
+	}
+	return prefix + strconv.Itoa(1+ff.exponent+ff.fraction)
+}
+
+func bfloat16() FloatFormat { return FloatFormat{8, 7} }
+
+// ieeeFormat returns the format of IEEE 754 that has a width in bytes.
+func ieeeFormat(width int) FloatFormat {
+	switch width {
+	case 2:
+		return FloatFormat{5, 10}
+	case 4:
+		return FloatFormat{8, 23}
+	}
+	return FloatFormat{11, 52}
+}
+
+// value returns the number with some bits, or NaN if that is not finite.
+func (ff FloatFormat) value(bits uint64) float64 {
+	infinite := 1<<ff.exponent - 1
+	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
+	if exponent == infinite {
+		return math.NaN()
+	}
+	if exponent > 0 {
+		fraction |= 1 << ff.fraction
+	}
+	f := math.Ldexp(float64(fraction), max(exponent, 1)-infinite/2-ff.fraction)
+	if bits>>(ff.exponent+ff.fraction) != 0 {
+		return -f
+	}
+	return f
+}
+
+// shortest is value for an element of a typed array. Redis shows that with the fewest digits that tell it from its neighbours in the format:
+// 0.3, not 0.30000001192092896. Clients are to see the same here.
+func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
+	f := ff.value(bits)
+	rounded := func(decimals int) float64 {
+		m.Spend(2 * workFloat)
+		var digits [32]byte
+		r, _ := strconv.ParseFloat(string(strconv.AppendFloat(digits[:0], f, 'e', decimals, 32)), 64) // the digits are our own
+		return r
+	}
+	switch {
+	case ff == ieeeFormat(4):
+		return rounded(-1)
+	case ff == ieeeFormat(8) || f == math.Trunc(f) || math.IsNaN(f):
+		return f
+	}
+	for decimals := range 5 {
+		if r := rounded(decimals); ff.nearest(r) == bits {
+			return r
+		}
+	}
+	return f
+}
+
+// nearest returns the bits of the number that is nearest to f. They are those of infinity if f is too large.
+func (ff FloatFormat) nearest(f float64) uint64 {
+	sign, infinite := math.Float64bits(f)>>63<<(ff.exponent+ff.fraction), 1<<ff.exponent-1
+	if f == 0 {
+		return sign
+	}
+	exponent := max(1, math.Ilogb(f)+infinite/2)
+	significand := uint64(math.RoundToEven(math.Ldexp(math.Abs(f), ff.fraction+infinite/2-exponent)))
+	return sign | min(uint64(exponent-1)<<ff.fraction+significand, uint64(infinite)<<ff.fraction) // its leading bit adds 1 to the exponent
+}
+
+// Round returns n with the numbers that Redis would store in typed arrays rounded to a format: those with which an array begins.
+func (ed Editor) Round(n Node, ff FloatFormat) (Node, error) {
+	b := builder{meter: ed.Meter}
+	if !b.rounded(n, ff) {
+		return Node{}, Error(errFloatRange + ff.name("F"))
+	}
+	return b.result(), nil
+}
+
+func (b *builder) rounded(n Node, ff FloatFormat) (fits bool) {
+	if !n.IsContainer() {
+		b.meter.Spend(n.WorkLen())
+		b.run = b.appendField(n)
+		return true
+	}
+	at, typed := b.begin(n.tag()), n.Kind() == Array
+	for e := range n.ordered {
+		if n.Kind() == Object {
+			b.run = b.appendField(e.name)
+		}
+		if typed = typed && e.value.IsNumber(); typed {
+			b.meter.Spend(e.value.WorkDecoding())
+			fits = b.checkedFloat(ff.shortest(ff.nearest(e.value.Float()), b.meter)) == nil
+		} else {
+			fits = b.rounded(e.value, ff)
+		}
+		if !fits {
+			return false
+		}
+	}
+	b.end(at)
+	return true
+}
