@@ -12,8 +12,7 @@ import (
 // to be large, it moves to memory of its own.
 type builder struct {
 	run
-	meter   Meter
-	members []entry // room for sortMembers
+	meter Meter
 }
 
 // A mark is where a value begins in the run of a builder.
@@ -34,8 +33,8 @@ func (b *builder) end(at mark) {
 	value := b.since(at)
 	tag, contents := value.data[0], run{value.data[1:], value.large}
 	switch size := len(value.data); {
-	case tag == tagObject && (b.sortMembers(contents) || !value.fitsPacked()):
-		b.replace(at, newObject(b.members))
+	case tag == tagObject && (!value.fitsPacked() || b.repeatsName(contents)):
+		b.replace(at, newObject(b.sortByName(contents)))
 	case tag == tagArray && !value.fitsPacked():
 		b.meter.Spend(workPages)
 		b.replace(at, newTree(tagArray, contents))
@@ -52,44 +51,64 @@ func (b *builder) replace(at mark, n Node) {
 	b.run = run{b.data[:at.data], b.large[:at.large]}.appendField(n)
 }
 
-// sortMembers sets b.members to the members in a run, sorted by name, and reports whether a name is repeated. Such a member has the place
-// of its first occurrence, and the value of its last.
-func (b *builder) sortMembers(r run) (repeated bool) {
-	count := r.count(members)
-	b.meter.Spend(workMember * int64(count))
-	all := slices.Grow(b.members[:0], count)[:count]
-	for i := range all {
-		all[i] = r.next(members)
-		all[i].order = uint64(i)
+// repeatsName reports whether two members of a packed object have the same name.
+func (b *builder) repeatsName(r run) bool {
+	var seen [256]bool // by a hash of the name; it spares most searches
+	for rest := r; rest.more(); {
+		earlier := r.before(rest)
+		name, hash := rest.next(members).name.Text(), byte(0)
+		for _, c := range name {
+			hash = 31*hash + c
+		}
+		if seen[hash] {
+			b.meter.Spend(int64(len(earlier.data) / scannedPerUnit))
+			if earlier.advance(members, Step{Name: name}) {
+				return true
+			}
+		}
+		seen[hash] = true
 	}
-	slices.SortFunc(all, func(x, y entry) int {
+	return false
+}
+
+// sortByName returns the members in a run, sorted by name. A repeated name has the place of its first occurrence, and the value of its
+// last.
+func (b *builder) sortByName(r run) []*entry {
+	count := r.count(members)
+	b.meter.Spend(workPages + workMember*int64(count))
+	entries, sorted := make([]entry, count), make([]*entry, count)
+	for i := range entries {
+		entries[i] = r.next(members)
+		entries[i].order, sorted[i] = uint64(i), &entries[i]
+	}
+	slices.SortFunc(sorted, func(x, y *entry) int {
 		return cmp.Or(bytes.Compare(x.name.packed[1:], y.name.packed[1:]), cmp.Compare(x.order, y.order))
 	})
-	b.members = all[:0]
-	for _, e := range all {
-		if last := len(b.members) - 1; last >= 0 && sameName(b.members[last].name.packed, e.name.packed) {
-			b.members[last].value = e.value
+	distinct := sorted[:1]
+	for _, e := range sorted[1:] {
+		if last := distinct[len(distinct)-1]; sameName(last.name.packed, e.name.packed) {
+			last.value = e.value
 		} else {
-			b.members = append(b.members, e)
+			distinct = append(distinct, e)
 		}
 	}
-	return len(b.members) < count
+	return distinct
 }
 
 // newObject returns an object with members that are sorted by name.
-func newObject(sorted []entry) Node {
+func newObject(sorted []*entry) Node {
 	var r run
 	size := 1
 	for _, e := range sorted {
-		r, size = r.append(sortedMembers, e), size+e.size()
+		r, size = r.append(sortedMembers, *e), size+e.size()
 	}
 	if size > maxPacked {
 		return newTree(tagObject, r)
 	}
-	slices.SortFunc(sorted, func(x, y entry) int { return cmp.Compare(x.order, y.order) })
+	slices.SortFunc(sorted, func(x, y *entry) int { return cmp.Compare(x.order, y.order) })
 	r.data = append(r.data[:0], tagObject)
 	for _, e := range sorted {
-		r = r.append(members, e)
+		r = r.append(members, *e)
 	}
 	return Node{packed: r.data}
 }

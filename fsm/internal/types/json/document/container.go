@@ -129,7 +129,7 @@ func (p *page) appendBookmarks(marks []bookmark) []bookmark {
 // spliced returns a changed copy of a container, in the form that suits its new size.
 func (n Node) spliced(s splice, m Meter) Node {
 	if n.tree == nil {
-		m.Spend(n.Work())
+		m.Spend(workValue + int64(n.Size()/writtenPerUnit))
 		r := n.run().spliced(n.packed[:1], n.layout(), s)
 		if r.fitsPacked() {
 			return Node{packed: r.data}

@@ -20,6 +20,7 @@ const (
 
 	scannedPerUnit = 32 // bytes that are compared, or skipped in a run
 	writtenPerUnit = 8  // bytes of new memory
+	visitedPerUnit = 4  // bytes of a container, whose values may be as small as two
 )
 
 // Estimates of the memory that large values take beyond their Size, in bytes.
@@ -43,7 +44,12 @@ func (n Node) overhead() int64 {
 }
 
 // Work returns the work of visiting, printing or copying the whole value.
-func (n Node) Work() int64 { return workValue + int64(n.Size()/writtenPerUnit) + n.overhead()/2 }
+func (n Node) Work() int64 {
+	if n.IsContainer() {
+		return workValue + int64(n.Size()/visitedPerUnit) + n.overhead()/2 // the overhead grows with the members to put in order
+	}
+	return workValue + int64(n.Size()/writtenPerUnit)
+}
 
 // WorkLen returns the work of Len.
 func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked)/scannedPerUnit) }

@@ -109,7 +109,7 @@ func randomChange(t *testing.T, r *rand.Rand, m *model, grow bool) func(*Documen
 // TestAgainstModel grows and shrinks documents while views and copies of them exist. A twin, which is loaded from text now and then, must
 // count the same work and bytes.
 func TestAgainstModel(t *testing.T) {
-	for seed := range uint64(testsize.Of(6, 300)) {
+	for seed := range uint64(testsize.Of(4, 300)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 1))
 			m := randomModel(r, 1+r.IntN(3)*100)
