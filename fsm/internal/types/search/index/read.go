@@ -18,8 +18,8 @@ import (
 // The limits of a document, over all fields of one index. They bound the time of Update, which cannot be stopped. Load checks them too,
 // so they must never fall.
 const (
-	MaxBytes    = 16 << 20 // of the values that the index reads
-	MaxTerms    = 1 << 18  // distinct words and stems of each field, and all tags, numbers and points
+	MaxBytes    = 8 << 20 // of the values that the index reads
+	MaxTerms    = 1 << 18 // distinct words and stems of each field, and all tags, numbers and points
 	MaxVectors  = vector.MaxPerDocument
 	MaxPathWork = 1 << 24 // units for finding the values in JSON, and as many for FILTER
 )

@@ -247,9 +247,9 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 			n.Proximity.Slop = slop
 		}
 	case keyword == "INORDER":
-		value := text.Keyword(value)
-		n.Proximity.InOrder = value == "TRUE" || value == "1" || n.Proximity.Phrase
-		ok = slices.Contains([]string{"TRUE", "1", "FALSE", "0"}, value)
+		truth := text.Keyword(value)
+		n.Proximity.InOrder = truth == "TRUE" || truth == "1" || n.Proximity.Phrase
+		ok = slices.Contains([]string{"TRUE", "1", "FALSE", "0"}, truth)
 	case keyword == "PHONETIC":
 		p.fail(schema.ErrUnsupported.With("PHONETIC"))
 	case n.Op == Vectors:

@@ -17,10 +17,10 @@ import (
 
 // The limits of a query.
 const (
-	MaxDepth     = 128      // of parentheses and operators inside each other
-	MaxTokens    = 1 << 17  // words and operators
-	MaxBytes     = 16 << 20 // of the text, with each use of a parameter or of the name of a field
-	MaxDistances = 64       // named distances
+	MaxDepth     = 128     // of parentheses and operators inside each other
+	MaxTokens    = 1 << 17 // words and operators
+	MaxBytes     = 4 << 20 // of the text, with each use of a parameter or of the name of a field
+	MaxDistances = 64      // named distances
 )
 
 // Options are the arguments of a command that affect the meaning of its query. The zero value has the defaults.
