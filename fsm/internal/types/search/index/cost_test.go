@@ -24,7 +24,8 @@ func products(t testing.TB, definition string, n int) (f *fixture, keys [][]byte
 			text = fmt.Appendf(text, "word%d ", zipf.Uint64())
 		}
 		keys = append(keys, fmt.Appendf(nil, "product:%d", i))
-		f.db.PutHash(keys[i], f.hash("t", string(text), "g", fmt.Sprint("g", i%10), "id", fmt.Sprint("id", i), "n", strconv.Itoa(r.IntN(1e6))), 0)
+		h := f.hash("t", string(text), "g", fmt.Sprint("g", i%10), "id", fmt.Sprint("id", i), "n", strconv.Itoa(r.IntN(1e6)))
+		f.db.PutHash(keys[i], h, 0)
 	}
 	return f, keys
 }

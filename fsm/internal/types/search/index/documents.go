@@ -73,6 +73,10 @@ type documents struct {
 	length, bytes int64 // sums over the records
 }
 
+func newDocuments() documents {
+	return documents{ids: new(btree.Map[string, uint32]), all: posting.NewTable(), deadlines: posting.NewTable(), free: roaring.New()}
+}
+
 func (d *documents) freeze() documents {
 	return documents{records: d.records.Freeze(), ids: d.ids.Copy(), all: d.all.Freeze(), deadlines: d.deadlines.Freeze(),
 		length: d.length, bytes: d.bytes}

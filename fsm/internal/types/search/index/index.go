@@ -16,7 +16,6 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/RoaringBitmap/roaring/v2"
 	"github.com/tidwall/btree"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -49,7 +48,7 @@ const member = ""
 // New returns an index without documents.
 func New(def *schema.Definition) *Index {
 	x := &Index{
-		documents: documents{ids: new(btree.Map[string, uint32]), all: posting.NewTable(), deadlines: posting.NewTable(), free: roaring.New()},
+		documents: newDocuments(),
 		failures:  failures{reasons: new(btree.Map[string, string])},
 	}
 	x.Extend(def)

@@ -92,7 +92,8 @@ func TestScores(t *testing.T) {
 		"bm25std": standard, "BM25STD.TANH": math.Tanh(standard / 4), "BM25STD.NORM": 1, "BM25": 0.5 * (3/5.4 + 4*2/3.4) / 2,
 		"TFIDF": 0.5 * (3 + 4*2) / 3 / 2, "TFIDF.DOCNORM": 0.5 * (3 + 4*2) / 5 / 2, "DISMAX": 3 + 4, "DOCSCORE": 0.5, "HAMMING": 1.0 / 3,
 	} {
-		hits, _ := f.search("red fox=>{$weight:4} ~cat -dog", SearchOptions{Scores: true, Scorer: must(ParseScorer(name)), Payload: []byte{1}})
+		hits, _ := f.search("red fox=>{$weight:4} ~cat -dog",
+			SearchOptions{Scores: true, Scorer: must(ParseScorer(name)), Payload: []byte{1}})
 		if math.Abs(hits[0].Score-want) > 1e-6 {
 			t.Errorf("%s: got %g, want %g", name, hits[0].Score, want)
 		}

@@ -113,7 +113,8 @@ func TestOptions(t *testing.T) {
 		{Options{Language: "x"}, "No such language"},
 		{Options{InFields: []string{"u"}}, "@u:kindern"},
 		{Options{Verbatim: true, NoStopWords: true, Slop: new(0)}, "AND{the kindern} => {$slop: 0; $inorder: false;}"},
-		{Options{Verbatim: true, Filters: args("n (1 2"), GeoFilters: args("p 1 2 3 m")}, "AND{kindern NUMERIC {1 < @n <= 2} GEO p:{1,2 --> 3 m}}"},
+		{Options{Verbatim: true, Filters: args("n (1 2"), GeoFilters: args("p 1 2 3 m")},
+			"AND{kindern NUMERIC {1 < @n <= 2} GEO p:{1,2 --> 3 m}}"},
 		{Options{Filters: args("n 1 x")}, "Bad upper range: x"},
 	} {
 		if got := explain(definition(t), "the Kindern", c.options); got != c.want {

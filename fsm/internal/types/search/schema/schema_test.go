@@ -28,9 +28,9 @@ var definitions = [][2]string{
 		"v AS v VECTOR HNSW 14 TYPE FLOAT16 DIM 3 DISTANCE_METRIC IP M 16 EF_CONSTRUCTION 200 EF_RUNTIME 10 EPSILON 0.01 INDEXMISSING"},
 	{"i STOPWORDS 3 Z a z NOOFFSETS SCORE_FIELD $.s FILTER @t>1 LANGUAGE German PREFIX 2 a: b: ON json SCHEMA $.t AS t TAG",
 		"i ON JSON PREFIX 2 a: b: FILTER @t>1 LANGUAGE german SCORE 1 SCORE_FIELD $.s NOOFFSETS NOHL STOPWORDS 2 a z SCHEMA $.t AS t TAG"},
-	{"i SCHEMA v VECTOR svs-vamana 12 dim 8 type float32 distance_metric l2 reduce 4 compression leanvec8x8 training_threshold 2000", defaults +
-		"v AS v VECTOR SVS-VAMANA 20 TYPE FLOAT32 DIM 8 DISTANCE_METRIC L2 GRAPH_MAX_DEGREE 32 CONSTRUCTION_WINDOW_SIZE 200 " +
-		"SEARCH_WINDOW_SIZE 10 EPSILON 0.01 COMPRESSION LeanVec8x8 TRAINING_THRESHOLD 2000 REDUCE 4"},
+	{"i SCHEMA v VECTOR svs-vamana 12 dim 8 type float32 distance_metric l2 reduce 4 compression leanvec8x8 training_threshold 2000",
+		defaults + "v AS v VECTOR SVS-VAMANA 20 TYPE FLOAT32 DIM 8 DISTANCE_METRIC L2 GRAPH_MAX_DEGREE 32 CONSTRUCTION_WINDOW_SIZE 200 " +
+			"SEARCH_WINDOW_SIZE 10 EPSILON 0.01 COMPRESSION LeanVec8x8 TRAINING_THRESHOLD 2000 REDUCE 4"},
 
 	{"i SCHEMA v VECTOR SVS-VAMANA 8 DIM 8 TYPE FLOAT32 DISTANCE_METRIC L2 REDUCE 4", errNoLeanVec.Error()},
 	{"i ON HASH", "No schema found"},
@@ -79,7 +79,8 @@ func TestAlter(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	for _, field := range []string{"a AS f%d TAG", "a AS f%d TEXT", `$[?(@=~"a{999}")] AS f%d TAG`, strings.Repeat("a", MaxArgument) + "%d TAG"} {
+	for _, field := range []string{"a AS f%d TAG", "a AS f%d TEXT", `$[?(@=~"a{999}")] AS f%d TAG`,
+		strings.Repeat("a", MaxArgument) + "%d TAG"} {
 		args := split("i ON JSON SCHEMA")
 		for i := range MaxFields {
 			args = append(args, split(fmt.Sprintf(field, i))...)
