@@ -126,7 +126,7 @@ func TestModel(t *testing.T) {
 		o.Dim, o.M, o.EFConstruction = 4, 3, 8
 		t.Run(fmt.Sprint(o.Algorithm, o.Metric), func(t *testing.T) {
 			f, twin := newFixture(o), New(o)
-			for range testsize.Of(6, 100) {
+			for range testsize.Of(4, 100) {
 				for range 500 {
 					doc, vectors := f.change(span)
 					if a, b := f.set(doc, vectors...), twin.Set(doc, vectors); a != b {

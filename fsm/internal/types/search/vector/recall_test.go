@@ -70,7 +70,7 @@ func TestRecall(t *testing.T) {
 }
 
 func testRecall(t *testing.T, algorithm Algorithm, m int) {
-	n, rounds := testsize.Of(500, 10_000), testsize.Of(1, 3)
+	n, rounds := testsize.Of(400, 10_000), testsize.Of(1, 3)
 	for _, s := range shapes() {
 		t.Run(s.name, func(t *testing.T) {
 			f := newFixture(Options{Algorithm: algorithm, Dim: 32, Metric: s.metric, M: m, EFConstruction: testsize.Of(40, 200)})

@@ -66,20 +66,20 @@ func newSpace(o Options) space {
 	return space{kernel.Format(o.Element), o.Metric, o.Compressed, workCall + int64(widened/bytesPerUnit)}
 }
 
-// distance returns the distance between a and b. It is never NaN: a vector that is not finite is infinitely far from all vectors.
+// distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf.
 // The blob next, which may be empty, is loaded into the processor's cache meanwhile.
 func (s space) distance(a, b Vector, next string) float64 {
 	switch {
+	case s.metric == L2 && !s.compressed: // this may have a value although the squares of a and b overflow
+		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next))
 	case !a.finite() || !b.finite():
 		return math.Inf(1)
 	case s.metric == IP:
 		return ordered(s.round(1 - s.product(a, b, next)))
 	case s.metric == Cosine:
 		return ordered(s.round(1 - s.round(cosine(s.product(a, b, next), a.square, b.square))))
-	case s.compressed:
-		return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, next))))
 	}
-	return kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next)
+	return s.round(max(0, a.square+b.square-float64(2*s.product(a, b, next))))
 }
 
 func (s space) product(a, b Vector, next string) float64 {

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
 func TestDistances(t *testing.T) {
@@ -59,6 +61,17 @@ func TestNotFinite(t *testing.T) {
 				t.Errorf("%s of %x = %v, want +Inf", metric, blob, got)
 			}
 		}
+	}
+}
+
+// TestHugeVector: a vector whose square overflows is not in the graph, but finds itself under L2.
+func TestHugeVector(t *testing.T) {
+	f := newFixture(Options{Algorithm: HNSW, Dim: 2})
+	v := f.generate(func(int) float64 { return 1e30 })
+	f.fill(3)
+	f.set(3, v)
+	if got := f.Nearest(Query{Vector: v}, 1, new(module.Tally)); got[0] != (Neighbor{3, 0}) {
+		t.Errorf("got %v, want document 3 at distance 0", got)
 	}
 }
 
