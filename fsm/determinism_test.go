@@ -62,7 +62,7 @@ func TestDeterminism(t *testing.T) {
 		}
 		items = wrapped.limit(wrapped.wrap(items))
 		if rnd.IntN(20) == 0 {
-			items = append(items, randomEncodings(rnd))
+			items = append(append(items, randomEncodings(rnd)), indexesOnAll()...)
 		}
 		if rnd.IntN(4) == 0 {
 			release()
@@ -196,11 +196,7 @@ func (l *testLog) freeze(db int) (release func()) {
 }
 
 // dataBytes returns the size that Apply compares with a limit of growth.
-func (l *testLog) dataBytes() int64 {
-	g := growth{limit: 1}
-	g.measure(l.m.state)
-	return g.size
-}
+func (l *testLog) dataBytes() int64 { return l.m.state.dataBytes() }
 
 func compareSizes(t *testing.T, a, b *testLog) {
 	t.Helper()
@@ -281,6 +277,9 @@ func randomCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 // randomArgument returns a random argument of a command, or nil if Spec.Random should choose one.
 func randomArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
 	word := func(format string, n int) []byte { return fmt.Appendf(nil, format, rnd.IntN(n)) }
+	if spec.Module != nil && a.Type != usage.Key {
+		return moduleArgument(rnd.IntN, spec, a)
+	}
 	switch a.Name {
 	case "bit", "operation", "encoding":
 		return nil
@@ -293,7 +292,7 @@ func randomArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byt
 			return word("zset:%d", 60)
 		}
 		if spec.Group == "generic" || rnd.IntN(20) == 0 {
-			return word([]string{"string:%d", "hash:%d", "list:%d", "set:%d", "zset:%d"}[rnd.IntN(5)], 60)
+			return word([]string{"string:%d", "hash:%d", "list:%d", "set:%d", "zset:%d", "json:%d", "bloom:%d"}[rnd.IntN(7)], 60)
 		}
 		return word(spec.Group+":%d", 60)
 	case usage.UnixTime, usage.Integer:

@@ -54,6 +54,17 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 	l.says(fmt.Sprintf(":%d\n", keys), "FT.SEARCH i many LIMIT 0 0")
 }
 
+func TestIndexesAreInDatabase0(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i SCHEMA n NUMERIC")
+	l.db = 1
+	l.says("OK", "FLUSHDB")
+	l.says("db != 0", "FT.CREATE other SCHEMA n NUMERIC")
+	l.says("are in database 0", "FT.SEARCH i *")
+	l.says("are in database 0", "FT.DROPINDEX i DD")
+}
+
 func TestIndexesCountAsMemory(t *testing.T) {
 	t.Parallel()
 	l := newPartsLog(t)

@@ -28,6 +28,15 @@ type Stats struct {
 	EvictedScripts      uint64 // scripts of EVAL that have made room for others, since the process began
 	ExpiredFields       uint64 // fields of hashes deleted because they had expired, since the process began
 	ExpiredFieldsActive uint64 // those of them that no command has deleted
+
+	Indexes IndexStats
+}
+
+// IndexStats are the figures of the search indexes.
+type IndexStats struct {
+	Count    int
+	Building bool  // one of them is not complete yet
+	Bytes    int64 // their part of MemoryUse.Data
 }
 
 // DatabaseStats are the figures of one database.
@@ -56,6 +65,7 @@ func (m *Machine) Stats() Stats {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
 	s.Memory.Pending += m.backlogOfSenders() // not part of Used: evicting other keys would not free it
+	s.Indexes = IndexStats{len(st.indexes.All()), st.indexes.Building(), st.indexes.Bytes()}
 	s.Databases = st.databaseStats()
 	for _, db := range st.Databases {
 		a := db.Memory().Arena.Stats()

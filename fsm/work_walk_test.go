@@ -41,6 +41,7 @@ func newWorkload(t testing.TB, size int) *workload {
 	w.apply(nil, SetLevel(NewestLevel))
 	w.db = 1
 	w.strings()
+	w.modules()
 	w.each("list", "list", func(i int) []string { return []string{"RPUSH", fmt.Sprint("element:", i)} })
 	w.each("list", "list of long", func(i int) []string { return []string{"RPUSH", strings.Repeat("y", 200) + fmt.Sprint(i)} })
 	w.each("set", "set", func(i int) []string { return []string{"SADD", fmt.Sprint("member:", i)} })
@@ -219,6 +220,9 @@ func (w *workload) argument(rnd *rand.Rand, spec *command.Spec, a *usage.Argumen
 		}
 		return one(keys...)
 	}
+	if b := moduleArgument(rnd.IntN, spec, a); b != nil {
+		return b
+	}
 	if group == "stream" {
 		if b := w.streamArgument(spec, a, one); b != nil {
 			return b
@@ -289,6 +293,9 @@ func (w *workload) streamArgument(spec *command.Spec, a *usage.Argument, one fun
 
 // invoke returns a random command. Sometimes its last argument is repeated many times.
 func (w *workload) invoke(rnd *rand.Rand, spec *command.Spec) [][]byte {
+	if args := w.moduleCall(rnd.IntN, spec); args != nil {
+		return args
+	}
 	const more = 20
 	args := spec.Random(rnd.IntN, func(a *usage.Argument) []byte { return w.argument(rnd, spec, a) })
 	if rnd.IntN(3) == 0 && spec.Accepts(len(args)+more) {

@@ -68,6 +68,8 @@ func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
 
 // addSizes adds the figures of a data group that are not counters.
 func addSizes(total, one *fsm.Stats) {
+	total.Indexes.Bytes += one.Indexes.Bytes
+	total.Indexes.Building = total.Indexes.Building || one.Indexes.Building
 	total.LazyPending += one.LazyPending
 	total.Changes += one.Changes
 	total.Loaded += one.Loaded

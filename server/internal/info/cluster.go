@@ -115,12 +115,6 @@ func errorstatsLines(v *view, line func(name, value string)) {
 	}
 }
 
-func modulesLines(v *view, line func(name, value string)) {
-	for _, m := range v.reporter.Node.Machine.Modules() {
-		line("module", fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.Name, m.Version))
-	}
-}
-
 // latencystatsLines writes percentiles of the execution times of each command.
 func latencystatsLines(v *view, line func(name, value string)) {
 	if !v.reporter.Node.Stats.TracksLatency.Load() {

@@ -53,6 +53,7 @@ func (rep *Reporter) sections() []section {
 		{title: "CPU", fields: cpuFields(), later: laterCPULines},
 		{title: "Hotkeys", lines: hotkeysLines, present: hasHotkeys},
 		{title: "Modules", lines: modulesLines},
+		{title: "Search", fields: searchFields(), extra: true},
 		{title: "Commandstats", lines: commandstatsLines, extra: true},
 		{title: "Errorstats", lines: errorstatsLines},
 		{title: "Latencystats", lines: latencystatsLines, extra: true},
