@@ -14,21 +14,21 @@ func arrayCommands() []*command.Spec {
 	arrlen := query{accepts: is(document.Array), compute: length, answer: answerExpanded,
 		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errNoArray}
 	return []*command.Spec{
-		{Name: "json.arrappend", Usage: "key path value [value ...]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.arrappend", Usage: "key path value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Append values to the arrays at a path", Keys: inserts, Handler: handler(arrappendCommand), Replicate: asIs},
-		{Name: "json.arrinsert", Usage: "key path index value [value ...]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.arrinsert", Usage: "key path index value [value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Insert values into the arrays at a path", Keys: inserts, Handler: handler(arrinsertCommand), Replicate: asIs},
-		{Name: "json.arrpop", Usage: "key [FORMAT format] [path [index]]", Since: "1.0.0", Complexity: perMatch, Flags: command.Write,
+		{Name: "json.arrpop", Usage: "key [FORMAT format] [path [index]]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Remove an element from the arrays at a path, and return it", Differs: "FORMAT also works with RESP2.",
 			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: handler(arrpopCommand),
 			Replicate: call.Replicator(asPlainPop)},
-		{Name: "json.arrtrim", Usage: "key path start stop", Since: "1.0.0", Complexity: "O(N) for N removed elements", Flags: command.Write,
+		{Name: "json.arrtrim", Usage: "key path start stop", Since: "8.0.0", Complexity: "O(N) for N removed elements", Flags: command.Write,
 			Summary: "Keep only a range of the arrays at a path",
 			Keys:    command.OneKey(command.RW | command.Delete), Handler: handler(arrtrimCommand), Replicate: asIs},
-		{Name: "json.arrindex", Usage: "key path value [start [stop]]", Since: "1.0.0", Complexity: perByte, Flags: command.ReadOnly,
+		{Name: "json.arrindex", Usage: "key path value [start [stop]]", Since: "8.0.0", Complexity: perByte, Flags: command.ReadOnly,
 			Summary: "Find a value in the arrays at a path",
 			Keys:    command.OneKey(command.RO | command.Access), Handler: handler(arrindexCommand)},
-		{Name: "json.arrlen", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+		{Name: "json.arrlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 			Summary: "Return the lengths of the arrays at a path", Keys: command.OneKey(command.RO), Handler: handler(arrlen.run)},
 	}
 }

@@ -11,13 +11,13 @@ import (
 func deleteCommands() []*command.Spec {
 	key, asIs := command.OneKey(command.RW|command.Delete), call.Replicator(call.AsIs)
 	return []*command.Spec{
-		{Name: "json.del", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.Write,
+		{Name: "json.del", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Delete the values at a path, and the key if nothing is left",
 			Differs: "The other members of an object keep their order.",
 			Keys:    key, Handler: handler(delCommand), Replicate: asIs},
-		{Name: "json.forget", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.Write,
+		{Name: "json.forget", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Delete the values at a path, as JSON.DEL does", Keys: key, Handler: handler(delCommand), Replicate: asIs},
-		{Name: "json.clear", Usage: "key [path]", Since: "2.0.0", Complexity: perMatch, Flags: command.Write,
+		{Name: "json.clear", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Empty the arrays and objects at a path, and set the numbers to 0",
 			Keys:    key, Handler: handler(clearCommand), Replicate: asIs},
 	}

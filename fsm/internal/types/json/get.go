@@ -11,10 +11,10 @@ import (
 
 func getCommands() []*command.Spec {
 	return []*command.Spec{
-		{Name: "json.get", Usage: "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT format] [path [path ...]]", Since: "1.0.0",
+		{Name: "json.get", Usage: "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT format] [path [path ...]]", Since: "8.0.0",
 			Summary: "Return the values at paths as JSON text", Complexity: perByte, Flags: command.ReadOnly,
 			Keys: command.OneKey(command.RO | command.Access), Handler: handler(getCommand)},
-		{Name: "json.mget", Usage: "key [key ...] path", Since: "1.0.0",
+		{Name: "json.mget", Usage: "key [key ...] path", Since: "8.0.0",
 			Summary: "Return the values at a path in several documents", Complexity: perByte, Flags: command.ReadOnly,
 			Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinInKeyOrder, Divide: divideMGet},
 			Keys:   command.KeyRange(1, -2, 1, command.RO|command.Access), Handler: handler(mgetCommand)},

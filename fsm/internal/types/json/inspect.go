@@ -14,19 +14,19 @@ func inspectCommands() []*command.Spec {
 	objkeys := query{accepts: is(document.Object), compute: names, answer: answerExpanded, noKey: errNoKey, legacyWrongKind: errNoObject}
 	resp := query{answer: answerBracketed, legacyNoMatch: errNoPath}
 	return []*command.Spec{
-		{Name: "json.type", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+		{Name: "json.type", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 			Summary: "Return the types of the values at a path", Keys: key, Handler: handler(typeCommand)},
-		{Name: "json.objlen", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+		{Name: "json.objlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 			Summary: "Count the members of the objects at a path", Keys: key, Handler: handler(objlen.run)},
-		{Name: "json.objkeys", Usage: "key [path]", Since: "1.0.0", Complexity: "O(N) for N members", Flags: command.ReadOnly,
+		{Name: "json.objkeys", Usage: "key [path]", Since: "8.0.0", Complexity: "O(N) for N members", Flags: command.ReadOnly,
 			Summary: "Return the names in the objects at a path", Keys: contents, Handler: handler(objkeys.run)},
-		{Name: "json.resp", Usage: "key [path]", Since: "1.0.0", Complexity: perByte, Flags: command.ReadOnly,
+		{Name: "json.resp", Usage: "key [path]", Since: "8.0.0", Complexity: perByte, Flags: command.ReadOnly,
 			Summary: "Return the values at a path as nested arrays", Keys: contents, Handler: handler(resp.run)},
-		{Name: "json.debug", Since: "1.0.0", Summary: "Inspect documents", Sub: []*command.Spec{
-			{Name: "memory", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+		{Name: "json.debug", Since: "8.0.0", Summary: "Inspect documents", Sub: []*command.Spec{
+			{Name: "memory", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 				Summary: "Estimate the memory of the values at a path, in bytes",
 				Keys:    command.KeyAt(2, command.RO), Handler: handler(memoryCommand)},
-			command.HelpSub("1.0.0", call.Handler(call.Help)),
+			command.HelpSub("8.0.0", call.Handler(call.Help)),
 		}},
 	}
 }

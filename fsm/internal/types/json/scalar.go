@@ -16,16 +16,16 @@ func scalarCommands() []*command.Spec {
 	strlen := query{accepts: is(document.String), compute: length, answer: answerExpanded,
 		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errExpectedString}
 	return []*command.Spec{
-		{Name: "json.numincrby", Usage: "key path value", Since: "1.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
+		{Name: "json.numincrby", Usage: "key path value", Since: "8.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
 			Summary: "Add to the numbers at a path", Differs: overflows, Keys: key, Handler: handler(sum.run), Replicate: asIs},
-		{Name: "json.nummultby", Usage: "key path value", Since: "1.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
+		{Name: "json.nummultby", Usage: "key path value", Since: "8.0.0", Complexity: perMatch, Flags: command.Write | command.Amplifies,
 			Summary: "Multiply the numbers at a path", Differs: overflows, Keys: key, Handler: handler(product.run), Replicate: asIs},
-		{Name: "json.toggle", Usage: "key path", Since: "2.0.0", Complexity: perMatch, Flags: command.Write,
+		{Name: "json.toggle", Usage: "key path", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Negate the booleans at a path", Keys: key, Handler: handler(toggleCommand), Replicate: asIs},
-		{Name: "json.strappend", Usage: "key [path] value", Since: "1.0.0", Complexity: perByte, Flags: stores,
+		{Name: "json.strappend", Usage: "key [path] value", Since: "8.0.0", Complexity: perByte, Flags: stores,
 			Summary: "Append to the strings at a path",
 			Keys:    command.OneKey(command.RW | command.Insert), Handler: handler(strappendCommand), Replicate: asIs},
-		{Name: "json.strlen", Usage: "key [path]", Since: "1.0.0", Complexity: perMatch, Flags: command.ReadOnly,
+		{Name: "json.strlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 			Summary: "Return the lengths of the strings at a path, in bytes", Keys: command.OneKey(command.RO), Handler: handler(strlen.run)},
 	}
 }

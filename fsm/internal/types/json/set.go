@@ -12,13 +12,13 @@ import (
 func setCommands() []*command.Spec {
 	key, asIs := command.OneKey(command.RW|command.Update), call.Replicator(call.AsIs)
 	return []*command.Spec{
-		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "1.0.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused. FPHA rounds only the numbers that it sets.",
 			Keys: key, Handler: handler(setCommand), Replicate: call.Replicator(asPlainSet)},
-		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Apply a merge patch to the values at a path",
 			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
-		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "2.6.0", Complexity: perMatch, Flags: stores,
+		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set values in several documents", Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
 			Keys: command.KeyRange(1, -1, 3, command.RW|command.Update), Handler: handler(msetCommand), Replicate: asIs},
 	}
