@@ -65,13 +65,14 @@ type node interface {
 	eval(ev *evaluation) (Value, error)
 }
 
-// eval evaluates a node. It counts the bytes of the result, which pays for one pass over them by the node's parent.
+// eval evaluates a node. It also counts what the node's parent may do with the result: one pass over its bytes, and a conversion.
 func (ev *evaluation) eval(n node) (Value, error) {
 	ev.meter.Spend(workNode)
 	v, err := n.eval(ev)
 	if err != nil {
 		return Value{}, err
 	}
+	ev.meter.Spend(v.WorkFloat())
 	return v, ev.count(v.Size() - ValueSize)
 }
 

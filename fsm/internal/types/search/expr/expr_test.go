@@ -163,6 +163,9 @@ func TestLimits(t *testing.T) {
 			t.Errorf("many of %s: got %v", unit, err)
 		}
 	}
+	if slow, usual := String("5e-324").WorkFloat(), String("-1.2345678901234567e-12").WorkFloat(); slow < 1000 || usual > 0 {
+		t.Errorf("conversions count %d units for a subnormal number, and %d for a usual one", slow, usual)
+	}
 	var work module.Tally
 	e := mustParse(t, `format("`+strings.Repeat("%s", 1000)+`"`+strings.Repeat(", @s", 1000)+")")
 	if _, err := e.Eval([]Value{String(strings.Repeat("x", 1<<20))}, &work); err != errTooManyBytes || work < maxBytes/bytesPerUnit/2 {

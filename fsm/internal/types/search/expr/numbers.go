@@ -48,9 +48,9 @@ func log2(x float64) float64 {
 }
 
 // geoDistance returns the distance of two points in metres, rounded to centimetres, or NaN.
-func geoDistance(_ *evaluation, args []Value) (Value, error) {
-	a, rest, okA := cutPoint(args)
-	b, rest, okB := cutPoint(rest)
+func geoDistance(ev *evaluation, args []Value) (Value, error) {
+	a, rest, okA := ev.cutPoint(args)
+	b, rest, okB := ev.cutPoint(rest)
 	if !okA || !okB || len(rest) > 0 {
 		return Number(math.NaN()), nil
 	}
@@ -58,7 +58,7 @@ func geoDistance(_ *evaluation, args []Value) (Value, error) {
 }
 
 // cutPoint reads a point from the first arguments: one string "longitude,latitude", or two numbers.
-func cutPoint(args []Value) (p geo.Point, rest []Value, ok bool) {
+func (ev *evaluation) cutPoint(args []Value) (p geo.Point, rest []Value, ok bool) {
 	if len(args) == 0 {
 		return p, nil, false
 	}
@@ -68,6 +68,7 @@ func cutPoint(args []Value) (p geo.Point, rest []Value, ok bool) {
 	} else if len(args) > 1 {
 		x, y, rest = args[0], args[1], args[2:]
 	}
+	ev.meter.Spend(x.WorkFloat() + y.WorkFloat())
 	longitude, okX := x.Float()
 	latitude, okY := y.Float()
 	return geo.Point{Longitude: longitude, Latitude: latitude}, rest, okX && okY && math.Abs(longitude) <= 180 && math.Abs(latitude) <= 90

@@ -124,6 +124,7 @@ func (p *parser) operand() node {
 	}
 	switch {
 	case t.kind == tokenNumber:
+		p.meter.Spend(String(t.text).WorkFloat())
 		if f, ok := String(t.text).Float(); ok {
 			return literal{Number(f)}
 		}

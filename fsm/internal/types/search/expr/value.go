@@ -109,6 +109,24 @@ func (v Value) Float() (f float64, ok bool) {
 	return f, err == nil
 }
 
+// WorkFloat returns the units of work that Float may need beyond one pass over v. With many digits or an extreme exponent, strconv
+// falls back to arithmetic on long decimals.
+func (v Value) WorkFloat() (units int64) {
+	const longestUsual, workDigit, workExponent = 24, 4, 1000
+	s := v.text
+	if len(s) > maxNumberText {
+		return 0
+	}
+	digits := skip(s, 0, func(c byte) bool { return isDigit(c) || c == '.' || c == '-' || c == '+' })
+	if digits > longestUsual {
+		units = workDigit * int64(digits)
+	}
+	if digits > 0 && digits < len(s) && lower(s[digits]) == 'e' && skip(strings.TrimLeft(s[digits+1:], "+-"), 0, isDigit) > 2 {
+		units += workExponent
+	}
+	return units
+}
+
 // Text returns a string, or a number as replies show it: an integer with all digits, and any other with 12. Other values give "".
 func (v Value) Text() string {
 	if v.kind != KindNumber {

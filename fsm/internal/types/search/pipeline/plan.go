@@ -210,10 +210,16 @@ func (p *Plan) Group(properties []string, reductions []Reduction) {
 		p.define(g.output, Column{Name: name})
 	}
 	for _, name := range properties {
+		if p.err != nil {
+			return
+		}
 		g.by = append(g.by, p.Property(name))
 		yield(name)
 	}
 	for _, r := range reductions {
+		if p.err != nil {
+			return
+		}
 		g.reducers = append(g.reducers, p.reducer(r))
 		yield(r.name())
 	}

@@ -113,9 +113,10 @@ func (p *Plan) ofColumn(property string, s summary) reducer {
 
 // ofNumbers applies f to the values that are numbers or spell them. If there are none, the result is empty.
 func ofNumbers(empty float64, f func([]float64) float64) summary {
-	return func(values []expr.Value, _ *Budget) expr.Value {
+	return func(values []expr.Value, b *Budget) expr.Value {
 		xs := make([]float64, 0, len(values))
 		for _, v := range values {
+			b.Spend(1 + v.WorkFloat())
 			if x, ok := v.Float(); ok {
 				xs = append(xs, x)
 			}

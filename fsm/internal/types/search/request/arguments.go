@@ -5,12 +5,13 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// maxKeyword is the most bytes of a keyword or a number.
+// maxKeyword is the most bytes of a keyword.
 const maxKeyword = 64
 
 // arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on. In its methods,
@@ -91,7 +92,7 @@ func (a *arguments) short(arg []byte) string {
 		a.fail(errLongName.With(schema.MaxArgument))
 		return ""
 	}
-	a.fail(a.budget.Reserve(len(arg)))
+	a.fail(a.budget.Reserve(expr.ValueSize + len(arg)))
 	return string(arg)
 }
 
@@ -112,7 +113,9 @@ func (a *arguments) rows(option string) int {
 
 // number reads a finite number that is not negative.
 func (a *arguments) number(option string) float64 {
-	x, ok := text.ParseNumber(a.next(option))
+	arg := a.next(option)
+	a.budget.Spend(expr.String(arg).WorkFloat())
+	x, ok := text.ParseNumber(arg)
 	if !ok {
 		a.fail(errConvert.With(option))
 	} else if x < 0 || math.IsInf(x, 0) {
@@ -127,7 +130,9 @@ func (a *arguments) counted(option string) [][]byte { return a.several(option, a
 // names is counted for short arguments.
 func (a *arguments) names(option string) (names []string) {
 	for _, arg := range a.counted(option) {
-		names = append(names, a.short(arg))
+		if names = append(names, a.short(arg)); a.err != nil {
+			return nil
+		}
 	}
 	return names
 }

@@ -201,6 +201,7 @@ func (l *loader) loaded(c pipeline.Column, f *schema.Field) getter {
 func (l *loader) typed(f *schema.Field) expr.Value {
 	v := l.stored.first(f.Source, false)
 	if f.Kind == schema.Numeric {
+		l.budget.Spend(v.WorkFloat())
 		if x, ok := v.Float(); ok {
 			return expr.Number(x)
 		}

@@ -129,6 +129,7 @@ func (s *storedKey) valueOf(n document.Node, asStored bool) expr.Value {
 		return s.text(value.Text(n.Text()))
 	case document.Int, document.Float:
 		if !asStored {
+			s.budget.Spend(n.WorkDecoding())
 			return expr.Number(n.Float())
 		}
 	}
