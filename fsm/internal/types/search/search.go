@@ -6,7 +6,8 @@
 //	paged, text, vector   copy-on-write arrays; words and stems; nearest neighbors
 //	expr, schema, query   the languages of APPLY, FT.CREATE and queries
 //	index                 one index: follows a key, and finds the documents that match a query
-//	request               sorts, loads and aggregates these, and writes the replies
+//	pipeline, highlight   the stages of aggregations; marks and summaries in texts
+//	request               sorts, loads and aggregates the documents, and writes the replies
 //	catalog               all indexes of a machine
 //
 // docs/internals/decisions/search.md gives the reasons.

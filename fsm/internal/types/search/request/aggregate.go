@@ -27,13 +27,14 @@ type aggregate struct {
 
 type cursor struct{ rows, maxIdleMS int }
 
-// CursorOf reports whether the arguments of FT.AGGREGATE are valid and have WITHCURSOR. It returns the rows of one reply and the time for
+// CursorOf reports whether the arguments of FT.AGGREGATE have the option WITHCURSOR. It returns the rows of one reply and the time for
 // which an unused cursor is kept, with the defaults filled in. Aggregate itself always answers with all rows.
 func CursorOf(args [][]byte) (count int, maxIdleMS int64, ok bool) {
 	if !slices.ContainsFunc(args, func(arg []byte) bool { return keywordOf(arg) == "WITHCURSOR" }) {
 		return 0, 0, false
 	}
 	a := newArguments(args, new(module.Tally))
+	a.skims = true
 	if c := parseAggregate(a).cursor; c != nil && a.err == nil {
 		return c.rows, int64(c.maxIdleMS), true
 	}
@@ -108,6 +109,13 @@ func (r *retrieval) parseLoad(a *arguments) {
 func (r *retrieval) parseFormula(keyword string, a *arguments) {
 	const treeBytes = 32 // of a parsed expression, for each byte of its text
 	source := a.bytes("APPLY/FILTER")
+	name := source
+	if keyword == "APPLY" && a.accept("AS") {
+		name = a.bytes("AS")
+	}
+	if a.skims {
+		source = []byte("NULL")
+	}
 	if a.fail(r.budget.Reserve(len(source) * treeBytes)); a.err != nil {
 		return
 	}
@@ -116,10 +124,8 @@ func (r *retrieval) parseFormula(keyword string, a *arguments) {
 		a.fail(err)
 	case keyword == "FILTER":
 		r.plan.Filter(e)
-	case a.accept("AS"):
-		r.plan.Apply(e, a.next("AS"))
 	default:
-		r.plan.Apply(e, a.short(source))
+		r.plan.Apply(e, a.short(name))
 	}
 }
 
@@ -169,7 +175,11 @@ func (g *aggregate) gather(ctx *call.Context, t Target, whole bool) error {
 func (g *aggregate) answer(out reply.Sink) error {
 	r, err := g.finish()
 	if err == nil {
-		r.write(out, 1, func(row pipeline.Row) { r.writeProperties(label(out, "extra_attributes"), row) })
+		g.write(out, r)
 	}
 	return err
+}
+
+func (*aggregate) write(out reply.Sink, r result) {
+	r.write(out, 1, func(row pipeline.Row) { r.writeProperties(label(out, "extra_attributes"), row) })
 }

@@ -20,6 +20,7 @@ type arguments struct {
 	all      [][]byte
 	position int
 	err      error
+	skims    bool // expressions are not parsed, because the plan will not run and nothing limits the work
 	budget   *pipeline.Budget
 }
 

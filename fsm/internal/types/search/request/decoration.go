@@ -3,7 +3,6 @@ package request
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/highlight"
@@ -108,19 +107,4 @@ func (l *loader) decorate(f *schema.Field, v expr.Value) expr.Value {
 		return expr.String(d.summary.Of(v.Text(), matches, tags))
 	}
 	return expr.String(tags.Mark(v.Text(), matches))
-}
-
-// matchedTerms returns the distinct words of the current document that the query looks for.
-func (l *loader) matchedTerms() expr.Value {
-	var terms []expr.Value
-	seen := map[string]bool{}
-	l.budget.Spend(workFindField(l.def, ""))
-	for _, f := range l.def.TextFields() {
-		for _, w := range l.query.MatchingWords(f, l.stored.first(f.Source, true).Text(), l.budget) {
-			if !seen[w.Term] {
-				seen[w.Term], terms = true, append(terms, expr.String(strings.Clone(w.Term)))
-			}
-		}
-	}
-	return expr.List(terms)
 }

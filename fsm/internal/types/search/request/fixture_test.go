@@ -116,12 +116,13 @@ func (g group) context(e example, out reply.Sink) *call.Context {
 		Meter: call.Meter{Budget: call.UnboundedWork}}
 }
 
-// recorded returns a reply without the time of FT.HYBRID.
+// recorded returns a reply without the figures of FT.HYBRID and FT.PROFILE, which depend on the groups.
 func recorded(out *reply.Recorder) string {
 	if !out.Complete() || out.String() == "" {
 		panic("an incomplete reply:\n" + out.String())
 	}
 	s, _, _ := strings.Cut(out.String(), "+execution_time")
+	s, _, _ = strings.Cut(s, "+Shards")
 	return s
 }
 

@@ -190,7 +190,16 @@ func addVectorOptions(r *report, o vector.Options) {
 	r.word("data_type", o.Element.String())
 	r.integer("dim", int64(o.Dim))
 	r.word("distance_metric", o.Metric.String())
-	if o.Algorithm == vector.HNSW {
+	switch o.Algorithm {
+	case vector.Vamana:
+		compression := "NO_COMPRESSION"
+		if o.Compressed {
+			compression = "GlobalSQ8" // Redis' name for 8 bits an element
+		}
+		r.integer("graph_max_degree", int64(o.M))
+		r.integer("construction_window_size", int64(o.EFConstruction))
+		r.word("compression", compression)
+	case vector.HNSW:
 		r.integer("M", int64(o.M))
 		r.integer("ef_construction", int64(o.EFConstruction))
 		r.integer("ef_runtime", int64(o.EFRuntime))

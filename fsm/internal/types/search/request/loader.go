@@ -169,7 +169,8 @@ func (l *loader) fromDocument(c pipeline.Column) (getter, error) {
 	case c.Path == keyProperty:
 		return func() expr.Value { return expr.String(l.stored.key) }, nil
 	case c.Path == expr.MatchedTerms:
-		return l.matchedTerms, nil
+		fields := l.def.TextFields()
+		return func() expr.Value { return expr.List(l.stored.matchedTerms(l.query, fields)) }, nil
 	case c.Origin == pipeline.Loaded, c.Name != "" && !l.def.OnJSON && l.plan.Reads(pipeline.Content):
 		return l.loaded(c, f), nil
 	case indexed && (c.Origin == pipeline.Implied || f.Sortable):

@@ -1,10 +1,10 @@
-// Package request answers the commands that read an index: FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.INFO, FT.TAGVALS and FT.EXPLAIN.
+// Package request answers the commands that read an index, such as FT.SEARCH, FT.AGGREGATE and FT.INFO.
 //
 // A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer takes
 // both steps at once. In a spread cluster each group gathers from its own keys and encodes the result (Part), and the client's node
 // combines the parts and makes the reply (Merge). docs/internals/formats/search-parts.md describes the encoding.
 //
-// The three commands that search differ in their arguments and replies. Each translates its arguments into a plan of package pipeline. A
+// The commands that search differ in their arguments and replies. Each translates its arguments into a plan of package pipeline. A
 // loader fills the rows of that plan from the hits of the index.
 package request
 
@@ -36,6 +36,9 @@ const (
 	Hybrid
 	Info
 	TagValues
+	Profile
+	SpellCheck
+	MGet
 )
 
 // A job is one execution of a command. The text of each error is the whole reply.
@@ -65,6 +68,12 @@ func (c Command) start(args [][]byte, m module.Meter) (job, error) {
 		j = &info{budget: a.budget}
 	case TagValues:
 		j = &tagValues{field: a.next("the field"), budget: a.budget}
+	case Profile:
+		j = parseProfile(a)
+	case SpellCheck:
+		j = parseSpelling(a)
+	case MGet:
+		j = parseDocuments(a)
 	}
 	return j, a.err
 }
@@ -98,7 +107,7 @@ func (c Command) Part(ctx *call.Context, t Target) {
 	ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
 }
 
-// Merge writes the reply to args. Together the parts must cover each key once; their order does not matter. Merge answers with an error if
+// Merge writes the reply to args. Together the parts must cover each key once. Merge answers with an error if
 // a part is malformed. It calls m only before it writes to out.
 func (c Command) Merge(args, parts [][]byte, out reply.Sink, m module.Meter) {
 	if err := c.merge(args, parts, out, m); err != nil {

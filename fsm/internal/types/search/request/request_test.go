@@ -17,7 +17,10 @@ import (
 // examples returns commands whose replies do not depend on the statistics of a group. DISMAX is a scorer without them.
 func examples() []example {
 	const options = " SCORER DISMAX PARAMS 2 p bb DIALECT 2 "
-	all := []example{{TagValues, "g"}}
+	all := []example{
+		{TagValues, "g"}, {MGet, "k1 none k7 k1"}, {SpellCheck, "hat|@t:shocs~rad DISTANCE 2"},
+		{Profile, "SEARCH QUERY red SORTBY n"}, {Profile, "AGGREGATE LIMITED QUERY * GROUPBY 1 @g"},
+	}
 	steps := []string{
 		"", "LOAD * LIMIT 3 4", "LOAD 2 @__key @n FILTER @n>1 APPLY @n*2 AS n SORTBY 4 @n DESC @x ASC MAX 4 FILTER @n<8",
 		"SORTBY 1 @g MAX 9 SORTBY 1 @n LIMIT 1 5 LOAD 1 __key", "LIMIT 0 7 GROUPBY 1 @x REDUCE COUNT 0",
@@ -156,7 +159,8 @@ func TestCursorOf(t *testing.T) {
 	t.Parallel()
 	for rest, want := range map[string]string{
 		"*": "0 0 false", "* LOAD 1 WITHCURSOR": "0 0 false", "* WITHCURSOR COUNT 0": "0 0 false", "* withcursor": "1000 300000 true",
-		"* WITHCURSOR MAXIDLE 7 COUNT 5 LOAD *": "5 7 true", "* WITHCURSOR MAXIDLE 999999": "1000 300000 true",
+		"* GROUPBY 0 APPLY 1 AS a SORTBY 1 @a WITHCURSOR": "1000 300000 true",
+		"* WITHCURSOR MAXIDLE 7 COUNT 5 LOAD *":           "5 7 true", "* WITHCURSOR MAXIDLE 999999": "1000 300000 true",
 	} {
 		if got := fmt.Sprint(CursorOf(example{Aggregate, rest}.args())); got != want {
 			t.Errorf("%s: got %s, want %s", rest, got, want)
@@ -171,7 +175,9 @@ func TestGoldenParts(t *testing.T) {
 	g := newGroup(onHashes)
 	g.putHash("k", "g", "a", "n", "1", "v", "ab")
 	for e, want := range map[example]string{
-		{TagValues, "g"}: "\x05\x01\x01a",
+		{SpellCheck, "cat"}: "\x07\x01\x01\x03cat\x00\x00",
+		{MGet, "none"}:      "\x08\x00\x02\x04\x00\x00\x00",
+		{TagValues, "g"}:    "\x05\x01\x01a",
 		{Search, "* SORTBY n WITHPAYLOADS WITHSCORES SCORER DOCSCORE"}: "\x01\x00\x0d\x05\x00\x01\x01n\x04\x00\x07\x00\x06\x00\x02\x00" +
 			"\x01\x01\x01k" + zero + "\x00\x03\x011\x04\x04\x03\x01g\x03\x01a\x03\x01v\x03\x02ab\x00\x02" + one + "\x02" + one,
 		{Aggregate, "*=>[KNN~3~@v~$p~AS~d] PARAMS 2 p bb DIALECT 2 APPLY @n AS m"}: "\x02\x03\x08\x05\x00\x03\x01n\x00\x01m" +
@@ -185,7 +191,9 @@ func TestGoldenParts(t *testing.T) {
 	}
 	part := "\x04\x04\x01i\x06SCHEMA\x01g\x03TAG" + half + "\x01\x02\x04\x08\x00\x00\x07\x01e\x01k"
 	got := strings.Join(strings.Fields(example{Info, ""}.merged(true, []byte(part))), " ")
-	for _, want := range []string{":1 +num_terms :2 +num_records :4", ",2 +hash_indexing_failures :7", ",0.5", `+e +last indexing error key "k"`} {
+	for _, want := range []string{
+		":1 +num_terms :2 +num_records :4", ",2 +hash_indexing_failures :7", ",0.5", `+e +last indexing error key "k"`,
+	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in %s", want, got)
 		}
@@ -230,7 +238,7 @@ func FuzzArguments(f *testing.F) {
 	hashes, _ := divide(1, onHashes, 12)
 	documents, _ := divide(1, onJSON, 12)
 	f.Fuzz(func(t *testing.T, command byte, rest string, json bool) {
-		g, e := hashes, example{1 + Command(command)%TagValues, rest}
+		g, e := hashes, example{1 + Command(command)%MGet, rest}
 		if json {
 			g = documents
 		}

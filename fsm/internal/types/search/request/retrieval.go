@@ -19,6 +19,7 @@ type retrieval struct {
 	plan     *pipeline.Plan
 	budget   *pipeline.Budget
 
+	matches  int // hits of the query
 	gathered pipeline.Table
 	loader   *loader // set if the keys are still at hand after the plan has run. Then only the rows of the reply are completed
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
@@ -51,6 +52,7 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 	if err != nil {
 		return err
 	}
+	r.matches = len(hits)
 	selection := r.plan.Select(r.budget)
 	if k, _, knn := q.KNN(); knn && !whole {
 		r.nearest = min(k, pipeline.MaxLimit)

@@ -119,9 +119,13 @@ func (s *search) gather(ctx *call.Context, t Target, whole bool) error {
 
 func (s *search) answer(out reply.Sink) error {
 	r, err := s.finish()
-	if err != nil {
-		return err
+	if err == nil {
+		s.write(out, r)
 	}
+	return err
+}
+
+func (s *search) write(out reply.Sink, r result) {
 	items := 1
 	for _, present := range [...]bool{s.with.scores, s.with.payloads, s.with.sortKeys, s.with.content} {
 		if present {
@@ -144,7 +148,6 @@ func (s *search) answer(out reply.Sink) error {
 			r.writeProperties(label(out, "extra_attributes"), row)
 		}
 	})
-	return nil
 }
 
 // sortKeyOf returns the value by which a row was sorted: a number after "#", or a string after "$".

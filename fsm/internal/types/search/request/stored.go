@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
@@ -29,7 +30,7 @@ type storedKey struct {
 	made   int // bytes that were allocated for the value that is being read, and that the budget does not know yet
 }
 
-func (s *storedKey) moveTo(key string) { s.key, s.opened = key, false }
+func (s *storedKey) moveTo(key string) { s.key, s.opened, s.made = key, false, 0 }
 
 func (s *storedKey) open() {
 	if s.opened {
@@ -134,6 +135,37 @@ func (s *storedKey) valueOf(n document.Node, asStored bool) expr.Value {
 		}
 	}
 	return expr.String(strings.TrimSuffix(string(s.appendJSON(nil, n)), ".0"))
+}
+
+// eachText visits the strings that a TEXT field indexes.
+func (s *storedKey) eachText(source schema.Source, visit func(string)) {
+	if field, ok := s.field(source.Identifier); ok {
+		visit(s.text(field).Text())
+	}
+	s.eachNode(source, func(n document.Node) {
+		if s.budget.Spend(n.Work()); n.Kind() != document.Array {
+			visit(s.text(value.Text(n.Text())).Text())
+			return
+		}
+		for element := range n.Elements() {
+			visit(s.text(value.Text(element.Text())).Text())
+		}
+	})
+}
+
+// matchedTerms returns the distinct words in some TEXT fields that a query looks for.
+func (s *storedKey) matchedTerms(q *query.Query, fields []*schema.Field) (terms []expr.Value) {
+	seen := map[string]bool{}
+	for _, f := range fields {
+		s.eachText(f.Source, func(content string) {
+			for _, w := range q.MatchingWords(f, content, s.budget) {
+				if !seen[w.Term] {
+					seen[w.Term], terms = true, append(terms, expr.String(strings.Clone(w.Term)))
+				}
+			}
+		})
+	}
+	return terms
 }
 
 // all returns the nodes that a path selects as the text of a JSON array.

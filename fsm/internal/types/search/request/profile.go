@@ -1,0 +1,98 @@
+package request
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A profile is the job of FT.PROFILE. It runs another job, and reports what each group and the client's node have done for it.
+type profile struct {
+	inner     job
+	retrieval *retrieval               // of inner
+	write     func(reply.Sink, result) // the reply of inner
+	efforts   []effort                 // one for each group
+	gathering int64                    // units of this job's own work that are in efforts
+}
+
+// An effort is what one group has done. Its work does not include that within the index.
+type effort struct{ work, matches, rows int64 }
+
+func parseProfile(a *arguments) *profile {
+	searches := a.accept("SEARCH")
+	if a.accept("HYBRID") {
+		a.fail(errOtherCommand.With("HYBRID", "FT.PROFILE"))
+	} else if !searches && !a.accept("AGGREGATE") {
+		a.fail(errExpected.With("SEARCH or AGGREGATE"))
+	}
+	a.accept("LIMITED") // it leaves out details that are never reported
+	if a.expect("QUERY"); searches {
+		s := parseSearch(a)
+		return &profile{inner: s, retrieval: &s.retrieval, write: s.write}
+	}
+	g := parseAggregate(a)
+	if g.cursor != nil {
+		a.fail(errOtherCommand.With("WITHCURSOR", "FT.PROFILE"))
+	}
+	return &profile{inner: g, retrieval: &g.retrieval, write: g.write}
+}
+
+func (p *profile) gather(ctx *call.Context, t Target, whole bool) error {
+	err := p.inner.gather(ctx, t, whole)
+	r := p.retrieval
+	p.gathering = r.budget.Spent()
+	p.efforts = []effort{{p.gathering, int64(r.matches), int64(len(r.gathered.Rows))}}
+	return err
+}
+
+func (p *profile) appendPart(dst []byte) []byte {
+	e := p.efforts[0]
+	for _, n := range [...]int64{e.work, e.matches, e.rows} {
+		dst = binary.AppendUvarint(dst, uint64(n))
+	}
+	return p.inner.appendPart(dst)
+}
+
+func (p *profile) readPart(r *wire.Reader) error {
+	e := effort{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
+	if min(e.work, e.matches, e.rows) < 0 {
+		return pipeline.ErrDamaged
+	}
+	p.efforts = append(p.efforts, e)
+	return p.inner.readPart(r)
+}
+
+func (p *profile) answer(out reply.Sink) error {
+	r, err := p.retrieval.finish()
+	if err != nil {
+		return err
+	}
+	if out.RESP3() {
+		out.Map(2)
+	} else {
+		out.Array(2)
+	}
+	p.write(label(out, "Results"), r)
+	var details report
+	details.add("Shards", func(out reply.Sink) {
+		out.Array(len(p.efforts))
+		for _, e := range p.efforts {
+			group := reportWork(e.work)
+			group.integer("Matches", e.matches)
+			group.integer("Rows", e.rows)
+			group.write(out)
+		}
+	})
+	details.add("Coordinator", reportWork(p.retrieval.budget.Spent()-p.gathering).write)
+	details.write(label(out, "Profile"))
+	return nil
+}
+
+func reportWork(units int64) *report {
+	r := new(report)
+	r.integer("Pipeline work", units)
+	return r
+}

@@ -1,0 +1,206 @@
+package request
+
+import (
+	"cmp"
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// maxEdits is the largest DISTANCE: that of a fuzzy word in a query.
+const maxEdits = 3
+
+// A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts the words by
+// which the hits match.
+type spelling struct {
+	search    retrieval
+	query     *query.Query
+	edits     int
+	documents uint64
+	words     []*checkedWord // in the order of the query
+}
+
+type checkedWord struct {
+	term        string
+	known       bool              // a document has it
+	suggestions []string          // distinct
+	counts      map[string]uint64 // the documents with each suggestion
+}
+
+func newCheckedWord(term string) *checkedWord {
+	return &checkedWord{term: term, counts: map[string]uint64{}}
+}
+
+func (w *checkedWord) suggest(term string, documents uint64, b *pipeline.Budget) error {
+	n, ok := w.counts[term]
+	if w.counts[term] = n + documents; ok {
+		return nil
+	}
+	w.suggestions = append(w.suggestions, term)
+	return b.Reserve(expr.ValueSize + len(term))
+}
+
+func parseSpelling(a *arguments) *spelling {
+	s := &spelling{search: newRetrieval(a), edits: 1}
+	s.search.syntax.Verbatim = true
+	for a.more() {
+		switch keyword := a.keyword(); keyword {
+		case "DISTANCE":
+			s.edits = a.integer(keyword, 1, maxEdits)
+		case "DIALECT":
+			s.search.parseQueryOption(keyword, a)
+		case "TERMS":
+			a.fail(schema.ErrUnsupported.With(keyword))
+		default:
+			a.failUnknown()
+		}
+	}
+	return s
+}
+
+func (s *spelling) gather(ctx *call.Context, t Target, _ bool) error {
+	q, err := s.search.parseQuery(s.search.text, t)
+	if err != nil {
+		return err
+	}
+	s.query, s.documents = q, uint64(t.Index.Stats(ctx).Documents)
+	return s.checkTree(ctx, t, q.Root, map[string]bool{})
+}
+
+func (s *spelling) checkTree(ctx *call.Context, t Target, n *query.Node, checked map[string]bool) error {
+	for _, term := range n.Terms {
+		if n.Op == query.Words && !checked[term] {
+			checked[term] = true
+			if err := s.check(ctx, t, term, n.Fields); err != nil {
+				return err
+			}
+		}
+	}
+	for _, child := range n.Children {
+		if err := s.checkTree(ctx, t, child, checked); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// queryFor returns a query of the same index that consists of one node.
+func (s *spelling) queryFor(n query.Node) *query.Query {
+	q := *s.query
+	q.Root, q.Nearest = &n, nil
+	return &q
+}
+
+func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*schema.Field) error {
+	w := newCheckedWord(term)
+	s.words = append(s.words, w)
+	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
+	hits, err := t.Index.Search(ctx, exact, index.SearchOptions{})
+	if w.known = len(hits) > 0; w.known || err != nil {
+		return err
+	}
+	pattern := text.Pattern{Form: text.Fuzzy, Text: term, Edits: s.edits}
+	similar := s.queryFor(query.Node{Op: query.Words, Fields: fields, Patterns: []text.Pattern{pattern}})
+	if hits, err = t.Index.Search(ctx, similar, index.SearchOptions{}); err != nil {
+		return err
+	}
+	stored := storedKey{ctx: ctx, budget: s.search.budget}
+	for _, hit := range hits {
+		stored.moveTo(hit.Key)
+		for _, found := range stored.matchedTerms(similar, fields) {
+			if err := w.suggest(found.Text(), 1, s.search.budget); err != nil {
+				return err
+			}
+		}
+	}
+	return stored.err
+}
+
+func (s *spelling) appendPart(dst []byte) []byte {
+	dst = binary.AppendUvarint(binary.AppendUvarint(dst, s.documents), uint64(len(s.words)))
+	for _, w := range s.words {
+		known := byte(0)
+		if w.known {
+			known = 1
+		}
+		dst = appendList(append(wire.AppendBytes(dst, w.term), known), w.suggestions)
+		for _, term := range w.suggestions {
+			dst = binary.AppendUvarint(dst, w.counts[term])
+		}
+	}
+	return dst
+}
+
+func (s *spelling) readPart(r *wire.Reader) error {
+	documents, n := r.Uvarint(), r.Uvarint()
+	if s.documents += documents; documents > math.MaxUint32 || n > query.MaxTokens {
+		return pipeline.ErrDamaged
+	}
+	for i := range int(n) {
+		term, known := string(r.Bytes()), r.Byte()
+		if i == len(s.words) {
+			s.words = append(s.words, newCheckedWord(term))
+		}
+		w := s.words[i]
+		if w.known = w.known || known == 1; r.Failed() || known > 1 || term != w.term {
+			return pipeline.ErrDamaged
+		}
+		suggestions, err := readList[string](r, s.search.budget)
+		for _, suggestion := range suggestions {
+			err = cmp.Or(err, w.suggest(suggestion, r.Uvarint(), s.search.budget))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *spelling) answer(out reply.Sink) error {
+	unknown := slices.DeleteFunc(s.words, func(w *checkedWord) bool { return w.known })
+	for _, w := range unknown {
+		s.search.budget.SpendSorting(len(w.suggestions), len(w.suggestions)*len(w.term))
+		slices.SortFunc(w.suggestions, func(a, b string) int { return cmp.Or(cmp.Compare(w.counts[b], w.counts[a]), strings.Compare(a, b)) })
+	}
+	if out.RESP3() {
+		out.Map(1)
+		label(out, "results").Map(len(unknown))
+	} else {
+		out.Array(len(unknown))
+	}
+	for _, w := range unknown {
+		s.writeWord(out, w)
+	}
+	return nil
+}
+
+func (s *spelling) writeWord(out reply.Sink, w *checkedWord) {
+	if !out.RESP3() {
+		out.Array(3)
+		out.Status("TERM")
+	}
+	out.Text(w.term)
+	out.Array(len(w.suggestions))
+	for _, term := range w.suggestions {
+		if score := float64(w.counts[term]) / float64(max(1, s.documents)); out.RESP3() {
+			out.Map(1)
+			out.Text(term)
+			out.Double(score)
+		} else {
+			out.Array(2)
+			out.Double(score)
+			out.Text(term)
+		}
+	}
+}
