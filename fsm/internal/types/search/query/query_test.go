@@ -47,6 +47,7 @@ var queries = [][3]string{
 	{"@t:x y", "AND{@t:x y}", "AND{@t:x @t:y}"},
 	{"@t:x|y", "OR{@t:x y}", "OR{@t:x @t:y}"},
 	{"@t|u:x @u:-y", "AND{x NOT{@u:y}}", same},
+	{"@n:(@n:[1 2])", invalid, "NUMERIC {1 <= @n <= 2}"},
 	{"@t:(@n:[1 2])", invalid, "NUMERIC {1 <= @n <= 2}"},
 	{`"x of y\-z"`, "EXACT {x y-z}", same},
 	{"Ab* *cd *ef* %%gh%%", "AND{PREFIX{ab*} SUFFIX{*cd} INFIX{*ef*} FUZZY{gh}}", same},

@@ -11,7 +11,7 @@ import (
 func (p *parser) inFields(modifiers []token) *Node {
 	var names []string
 	for _, t := range modifiers {
-		if f := p.field(t, schema.Text); f != nil {
+		if f := p.anyField(t); f != nil {
 			names = append(names, f.Name)
 		}
 	}
@@ -20,6 +20,9 @@ func (p *parser) inFields(modifiers []token) *Node {
 	p.scope.named = true
 	n := p.operand()
 	p.scope = outer
+	for _, t := range modifiers {
+		p.field(t, schema.Text) // only now, because Redis reports an error in the operand first
+	}
 	return n
 }
 
