@@ -62,6 +62,14 @@ func (r *record) bytes() int64 {
 	return int64(n)
 }
 
+// words returns the number of words in all TEXT fields.
+func (r *record) words() (n int64) {
+	for _, c := range r.cells {
+		n += int64(c.words)
+	}
+	return n
+}
+
 // documents has the records of an index.
 type documents struct {
 	records   paged.Array[*record] // by id; nil if the id is free
@@ -70,7 +78,7 @@ type documents struct {
 	all       *posting.Table  // a set of the ids in use
 	deadlines *posting.Table  // finds the records that have a deadline by it
 
-	length, bytes int64 // sums over the records
+	length, words, bytes int64 // sums over the records
 }
 
 func newDocuments() documents {
@@ -79,7 +87,7 @@ func newDocuments() documents {
 
 func (d *documents) freeze() documents {
 	return documents{records: d.records.Freeze(), ids: d.ids.Copy(), all: d.all.Freeze(), deadlines: d.deadlines.Freeze(),
-		length: d.length, bytes: d.bytes}
+		length: d.length, words: d.words, bytes: d.bytes}
 }
 
 // find returns the id and the record of a key. The record is nil if the key is no document.
@@ -104,12 +112,14 @@ func (d *documents) replace(id uint32, old, now *record) (work int64) {
 	var from, to int64 // deadlines
 	if old != nil {
 		from, d.length, d.bytes = old.deadline, d.length-old.length, d.bytes-old.bytes()
+		d.words -= old.words()
 	} else {
 		d.ids.Set(now.key, id)
 		d.free.Remove(id)
 	}
 	if now != nil {
 		to, d.length, d.bytes = now.deadline, d.length+now.length, d.bytes+now.bytes()
+		d.words += now.words()
 	} else {
 		d.ids.Delete(old.key)
 		d.free.Add(id)

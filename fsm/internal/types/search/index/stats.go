@@ -13,6 +13,8 @@ type Stats struct {
 	Documents int64 // without hidden and expired ones
 	Terms     int64 // the distinct words and stems of each TEXT field, added up
 	Records   int64 // pairs of a document and a term of any kind
+	Positions int64 // words in TEXT fields, with repetitions
+	IDs       int64 // one more than the highest id in use
 
 	InvertedBytes, VectorBytes, DocumentBytes int64 // the parts of Index.Bytes
 
@@ -26,10 +28,15 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 	s, v := x.sizes(), x.view(ctx)
 	s.Documents, s.Failures = int64(x.Len())-int64(v.expired.GetCardinality()), int64(x.failures.reasons.Len())
 	s.LastError, s.LastErrorKey = x.failures.lastReason, x.failures.lastKey
+	s.Positions = x.documents.words
+	all := v.all(nil)
+	if !all.IsEmpty() {
+		s.IDs = int64(all.Maximum()) + 1
+	}
 	if v.hidden == nil {
 		return s
 	}
-	s.Documents = int64(v.visible(v.all(nil)).GetCardinality())
+	s.Documents = int64(v.visible(all).GetCardinality())
 	x.failures.reasons.Scan(func(key, _ string) bool {
 		if ctx.Spend(workFind(key)); v.hidden.Has(int(command.Slot([]byte(key)))) {
 			s.Failures--

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out the figures
+// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out most figures
 // of structures that do not exist here.
 type info struct {
 	budget   *pipeline.Budget
@@ -28,7 +28,7 @@ type info struct {
 // counters returns the figures that add up over groups, in their order in a part.
 func (n *info) counters() []*int64 {
 	s := &n.stats
-	return []*int64{&s.Documents, &s.Terms, &s.Records, &s.InvertedBytes, &s.VectorBytes, &s.DocumentBytes, &s.Failures}
+	return []*int64{&s.Documents, &s.Terms, &s.Records, &s.InvertedBytes, &s.VectorBytes, &s.DocumentBytes, &s.Failures, &s.IDs, &s.Positions}
 }
 
 func (n *info) gather(ctx *call.Context, t Target, _ bool) error {
@@ -109,14 +109,19 @@ func (n *info) addFigures(r *report) {
 		indexing = 1
 	}
 	r.integer("num_docs", s.Documents)
+	r.integer("max_doc_id", s.IDs)
 	r.integer("num_terms", s.Terms)
 	r.integer("num_records", s.Records)
 	r.number("inverted_sz_mb", float64(s.InvertedBytes)/mb)
 	r.number("vector_index_sz_mb", float64(s.VectorBytes)/mb)
+	r.number("offset_vectors_sz_mb", 0) // positions and keys have no structures of their own; the documents have them
 	r.number("doc_table_size_mb", float64(s.DocumentBytes)/mb)
+	r.number("key_table_size_mb", 0)
 	r.number("total_index_memory_sz_mb", float64(s.InvertedBytes+s.VectorBytes+s.DocumentBytes)/mb)
 	r.number("records_per_doc_avg", float64(s.Records)/float64(max(1, s.Documents)))
 	r.number("bytes_per_record_avg", float64(s.InvertedBytes)/float64(max(1, s.Records)))
+	r.number("offsets_per_term_avg", float64(s.Positions)/float64(max(1, s.Records)))
+	r.number("offset_bits_per_record_avg", 0)
 	r.integer("hash_indexing_failures", s.Failures)
 	r.integer("indexing", indexing)
 	r.number("percent_indexed", n.progress)

@@ -189,10 +189,11 @@ func TestGoldenParts(t *testing.T) {
 			t.Errorf("%v:\ngot  %q\nwant %q", e, got, want)
 		}
 	}
-	part := "\x04\x04\x01i\x06SCHEMA\x01g\x03TAG" + half + "\x01\x02\x04\x08\x00\x00\x07\x01e\x01k"
+	part := "\x04\x04\x01i\x06SCHEMA\x01g\x03TAG" + half + "\x01\x02\x04\x08\x00\x00\x07\x09\x0c\x01e\x01k"
 	got := strings.Join(strings.Fields(example{Info, ""}.merged(true, []byte(part))), " ")
 	for _, want := range []string{
-		":1 +num_terms :2 +num_records :4", ",2 +hash_indexing_failures :7", ",0.5", `+e +last indexing error key "k"`,
+		":1 +max_doc_id :9 +num_terms :2 +num_records :4", ",2 +offsets_per_term_avg ,3", "+hash_indexing_failures :7",
+		",0.5", `+e +last indexing error key "k"`,
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in %s", want, got)
