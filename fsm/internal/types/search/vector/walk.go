@@ -7,6 +7,7 @@ import (
 	"github.com/RoaringBitmap/roaring/v2"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
 )
 
 // The work, in units, of
@@ -106,8 +107,8 @@ func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 
 // begin forgets all visited nodes but starts, and makes room for expanding about ef nodes.
 func (w *walk) begin(starts []candidate, ef int) {
-	const mostInAdvance = 1 << 12
-	w.visited.reset(min((ef+4)*w.graph.m, w.graph.size, mostInAdvance))
+	const mostInAdvance = 8000
+	w.visited.reset(min((ef+4)*w.graph.degree*3/4, w.graph.size, mostInAdvance))
 	for _, c := range starts {
 		w.visited.add(c.id)
 	}
@@ -115,11 +116,12 @@ func (w *walk) begin(starts []candidate, ef int) {
 
 // expand visits and measures the nodes to which a node links, except those visited before. The result is valid until the next call.
 //
-// The time goes into waiting for main memory. So expand first collects the vectors, and then prefetches each while it measures the one
-// before (BenchmarkNearest).
+// The time goes into waiting for main memory. So each step is a short loop of its own, whose loads overlap, and each vector is prefetched
+// while an earlier one is measured (BenchmarkNearest).
 func (w *walk) expand(id uint32, layer int) []candidate {
+	const ahead = 2
 	g, out := w.graph, w.graph.out(id, layer)
-	w.fresh, w.vectors = slices.Grow(w.fresh[:0], len(out)), slices.Grow(w.vectors[:0], len(out)+1)
+	w.fresh, w.vectors = slices.Grow(w.fresh[:0], len(out)), slices.Grow(w.vectors[:0], len(out)+ahead)
 	for _, to := range out {
 		if w.visited.add(to) {
 			w.fresh = append(w.fresh, candidate{id: to})
@@ -128,10 +130,13 @@ func (w *walk) expand(id uint32, layer int) []candidate {
 	for _, c := range w.fresh {
 		w.vectors = append(w.vectors, g.vector(c.id))
 	}
-	w.vectors = append(w.vectors, Vector{})
+	for _, v := range w.vectors {
+		kernel.Prefetch(v.blob)
+	}
+	w.vectors = append(w.vectors, make([]Vector, ahead)...)
 	w.spend(workExpand + int64(len(out)/4) + int64(len(w.fresh))*g.space.work)
 	for i := range w.fresh {
-		w.fresh[i].distance = g.space.distance(w.target, w.vectors[i], w.vectors[i+1].blob)
+		w.fresh[i].distance = g.space.distance(w.target, w.vectors[i], w.vectors[i+ahead].blob)
 	}
 	return w.fresh
 }

@@ -15,3 +15,6 @@ func sumBlocks(f Format, t Term, a, b, next string) float32 {
 //
 //go:noescape
 func sumBlocksAVX2(f Format, t Term, a, b, next string) float32
+
+//go:noescape
+func prefetch(vector string)

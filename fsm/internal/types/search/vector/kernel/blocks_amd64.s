@@ -88,3 +88,11 @@ fold:
 	VZEROUPPER
 	MOVSS        X0, ret+56(FP)
 	RET
+
+// func prefetch(vector string)
+TEXT ·prefetch(SB), NOSPLIT, $0-16
+	MOVQ       vector_base+0(FP), AX
+	MOVQ       vector_len+8(FP), CX
+	PREFETCHT0 (AX)
+	PREFETCHT0 -1(AX)(CX*1)
+	RET

@@ -6,3 +6,6 @@ package kernel
 //
 //go:noescape
 func sumBlocks(f Format, t Term, a, b, next string) float32
+
+//go:noescape
+func prefetch(vector string)

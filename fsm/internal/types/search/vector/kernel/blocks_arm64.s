@@ -104,3 +104,13 @@ fold:
 	FADDS F1, F0
 	FMOVS F0, ret+56(FP)
 	RET
+
+// func prefetch(vector string)
+TEXT ·prefetch(SB), NOSPLIT, $0-16
+	MOVD vector_base+0(FP), R0
+	MOVD vector_len+8(FP), R1
+	ADD  R0, R1
+	SUB  $1, R1
+	PRFM (R0), PLDL1KEEP
+	PRFM (R1), PLDL1KEEP
+	RET

@@ -3,3 +3,5 @@
 package kernel
 
 func sumBlocks(f Format, t Term, a, b, _ string) float32 { return sumBlocksPortable(f, t, a, b) }
+
+func prefetch(string) {}

@@ -29,7 +29,7 @@ const (
 const lanes = 32
 
 // Sum returns the sum of the terms of the vectors a and b, which must have the same length.
-// Meanwhile it may load next into the processor's cache. That is the b of the following call, or empty.
+// Meanwhile it may load next into the processor's cache. That is the b of a later call, or empty.
 func Sum(f Format, t Term, a, b, next string) float64 {
 	if len(a) != len(b) {
 		panic("kernel: the vectors differ in length")
@@ -54,6 +54,9 @@ func Sum(f Format, t Term, a, b, next string) float64 {
 	}
 	return float64(sum)
 }
+
+// Prefetch begins to load both ends of a vector into the processor's cache, and with them the addresses of their pages. It does not wait.
+func Prefetch(vector string) { prefetch(vector) }
 
 // term returns one term. The conversion keeps the compiler from fusing the multiplication with the caller's addition.
 func term[F float32 | float64](t Term, x, y F) F {
