@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
@@ -86,6 +87,9 @@ func (f *ForeignStream) selectDB(args [][]byte, databases int) error {
 func (m *Machine) foreignItem(level uint64, db int, args [][]byte) ([]byte, error) {
 	if ranges := deletedSlotRanges(args); ranges != nil {
 		return deleteSlotsItem(level, ranges)
+	}
+	if plain := foreign.Plain(args); plain != nil {
+		args, db = plain, 0 // Redis finds its indexes from any database
 	}
 	spec, found := m.table.Lookup(args)
 	if real := m.Renames().Translate(args); found == command.Unknown && real != nil { // Redis passes a renamed command on by its new name

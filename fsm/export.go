@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// An Export is the data of the machine as they were at one entry, for another server. Unlike a snapshot, it contains only keys and
-// functions: no users, passwords, parameters or waiting commands.
+// An Export is the data of the machine as they were at one entry, for another server. Unlike a snapshot, it contains only keys,
+// functions and the definitions of search indexes: no users, passwords, parameters or waiting commands.
 type Export struct {
 	// Position is the place in the replication stream at which a replica goes on after it has loaded the export.
 	Position ReplicationPosition
@@ -24,8 +24,9 @@ type Export struct {
 
 	machine *Machine
 	view    *view
-	clock   int64 // ms since the epoch
-	used    int64 // bytes of memory
+	indexes []byte // the definitions; nil if there are none
+	clock   int64  // ms since the epoch
+	used    int64  // bytes of memory
 }
 
 // ExportOptions say what Export.Write writes.
@@ -49,7 +50,11 @@ func (m *Machine) Export() (*Export, error) {
 		return nil, err
 	}
 	m.setFrozen(st.freezeData())
-	return &Export{Position: st.Replication.Position(), machine: m, view: m.frozen, clock: st.Clock, used: m.Used(),
+	var indexes []byte
+	if len(st.indexes.All()) > 0 {
+		indexes = st.indexes.Encode()
+	}
+	return &Export{Position: st.Replication.Position(), machine: m, view: m.frozen, indexes: indexes, clock: st.Clock, used: m.Used(),
 		Selected: st.Replication.Selected(), Version: st.parameters.data.RDBVersion, Partial: st.clusterMap.IsSpread()}, nil
 }
 
@@ -73,6 +78,9 @@ func (e *Export) write(w io.Writer, o ExportOptions, groups []*Export) error {
 		out.Aux("repl-stream-db", []byte(strconv.Itoa(max(0, e.Selected))))
 		out.Aux("repl-id", []byte(o.ReplicationID))
 		out.Aux("repl-offset", call.Decimal(e.Position.Offset))
+	}
+	if e.indexes != nil && (!o.NoKeys || groups != nil) {
+		out.Aux(auxIndexes, e.indexes) // only redraft reads it. In the format of RediSearch, a Redis without that module would refuse the file
 	}
 	if !o.NoFunctions {
 		e.view.writeFunctions(out)

@@ -34,11 +34,12 @@ type LoadOptions struct {
 	// Users replace the users of a file. nil: the users are those of the file, or the default user if it has none.
 	Users *acl.Users
 	// Unsupported is called for each thing that cannot be loaded, but can be skipped: a key that has no place in
-	// redraft's data types, a library that cannot be loaded, or a command that is unknown or fails.
+	// redraft's data types, a library that cannot be loaded, a search index that cannot be built, or a command that is unknown or fails.
 	// If it returns nil, the thing is left out. Otherwise loading fails with its error. If Unsupported is nil, loading fails with the
 	// reason.
 	Unsupported func(reason error) error
 	// ModuleData, if set, is called for the data that a module keeps outside of keys, which are then left out. Otherwise they are unsupported.
+	// The definitions of search indexes are not among them.
 	ModuleData func(module string)
 }
 
@@ -65,10 +66,11 @@ type Loader struct {
 	options LoadOptions
 	summary LoadSummary
 
-	level  uint64 // the feature level of the cluster that has written the file
-	db     int    // the database that the RDB file has selected
-	last   []byte // the key that was read last
-	engine *lua.Engine
+	level   uint64 // the feature level of the cluster that has written the file
+	db      int    // the database that the RDB file has selected
+	last    []byte // the key that was read last
+	engine  *lua.Engine
+	indexes *IndexCollector
 }
 
 // NewLoader returns a Loader for a machine to which nothing has been applied. It returns an error if a setting is invalid.
@@ -96,6 +98,7 @@ func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: longestString})
 	rd.AcceptModules(l.scratch.state.acceptsModule)
 	rd.SkipModuleData(l.options.ModuleData)
+	l.indexes = CollectIndexes(rd)
 	var refused error
 	rd.SkipUnsupported(func(reason *snapshot.UnsupportedError) {
 		if refused == nil {
@@ -124,6 +127,8 @@ func (l *Loader) readEntry(rd *snapshot.Reader, e snapshot.Entry) (err error) {
 	switch e.Op {
 	case snapshot.OpKey:
 		return l.readKey(rd, e)
+	case snapshot.OpEOF:
+		return l.createIndexes()
 	case snapshot.OpSelectDB:
 		l.db = e.DB
 	case snapshot.OpFunction2:
@@ -221,6 +226,22 @@ func (l *Loader) readAux(name string, value []byte) error {
 	case name == auxFormat, name == auxScript, name == auxLibrary, strings.HasPrefix(name, auxUser):
 		return st.readAux(name, string(value))
 	}
+	return l.indexes.ReadAux(name, value)
+}
+
+// createIndexes creates the search indexes of the RDB file.
+func (l *Loader) createIndexes() error {
+	for _, x := range l.indexes.Take() {
+		for _, args := range x.Commands() {
+			err := l.scratch.RunForeign(new(ForeignStream), l.options.Now, args)
+			if err != nil {
+				err = l.skip(err)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
 	return nil
 }
 
@@ -293,7 +314,8 @@ func (l *Loader) Finish() (LoadSummary, error) {
 			}
 		})
 	}
-	st.recent = watch.Changes{} // nobody has watched a key yet
+	st.indexes.Rebuild(st.Databases[0]) // without the expired keys; the cluster builds them in steps
+	st.recent = watch.Changes{}         // nobody has watched a key yet
 	s.Keys, s.Libraries = int(st.keys()), len(st.functions.All())
 	l.target.replaceState(st)
 	return *s, nil

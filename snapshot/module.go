@@ -43,12 +43,18 @@ const (
 	itemString
 )
 
+// itemLayouts has the letter of skipLayout for each kind after itemEnd.
+const itemLayouts = "ll48s"
+
 // moduleState is what a Reader knows about modules.
 type moduleState struct {
 	accepts func(ModuleID) bool // see AcceptModules
 	onData  func(module string) // see SkipModuleData
 	spend   func(units int64)   // see CountModuleWork
 	next    ModuleID            // of the accepted value that is to be read next; zero if there is none
+
+	acceptsData func(ModuleID) bool // see ReadModuleData
+	readData    func(*ModuleReader) ([]string, error)
 }
 
 // AcceptModules makes Next and CheckType accept the values of TypeModule2 for which accepts returns true. ReadModule reads them.
@@ -64,8 +70,7 @@ func (r *Reader) ReadModule(read func(*ModuleReader) error) error {
 	if err := read(m); err != nil && m.err == nil {
 		return r.corrupt("a value of the module type %s: %v", m.id.Name, err)
 	}
-	m.begin(itemEnd, itemEnd)
-	return m.err
+	return m.End()
 }
 
 // A ModuleReader reads the items of a module's value. After an error all methods return zero values, so a loop over a count from the
@@ -74,6 +79,9 @@ type ModuleReader struct {
 	r   *Reader
 	id  ModuleID
 	err error
+
+	ended    bool // itemEnd was read
+	tolerant bool // an item of the wrong kind does not make the file corrupt
 }
 
 // ID returns the type and the version of the value.
@@ -96,8 +104,11 @@ func (m *ModuleReader) begin(least, most uint64) bool {
 	}
 	m.r.countElement()
 	var kind uint64
-	if m.err = m.r.numbers(&kind); m.err == nil && (kind < least || kind > most) {
-		m.err = m.r.corrupt("a value of the module type %s has an item of kind %d where %d belongs", m.id.Name, kind, most)
+	if m.err = m.r.numbers(&kind); m.err != nil {
+		return false
+	}
+	if m.ended = kind == itemEnd; kind < least || kind > most {
+		m.err = m.unexpected(kind, most)
 	}
 	return m.err == nil
 }

@@ -89,12 +89,15 @@ func (r *Reader) describeKey(at int64, t Type, key []byte) (*UnsupportedError, e
 	return problem, nil
 }
 
-// moduleAux skips a module's data outside of keys, or fails. After the module's id they have the form of a module's value.
+// moduleAux reads or skips a module's data outside of keys, or fails. After the module's id they have the form of a module's value.
 func (r *Reader) moduleAux() error {
 	at := r.offset() - 1
 	id, err := r.moduleID()
 	if err != nil {
 		return err
+	}
+	if r.modules.acceptsData != nil && r.modules.acceptsData(id) {
+		return r.readModuleData(at, id)
 	}
 	if r.modules.onData != nil {
 		if err = r.skipModuleParts(); err == nil {
@@ -207,7 +210,7 @@ func (r *Reader) skipModuleParts() error {
 		if err := r.numbers(&kind); err != nil || kind == 0 {
 			return err
 		}
-		if err := r.skipTagged("ll48s", kind-1); err != nil {
+		if err := r.skipTagged(itemLayouts, kind-1); err != nil {
 			return err
 		}
 	}

@@ -48,7 +48,9 @@ type rig struct {
 	proposals int
 }
 
-func newRig(t *testing.T, s Settings) *rig {
+func newRig(t *testing.T, s Settings) *rig { return newRigAt(t, s, fsm.NewestLevel) }
+
+func newRigAt(t *testing.T, s Settings, level uint64) *rig {
 	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +69,7 @@ func newRig(t *testing.T, s Settings) *rig {
 		running.Wait()
 		_ = listener.Close()
 	})
-	r.apply(fsm.SetLevel(fsm.NewestLevel), nil)
+	r.apply(fsm.SetLevel(level), nil)
 	r.follow()
 	return r
 }

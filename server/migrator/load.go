@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	scratchBytes = 4 << 20 // the scratch database is replaced when it has mapped more
-	skipsLogged  = 10      // how many skipped keys the log names
+	scratchBytes  = 4 << 20 // the scratch database is replaced when it has mapped more
+	skipsLogged   = 10      // how many skipped keys the log names
+	indexesLogged = 1000    // likewise for search indexes, each of which somebody has to replace
 )
 
 // A loader proposes the contents of a snapshot. The cluster's data stay as they are until the first batch is ready.
@@ -28,6 +29,7 @@ type loader struct {
 	streamDB int                // the database that the stream has selected after the snapshot
 	scratch  *keyspace.Database // has one key at a time
 	payload  []byte
+	indexes  *fsm.IndexCollector // nil if the cluster cannot have indexes
 
 	pending batch
 	begun   bool // the cluster's data were deleted
@@ -52,6 +54,9 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	l.rd = snapshot.NewReader(l.meter.Reader(l.from), snapshot.Limits{String: uint64(a.c.Machine.MaxUpload())})
 	l.rd.AcceptModules(a.c.Machine.ForeignReadOptions().Modules.Accepts)
 	l.rd.SkipModuleData(l.reportModuleData)
+	if a.c.Machine.HasLevel(fsm.LevelModules) {
+		l.indexes = fsm.CollectIndexes(l.rd)
+	}
 	if a.settings.SkipUnsupported {
 		l.rd.SkipUnsupported(l.reportSkipped)
 	}
@@ -83,14 +88,14 @@ func (l *loader) clusterKeys() (keys int) {
 }
 
 func (l *loader) reportSkipped(what *snapshot.UnsupportedError) {
-	if l.rd.Skipped().Keys <= skipsLogged {
+	if n := l.rd.Skipped(); what.IsKey && n.Keys <= skipsLogged || !what.IsKey && n.ModuleData <= indexesLogged {
 		l.c.Log.Warn("migration: left out because of migration-skip-unsupported", "what", what)
 	}
 }
 
 func (l *loader) reportModuleData(module string) {
 	if l.rd.Skipped().ModuleData <= skipsLogged {
-		l.c.Log.Warn("migration: left out a module's data outside of keys, such as definitions of indexes", "module", module)
+		l.c.Log.Warn("migration: left out a module's data outside of keys", "module", module)
 	}
 }
 
@@ -127,7 +132,30 @@ func (l *loader) explain(err error) error {
 	return permanent("the snapshot of the source: %w", err)
 }
 
+// addIndexes adds the search indexes that have been read up to an entry. They precede the keys, which are indexed as they arrive.
+func (l *loader) addIndexes(e snapshot.Entry) error {
+	if l.indexes == nil {
+		return nil
+	}
+	if e.Op == snapshot.OpAux {
+		return l.indexes.ReadAux(string(e.Key), e.Value)
+	}
+	for _, x := range l.indexes.Take() {
+		for _, args := range x.Commands() {
+			items, err := l.c.Machine.Translate(new(fsm.ForeignStream), args)
+			if err != nil {
+				return err
+			}
+			l.add(items...)
+		}
+	}
+	return nil
+}
+
 func (l *loader) readEntry(e snapshot.Entry) error {
+	if err := l.addIndexes(e); err != nil {
+		return err
+	}
 	switch e.Op {
 	case snapshot.OpKey:
 		return l.readKey(e)

@@ -293,3 +293,32 @@ func FuzzStream(f *testing.F) {
 		}
 	})
 }
+
+// rdbOfModules returns a snapshot with an index of RediSearch 2.0 over the numeric field n, and a JSON document.
+func rdbOfModules() string {
+	const index = "\xf7\x81\x7e\xdf\xe2\x9d\xd7\xb1\xd0\x11\x02\x01\x02\x01\x05\x02i\x00\x02\x40\x53" + // the name and the flags
+		"\x02\x01\x05\x02n\x00\x02\x02\x02\x00\x02\x00" + // the field
+		"\x05\x05HASH\x00\x02\x00\x02\x00\x02\x00\x02\x00\x02\x00\x04\x00\x00\x00\x00\x00\x00\xf0\x3f\x02\x00\x02\x00\x02\x00\x00"
+	const document = "\x07\x01d\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x03[1]\x00"
+	return "REDIS0009" + index + document + "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+}
+
+func TestModules(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, Settings{})
+	s := r.accept("? -1")
+	stream := resp("JSON.ARRAPPEND d $ 2", "_FT._ALIASADDIFNX a i", "HSET h n 1")
+	s.say(fullResync(firstID, rdbOfModules()) + stream)
+	s.awaitAck(100 + len(stream))
+	r.expect(0, "JSON.GET d", `"[1,2]"`)
+	r.expect(0, "FT.SEARCH a * LIMIT 0 0", "*1\n  :1")
+	s.say(resp("_FT._CREATEIFNX shapes SCHEMA s GEOSHAPE"))
+	r.expectStop(`"shapes"`)
+}
+
+func TestModulesNeedTheirLevel(t *testing.T) {
+	t.Parallel()
+	r := newRigAt(t, Settings{}, fsm.LevelModules-1)
+	r.accept("? -1").say(fullResync(firstID, rdbOfModules()))
+	r.expectStop("ReJSON-RL")
+}

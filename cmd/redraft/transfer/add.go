@@ -49,6 +49,7 @@ type source interface {
 type contents struct {
 	keys      int64 // only for the progress, so it may be too high
 	libraries librarySet
+	indexes   indexSet
 }
 
 // An adder is the state of Add.
@@ -58,7 +59,7 @@ type adder struct {
 	expired     atomic.Int64
 }
 
-// Add copies the keys and function libraries that the target lacks, in one pass. It never changes or deletes what the target has, so
+// Add copies the keys, libraries and indexes that the target lacks, in one pass. It never changes or deletes what the target has, so
 // clients may write meanwhile. It checks all files before it writes anything. After an error the target keeps what was copied, and Add
 // with KeepExisting completes it.
 func Add(ctx context.Context, o AddOptions) (Added, error) {
@@ -91,6 +92,9 @@ func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Adde
 		return r, err
 	}
 	if r.RestoredLibraries, r.KeptLibraries, err = a.addLibraries(ctx, c.libraries); err != nil {
+		return r, err
+	}
+	if err := a.addIndexes(ctx, c.indexes); err != nil {
 		return r, err
 	}
 	a.readClock(ctx)
@@ -182,6 +186,9 @@ func (s *serverSource) survey(ctx context.Context) (c contents, err error) {
 		return c, err
 	}
 	if s.counts, c.keys, err = s.countSourceKeys(ctx); err != nil {
+		return c, err
+	}
+	if c.indexes, _, err = s.indexes(ctx); err != nil {
 		return c, err
 	}
 	c.libraries, _, err = s.libraries(ctx)

@@ -21,11 +21,11 @@ const (
 type Comparison struct {
 	Keys        int64 // of the source; SCAN may count a key twice
 	Libraries   int   // of the source
-	Differences int   // keys and libraries that differ, or that only one side has
+	Differences int   // keys, libraries and indexes that differ, or that only one side has
 	Skipped     int   // keys of types that redraft does not have, with SkipUnsupported
 }
 
-// Compare compares all keys and function libraries of both sides. It calls report with a sentence for each difference, from one
+// Compare compares all keys, libraries and indexes of both sides. It calls report with a sentence for each difference, from one
 // goroutine at a time. Keys that are being written may be reported although both sides get the same writes.
 func Compare(ctx context.Context, o Options, report func(difference string)) (Comparison, error) {
 	s, err := open(ctx, o)
@@ -48,7 +48,14 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 		_, atTarget := to[name]
 		report(fmt.Sprintf("function library %q: %s", name, missingOr(atSource, atTarget, "the code differs")))
 	}
-	result.Libraries, result.Differences, result.Skipped = len(from), c.differing.len()+len(differing), c.skipped.len()
+	indexes, err := s.indexDifferences(ctx)
+	if err != nil {
+		return result, err
+	}
+	for _, difference := range indexes {
+		report(difference)
+	}
+	result.Libraries, result.Differences, result.Skipped = len(from), c.differing.len()+len(differing)+len(indexes), c.skipped.len()
 	return result, s.checkOwners(ctx)
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
+	"github.com/redraftdb/redraft/fsm"
 )
 
 // A fileSource is some RDB files. It reads them twice: first to check them, and then to write their keys.
@@ -33,9 +34,9 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 	}
 	s.progress.begin("checking", 0)
 	defer s.progress.end()
-	counts, libraries := map[int]int64{}, librarySet{}
+	counts, c := map[int]int64{}, contents{libraries: librarySet{}, indexes: indexSet{}}
 	for _, f := range s.files {
-		if err := s.check(ctx, f, counts, libraries); err != nil {
+		if err := s.check(ctx, f, counts, c); err != nil {
 			return contents{}, fmt.Errorf("%w; nothing was written", err)
 		}
 	}
@@ -44,11 +45,12 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 			return contents{}, err
 		}
 	}
-	return contents{sumOf(counts), libraries}, nil
+	c.keys = sumOf(counts)
+	return c, nil
 }
 
-// check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries to libraries.
-func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]int64, libraries librarySet) error {
+// check reads a whole file. It adds the selected keys to counts, by database, and the selected libraries and indexes to c.
+func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]int64, c contents) error {
 	return f.Read(ctx, rdbkeys.Visitor{
 		Key: func(k rdbkeys.Key) error {
 			if s.progress.visited(1); s.selection.hasKey(k.DB, k.Name) {
@@ -57,8 +59,15 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 			return nil
 		},
 		Library: func(name, code string) {
-			if _, seen := libraries[name]; !seen && s.selection.hasLibraries() {
-				libraries[name] = code
+			if _, seen := c.libraries[name]; !seen && s.selection.isAll() {
+				c.libraries[name] = code
+			}
+		},
+		Indexes: func(indexes []fsm.ForeignIndex) {
+			for _, x := range indexes {
+				if _, seen := c.indexes[x.Name]; !seen && s.selection.isAll() {
+					c.indexes[x.Name] = index{ForeignIndex: x}
+				}
 			}
 		},
 		Unsupported: s.skip,
@@ -71,7 +80,7 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 // skip reports something that redraft has no place for, or returns an error if the user does not allow that.
 func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 	switch {
-	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.hasLibraries():
+	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.isAll():
 	case !s.SkipUnsupported:
 		return fmt.Errorf("%w; to go on without it, add --skip-unsupported", u.Reason)
 	case !u.IsKey || s.countSkipped(u.DB, u.Name):

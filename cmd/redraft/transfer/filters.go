@@ -21,7 +21,8 @@ func (w *watcher) readFilterWrites(ctx context.Context) (writes string, err erro
 
 // addFilters adds all Bloom filters to w.changed, unless none was written since the start.
 func (w *watcher) addFilters(ctx context.Context) error {
-	if writes, err := w.readFilterWrites(ctx); err != nil || writes == w.filterWrites {
+	raft, _ := w.master.info(ctx, "raft") // only redraft has this section; its counters may lack the clients of other nodes
+	if writes, err := w.readFilterWrites(ctx); err != nil || writes == w.filterWrites && len(raft) == 0 {
 		return err
 	}
 	counts, err := w.master.keyCounts(ctx)

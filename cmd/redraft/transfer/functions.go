@@ -26,7 +26,7 @@ func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 // libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it
 // warns, and returns none for both. It also returns none if libraries are not selected.
 func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) {
-	if !s.selection.hasLibraries() {
+	if !s.selection.isAll() {
 		return nil, nil, nil
 	}
 	from = librarySet{}
@@ -58,7 +58,7 @@ func (a librarySet) differing(b librarySet) []string {
 
 // copyLibraries gives the target the libraries of the source, and no others. It returns how many the target has then.
 func (s *sides) copyLibraries(ctx context.Context) (int, error) {
-	if !s.selection.hasLibraries() {
+	if !s.selection.isAll() {
 		kept, err := readLibraries(ctx, s.target)
 		return len(kept), err
 	}

@@ -51,9 +51,10 @@ type importer struct {
 	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
 	mustCompare bool                 // a pass by comparing is needed, or has not ended
 	evicted     int64                // evicted_keys of the target before the import
+	keptIndexes indexSet             // see copyIndexes; nil until they are known
 }
 
-// Import copies all keys and function libraries. If it returns no error, the target has every write that the source took before the
+// Import copies all keys, libraries and indexes. If it returns no error, the target has every write that the source took before the
 // last pass began. After an error the target keeps what was copied, and an import with Overwrite goes on from there.
 func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	s, err := open(ctx, o.Options)
@@ -63,6 +64,9 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	defer s.close()
 	s.selection = o.Selection
 	im := &importer{writer: writer{sides: s, replace: true}}
+	if o.Overwrite {
+		im.keptIndexes = indexSet{}
+	}
 	hasKeys, err := im.checkTarget(ctx, o.Overwrite)
 	if err != nil {
 		return Summary{}, err
@@ -138,9 +142,12 @@ func (im *importer) stopWatching(ctx context.Context) {
 	im.watchers = nil
 }
 
-// firstPass copies the libraries and all keys. If the target has keys, it copies only the keys that differ.
+// firstPass copies the libraries, the indexes and all keys. If the target has keys, it copies only the keys that differ.
 func (im *importer) firstPass(ctx context.Context, hasKeys bool) error {
 	if _, err := im.copyLibraries(ctx); err != nil { // now, so that an error does not come after hours
+		return err
+	}
+	if err := im.copyIndexes(ctx); err != nil {
 		return err
 	}
 	if hasKeys {
@@ -272,6 +279,9 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 		return Summary{}, err
 	}
 	libraries, err := im.copyLibraries(ctx)
+	if err == nil {
+		err = im.copyIndexes(ctx)
+	}
 	if err != nil {
 		return Summary{}, err
 	}

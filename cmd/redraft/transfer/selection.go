@@ -7,14 +7,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/glob"
 )
 
-// A Selection restricts an import to some keys. The zero value selects all keys and all function libraries. Any other value selects no
-// libraries, because these belong to no database.
+// A Selection restricts an import to some keys. The zero value selects all keys, function libraries and search indexes. Any other value
+// selects only keys.
 type Selection struct {
 	Databases []int    // a key must be in one of them; empty for all
 	Patterns  []string // a key must match one of them, as for KEYS; empty for all
 }
 
-func (s Selection) hasLibraries() bool { return len(s.Databases) == 0 && len(s.Patterns) == 0 }
+func (s Selection) isAll() bool { return len(s.Databases) == 0 && len(s.Patterns) == 0 }
 
 func (s Selection) hasDatabase(db int) bool {
 	return len(s.Databases) == 0 || slices.Contains(s.Databases, db)

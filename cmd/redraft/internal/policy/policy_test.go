@@ -119,7 +119,7 @@ func allowedImports() map[string][]string {
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
-		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm/command", "fsm/glob", "snapshot/meter"},
+		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*"},

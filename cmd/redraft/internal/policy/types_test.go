@@ -19,6 +19,8 @@ func typeImports() map[string][]string {
 		json + "/document": values(),
 		json + "/jsonpath": values(json + "/document"),
 
+		search + "/foreign": values(search+"/schema", "fsm/command"),
+
 		search + "/paged":         nil,
 		search + "/vector":        values(search+"/paged", search+"/vector/kernel"),
 		search + "/vector/kernel": nil,

@@ -32,6 +32,7 @@ const scratchBytes = 16 << 20
 type decoder struct {
 	in      *snapshot.Reader
 	visitor Visitor
+	indexes *fsm.IndexCollector
 	limits  keyspace.Limits
 	refused error // the first error of Visitor.Unsupported
 
@@ -50,10 +51,9 @@ func newDecoder(r io.Reader, v Visitor) *decoder {
 	d.in.AcceptModules(fsm.ModuleCodecs(fsm.NewestLevel).Accepts)
 	d.in.SkipModuleData(v.ModuleData)
 	d.in.SkipUnsupported(func(e *snapshot.UnsupportedError) {
-		if e.IsKey {
-			d.unsupported(Unsupported{IsKey: true, DB: d.db, Name: string(e.Key), Reason: e})
-		}
+		d.unsupported(Unsupported{IsKey: e.IsKey, DB: d.db, Name: string(e.Key), Reason: e})
 	})
+	d.indexes = fsm.CollectIndexes(d.in)
 	return d
 }
 
@@ -96,6 +96,10 @@ func (d *decoder) readEntry(e snapshot.Entry) error {
 		d.db = e.DB
 	case snapshot.OpFunction2:
 		d.readLibrary(e.Value)
+	case snapshot.OpEOF:
+		if d.visitor.Indexes != nil {
+			d.visitor.Indexes(d.indexes.Take())
+		}
 	case snapshot.OpCommand:
 		return fmt.Errorf("a command before byte %d changes keys of the file; %s", d.in.Offset(), adviceLoad)
 	}
@@ -117,7 +121,7 @@ func (d *decoder) readAux(name string, value []byte) error {
 		}
 		d.owned = o.Owned
 	}
-	return nil
+	return d.indexes.ReadAux(name, value)
 }
 
 func (d *decoder) readLibrary(code []byte) {

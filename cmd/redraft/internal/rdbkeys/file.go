@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
 )
@@ -47,13 +48,15 @@ type Visitor struct {
 	Key func(Key) error
 	// Library is called for each library of functions.
 	Library func(name, code string)
-	// Unsupported is called for each key or library that redraft has no place for, and that is therefore left out.
+	// Indexes is called once, with the definitions of the search indexes.
+	Indexes func([]fsm.ForeignIndex)
+	// Unsupported is called for each key, library or index that redraft has no place for, and that is therefore left out.
 	Unsupported func(Unsupported) error
-	// ModuleData is called for data that a module keeps outside of keys. They are left out.
+	// ModuleData is called for other data that a module keeps outside of keys. They are left out. If it is nil, they are unsupported.
 	ModuleData func(module string)
 }
 
-// Unsupported describes a key or a library that redraft has no place for.
+// Unsupported describes a key, a library or an index that redraft has no place for.
 type Unsupported struct {
 	IsKey  bool
 	DB     int    // of a key

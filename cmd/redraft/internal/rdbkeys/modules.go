@@ -1,8 +1,6 @@
 package rdbkeys
 
 import (
-	"math"
-
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
@@ -22,7 +20,7 @@ func Canonical(payload []byte) []byte {
 	}
 	codecs := fsm.ModuleCodecs(fsm.NewestLevel)
 	in.AcceptModules(codecs.Accepts)
-	in.AllowStrings(math.MaxInt)
+	in.AllowStrings(uint64(len(payload)))
 	if in.CheckType(typ, nil) != nil {
 		return payload
 	}

@@ -108,17 +108,3 @@ func answerNames(ctx *call.Context, names []string) {
 		ctx.Out.Text(name)
 	}
 }
-
-// CommandsOf returns the commands that create the indexes and aliases in a result of catalog.Catalog.Encode.
-func CommandsOf(encoded []byte) (commands [][][]byte, err error) {
-	indexes, err := catalog.Decode(encoded)
-	for _, x := range indexes.All() {
-		def := *x.Definition()
-		def.SkipInitialScan = false // the keys that it had must be found again
-		commands = append(commands, append([][]byte{[]byte("FT.CREATE")}, def.Args()...))
-	}
-	for _, a := range indexes.Aliases() {
-		commands = append(commands, [][]byte{[]byte("FT.ALIASADD"), []byte(a.Name), []byte(a.Index)})
-	}
-	return commands, err
-}

@@ -236,7 +236,7 @@ func (f *Loader) moduleData() func(module string) {
 	skipped := 0
 	return func(module string) {
 		if skipped++; skipped <= skipsLogged {
-			f.log.Warn("left out a module's data outside of keys, such as definitions of indexes", "module", module)
+			f.log.Warn("left out a module's data outside of keys", "module", module)
 		}
 	}
 }

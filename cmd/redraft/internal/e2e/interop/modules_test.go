@@ -1,0 +1,152 @@
+package interop
+
+import (
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// fillModules creates a value of each module type, and an index with an alias.
+func fillModules(p *harness.Node) *harness.Node {
+	p.MustAll("BF.INSERT filter CAPACITY 2 ITEMS a b c", `JSON.SET doc:1 $ {"n":1,"tag":"red"}`, `JSON.SET doc:2 $ {"n":2.5}`,
+		"FT.CREATE docs ON JSON PREFIX 1 doc: STOPWORDS 0 SCHEMA $.n AS n NUMERIC SORTABLE $.tag AS tag TAG $.t AS t TEXT WEIGHT 2 NOSTEM "+
+			"$.v AS v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC IP EF_RUNTIME 7 INDEXMISSING", "FT.ALIASADD current docs")
+	return p
+}
+
+func expectModules(p *harness.Node) {
+	p.T.Helper()
+	say := p.Talk()
+	say("BF.MEXISTS filter a c z", "[1 1 0]")
+	say("EVAL_RO return(redis.call('BF.EXISTS',KEYS[1],'a')+6) 1 filter", "7")
+	say("JSON.GET doc:1", `{"n":1,"tag":"red"}`)
+	say("FT.SEARCH current * NOCONTENT SORTBY n", "[2 doc:1 doc:2]")
+}
+
+func TestModulesMigrate(t *testing.T) { harness.Simulated(t, testModulesMigrate) }
+
+func testModulesMigrate(t *harness.T) {
+	from, to := fillModules(t.NewNode("from").Start().Ready()), t.NewNode("to").Start().Ready()
+	to.MustAll("FT.CREATE docs SCHEMA other TAG", "REPLICAOF "+strings.Replace(from.Addr, ":", " ", 1))
+	to.AwaitInfo("master_link_status", "up")
+	expectModules(to)
+	from.MustAll("BF.ADD filter z", "JSON.SET doc:1 $.n 3", "SET done 1")
+	to.AwaitInfo("db0", "keys=4,expires=0,avg_ttl=0")
+	say := to.Talk()
+	say("BF.CARD filter", "4")
+	say("FT.SEARCH current * NOCONTENT SORTBY n", "[2 doc:2 doc:1]")
+}
+
+// TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread.
+func TestModulesInBackups(t *testing.T) { harness.Loopback(t, testModulesInBackups) }
+
+func testModulesInBackups(t *harness.T) {
+	c := t.StartUnspread(3)
+	from := fillModules(c.Running()[0])
+	for _, name := range []string{"whole", "spread"} {
+		if name == "spread" {
+			c.Spread()
+		}
+		file := filepath.Join(t.TempDir(), "backup.rdb")
+		t.MustRun("backup", "-p", from.Port(), file)
+		to := t.NewNode(name, "--restore", file).Start().Ready()
+		expectModules(to)
+		to.MustAll("FLUSHALL")
+		t.ExpectRun(0, "import -p "+to.Port()+" "+file, " 3 keys restored", `created the search index "docs"`)
+		expectModules(to)
+	}
+}
+
+func TestModulesAfterUndo(t *testing.T) { harness.Loopback(t, testModulesAfterUndo) }
+
+func testModulesAfterUndo(t *harness.T) {
+	p, file := fillModules(t.NewNode("node").Start().Ready()), filepath.Join(t.TempDir(), "before.rdb")
+	p.MustAll("FLUSHALL")
+	p.AwaitOutput("was applied in entry", 1)
+	t.MustRun("export", "--before-flush", "last", "--dir", p.Dir(), file)
+	t.MustRun("import", "--keep-existing", "-p", p.Port(), file)
+	expectModules(p)
+}
+
+func TestModulesImport(t *testing.T) { harness.Loopback(t, testModulesImport) }
+
+func testModulesImport(t *harness.T) {
+	nodes, to := t.StartCluster(2, harness.AvoidElections()...), t.NewNode("to").Start().Ready()
+	leader := harness.Leader(t, nodes)
+	from, follower := fillModules(nodes[leader]), nodes[1-leader]
+	compare := "compare --with " + from.URL() + " -p " + to.Port()
+	from.MustAll("FT.CREATE dropped SCHEMA f TAG", "FT.CREATE own SCHEMA f TAG")
+	to.MustAll("FT.CREATE own SCHEMA f TEXT")
+	running := harness.StartImport(t, from.URL(), to)
+	follower.MustAll("BF.ADD filter d", "BF.ADD new a", "FT.DROPINDEX dropped", "FT.ALTER docs SCHEMA ADD $.g AS g GEO") // none has an event
+	running.EndImport(syscall.SIGINT, 0)
+	expectModules(to)
+	to.Talk()("FT.INFO docs", "ef_runtime 7")
+	t.ExpectRun(1, compare, "1 difference(s)", `"own": the definition differs`)
+
+	to.MustAll("BF.ADD filter e", "JSON.SET doc:1 $.n 1.0", "FT.ALIASADD more docs", "FT.CREATE extra SCHEMA f TAG")
+	t.ExpectRun(1, compare, `"filter": the value differs`, `"doc:1": the value differs`, `"docs": the aliases differ`, `"extra": only in redraft`)
+	t.ExpectRun(0, "import --overwrite --from "+from.URL()+" -p "+to.Port(), `created the search index "own"`)
+	t.ExpectRun(0, compare, "equal: 4 keys")
+}
+
+func TestModulesInConsole(t *testing.T) { harness.Simulated(t, testModulesInConsole) }
+
+func testModulesInConsole(t *harness.T) {
+	p := t.MonitoredNode("node")
+	keys := "http://" + p.MonitoredAt() + "/keys"
+	fillModules(p.Start().Ready()).Must("JSON.SET", "large", "$", `"`+strings.Repeat("x", 2<<20)+`"`)
+	harness.ExpectConsolePage(t, keys, 200, "ReJSON-RL", "MBbloom--")
+	harness.ExpectConsolePage(t, keys+"?key=doc:1", 200, `"tag": "red"`)
+	harness.ExpectConsolePage(t, keys+"?key=large", 200, "too large to be shown")
+	harness.ExpectConsolePage(t, keys+"?key=filter", 200, "Length in items: 3", "Expansion rate")
+}
+
+// redisIndex returns the data of RediSearch 2.0 for an index with the text field f, which has options.
+func redisIndex(name string, options int) string {
+	payload := snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) {
+		w.ModuleKey(nil, snapshot.ModuleID{Name: "ft_index0", Version: 17}, func(w *snapshot.ModuleWriter) {
+			for _, item := range []any{1, 1, name, 0x53, 1, "f", 1, options, -1, 0, 1.0, "HASH", 1, "", 0, 0, 0, 0, 1.0, 0, 0, 0} {
+				switch item := item.(type) {
+				case int:
+					w.Signed(int64(item))
+				case float64:
+					w.Double(item)
+				case string:
+					w.String([]byte(item + "\x00"))
+				}
+			}
+		})
+	})
+	return "\xf7" + string(payload[1:len(payload)-10])
+}
+
+// TestModulesOfRedis loads an append-only file: a snapshot with indexes, and commands as the modules replicate them.
+func TestModulesOfRedis(t *testing.T) { harness.Loopback(t, testModulesOfRedis) }
+
+func testModulesOfRedis(t *harness.T) {
+	const phonetic, hash, end = 8, "\x04\x01a\x01\x01f\x04word", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"
+	rdb := "REDIS0009" + redisIndex("plain", 0) + redisIndex("sounds", phonetic) + hash + end
+	commands := harness.Encode(
+		"HSET b f words g x", "HSET expired f word", "PEXPIREAT expired 1", "_FT._ALTERIFNX plain SCHEMA ADD g TAG",
+		"_FT._ALIASADDIFNX current plain", "FT._CREATEIFNX brief SCHEMA f TAG", "BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a",
+		"BF.ADD full b", "SELECT 1", "_FT._DROPINDEXIFX brief _FORCEKEEPDOCS")
+	file := t.WriteFile("appendonly.aof", rdb+strings.ReplaceAll(string(commands), " ", "_")) // Encode makes spaces of underscores
+	p := t.NewNode("node1", "--restore", file, "--restore-skip-unsupported")
+	p.RefusedWith([]string{"--restore-skip-unsupported=false"}, `the search index "sounds"`, "PHONETIC")
+	say := p.Start().Ready().Talk()
+	p.AwaitOutput("skipped=1", 1)
+	say("FT._LIST", "[plain]")
+	say("FT.SEARCH current word NOCONTENT SORTBY f", "[2 a b]")
+	say("FT.SEARCH current @g:{x} NOCONTENT", "[1 b]")
+
+	say("FLUSHALL", "OK")
+	command := "import -p " + p.Port() + " " + t.WriteFile("dump.rdb", rdb)
+	t.ExpectRun(1, command, `the search index "sounds"`, "nothing was written")
+	t.ExpectRun(0, command+" --skip-unsupported", `created the search index "plain"`)
+	say("FT.SEARCH plain word NOCONTENT", "[1 a]")
+}

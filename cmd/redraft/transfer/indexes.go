@@ -1,0 +1,204 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// An index is the definition of a search index.
+type index struct {
+	fsm.ForeignIndex
+	hidesAliases bool // its server does not list them
+	hidesTuning  bool // its server does not show EF_RUNTIME
+}
+
+// indexSet has indexes by their names.
+type indexSet map[string]index
+
+// readIndexes returns the indexes of a server. A server without search has none.
+func readIndexes(ctx context.Context, s *server) (indexSet, error) {
+	db, set := s.database(0), indexSet{}
+	names, err := db.do(ctx, "FT._LIST")
+	if err != nil && !isUnknown(err) {
+		return nil, err
+	}
+	for _, name := range asTexts(names) {
+		info, err := db.do(ctx, "FT.INFO", name)
+		if err != nil {
+			return nil, fmt.Errorf("search index %.64q: %w", name, err)
+		}
+		aliases, err := db.do(ctx, "FT.ALIASLIST", name)
+		if err != nil && !isReply(err) {
+			return nil, err
+		}
+		args := createArguments(info)
+		set[name] = index{fsm.NewForeignIndex(name, args, asTexts(aliases)), err != nil, !slices.Contains(args, "EF_RUNTIME")}
+	}
+	return set, nil
+}
+
+// indexes returns the indexes of the source and of the target. All masters of a Redis Cluster have the same. Both sets are nil if indexes
+// are not selected, or if the user may not read them.
+func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
+	if !s.selection.isAll() {
+		return nil, nil, nil
+	}
+	if from, err = readIndexes(ctx, s.masters[0]); err == nil {
+		to, err = readIndexes(ctx, s.target)
+	}
+	if hasCode(err, "NOPERM") {
+		s.progress.say("warning: search indexes are left out: %v", err)
+		return nil, nil, nil
+	}
+	return from, to, err
+}
+
+// defines reports whether an index of the target has the definition of x, as far as the source shows it.
+func (x index) defines(other index) bool {
+	if len(x.Args) != len(other.Args) {
+		return false
+	}
+	for i, arg := range x.Args {
+		if arg != other.Args[i] && (i == 0 || !x.hidesTuning || x.Args[i-1] != "EF_RUNTIME") {
+			return false
+		}
+	}
+	return true
+}
+
+// indexDifferences returns a sentence for each index that is not the same on both sides.
+func (s *sides) indexDifferences(ctx context.Context) (found []string, err error) {
+	from, to, err := s.indexes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	both := indexSet{}
+	maps.Copy(both, to)
+	maps.Copy(both, from)
+	for _, x := range both.sorted() {
+		_, atSource := from[x.Name]
+		switch other, atTarget := to[x.Name]; {
+		case x.Problem != nil && s.SkipUnsupported:
+		case !atSource || !atTarget || !x.defines(other):
+			found = append(found, x.String()+": "+missingOr(atSource, atTarget, "the definition differs"))
+		case !x.hidesAliases && !slices.Equal(x.Aliases, other.Aliases):
+			found = append(found, x.String()+": the aliases differ")
+		}
+	}
+	return found, nil
+}
+
+func (set indexSet) sorted() []index {
+	return slices.SortedFunc(maps.Values(set), func(a, b index) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// copyIndexes gives the target the indexes of the source, and no others. Without overwrite, those that the target had at the first call
+// stay as they are: the user has made them to replace indexes of the source.
+func (im *importer) copyIndexes(ctx context.Context) error {
+	from, to, err := im.indexes(ctx)
+	if err != nil {
+		return err
+	}
+	if im.keptIndexes == nil {
+		im.keptIndexes = maps.Clone(to)
+	}
+	var removals []command // first, because an alias may have moved to another index
+	for _, old := range to.sorted() {
+		_, kept := im.keptIndexes[old.Name]
+		switch x, wanted := from[old.Name]; {
+		case kept || x.Problem != nil:
+			delete(from, old.Name)
+		case !wanted || !x.defines(old):
+			removals = append(removals, command{"FT.DROPINDEX", old.Name})
+			delete(to, old.Name)
+		case !x.hidesAliases:
+			for _, alias := range without(old.Aliases, x.Aliases) {
+				removals = append(removals, command{"FT.ALIASDEL", alias})
+			}
+		}
+	}
+	for _, c := range removals {
+		if _, err := im.target.database(0).do(ctx, c...); err != nil {
+			return err
+		}
+	}
+	return im.createIndexes(ctx, from, to)
+}
+
+// addIndexes creates the indexes whose names the target lacks.
+func (a *adder) addIndexes(ctx context.Context, from indexSet) error {
+	if len(from) == 0 {
+		return nil
+	}
+	to, err := readIndexes(ctx, a.target)
+	if err != nil {
+		return err
+	}
+	for name := range to {
+		delete(from, name)
+	}
+	return a.createIndexes(ctx, from, to)
+}
+
+// createIndexes creates those indexes and aliases of from that are not in to, which describes the target.
+func (s *sides) createIndexes(ctx context.Context, from, to indexSet) error {
+	var taken []string // the aliases of indexes that stay as they are
+	for _, x := range to {
+		if _, updated := from[x.Name]; !updated {
+			taken = append(taken, x.Aliases...)
+		}
+	}
+	for _, x := range from.sorted() {
+		old, exists := to[x.Name]
+		if !exists {
+			if created, err := s.createIndex(ctx, x); err != nil {
+				return err
+			} else if !created {
+				continue
+			}
+		}
+		for _, alias := range without(without(x.Aliases, old.Aliases), taken) {
+			if _, err := s.target.database(0).do(ctx, "FT.ALIASUPDATE", alias, x.Name); err != nil {
+				return fmt.Errorf("%v: %w", x, err)
+			}
+		}
+	}
+	return nil
+}
+
+// createIndex creates an index without its aliases, unless it is to be skipped.
+func (s *sides) createIndex(ctx context.Context, x index) (created bool, err error) {
+	if x.Problem == nil {
+		create := command{"FT.CREATE", x.Name}
+		for _, arg := range x.Args {
+			create = append(create, arg)
+		}
+		switch _, err := s.target.database(0).do(ctx, create...); {
+		case isUnknown(err): // the cluster has an earlier feature level
+			x.Problem = err
+		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // the first reply may have been lost
+			return false, fmt.Errorf("%v: %w", x, err)
+		}
+	}
+	switch {
+	case x.Problem != nil && !s.SkipUnsupported:
+		return false, fmt.Errorf("redraft cannot build %v; create another index with that name first, or add --skip-unsupported", x)
+	case x.Problem != nil:
+		s.progress.say("skipped %v", x)
+	case x.hidesAliases:
+		s.progress.say("created %v; the source does not list aliases, so add them with FT.ALIASADD", x)
+	default:
+		s.progress.say("created %v", x)
+	}
+	return x.Problem == nil, nil
+}
+
+// without returns the texts that are not among others.
+func without(texts, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return slices.Contains(others, text) })
+}

@@ -1,0 +1,69 @@
+package transfer
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// createArguments returns what follows the name in FT.CREATE, for an index with this reply to FT.INFO. No command of Redis returns that.
+func createArguments(info any) []string {
+	definition := mapValue(info, "index_definition")
+	args := append(asTexts(mapValue(info, "index_options")), counted("PREFIX", asTexts(mapValue(definition, "prefixes")))...)
+	for _, option := range [][2]string{
+		{"ON", "key_type"}, {"FILTER", "filter"}, {"LANGUAGE", "default_language"}, {"SCORE", "default_score"},
+		{"LANGUAGE_FIELD", "language_field"}, {"SCORE_FIELD", "score_field"}, {"PAYLOAD_FIELD", "payload_field"},
+	} {
+		if value := asText(mapValue(definition, option[1])); value != "" {
+			args = append(args, option[0], value)
+		}
+	}
+	if words := mapValue(info, "stopwords_list"); words != nil {
+		args = append(args, counted("STOPWORDS", asTexts(words))...)
+	}
+	args = append(args, "SCHEMA")
+	for _, attribute := range asList(mapValue(info, "attributes")) {
+		args = append(args, fieldArguments(attribute)...)
+	}
+	return args
+}
+
+// fieldArguments returns the definition of a field. Its description has three names with their values, and then the options. What is
+// unknown is passed on, so that FT.CREATE refuses it.
+func fieldArguments(attribute any) []string {
+	get := func(name string) string { return asText(mapValue(attribute, name)) }
+	args, options := []string{get("identifier"), "AS", get("attribute"), get("type")}, asTexts(attribute)
+	options = options[min(6, len(options)):]
+	if get("type") == "TAG" && len(options) >= 2 && options[1] == "" { // SEPARATOR, of which JSON has none by default
+		options = options[2:]
+	}
+	if get("type") != "VECTOR" {
+		return append(args, options...)
+	}
+	var parameters []string
+	for ; len(options) >= 2; options = options[2:] {
+		switch name := strings.ToUpper(options[0]); name {
+		case "ALGORITHM":
+		case "TRAINING_THRESHOLD", "REDUCED_DIM": // redraft has one kind of compression, which needs neither
+		case "COMPRESSION":
+			if options[1] != "NO_COMPRESSION" {
+				parameters = append(parameters, name, "LVQ8")
+			}
+		default:
+			parameters = append(parameters, strings.TrimPrefix(name, "DATA_"), options[1])
+		}
+	}
+	return slices.Concat(args, counted(cmp.Or(get("algorithm"), "unknown"), parameters), options)
+}
+
+func counted(option string, list []string) []string {
+	return append([]string{option, strconv.Itoa(len(list))}, list...)
+}
+
+func asTexts(array any) (texts []string) {
+	for _, value := range asList(array) {
+		texts = append(texts, asText(value))
+	}
+	return texts
+}

@@ -1,0 +1,66 @@
+// Package foreign reads the definitions of indexes that come from RediSearch: from its RDB files, and from its replication stream.
+//
+// RediSearch stores only definitions, and indexes the keys again when it loads them. So an index becomes the commands that create it. This
+// package translates every option that affects results. Package schema then decides whether redraft can build the index.
+package foreign
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+)
+
+// An Index is the definition of an index, with its aliases.
+type Index struct {
+	Name    string
+	Args    []string // follow the name in FT.CREATE. Equal definitions have equal arguments
+	Aliases []string // sorted
+	Problem error    // why redraft cannot build the index; then Args is nil
+}
+
+// New returns the index that FT.CREATE makes of a name and further arguments.
+func New(name string, args, aliases []string) Index {
+	def, err := schema.Parse(toBytes(append([]string{name}, args...)...))
+	if err != nil {
+		return Index{Name: name, Problem: errors.New(strings.TrimPrefix(err.Error(), "ERR "))}
+	}
+	return Of(def, aliases)
+}
+
+// Of returns the index with a definition. It drops SKIPINITIALSCAN, as Redis does when it loads a file: the index must find its keys again.
+func Of(def *schema.Definition, aliases []string) Index {
+	scanning := *def
+	scanning.SkipInitialScan = false
+	x := Index{Name: def.Name, Aliases: slices.Sorted(slices.Values(aliases))}
+	for _, arg := range scanning.Args()[1:] {
+		x.Args = append(x.Args, string(arg))
+	}
+	return x
+}
+
+// Commands returns FT.CREATE, and FT.ALIASADD for each alias. The index must have no Problem.
+func (x Index) Commands() [][][]byte {
+	commands := [][][]byte{toBytes(append([]string{"FT.CREATE", x.Name}, x.Args...)...)}
+	for _, alias := range x.Aliases {
+		commands = append(commands, toBytes("FT.ALIASADD", alias, x.Name))
+	}
+	return commands
+}
+
+// String names the index and its problem. The result is safe to print.
+func (x Index) String() string {
+	if x.Problem != nil {
+		return fmt.Sprintf("the search index %.64q (%.200q)", x.Name, x.Problem)
+	}
+	return fmt.Sprintf("the search index %.64q", x.Name)
+}
+
+func toBytes(words ...string) (args [][]byte) {
+	for _, w := range words {
+		args = append(args, []byte(w))
+	}
+	return args
+}

@@ -1,0 +1,173 @@
+package foreign
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/snapshot"
+)
+
+// The versions of the encoding, by what they have added.
+const (
+	versionOldest   = 17 // RediSearch 2.0; before it, an index was a key
+	versionPaths    = 18
+	versionBlobSize = 20
+	versionMulti    = 21
+	versionTiered   = 22
+	versionShapes   = 23
+	versionIndexAll = 24
+	versionVamana   = 25
+	versionRerank   = 27
+	versionNewest   = 27
+)
+
+// The flags of an index.
+const (
+	storesPositions   = 0x1
+	storesFields      = 0x2
+	hasStopWords      = 0x8
+	storesFrequencies = 0x10
+	storesOffsets     = 0x40
+	hasWideSchema     = 0x80
+	hasSynonyms       = 0x100
+	isTemporary       = 0x200
+)
+
+// languages are in the order of their numbers.
+const languages = `english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian indonesian irish
+	lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian serbian yiddish tagalog malay`
+
+var errSynonyms = errors.New("synonyms are not supported")
+
+// Accepts reports whether a module's data outside of keys are definitions of indexes.
+func Accepts(id snapshot.ModuleID) bool { return id.Name == "ft_index0" && id.Version >= versionOldest }
+
+// Read reads data that Accepts has accepted, to their end. An index that redraft cannot build is no error: it has a Problem.
+func Read(r *snapshot.ModuleReader) (indexes []Index, err error) {
+	d := decoder{r, r.ID().Version}
+	d.skip(1) // whether the data precede or follow the keys
+	for range d.elements {
+		if d.version > versionNewest {
+			return nil, fmt.Errorf("the newest known version is %d", versionNewest)
+		}
+		indexes = append(indexes, d.index())
+	}
+	if err := r.End(); err != nil {
+		return nil, err
+	}
+	return indexes, nil
+}
+
+// A decoder reads the parts of definitions, and returns them as arguments of FT.CREATE.
+type decoder struct {
+	*snapshot.ModuleReader
+	version int
+}
+
+func (d decoder) index() Index {
+	name, flags := d.text(), d.Unsigned()
+	var fields []string
+	for range d.elements {
+		fields = append(fields, d.field()...)
+	}
+	options := slices.Concat(d.rule(), wordsOf(flags, flag{hasWideSchema, "MAXTEXTFIELDS"}),
+		wordsOf(^flags, flag{storesPositions, "NOOFFSETS"}, flag{storesOffsets, "NOHL"}, flag{storesFields, "NOFIELDS"},
+			flag{storesFrequencies, "NOFREQS"}))
+	if flags&hasStopWords != 0 {
+		options = append(options, counted("STOPWORDS", d.texts())...)
+	}
+	synonyms := flags&hasSynonyms != 0 && d.skipSynonyms() > 0
+	if ms := d.Unsigned(); flags&isTemporary != 0 {
+		options = append(options, "TEMPORARY", strconv.FormatUint(ms/1000, 10))
+	}
+	aliases := d.texts()
+	if synonyms {
+		return Index{Name: name, Problem: errSynonyms}
+	}
+	return New(name, slices.Concat(options, []string{"SCHEMA"}, fields), aliases)
+}
+
+// rule reads the options that say which keys are indexed, and what their languages and scores are.
+func (d decoder) rule() []string {
+	args := []string{"ON", d.text()}
+	args = append(args, counted("PREFIX", d.texts())...)
+	for _, option := range []string{"FILTER", "LANGUAGE_FIELD", "SCORE_FIELD", "PAYLOAD_FIELD"} {
+		if d.Unsigned() != 0 {
+			args = append(args, option, d.text())
+		}
+	}
+	args = append(args, "SCORE", d.double(), "LANGUAGE", d.choice(languages))
+	if d.version >= versionIndexAll {
+		d.skip(1) // INDEXALL changes no result
+	}
+	return args
+}
+
+// skipSynonyms returns the number of terms that have synonyms.
+func (d decoder) skipSynonyms() (terms int) {
+	for range d.elements {
+		d.text()
+		d.texts() // the groups of the term
+		terms++
+	}
+	return terms
+}
+
+// elements reads a count, and yields that often, or until reading fails. The loop's body must read at least one item.
+func (d decoder) elements(yield func() bool) {
+	for n := d.Unsigned(); n > 0 && d.Err() == nil && yield(); n-- {
+	}
+}
+
+// skip passes over n integers.
+func (d decoder) skip(n int) {
+	for range n {
+		d.Unsigned()
+	}
+}
+
+// text reads a string. Most are stored with the zero byte that ends them in C.
+func (d decoder) text() string { return strings.TrimSuffix(string(d.String()), "\x00") }
+
+func (d decoder) texts() (list []string) {
+	for range d.elements {
+		list = append(list, d.text())
+	}
+	return list
+}
+
+func (d decoder) integer() string { return strconv.FormatUint(d.Unsigned(), 10) }
+
+func (d decoder) double() string { return strconv.FormatFloat(d.Double(), 'g', -1, 64) }
+
+// choice reads a position in a list of words, and returns the word. An unknown position stays a number, which FT.CREATE refuses.
+func (d decoder) choice(words string) string {
+	n, list := d.Unsigned(), strings.Fields(words)
+	if n < uint64(len(list)) {
+		return list[n]
+	}
+	return strconv.FormatUint(n, 10)
+}
+
+func counted(option string, list []string) []string {
+	return append([]string{option, strconv.Itoa(len(list))}, list...)
+}
+
+// A flag is a bit of the format, and the words of its option.
+type flag struct {
+	bit   uint64
+	words string
+}
+
+// wordsOf returns the words of the flags that are set in bits.
+func wordsOf(bits uint64, flags ...flag) (words []string) {
+	for _, f := range flags {
+		if bits&f.bit != 0 {
+			words = append(words, strings.Fields(f.words)...)
+		}
+	}
+	return words
+}

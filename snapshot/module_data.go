@@ -1,0 +1,58 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+)
+
+// errLayout says that the items of a module's data are sound, but not those that the caller expects.
+var errLayout = errors.New("the layout is not the expected one")
+
+// ReadModuleData makes Next call read for data outside of keys, if accepts returns true for them. This takes precedence over
+// SkipModuleData. read must end with ModuleReader.End. It returns a description of each part that redraft has no place for. After an error,
+// that is all of the data. Next treats these like keys of unsupported types; see SkipUnsupported.
+func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, read func(*ModuleReader) (unsupported []string, err error)) {
+	r.modules.acceptsData, r.modules.readData = accepts, read
+}
+
+// readModuleData reads accepted data. at is the offset of their opcode.
+func (r *Reader) readModuleData(at int64, id ModuleID) error {
+	m := &ModuleReader{r: r, id: id, tolerant: true}
+	unsupported, err := r.modules.readData(m)
+	if err != nil {
+		unsupported = []string{fmt.Sprintf("version %d of the data of the module type %s (%v)", id.Version, id.Name, err)}
+	}
+	if !m.ended {
+		if err := r.skipModuleParts(); err != nil {
+			return err
+		}
+	}
+	for _, what := range unsupported {
+		problem := &UnsupportedError{Offset: at, What: what, Skippable: true}
+		if err := r.skipOrFail(problem, func() error { return nil }, &r.skipped.ModuleData); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// End checks that no item is left, and returns the first error.
+func (m *ModuleReader) End() error {
+	if !m.ended {
+		m.begin(itemEnd, itemEnd)
+	}
+	return m.err
+}
+
+// unexpected returns the error for an item of the wrong kind. A tolerant reader passes over the item, so that the others can be skipped.
+func (m *ModuleReader) unexpected(kind, want uint64) error {
+	if !m.tolerant {
+		return m.r.corrupt("a value of the module type %s has an item of kind %d where %d belongs", m.id.Name, kind, want)
+	}
+	if kind != itemEnd {
+		if err := m.r.skipTagged(itemLayouts, kind-1); err != nil {
+			return err
+		}
+	}
+	return errLayout
+}
