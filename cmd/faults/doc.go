@@ -5,7 +5,8 @@
 //   - [cluster]: the nodes as processes (package node), with a network between them that can be
 //     disturbed (package network);
 //   - [worker]: clients that read and write through all nodes, and record the commands and their replies
-//     (package history). Those of a [pipeliner] send mixed pipelines, and share connections;
+//     (package history). Those of a [pipeliner] send mixed pipelines, and share connections. Others write
+//     indexed documents, and search for them;
 //   - [injector]: injects one fault after the other, of a [Kind], by a schedule drawn from the seed;
 //   - the checks: when all faults are over, every node must recover by itself and have the same data,
 //     and the history must be possible under the consistency levels that the clients used.

@@ -12,10 +12,10 @@ import (
 // errWatched stands for the null reply to EXEC.
 const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved")
 
-// send sends a command with one key, and returns its answer. In a spread run it draws one of the forms.
+// send sends a command with one key or a search, and returns its answer. In a spread run it draws one of the forms; a search has no other.
 func (c *worker) send(words []string) (any, error) {
 	switch chance := c.rnd.IntN(100); {
-	case !c.tagged || chance < 70:
+	case !c.tagged || chance < 70 || words[0] == "FT.SEARCH":
 		return c.conn.Do(words...)
 	case chance < 80:
 		return c.conn.Do(append([]string{"EVAL", "return redis.pcall(unpack(ARGV))", "1", words[1]}, words...)...)

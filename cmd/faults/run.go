@@ -57,6 +57,7 @@ type Run struct {
 	digests  map[int]string    // of the slots with keys, at the start of a spread run
 	queue    [queueClients]queueLog
 	bulk     bulkClients
+	search   searchClients
 
 	lastingSince time.Time // just before the lasting keys were stored; see storeLasting
 
@@ -102,6 +103,8 @@ func (r *Run) Inconclusive() string {
 		return fmt.Sprintf("less than %d op/s", leastRate)
 	case r.Kind.spread && (r.rate < leastSpreadRate || r.operator.moves < leastMoves):
 		return fmt.Sprintf("less than %d op/s or %d moves", leastSpreadRate, leastMoves)
+	case r.search.enabled && r.search.answered < leastSearches:
+		return fmt.Sprintf("less than %d searches", leastSearches)
 	}
 	return ""
 }
@@ -148,8 +151,8 @@ func (r *Run) Verdict() string {
 	all := r.history.Count(func(*history.Event) bool { return true })
 	open := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Unknown })
 	pipelined := r.history.Count(func(e *history.Event) bool { return e.Seq != 0 && e.Outcome == history.Acknowledged })
-	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d pipelined, %d unknown, %d values that grow; %s",
-		r.injector.count, r.rate, all, pipelined, open, len(r.finals), verdict)
+	return fmt.Sprintf("%d faults, %.0f op/s, %d events, %d pipelined, %d unknown, %d values that grow, %d searches, %d index builds; %s",
+		r.injector.count, r.rate, all, pipelined, open, len(r.finals), r.search.answered, r.search.builds, verdict)
 }
 
 // options returns the nodes' flags and disks.
@@ -187,6 +190,9 @@ func (r *Run) Play() error {
 	if err != nil {
 		return err
 	}
+	if err := r.prepareSearch(); err != nil {
+		return err
+	}
 	if r.Kind.small() && r.ballast > 0 {
 		if _, err := c.askLeader("ballast", "EVAL", "for i=1,"+strconv.Itoa(r.ballast)+" do redis.call('SET','ballast:'..i,i) end", "0"); err != nil {
 			return err
@@ -215,6 +221,7 @@ func (r *Run) Play() error {
 	stop()
 	answered := r.history.Count(func(e *history.Event) bool { return e.Outcome == history.Acknowledged && e.Client < workers })
 	r.rate = float64(answered) / (time.Since(began) - r.injector.outage).Seconds()
+	r.search.answered = r.history.Count((*history.Event).Searched)
 	if err != nil {
 		return err
 	}
@@ -279,7 +286,8 @@ func (r *Run) startClients() (stop func()) {
 	client := func(i int) *worker {
 		seed := rand.NewPCG(r.Seed, uint64(r.Number)<<8+uint64(i)+1)
 		return &worker{id: i, rnd: rand.New(seed), nodes: nodes, dial: r.cluster.network.Dial, h: r.history, end: end,
-			late: i >= workers && i < firstPipeliner, noExpiry: r.noExpiry, tagged: r.Kind.spread, announced: announced}
+			late: i >= workers && i < firstPipeliner, noExpiry: r.noExpiry, tagged: r.Kind.spread, searches: r.search.enabled,
+			announced: announced}
 	}
 	if r.Kind.spread {
 		r.operator = &operator{rnd: rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+252)), nodes: nodes, dial: r.cluster.network.Dial,
@@ -293,7 +301,10 @@ func (r *Run) startClients() (stop func()) {
 		r.bulk.start(running, func(i int) *worker { return client(firstBulkClient + i) })
 	}
 	for i := range workers {
-		running.Go(client(i).run)
+		running.Go(func() { client(i).run((*worker).draw, 3*time.Millisecond) })
+	}
+	if r.search.enabled {
+		r.search.start(running, func(i int) *worker { return client(firstSearcher + i) })
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, p := range newPipeliners(firstPipeliner, client) {
@@ -357,13 +368,18 @@ func (r *Run) readFrom(n *node.Node) error {
 		err := await(fmt.Sprint(words), func() error {
 			conn.SetDeadline(time.Now().Add(waitTimeout))
 			e.Called = time.Since(r.history.Began)
-			answer, err := conn.Do(words...)
+			answer, err := conn.Do(spellOut(words)...)
 			e.Returned = time.Since(r.history.Began)
 			e.Answer = history.AnswerText(e.Verb(), answer, err)
 			return err
 		})
 		r.history.Add(e)
 		return e.Answer, err
+	}
+	for _, words := range r.finalSearches() {
+		if _, err := read(words...); err != nil {
+			return err
+		}
 	}
 	for _, prefix := range []string{"text:", "log:", "count:", "hash:", "hcount:"} {
 		for _, key := range r.history.Keys(prefix) {

@@ -45,6 +45,7 @@ type worker struct {
 	late            bool // see readLate
 	noExpiry        bool // it gives no key a time to live
 	tagged          bool // its keys have hash tags; see busyTag
+	searches        bool // the cluster has indexes
 	conn, spareConn *levelConn
 	left            int // commands until it switches to the spare connection
 	seq             int
@@ -58,8 +59,8 @@ type levelConn struct {
 	level  string
 }
 
-// run sends commands until the end.
-func (c *worker) run() {
+// run sends the commands that draw returns until the end. Between two of them it waits for up to pause.
+func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 	for ; !c.end.Load(); c.seq++ {
 		if c.left--; c.left <= 0 || c.conn == nil {
 			c.switchConn()
@@ -68,9 +69,9 @@ func (c *worker) run() {
 			time.Sleep(5 * time.Millisecond)
 			continue
 		}
-		took := c.do(c.draw())
+		took := c.do(draw(c))
 		if took < 50*time.Millisecond { // or it has waited enough
-			time.Sleep(time.Duration(c.rnd.IntN(3000)) * time.Microsecond)
+			time.Sleep(time.Duration(c.rnd.Int64N(int64(pause))))
 		}
 	}
 	c.close(&c.conn)
@@ -109,6 +110,9 @@ func (c *worker) readLate(addr string) {
 		one := [][]string{
 			{"GET", c.key("log", slot)}, {"GET", c.key("count", slot)}, {"HGET", c.key("hcount", slot), "n"},
 			{"GET", c.key("text", slot)}, {"HGETALL", c.key("hash", slot)},
+		}
+		if c.searches {
+			one = append(one, c.drawSearch())
 		}
 		c.do(one[c.rnd.IntN(len(one))])
 	}
@@ -156,7 +160,7 @@ func (c *worker) do(words []string) time.Duration {
 	e := &history.Event{Client: c.id, Conn: c.conn.number, Node: c.conn.addr, Level: c.conn.level, Words: words}
 	c.conn.SetDeadline(time.Now().Add(c.patience()))
 	e.Called = time.Since(c.h.Began)
-	answer, err := c.send(words)
+	answer, err := c.send(spellOut(words))
 	returned := time.Since(c.h.Began)
 	complete(e, answer, err, returned)
 	c.h.Add(e)
@@ -182,6 +186,9 @@ func complete(e *history.Event, answer any, err error, returned time.Duration) {
 		e.Returned = returned
 	}
 	e.Answer = history.AnswerText(e.Verb(), answer, err)
+	if lacksIndex(e) {
+		e.Outcome = history.NotApplied
+	}
 }
 
 // redirection returns the address of the node to which an error reply sends the client, or an empty string.

@@ -29,6 +29,7 @@ func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 	if len(violations) == 0 { // otherwise it would report one of them again
 		violations = checkAcrossKeys(values)
 	}
+	violations = append(violations, h.checkSearches()...)
 	h.checkModels(clocksSet, func(key string, ops []porcupine.Operation, result porcupine.CheckResult, _ porcupine.LinearizationInfo) {
 		violations = append(violations, fmt.Sprintf("%s: the history of %d events is not linearizable (Porcupine: %s)", key, len(ops), result))
 	})
@@ -48,10 +49,11 @@ func (h *History) Draw(dir string, clocksSet bool) error {
 
 // checkModels checks the keys that have a model with Porcupine, and reports those that fail.
 func (h *History) checkModels(clocksSet bool, report func(string, []porcupine.Operation, porcupine.CheckResult, porcupine.LinearizationInfo)) {
-	for _, prefix := range []string{"text:", "hash:"} {
+	searches := h.searches()
+	for _, prefix := range []string{"text:", "hash:", HashDocuments + ":", JSONDocuments + ":"} {
 		events := h.byKey(prefix)
 		for _, key := range h.Keys(prefix) {
-			ops := operations(events[key])
+			ops := operations(append(events[key], readsOf(key, searches)...))
 			if result, info := porcupine.CheckOperationsVerbose(modelFor(clocksSet), ops, porcupinePatience); result != porcupine.Ok {
 				report(key, ops, result, info)
 			}

@@ -4,6 +4,7 @@
 // A client adds an [Event] to the [History] for each command. When the run is over and the final values are known,
 // [History.Check] looks for violations: [keyModel] checks the events of each key with Porcupine, and [growing] checks those of
 // values that only ever grow. For these values, [checkAcrossKeys] also checks the order of pipelines, and that transactions are atomic.
+// A search is one event, which [readsOf] turns into a read of each key.
 package history
 
 import (
@@ -53,7 +54,7 @@ func (e *Event) key() string { return e.Words[1] }
 // reads reports whether the command changes nothing.
 func (e *Event) reads() bool {
 	switch e.Verb() {
-	case "GET", "HGET", "HGETALL", "HLEN", "PTTL":
+	case "GET", "HGET", "HGETALL", "HLEN", "PTTL", "FT.SEARCH":
 		return true
 	}
 	return false
@@ -175,6 +176,8 @@ func AnswerText(verb string, answer any, err error) string {
 		}
 		slices.Sort(pairs)
 		return strings.Join(pairs, " ")
+	case verb == "FT.SEARCH" && len(list) > 0:
+		return searchText(list)
 	case verb == "PTTL":
 		if ms, ok := answer.(int64); ok {
 			return ttlText(ms)

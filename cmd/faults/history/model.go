@@ -11,8 +11,8 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// keyState is the state of a key in the model: a string, or a hash as its sorted fields and values. If text is empty, the key
-// does not exist.
+// keyState is the state of a key in the model: a string, a hash as its sorted fields and values, or the version of a document. If text
+// is empty, the key does not exist.
 type keyState struct {
 	text string
 	// from is the earliest time at which the key may expire, counted from the start of the run. 0 means that the key
@@ -92,6 +92,9 @@ func (m keyModel) apply(s keyState, e *Event) (string, keyState) {
 		return oneIf(s.from != 0), keyState{text: s.text}
 	case "PTTL":
 		return s.ttl(), s
+	}
+	if isDocument(e.key()) {
+		return applyDocument(s, e)
 	}
 	if strings.HasPrefix(e.key(), "hash:") {
 		return applyHash(s, e.Words)
