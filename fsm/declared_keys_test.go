@@ -44,6 +44,9 @@ func (p *keyProbe) invoke(spec *command.Spec) [][]byte {
 	})
 	one := func(of ...string) []byte { return []byte(of[p.rnd.IntN(len(of))]) }
 	return spec.Random(p.rnd.IntN, func(a *usage.Argument) []byte {
+		if b := moduleArgument(p.rnd.IntN, spec, a); b != nil {
+			return b
+		}
 		switch {
 		case a.Name == "serialized-value":
 			return p.payload
@@ -97,6 +100,9 @@ func (p *keyProbe) create(l *testLog, group, key string, names []string) {
 	case "string", "bitmap":
 		do("SET", key, "1")
 		return
+	case "json":
+		do("JSON.SET", key, "$", documentOf(2))
+		return
 	case "stream":
 		do("XADD", key, "1-1", "f", "v")
 	}
@@ -106,6 +112,8 @@ func (p *keyProbe) create(l *testLog, group, key string, names []string) {
 			do("XGROUP", "CREATE", key, name, "0")
 		case "hyperloglog":
 			do("PFADD", key, key, name)
+		case "bloom":
+			do("BF.ADD", key, name)
 		case "hash":
 			do("HSET", key, name, "1")
 		case "set":

@@ -96,7 +96,7 @@ func (m *Machine) NewLoader(o LoadOptions) (*Loader, error) {
 // cluster, such as its position in the log, its nodes, and the commands that were waiting.
 func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 	rd := snapshot.NewReader(r, snapshot.Limits{String: longestString})
-	rd.AcceptModules(l.scratch.state.acceptsModule)
+	rd.AcceptModules(ModuleCodecs(NewestLevel).Accepts)
 	rd.SkipModuleData(l.options.ModuleData)
 	l.indexes = CollectIndexes(rd)
 	var refused error

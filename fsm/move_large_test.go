@@ -26,7 +26,7 @@ const smallPage = 2000
 
 // largeKeys returns the keys of fillLarge: two for each group of commands.
 func largeKeys() (keys []string) {
-	for _, group := range []string{"string", "hyperloglog", "list", "set", "hash", "sorted-set", "stream"} {
+	for _, group := range []string{"string", "hyperloglog", "list", "set", "hash", "sorted-set", "stream", "json", "bloom"} {
 		keys = append(keys, "{x}"+group+":0", "{x}"+group+":1")
 	}
 	return keys
@@ -46,8 +46,8 @@ func (l partsLog) fillLarge() {
 	long := strings.Repeat("v", 70)
 	for i, key := range largeKeys() {
 		db, group := l.m.state.Databases[0], key[3:len(key)-2]
-		typ := strings.NewReplacer("hyperloglog", "string", "sorted-", "z").Replace(group)
-		if ref, found := db.Find([]byte(key)); found && ref.Type().String() == typ && db.Size(ref) > smallPage && db.Size(ref) < 99*smallPage {
+		typ := strings.NewReplacer("hyperloglog", "string", "sorted-", "z", "json", "ReJSON-RL", "bloom", "MBbloom--").Replace(group)
+		if ref, found := db.Find([]byte(key)); found && db.TypeName(ref) == typ && db.Size(ref) > smallPage && db.Size(ref) < 99*smallPage {
 			continue
 		}
 		run := func(name, args string) { l.ask(strings.Fields(name + " " + key + " " + args)...) }
@@ -58,6 +58,10 @@ func (l partsLog) fillLarge() {
 			if run("PFADD", repeated("#", 1200)); i%2 == 1 {
 				run("PFDEBUG TODENSE", "")
 			}
+		case "json":
+			run("JSON.SET", "$ "+documentOf(200))
+		case "bloom":
+			run("BF.RESERVE", "0.01 3000")
 		case "list":
 			run("RPUSH", repeated("# "+long, 200))
 		case "set":
@@ -134,6 +138,8 @@ func commandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []s
 			}
 			keys = append(keys, key)
 			return []byte(key)
+		case spec.Module != nil:
+			return moduleArgument(rnd.IntN, spec, a)
 		case group == "stream", group == "hyperloglog":
 		case spec.Name == "zremrangebylex" && rnd.IntN(2) == 0:
 			return fmt.Appendf(nil, "[%d", rnd.IntN(99))
@@ -160,7 +166,7 @@ func TestEffectsOfEachCommand(t *testing.T) {
 	// These replace or delete a value, or do nothing to a large one.
 	replacing := strings.Fields(`bitop copy decr decrby del georadius georadiusbymember geosearchstore getdel getset incr incrby incrbyfloat
 		move mset msetnx pfmerge psetex rename renamenx restore restore-asking sdiffstore set setex setnx sinterstore sort sunionstore unlink
-		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex`)
+		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve`)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for _, spec := range commandsWithKeys(New()) {
 		if !call.MayChange(spec) {

@@ -173,7 +173,8 @@ func TestCommandsSentAsKeys(t *testing.T) {
 		}
 	}
 	slices.Sort(got)
-	want := "function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
+	want := "ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.dropindex " + // replicas get no indexes
+		"function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
 		"zdiffstore zinterstore zrangestore zunionstore"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got %s, want %s", got, want)

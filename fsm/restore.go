@@ -85,7 +85,7 @@ func (m *Machine) Restore(r io.Reader) error {
 func readState(in io.Reader) (*state, error) {
 	rd := snapshot.NewReader(in, snapshot.Limits{String: longestString})
 	st := newState()
-	rd.AcceptModules(st.acceptsModule)
+	rd.AcceptModules(ModuleCodecs(NewestLevel).Accepts)
 	db := 0
 	var last []byte // the key that was read last
 	var engine *lua.Engine
@@ -249,5 +249,5 @@ func (st *state) readNamed(name, text string) error {
 // readOptions returns the options for reading the values of the snapshot.
 func (st *state) readOptions() keyspace.ReadOptions {
 	return keyspace.ReadOptions{Limits: st.parameters.data.Limits, Foreign: st.format == 0, StreamExtras: st.Level >= LevelRedis8,
-		Modules: ModuleCodecs(st.Level)}
+		Modules: ModuleCodecs(NewestLevel)}
 }

@@ -245,7 +245,7 @@ func TestForeignForms(t *testing.T) {
 func TestForeignCommandsThatAreRefused(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"JSON.SET k $ 1":  `unknown command "JSON.SET"`,
+		"TS.ADD k * 1":    `unknown command "TS.ADD"`,
 		"XGROUP RENAME x": `unknown command "XGROUP" "RENAME"`,
 		"redraft-level 9": `unknown command "redraft-level"`,
 		"SET k":           `"set" with 1 arguments`,

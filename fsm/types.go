@@ -7,7 +7,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/bloom"
 	"github.com/redraftdb/redraft/fsm/internal/types/json"
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
-	"github.com/redraftdb/redraft/snapshot"
 )
 
 // dataTypes lists the types that Redis has as modules. A new type needs a line here, and nothing else outside of its package.
@@ -43,9 +42,6 @@ var codecsByLevel = func() (all [NewestLevel + 1]module.Codecs) {
 // ModuleCodecs returns the types of modules whose values a cluster can store at a feature level. To read them from a file, set
 // keyspace.ReadOptions.Modules, and pass the method Accepts to snapshot.Reader.AcceptModules.
 func ModuleCodecs(level uint64) module.Codecs { return codecsByLevel[min(level, NewestLevel)] }
-
-// acceptsModule is for snapshot.Reader.AcceptModules. A snapshot names its feature level before its keys.
-func (st *state) acceptsModule(id snapshot.ModuleID) bool { return ModuleCodecs(st.Level).Accepts(id) }
 
 // Modules returns the modules that clients are told of at the feature level in force.
 func (m *Machine) Modules() []command.Module { return m.table.Modules(m.level.Load()) }

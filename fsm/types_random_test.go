@@ -19,6 +19,8 @@ func moduleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument)
 		"json format":      {"STRING"},
 		"bloom error_rate": {"0.01", "0.5"},
 		"bloom error":      {"0.01", "0.5"},
+		"bloom iterator":   {"0", "2"},
+		"bloom data":       {"x"},
 		"bloom capacity":   {"1", "1000"},
 		"bloom expansion":  {"1", "2"},
 	}[spec.Group+" "+strings.ReplaceAll(a.Name, "-", "_")]
@@ -26,6 +28,11 @@ func moduleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument)
 		return nil
 	}
 	return []byte(choices[pick(len(choices))])
+}
+
+// documentOf returns a document with n objects, in which the paths of moduleArgument find something.
+func documentOf(n int) string {
+	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
 }
 
 // indexesOnAll returns the items that create indexes on the hashes and documents of randomCommand.
@@ -39,7 +46,7 @@ func indexesOnAll() [][]byte {
 
 // modules creates a large document, a filter, and an index in database 0.
 func (w *workload) modules() {
-	w.do(reply.Discard, "JSON.SET", "json", "$", `{"list":[`+strings.Repeat(`{"n":2,"on":true,"text":"two"},`, w.size/4)+`1]}`)
+	w.do(reply.Discard, "JSON.SET", "json", "$", documentOf(w.size/4))
 	w.keys["json"] = []string{"json"}
 	w.each("bloom", "bloom", func(i int) []string { return []string{"BF.MADD", fmt.Sprint(i)} })
 	l, db := partsLog{w.testLog}, w.db
@@ -59,7 +66,8 @@ func (w *workload) moduleCall(pick func(n int) int, spec *command.Spec) [][]byte
 		"ft.hybrid":    {"i SEARCH many VSIM @v $v PARAMS 2 v x"},
 		"ft.create":    {"new SCHEMA text TEXT"}, "ft.alter": {"i SCHEMA ADD text AS more TEXT"}, "ft.dropindex": {"i DD"},
 		"ft.aliasadd": {"other i"}, "ft.aliasupdate": {"alias i"}, "ft.aliasdel": {"alias"}, "ft.aliaslist": {"i"},
-		"bf.reserve": {"destination 0.01 10000000"}, "bf.loadchunk": {"bloom 2 x"},
+		"ft.spellcheck": {"i wurd12 DISTANCE 2"}, "ft.profile": {"i SEARCH QUERY many"}, "ft.mget": {"i doc:1 doc:2"},
+		"bf.reserve": {"destination 0.01 10000000"},
 	}[spec.Name]
 	if lines == nil {
 		return nil

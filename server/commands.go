@@ -56,7 +56,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.info.ServerCommands(),
 		f.replication.ReplicaofCommands(),
 		f.replication.SyncCommands(),
-		admin.ModuleCommands(f.acl.Node),
+		f.catalog.ModuleCommands(),
 		admin.CursorCommands(),
 		session.WaitCommands(),
 		f.migrate.Commands(),

@@ -7,7 +7,7 @@ import (
 
 // A Module is a family of commands that Redis has as a module. Here it is built in, but clients look for it by its name.
 type Module struct {
-	Name     string // in MODULE LIST, HELLO and INFO: "ReJSON"
+	Name     string // in MODULE LIST and INFO: "ReJSON"
 	Version  int    // there, too: 80600 stands for 8.6.0
 	Category string // the ACL category of its commands, without the @: "json"
 }

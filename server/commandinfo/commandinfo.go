@@ -207,19 +207,3 @@ func (s Style) writeArgument(out reply.Sink, a *usage.Argument) {
 	}
 	writeFields(out, fields)
 }
-
-// WriteModules writes the reply to MODULE LIST, which is also a part of the reply to HELLO.
-func WriteModules(out reply.Sink, modules []command.Module) {
-	out.Array(len(modules))
-	for _, m := range modules {
-		out.Map(4)
-		out.Text("name")
-		out.Text(m.Name)
-		out.Text("ver")
-		out.Int(int64(m.Version))
-		out.Text("path")
-		out.Text("")
-		out.Text("args")
-		out.Array(0)
-	}
-}

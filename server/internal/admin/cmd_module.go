@@ -4,17 +4,12 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/commandinfo"
-	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
 // ModuleCommands returns the commands for modules. Those that it lists are built in, and no other can be loaded.
-func ModuleCommands(node *core.Node) []*command.Spec {
-	moduleList := func(_ session.Caller, _ [][]byte, out reply.Sink) {
-		commandinfo.WriteModules(out, node.Machine.Modules())
-	}
+func (ct *Catalog) ModuleCommands() []*command.Spec {
 	const (
 		flags  = command.Admin | command.NoScript
 		change = flags | command.NoAsyncLoading
@@ -24,7 +19,7 @@ func ModuleCommands(node *core.Node) []*command.Spec {
 		Complexity: "Depends on subcommand.", Level: fsm.LevelFailover, Sub: []*command.Spec{
 			{Name: "list", Summary: "List the modules of the server", Since: "4.0.0",
 				Complexity: "O(N) where N is the number of loaded modules.",
-				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(moduleList),
+				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(ct.moduleList),
 				Differs: "It lists what is built in under the names of the modules of Redis."},
 			{Name: "load", Usage: "path [arg [arg ...]]", Summary: "Load a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
 				Handler: session.Handler(moduleChange), Differs: none},
@@ -35,6 +30,22 @@ func ModuleCommands(node *core.Node) []*command.Spec {
 				Handler: session.Handler(moduleChange), Differs: none},
 			command.HelpSub("5.0.0", session.Handler(session.Help)),
 		}}}
+}
+
+func (ct *Catalog) moduleList(_ session.Caller, _ [][]byte, out reply.Sink) {
+	modules := ct.Node.Machine.Modules()
+	out.Array(len(modules))
+	for _, m := range modules {
+		out.Map(4)
+		out.Text("name")
+		out.Text(m.Name)
+		out.Text("ver")
+		out.Int(int64(m.Version))
+		out.Text("path")
+		out.Text("")
+		out.Text("args")
+		out.Array(0)
+	}
 }
 
 func moduleChange(_ session.Caller, _ [][]byte, out reply.Sink) { out.Error(errs.Module) }

@@ -7,7 +7,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
-	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/stats"
 )
@@ -140,7 +139,7 @@ func greet(s *session, out reply.Sink) {
 	out.Text("role")
 	out.Text(role)
 	out.Text("modules")
-	commandinfo.WriteModules(out, s.node.Machine.Modules())
+	out.Array(0)
 	if zone != "" {
 		out.Text("availability_zone")
 		out.Text(zone)
