@@ -63,7 +63,7 @@ func findFunction(name string) *function {
 	name = mapBytes(name, lower)
 	for i := range functions {
 		if functions[i].name == name {
-			return &functions[i]
+			return new(functions[i])
 		}
 	}
 	return nil

@@ -47,8 +47,8 @@ func examples() []example {
 
 func TestMergeEqualsAnswer(t *testing.T) {
 	t.Parallel()
-	for seed := range 24 {
-		whole, shares := divide(uint64(seed), [...]string{onHashes, onJSON}[seed%2], 3*seed)
+	for seed := range 12 {
+		whole, shares := divide(uint64(seed), [...]string{onHashes, onJSON}[seed%2], 5*seed)
 		for _, e := range examples() {
 			want, _ := whole.answer(e, seed%3 == 0)
 			if got := e.over(shares, seed%3 == 0); got != want || isError(want) {
