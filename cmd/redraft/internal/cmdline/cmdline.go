@@ -69,7 +69,7 @@ func newFlags(l *Line) *pflag.FlagSet {
 	flags.StringVar(&l.Node.Restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF "+
 		"directory of Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
 	flags.BoolVar(&l.Node.RestoreSkipUnsupported, "restore-skip-unsupported", false,
-		"when a cluster is created from a file, leave out and count what cannot be loaded: keys of modules, and commands of an AOF that fail")
+		"when a cluster is created from a file, leave out and count what cannot be loaded: unknown types, and commands of an AOF that fail")
 	for _, p := range l.Node.Config.Parameters() {
 		for _, name := range p.Names() {
 			flags.Var(&parameterFlag{p, name, &l.flags}, name, strings.ReplaceAll(p.Help, "`", "")) // pflag gives backquotes a meaning

@@ -9,7 +9,7 @@ const (
 	maxChunk      = 16 << 20
 )
 
-// A header is a filterHeader, and a layerHeader for each layer. They are little-endian, without padding.
+// A filterHeader begins a header, and a layerHeader follows for each layer. They are little-endian, without padding.
 type filterHeader struct {
 	Items                      int64
 	Layers, Options, Expansion uint32
