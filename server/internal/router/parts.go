@@ -151,10 +151,13 @@ func errorOfParts(parts []Call, applied bool) (text string) {
 
 // joinInKeyOrder merges the arrays of parts. partOf has the index of the part for each key.
 func joinInKeyOrder(out *output.Buffer, parts []Call, partOf []int) {
-	values := make([][][]byte, len(parts))
+	values, keys := make([][][]byte, len(parts)), make([]int, len(parts))
+	for _, i := range partOf {
+		keys[i]++
+	}
 	for i := range parts {
 		values[i] = output.ElementsOf(parts[i].Reply)
-		if len(values[i]) != len(parts[i].Args)-1 {
+		if len(values[i]) != keys[i] {
 			out.Error(errs.Uncertain) // the reply is incomplete
 			return
 		}
