@@ -277,7 +277,7 @@ func randomCommand(rnd *rand.Rand, specs []*command.Spec) [][]byte {
 // randomArgument returns a random argument of a command, or nil if Spec.Random should choose one.
 func randomArgument(rnd *rand.Rand, spec *command.Spec, a *usage.Argument) []byte {
 	word := func(format string, n int) []byte { return fmt.Appendf(nil, format, rnd.IntN(n)) }
-	if spec.Module != nil && a.Type != usage.Key {
+	if spec.InModule() && a.Type != usage.Key {
 		return moduleArgument(rnd.IntN, spec, a)
 	}
 	switch a.Name {

@@ -73,9 +73,6 @@ func (st *state) deletionsPerEntry(limit int) int {
 	return limit
 }
 
-// SearchModule returns the module of the FT commands.
-func SearchModule() command.Module { return search.Type().Module }
-
 // IndexHooks are what the server needs to know about a command on a search index.
 type IndexHooks = call.IndexHooks
 

@@ -138,7 +138,7 @@ func commandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []s
 			}
 			keys = append(keys, key)
 			return []byte(key)
-		case spec.Module != nil:
+		case spec.InModule():
 			return moduleArgument(rnd.IntN, spec, a)
 		case group == "stream", group == "hyperloglog":
 		case spec.Name == "zremrangebylex" && rnd.IntN(2) == 0:

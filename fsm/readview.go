@@ -41,7 +41,7 @@ func newReadView(r *reader) *readView {
 		parameters: st.parameters, users: st.users, functions: st.functions, clusterMap: st.clusterMap, ownership: st.ownership,
 		source: st.source, scripts: st.scriptsOf(calls), view: v,
 	}
-	if slices.ContainsFunc(calls, func(c Call) bool { return c.Spec.Script != 0 || c.Spec.Module != nil && !c.Spec.HasKeys() }) {
+	if slices.ContainsFunc(calls, func(c Call) bool { return c.Spec.Script != 0 || c.Spec.InModule() && !c.Spec.HasKeys() }) {
 		v.state.indexes = st.indexes.Freeze()
 	}
 	used, all := make([]bool, len(st.Databases)), false

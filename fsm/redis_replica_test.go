@@ -46,7 +46,7 @@ func TestRedisAsReplica(t *testing.T) {
 	l.apply(nil, SetLevel(NewestLevel), SetParameters(Setting{paramLuaSteps, "20000"}, Setting{paramWork, "20000"},
 		Setting{paramLuaMemory, "1048576"}, Setting{paramBacklogTTL, "0"}), StartReplication())
 	specs := growStreams(replicatedCommands(l.m.table), 1)
-	specs = slices.DeleteFunc(specs, func(s *command.Spec) bool { return s.Module != nil }) // Debian's server has no modules
+	specs = slices.DeleteFunc(specs, func(s *command.Spec) bool { return s.InModule() }) // Debian's server has no modules
 	wrapped := wrapper{rnd: rnd, l: l}
 	entries := func(commands int) {
 		for done := 0; done < commands; {

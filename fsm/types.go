@@ -44,4 +44,11 @@ var codecsByLevel = func() (all [NewestLevel + 1]module.Codecs) {
 func ModuleCodecs(level uint64) module.Codecs { return codecsByLevel[min(level, NewestLevel)] }
 
 // Modules returns the modules that clients are told of at the feature level in force.
-func (m *Machine) Modules() []command.Module { return m.table.Modules(m.level.Load()) }
+func (m *Machine) Modules() (modules []command.Module) {
+	for _, t := range dataTypes() {
+		if m.HasLevel(t.Level) {
+			modules = append(modules, t.Module)
+		}
+	}
+	return modules
+}

@@ -128,7 +128,7 @@ func checkSnapshotBeside(l partsLog, out *reply.Recorder, words []string) {
 
 // checkStopped: wherever the limit of work stops a command, it has changed and answered nothing.
 func checkStopped(l partsLog, out *reply.Recorder, words []string) {
-	if spec, _ := l.parse(words); spec.Module == nil {
+	if spec, _ := l.parse(words); !spec.InModule() {
 		l.do(out, words...)
 		return
 	}
@@ -152,7 +152,7 @@ func afterWrites(check func(l partsLog, key string)) typeCheck {
 	return func(l partsLog, out *reply.Recorder, words []string) {
 		changes := l.m.changes.Load()
 		l.do(out, words...)
-		if spec, _ := l.parse(words); spec.Module != nil && spec.HasKeys() && l.m.changes.Load() != changes {
+		if spec, _ := l.parse(words); spec.InModule() && spec.HasKeys() && l.m.changes.Load() != changes {
 			if key := words[spec.FirstKey()]; l.ask("EXISTS", key) == ":1\n" {
 				check(l.twin(), key)
 			}
@@ -197,7 +197,7 @@ func checkDeletion(l partsLog, key string) {
 
 // checkMove: a write reaches the target of a move that has sent its keys already.
 func checkMove(l partsLog, out *reply.Recorder, words []string) {
-	if spec, args := l.parse(words); spec.Module != nil && spec.IsWrite() && spec.HasKeys() {
+	if spec, args := l.parse(words); spec.InModule() && spec.IsWrite() && spec.HasKeys() {
 		var set slots.Set
 		spec.EachKey(args, func(key []byte, _ bool) { set.Add(int(command.Slot(key))) })
 		from := l.twin()

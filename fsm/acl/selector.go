@@ -191,7 +191,7 @@ func (r *rule) covers(spec *command.Spec) bool {
 	case r.name == all:
 		return true
 	case r.isCategory():
-		return (spec.AllCategories()|parentCategories(parent))&r.category != 0 || spec.Module != nil && spec.Module.Category == r.name[1:]
+		return (spec.AllCategories()|parentCategories(parent))&r.category != 0 || spec.InModule() && spec.Group == r.name[1:]
 	case parent != nil && r.name == parent.Name:
 		return true
 	}

@@ -32,6 +32,8 @@ const (
 	// CatOnly is not a category. In a declaration it prevents the group from adding one, as for SORT, which is
 	// generic but not in @keyspace.
 	CatOnly
+	// CatModule is not a category either. It says that the group is that of a Module, and so is a further category.
+	CatModule
 )
 
 var categoryWords = [...]string{
@@ -91,7 +93,7 @@ func (s *Spec) impliedCategories() Categories {
 		implied, _ := groupCategory(s.Group)
 		c |= implied
 	}
-	c &^= CatOnly
+	c &^= CatOnly | CatModule
 	for _, implied := range [...]struct {
 		flag       Flags
 		categories Categories

@@ -51,7 +51,7 @@ func (s *Spec) checkText() error {
 	if s.Is(Internal) {
 		return nil
 	}
-	if _, ok := groupCategory(s.Group); !ok && s.Module == nil {
+	if _, ok := groupCategory(s.Group); !ok && !s.InModule() {
 		return fmt.Errorf("no such group: %q", s.Group)
 	}
 	switch {

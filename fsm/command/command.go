@@ -53,9 +53,6 @@ type Spec struct {
 	// Group is the group in COMMAND DOCS, such as "string", "sorted-set" or "generic".
 	Group string
 
-	// Module is the module that has the command in Redis, or nil. Subcommands inherit it.
-	Module *Module
-
 	// Complexity is the cost in O notation, or empty if there is nothing to say.
 	Complexity string
 

@@ -9,24 +9,19 @@ import (
 type Module struct {
 	Name     string // in MODULE LIST and INFO: "ReJSON"
 	Version  int    // there, too: 80600 stands for 8.6.0
-	Category string // the ACL category of its commands, without the @: "json"
+	Category string // the Group of its commands, and their ACL category without the @: "json"
 }
 
-// Modules returns the modules that have commands at a feature level.
-func (t *Table) Modules(level uint64) (modules []Module) {
-	for _, s := range t.public {
-		if s.Module != nil && s.Level <= level && !slices.Contains(modules, *s.Module) {
-			modules = append(modules, *s.Module)
-		}
-	}
-	return modules
-}
+// InModule reports whether the command belongs to a Module.
+func (s *Spec) InModule() bool { return s.Categories&CatModule != 0 }
 
 // CategoryWords returns the names of all ACL categories at a feature level, in the order of ACL CAT.
 func (t *Table) CategoryWords(level uint64) []string {
 	words := AnyCategory.Words()
-	for _, m := range t.Modules(level) {
-		words = append(words, m.Category)
+	for _, s := range t.public {
+		if s.InModule() && s.Level <= level && !slices.Contains(words, s.Group) {
+			words = append(words, s.Group)
+		}
 	}
 	return words
 }
@@ -34,8 +29,8 @@ func (t *Table) CategoryWords(level uint64) []string {
 // CategoryWords returns the names of AllCategories, and the category of the command's module.
 func (s *Spec) CategoryWords() []string {
 	words := s.AllCategories().Words()
-	if s.Module != nil {
-		words = append(words, s.Module.Category)
+	if s.InModule() {
+		words = append(words, s.Group)
 	}
 	return words
 }
@@ -43,5 +38,5 @@ func (s *Spec) CategoryWords() []string {
 // InCategory reports whether a name is among CategoryWords. Its case does not matter.
 func (s *Spec) InCategory(name string) bool {
 	c, _ := Category(name)
-	return s.AllCategories()&c != 0 || s.Module != nil && strings.EqualFold(name, s.Module.Category)
+	return s.AllCategories()&c != 0 || s.InModule() && strings.EqualFold(name, s.Group)
 }

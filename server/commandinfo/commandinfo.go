@@ -157,9 +157,6 @@ func (s Style) WriteDocs(out reply.Sink, spec *command.Spec) {
 	fields = textField(fields, out, "since", spec.DocSince())
 	fields = textField(fields, out, "group", spec.Group)
 	fields = textField(fields, out, "complexity", spec.Complexity)
-	if spec.Module != nil {
-		fields = textField(fields, out, "module", spec.Module.Name)
-	}
 	if words := spec.DocFlagWords(); len(words) > 0 {
 		fields = append(fields, docsField{"doc_flags", func() { WriteWords(out, words) }})
 	}

@@ -23,7 +23,7 @@ func constants() []*parameter.Spec {
 		constant("bind-source-addr", parameter.String, "", "the system chooses the source address of connections to other nodes"),
 		constant("syslog-enabled", parameter.Bool, "no", noSyslog),
 		constant("enable-protected-configs", parameter.String, "no", "protected parameters cannot be set while the server runs"),
-		constant("enable-module-command", parameter.String, "no", "there are no modules"),
+		constant("enable-module-command", parameter.String, "no", "no module can be loaded"),
 		constant("always-show-logo", parameter.Bool, "no", "there is no logo"),
 		constant("oom-score-adj", parameter.String, "no", "the system sets the score"),
 		constant("crash-memcheck-enabled", parameter.Bool, "no", "a crash does not test the machine's memory"),

@@ -50,10 +50,7 @@ type OldValue struct {
 }
 
 // OldValueAt describes the result of a lookup. A handler calls it before it replaces the value.
-func (ctx *Context) OldValueAt(ref keyspace.Ref) OldValue { return ctx.OldValueIn(ctx.DB, ref) }
-
-// OldValueIn is OldValueAt for a key of any database.
-func (ctx *Context) OldValueIn(db *keyspace.Database, ref keyspace.Ref) OldValue {
+func (ctx *Context) OldValueAt(db *keyspace.Database, ref keyspace.Ref) OldValue {
 	if !ctx.State.Observed || !ref.Found() || ctx.HasExpired(ref) {
 		return OldValue{}
 	}
@@ -66,7 +63,7 @@ func (ctx *Context) OldValueOf(key []byte) OldValue {
 		return OldValue{}
 	}
 	ref, _ := ctx.DB.Find(key)
-	return ctx.OldValueAt(ref)
+	return ctx.OldValueAt(ctx.DB, ref)
 }
 
 // Overwritten publishes the events of a key whose old value the command has replaced as a whole. The key must exist.

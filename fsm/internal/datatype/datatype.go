@@ -5,8 +5,6 @@
 package datatype
 
 import (
-	"cmp"
-
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
@@ -21,11 +19,11 @@ type Type struct {
 	Commands func() []*command.Spec
 }
 
-// Specs returns the commands, with the Module, Group and Level that follow from the type.
+// Specs returns the commands, with the category, group and level that follow from the type.
 func (t Type) Specs() []*command.Spec {
 	specs := t.Commands()
 	for _, s := range specs {
-		s.Module, s.Group, s.Level = &t.Module, cmp.Or(s.Group, t.Module.Category), max(s.Level, t.Level)
+		s.Categories, s.Group, s.Level = s.Categories|command.CatModule, t.Module.Category, max(s.Level, t.Level)
 	}
 	return specs
 }

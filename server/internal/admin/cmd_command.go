@@ -141,7 +141,7 @@ type specFilter func(spec *command.Spec) bool
 
 var errFilter = errors.New("no such filter")
 
-func parseFilter(args [][]byte) (specFilter, error) {
+func parseFilter(args [][]byte, modules []command.Module) (specFilter, error) {
 	if len(args) == 0 {
 		return func(*command.Spec) bool { return true }, nil
 	}
@@ -150,7 +150,8 @@ func parseFilter(args [][]byte) (specFilter, error) {
 	}
 	switch strings.ToLower(string(args[1])) {
 	case "module":
-		return func(spec *command.Spec) bool { return spec.Module != nil && spec.Module.Name == string(args[2]) }, nil
+		i := slices.IndexFunc(modules, func(m command.Module) bool { return m.Name == string(args[2]) })
+		return func(spec *command.Spec) bool { return i >= 0 && spec.Group == modules[i].Category }, nil
 	case "aclcat":
 		category := string(args[2])
 		return func(spec *command.Spec) bool { return spec.InCategory(category) }, nil
@@ -161,7 +162,7 @@ func parseFilter(args [][]byte) (specFilter, error) {
 }
 
 func (ct *Catalog) commandList(_ session.Caller, args [][]byte, out reply.Sink) {
-	keep, err := parseFilter(args[2:])
+	keep, err := parseFilter(args[2:], ct.Node.Machine.Modules())
 	if err != nil {
 		out.Error(errs.Syntax)
 		return

@@ -197,6 +197,7 @@ func serverLayerImports() map[string][]string {
 	return map[string][]string{
 		"server/internal/errs":     {"fsm", "fsm/acl", "fsm/command", "server/commandinfo", "server/forward", "server/running"},
 		"server/internal/bigbuf":   nil,
+		"server/internal/cursors":  {"server/internal/errs", "server/internal/output", "server/resp"},
 		"server/internal/output":   {"fsm", "server/resp", "server/internal/bigbuf"},
 		"server/internal/commands": {"fsm", "fsm/command", "server/stats"},
 		"server/internal/hotspots": {"fsm/command", "fsm/slots"},
@@ -211,7 +212,7 @@ func serverLayerImports() map[string][]string {
 			"server/tracking"},
 		"server/internal/leaders": {"cluster/panics", "fsm/clustermap", "fsm/command", "fsm/slots", "server/internal/core",
 			"server/internal/groups", "server/topology"},
-		"server/internal/router": {"cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
+		"server/internal/router": {"server/internal/cursors", "cluster/panics", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command", "fsm/logitem",
 			"fsm/ownership", "fsm/slots", "fsm/watch", "server/consistency", "server/controller", "server/deadline", "server/forward",
 			"server/internal/commands", "server/internal/core", "server/internal/errs", "server/internal/groups",
 			"server/internal/leaders", "server/internal/output", "server/push", "server/relay", "server/resp", "server/stats",

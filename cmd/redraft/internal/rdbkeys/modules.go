@@ -1,6 +1,9 @@
 package rdbkeys
 
 import (
+	"bytes"
+	"encoding/json"
+
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/snapshot"
@@ -11,7 +14,7 @@ func HasModuleType(name string) bool {
 	return fsm.ModuleCodecs(fsm.NewestLevel).Accepts(snapshot.ModuleID{Name: name})
 }
 
-// Canonical returns the payload of a module's value as redraft writes it, so that equal values have equal bytes. A payload that it cannot
+// Canonical returns the payload of a module's value in a form in which equal values have equal bytes. A payload that it cannot
 // read is returned as it is.
 func Canonical(payload []byte) []byte {
 	in, typ, ok := snapshot.OpenPayloadOptionalSum(payload)
@@ -36,5 +39,23 @@ func Canonical(payload []byte) []byte {
 	if err != nil {
 		return payload
 	}
-	return canonical
+	return withSortedMembers(canonical)
+}
+
+// withSortedMembers returns the text of a JSON document with the members of objects sorted, and any other payload as it is. Redis reorders
+// an object when it deletes a member, and redraft does not.
+func withSortedMembers(payload []byte) []byte {
+	in, typ, _ := snapshot.OpenPayload(payload)
+	in.AcceptModules(func(id snapshot.ModuleID) bool { return id.Name == "ReJSON-RL" })
+	var document any
+	decode := func(r *snapshot.ModuleReader) error {
+		d := json.NewDecoder(bytes.NewReader(r.String()))
+		d.UseNumber()
+		return d.Decode(&document)
+	}
+	if in.CheckType(typ, nil) != nil || in.ReadModule(decode) != nil {
+		return payload
+	}
+	text, _ := json.Marshal(document) // it was decoded from JSON
+	return text
 }

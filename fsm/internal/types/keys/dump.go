@@ -154,7 +154,7 @@ func restoreCommand(ctx *call.Context) {
 // never. If that time has passed, it deletes the key.
 func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
 	target, found := ctx.DB.Find(key)
-	old := ctx.OldValueAt(target)
+	old := ctx.OldValueAt(ctx.DB, target)
 	if found {
 		ctx.DB.Delete(target)
 	}

@@ -212,7 +212,7 @@ func copyCommand(ctx *call.Context) {
 		ctx.Out.Int(0)
 		return
 	}
-	old := ctx.OldValueIn(ctx.State.Databases[number], target)
+	old := ctx.OldValueAt(ctx.State.Databases[number], target)
 	if taken {
 		other.Delete(target) // the copy is a new key, which does not inherit the access time
 	}

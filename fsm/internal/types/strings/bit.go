@@ -143,7 +143,7 @@ func bitopCommand(ctx *call.Context) {
 	ref, found := ctx.LookupWrite(to)
 	switch {
 	case len(result) > 0:
-		old := ctx.OldValueAt(ref)
+		old := ctx.OldValueAt(ctx.DB, ref)
 		ctx.DB.PutRawOwned(to, result, 0)
 		ctx.Touched(to)
 		ctx.Overwritten(to, old)

@@ -103,7 +103,7 @@ func msetexCommand(ctx *call.Context) {
 		if o.keepTTL {
 			at = ref.Deadline()
 		}
-		store(ctx, key, pairs[i+1], at, ctx.OldValueAt(ref))
+		store(ctx, key, pairs[i+1], at, ctx.OldValueAt(ctx.DB, ref))
 		if o.unit != "" { // before "set", unlike SET
 			ctx.Event(call.EventGeneric, "expire", key)
 		}

@@ -42,7 +42,7 @@ func setCommand(ctx *call.Context) {
 	if o.keepTTL && found {
 		at = ref.Deadline()
 	}
-	store(ctx, key, ctx.Args[2], at, ctx.OldValueAt(ref))
+	store(ctx, key, ctx.Args[2], at, ctx.OldValueAt(ctx.DB, ref))
 	announceSet(ctx, key, o.unit != "")
 }
 

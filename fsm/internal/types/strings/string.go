@@ -95,7 +95,7 @@ func getsetCommand(ctx *call.Context) {
 		return
 	}
 	bulkOrNull(ctx, ref, found)
-	store(ctx, ctx.Args[1], ctx.Args[2], 0, ctx.OldValueAt(ref))
+	store(ctx, ctx.Args[1], ctx.Args[2], 0, ctx.OldValueAt(ctx.DB, ref))
 	announceSet(ctx, ctx.Args[1], false)
 }
 

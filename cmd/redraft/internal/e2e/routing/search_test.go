@@ -33,6 +33,8 @@ func TestSearchAtEveryNode(t *testing.T) {
 		useIndex(t, c.Running())
 		c.Spread()
 		useIndex(t, c.Running())
+		expectAnswer(t, c.Nodes[0], "JSON.MSET a . 1 b . 2", "OK")
+		expectAnswer(t, c.Nodes[1], "JSON.MGET b x a .", "[2 <nil> 1]")
 	})
 }
 
