@@ -26,7 +26,7 @@ const smallPage = 2000
 
 // largeKeys returns the keys of fillLarge: two for each group of commands.
 func largeKeys() (keys []string) {
-	for _, group := range []string{"string", "hyperloglog", "list", "set", "hash", "sorted-set", "stream", "json", "bloom"} {
+	for _, group := range []string{"string", "hyperloglog", "list", "set", "hash", "sorted-set", "stream"} {
 		keys = append(keys, "{x}"+group+":0", "{x}"+group+":1")
 	}
 	return keys
@@ -46,8 +46,8 @@ func (l partsLog) fillLarge() {
 	long := strings.Repeat("v", 70)
 	for i, key := range largeKeys() {
 		db, group := l.m.state.Databases[0], key[3:len(key)-2]
-		typ := strings.NewReplacer("hyperloglog", "string", "sorted-", "z", "json", "ReJSON-RL", "bloom", "MBbloom--").Replace(group)
-		if ref, found := db.Find([]byte(key)); found && db.TypeName(ref) == typ && db.Size(ref) > smallPage && db.Size(ref) < 99*smallPage {
+		typ := strings.NewReplacer("hyperloglog", "string", "sorted-", "z").Replace(group)
+		if ref, found := db.Find([]byte(key)); found && ref.Type().String() == typ && db.Size(ref) > smallPage && db.Size(ref) < 99*smallPage {
 			continue
 		}
 		run := func(name, args string) { l.ask(strings.Fields(name + " " + key + " " + args)...) }
@@ -58,10 +58,6 @@ func (l partsLog) fillLarge() {
 			if run("PFADD", repeated("#", 1200)); i%2 == 1 {
 				run("PFDEBUG TODENSE", "")
 			}
-		case "json":
-			run("JSON.SET", "$ "+documentOf(200))
-		case "bloom":
-			run("BF.RESERVE", "0.01 3000")
 		case "list":
 			run("RPUSH", repeated("# "+long, 200))
 		case "set":
@@ -133,7 +129,7 @@ func commandOnLarge(rnd *rand.Rand, spec *command.Spec) (args [][]byte, keys []s
 		switch {
 		case a.Type == usage.Key:
 			key := fmt.Sprintf("{x}%s:%d", group, rnd.IntN(2))
-			if all := largeKeys(); !slices.Contains(all, key) || rnd.IntN(30) == 0 {
+			if all := largeKeys(); !slices.Contains(all, key) && !spec.InModule() || rnd.IntN(30) == 0 {
 				key = all[rnd.IntN(len(all))]
 			}
 			keys = append(keys, key)
@@ -177,6 +173,7 @@ func TestEffectsOfEachCommand(t *testing.T) {
 			v.from.stamp += int64(rnd.IntN(20))
 			v.from.apply(nil)
 			v.from.fillLarge()
+			v.from.fillModule(spec.Group)
 			v.catchUp("expiry")
 			args, keys := commandOnLarge(rnd, spec)
 			v.from.apply(nil, logitem.Append(nil, 0, args))

@@ -14,7 +14,7 @@ import (
 // moduleArgument returns a suitable argument for a command of such a type, or nil if any will do.
 func moduleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument) []byte {
 	choices := map[string][]string{
-		"json path":        {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[-1]", "$.list[?(@.n>1)].text"},
+		"json path":        {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[0].on", "$.list[1].text", "$.list[?(@.n>1)].text"},
 		"json value":       {"1", "2.5", `"text"`, "null", "[]", `{"list":[{"n":1,"on":true},{"n":2,"text":"two"}]}`},
 		"json format":      {"STRING"},
 		"bloom error_rate": {"0.01", "0.5"},
@@ -33,6 +33,18 @@ func moduleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument)
 // documentOf returns a document with n objects, in which the paths of moduleArgument find something.
 func documentOf(n int) string {
 	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
+}
+
+// fillModule is fillLarge for the keys of a group of commands, if that is such a type. These values move whole, and their changes as effects.
+func (l partsLog) fillModule(group string) {
+	for i := range 2 {
+		switch key := fmt.Sprintf("{x}%s:%d", group, i); group {
+		case "json":
+			l.ask("JSON.SET", key, "$", documentOf(200))
+		case "bloom":
+			l.ask("BF.RESERVE", key, "0.01", "3000")
+		}
+	}
 }
 
 // indexesOnAll returns the items that create indexes on the hashes and documents of randomCommand.

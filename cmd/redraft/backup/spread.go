@@ -75,16 +75,19 @@ func readHead(r io.Reader) (p *part, err error) {
 		case name == auxClock:
 			p.clock, _ = strconv.ParseInt(string(p.next.Value), 10, 64) // the checksum covers it
 		}
-		if p.group == 0 && keepsField(string(p.next.Key)) {
-			p.fields = append(p.fields, [2]string{string(p.next.Key), string(p.next.Value)})
+		if name := string(p.next.Key); p.group == 0 && keepsField(name) || name == auxIndexes {
+			p.fields = append(p.fields, [2]string{name, string(p.next.Value)})
 		}
 	}
 }
 
+// auxIndexes has the definitions of search indexes. Every group has them, so they survive in an export without group 0.
+const auxIndexes = "redraft-indexes"
+
 // keepsField reports whether an auxiliary field of group 0 is copied into the backup of a spread cluster.
 func keepsField(name string) bool {
 	own, isOwn := strings.CutPrefix(name, "redraft-")
-	kept := []string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source", "indexes"}
+	kept := []string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source"}
 	return !isOwn || slices.Contains(kept, own) || strings.HasPrefix(own, "parameter-") || strings.HasPrefix(own, "user-")
 }
 

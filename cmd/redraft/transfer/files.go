@@ -65,7 +65,7 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 		},
 		Indexes: func(indexes []fsm.ForeignIndex) {
 			for _, x := range indexes {
-				if _, seen := c.indexes[x.Name]; !seen && s.selection.isAll() {
+				if _, seen := c.indexes[x.Name]; !seen && s.selection.hasIndexes() {
 					c.indexes[x.Name] = index{ForeignIndex: x}
 				}
 			}
@@ -80,7 +80,8 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 // skip reports something that redraft has no place for, or returns an error if the user does not allow that.
 func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 	switch {
-	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.isAll():
+	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.hasIndexes():
+	case u.IsLibrary && !s.selection.isAll():
 	case !s.SkipUnsupported:
 		return fmt.Errorf("%w; to go on without it, add --skip-unsupported", u.Reason)
 	case !u.IsKey || s.countSkipped(u.DB, u.Name):

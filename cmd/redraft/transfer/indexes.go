@@ -45,7 +45,7 @@ func readIndexes(ctx context.Context, s *server) (indexSet, error) {
 // indexes returns the indexes of the source and of the target. All masters of a Redis Cluster have the same. Both sets are nil if indexes
 // are not selected, or if the user may not read them.
 func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
-	if !s.selection.isAll() {
+	if !s.selection.hasIndexes() {
 		return nil, nil, nil
 	}
 	if from, err = readIndexes(ctx, s.masters[0]); err == nil {

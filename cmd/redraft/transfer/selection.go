@@ -8,13 +8,15 @@ import (
 )
 
 // A Selection restricts an import to some keys. The zero value selects all keys, function libraries and search indexes. Any other value
-// selects only keys.
+// selects no libraries, and indexes only with the whole of database 0.
 type Selection struct {
 	Databases []int    // a key must be in one of them; empty for all
 	Patterns  []string // a key must match one of them, as for KEYS; empty for all
 }
 
 func (s Selection) isAll() bool { return len(s.Databases) == 0 && len(s.Patterns) == 0 }
+
+func (s Selection) hasIndexes() bool { return s.hasDatabase(0) && len(s.Patterns) == 0 }
 
 func (s Selection) hasDatabase(db int) bool {
 	return len(s.Databases) == 0 || slices.Contains(s.Databases, db)

@@ -28,7 +28,8 @@ func FlushSlots(c *Client, e *commands.Info, set slots.Set) []byte {
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
 	if call.gathering == nil {
-		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered}
+		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered,
+			keepIndexes: c.Options.Clustered && call.is(command.WholeDatabase)} // the other masters keep their keys
 	}
 	g, text, before := call.gathering, "", call.gathering.left
 	scope, settled := settledScope(c, call)

@@ -126,7 +126,8 @@ func (d *decoder) readAux(name string, value []byte) error {
 
 func (d *decoder) readLibrary(code []byte) {
 	if h, err := lua.ParseHeader(code); err != nil {
-		d.unsupported(Unsupported{Reason: fmt.Errorf("the function library that ends at byte %d: %.200q", d.in.Offset(), err)})
+		d.unsupported(Unsupported{IsLibrary: true,
+			Reason: fmt.Errorf("the function library that ends at byte %d: %.200q", d.in.Offset(), err)})
 	} else if d.visitor.Library != nil {
 		d.visitor.Library(h.Name, h.Source)
 	}

@@ -58,10 +58,11 @@ type Visitor struct {
 
 // Unsupported describes a key, a library or an index that redraft has no place for.
 type Unsupported struct {
-	IsKey  bool
-	DB     int    // of a key
-	Name   string // of a key
-	Reason error
+	IsKey     bool
+	IsLibrary bool   // otherwise, without IsKey, it is a search index
+	DB        int    // of a key
+	Name      string // of a key
+	Reason    error
 }
 
 // Read reads the file from its beginning. The checksum is at the end, so the visitor may get wrong data before Read returns an error.

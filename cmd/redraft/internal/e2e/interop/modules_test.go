@@ -41,7 +41,7 @@ func testModulesMigrate(t *harness.T) {
 	say("FT.SEARCH current * NOCONTENT SORTBY n", "[2 doc:2 doc:1]")
 }
 
-// TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread.
+// TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread. Then it undoes a flush.
 func TestModulesInBackups(t *testing.T) { harness.Loopback(t, testModulesInBackups) }
 
 func testModulesInBackups(t *harness.T) {
@@ -59,6 +59,12 @@ func testModulesInBackups(t *harness.T) {
 		t.ExpectRun(0, "import -p "+to.Port()+" "+file, " 3 keys restored", `created the search index "docs"`)
 		expectModules(to)
 	}
+	from.MustAll("FLUSHDB") // which does not reach group 0
+	from.AwaitOutput("was applied in entry", len(c.Groups())-1)
+	file := filepath.Join(t.TempDir(), "before.rdb")
+	t.MustRun("export", "--before-flush", "last", "--dir", from.Dir(), file)
+	t.MustRun("import", "--keep-existing", "--db", "0", "-p", from.Port(), file)
+	expectModules(from)
 }
 
 func TestModulesAfterUndo(t *testing.T) { harness.Loopback(t, testModulesAfterUndo) }

@@ -94,3 +94,17 @@ func TestSearchWhileSlotsMove(t *testing.T) {
 		}
 	})
 }
+
+// TestSearchInClusterMode: a query covers all masters. A flush covers one, and so it keeps the index.
+func TestSearchInClusterMode(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartSpread(3, "--cluster-enabled", "yes")
+		c.Nodes[0].MustAll("FT.CREATE i SCHEMA n NUMERIC")
+		for _, p := range c.Nodes {
+			p.Insist("HSET", c.KeyAt(p, "doc"), "n", "1")
+		}
+		expectAnswer(t, c.Nodes[1], "FT.SEARCH i * LIMIT 0 0", "[3]")
+		c.Nodes[0].Must("FLUSHALL")
+		expectAnswer(t, c.Nodes[0], "FT.SEARCH i * LIMIT 0 0", "[2]")
+	})
+}

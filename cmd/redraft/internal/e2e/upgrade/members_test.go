@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestMembersWithPreviousLeader: that leader takes no forwarded changes. The follower says so, and `redraft member` goes to the leader.
@@ -12,7 +13,7 @@ func TestMembersWithPreviousLeader(t *testing.T) { harness.Processes(t, testMemb
 func testMembersWithPreviousLeader(t *harness.T) {
 	harness.SkipIfShort(t)
 	old := t.NewNode("old", harness.AvoidElections()...)
-	old.Bin = t.OldProgram(lastOfLevel[len(lastOfLevel)-1])
+	old.Bin = t.OldProgram(lastOfLevel[fsm.LevelSizes])
 	old.Start().Ready()
 	p := t.NewNode("new", harness.AvoidElections("--join", old.Addr)...).Start().Ready()
 	harness.AwaitVoters(t, p, 2)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestStatusInUpgrade: `redraft status` describes nodes of both versions, whichever of them it asks.
@@ -15,7 +16,7 @@ func TestStatusInUpgrade(t *testing.T) { harness.Processes(t, testStatusInUpgrad
 func testStatusInUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
 	earlier := t.NewNode("earlier", harness.AvoidElections()...)
-	earlier.Bin = t.OldProgram(lastOfLevel[len(lastOfLevel)-1])
+	earlier.Bin = t.OldProgram(lastOfLevel[fsm.LevelSizes])
 	earlier.Start().Ready().Must("SET", "key", "value")
 	present := t.NewNode("present", harness.AvoidElections("--join", earlier.Addr)...).Start().Ready()
 	expect := func(groups int) {
