@@ -5,6 +5,9 @@ import "github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 // workFind is the work of looking up a short key in a map, in units.
 const workFind = 6
 
+// memberSize is the memory that is counted for a member of a group: a pointer, and the copies of it that a growing list leaves behind.
+const memberSize = 48
+
 // A group is the stage of GROUPBY. Its rows are in the order of their first members.
 type group struct {
 	by       []int // columns of the input
@@ -14,8 +17,8 @@ type group struct {
 
 func (g *group) run(t Table, b *Budget) (Table, error) {
 	p := partition{group: g, budget: b, numbers: map[string]int{}, values: make([]expr.Value, len(g.by))}
-	for _, r := range t.Rows {
-		if err := p.spread(r, 0); err != nil {
+	for i := range t.Rows {
+		if err := p.spread(&t.Rows[i], 0); err != nil {
 			return t, err
 		}
 	}
@@ -38,7 +41,7 @@ type partition struct {
 	*group
 	budget  *Budget
 	rows    []Row          // one for each group
-	members [][]Row        // of each group
+	members [][]*Row       // of each group
 	numbers map[string]int // of the groups, by the identity of their values
 
 	values   []expr.Value // of the group that spread is choosing
@@ -46,7 +49,7 @@ type partition struct {
 }
 
 // spread chooses the values from position i on, and adds r to the group. A row with a list joins a group for each element.
-func (p *partition) spread(r Row, i int) error {
+func (p *partition) spread(r *Row, i int) error {
 	if i == len(p.by) {
 		return p.join(r)
 	}
@@ -66,10 +69,10 @@ func (p *partition) spread(r Row, i int) error {
 	return nil
 }
 
-func (p *partition) join(r Row) error {
+func (p *partition) join(r *Row) error {
 	p.budget.Spend(workFind + int64(2*sizeOf(p.values)/bytesPerUnit))
 	p.identity = appendIdentity(p.identity[:0], p.values...)
-	size := rowSize
+	size := memberSize
 	n, ok := p.numbers[string(p.identity)]
 	if !ok {
 		row := Row{Values: make([]expr.Value, len(p.output.columns))}
