@@ -29,7 +29,7 @@ func typeImports() map[string][]string {
 		search + "/text":    values(),
 		search + "/posting": values(),
 		search + "/schema":  values(search+"/text", search+"/vector", search+"/expr", search+"/quota", json+"/jsonpath"),
-		search + "/query":   values(search+"/text", search+"/vector", search+"/schema", "fsm/geo"),
+		search + "/query":   values(search+"/text", search+"/vector", search+"/expr", search+"/schema", "fsm/geo"),
 		search + "/index":   commands(search+"/*", json+"/*", "fsm/geo", "fsm/slots"),
 
 		search + "/expr":      values("fsm/geo"),

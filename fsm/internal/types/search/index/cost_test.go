@@ -93,6 +93,34 @@ func TestUnchangedTextIsCheap(t *testing.T) {
 	}
 }
 
+func TestSlowNumbersCount(t *testing.T) {
+	for _, c := range [][2]string{{"NUMERIC", "%s"}, {"GEO", "%s,1"}, {"GEO", "1, %s"}} {
+		f := newFixture(t, "SCHEMA x "+c[0])
+		usual, subnormal := f.set("a", "x", fmt.Sprintf(c[1], "1.2345")), f.set("b", "x", fmt.Sprintf(c[1], "5e-324"))
+		if subnormal < usual+1000 {
+			t.Errorf("%s: the work is %d for a usual number, and %d for a subnormal one", c, usual, subnormal)
+		}
+	}
+}
+
+// The budget for linking vectors is that of a document, so a field gets less of it if the document has many.
+func TestVectorFieldsShareTheBudget(t *testing.T) {
+	var vectors []string
+	for i := range 300 {
+		vectors = append(vectors, fmt.Sprintf("[%d]", i*7919%1000))
+	}
+	work := func(others int) int64 {
+		definition := "ON JSON SCHEMA $ AS all VECTOR HNSW 8 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2 M 128"
+		for i := range others {
+			definition += fmt.Sprintf(" $[0] AS v%d VECTOR HNSW 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2", i)
+		}
+		return newFixture(t, definition).set("a", "["+strings.Join(vectors, ",")+"]")
+	}
+	if alone, shared := work(0), work(30); shared > alone/2 {
+		t.Errorf("the work is %d for a field alone, and %d beside others", alone, shared)
+	}
+}
+
 func BenchmarkBuild(b *testing.B) {
 	for _, n := range []int{10_000, 100_000} {
 		b.Run(strconv.Itoa(n), func(b *testing.B) {

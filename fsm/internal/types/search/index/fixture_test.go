@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/geo"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
@@ -72,6 +73,8 @@ func (f *fixture) search(text string, o SearchOptions) (hits []Hit, work int64) 
 	hits = must(f.Search(ctx, must(f.parse(text)), o))
 	return hits, call.UnboundedWork - ctx.Budget
 }
+
+func pointOf(s string) geo.Point { return parsePoint(s, new(module.Tally)) }
 
 func keysOf(hits []Hit) string {
 	var keys []string

@@ -7,19 +7,20 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/elementary"
 	"github.com/redraftdb/redraft/fsm/geo"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/posting"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
 // parsePoint parses a longitude and a latitude with a comma or a space between them, or fails.
-func parsePoint(s string) geo.Point {
+func parsePoint(s string, m module.Meter) geo.Point {
 	first, second, ok := strings.Cut(s, ",")
 	if !ok {
 		first, second, _ = strings.Cut(s, " ")
 	}
-	longitude, ok1 := text.ParseNumber(strings.Trim(first, text.Spaces))
-	latitude, ok2 := text.ParseNumber(strings.Trim(second, text.Spaces))
+	longitude, ok1 := parseNumber(strings.Trim(first, text.Spaces), m)
+	latitude, ok2 := parseNumber(strings.Trim(second, text.Spaces), m)
 	if !ok1 || !ok2 {
 		quota.Fail(errPoint)
 	}

@@ -127,12 +127,21 @@ func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
 	if old == nil {
 		id = x.documents.newID()
 	}
+	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, now)
+}
+
+// replaceVectors gives a document new vectors, by the position of their field. old may be nil.
+func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.Vector) (work int64) {
+	var fields []int // in which the document has vectors, or had some
 	for i, c := range x.columns {
-		if c.vectors != nil {
-			work += c.vectors.Set(id, r.vectors[i])
+		if c.vectors != nil && (vectors[i] != nil || old.cell(i).state == present) {
+			fields = append(fields, i)
 		}
 	}
-	return work + x.replace(id, old, now)
+	for _, i := range fields {
+		work += x.columns[i].vectors.Set(id, vectors[i], len(fields))
+	}
+	return work
 }
 
 // replace changes all but the vectors of a document. Either record may be nil.

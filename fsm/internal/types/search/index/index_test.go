@@ -162,11 +162,11 @@ func TestWholeEarth(t *testing.T) {
 	points := map[string]geo.Point{}
 	for i := range 200 {
 		p := point()
-		points[fmt.Sprint(i)] = geo.Decode(pointBits(parsePoint(p)))
+		points[fmt.Sprint(i)] = geo.Decode(pointBits(pointOf(p)))
 		f.set(fmt.Sprint(i), "p", p)
 	}
 	for range testsize.Of(500, 20_000) {
-		center, radius := parsePoint(point()), 1e4*math.Pow(4000, r.Float64())
+		center, radius := pointOf(point()), 1e4*math.Pow(4000, r.Float64())
 		var want []Hit
 		for key, p := range points {
 			if geo.Distance(center, p) <= radius {

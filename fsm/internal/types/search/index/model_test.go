@@ -126,7 +126,7 @@ func (g generator) condition() (string, func(fields) bool) {
 		}
 	case 3:
 		return fmt.Sprintf("@p:[1 1 %d km]", 20*n), func(d fields) bool {
-			return d["p"] != "" && geo.Distance(parsePoint(d["p"]), geo.Point{Longitude: 1, Latitude: 1}) < float64(20_000*n)
+			return d["p"] != "" && geo.Distance(pointOf(d["p"]), geo.Point{Longitude: 1, Latitude: 1}) < float64(20_000*n)
 		}
 	}
 	return fmt.Sprintf("@v:[VECTOR_RANGE %d $origin]", 3*n), func(d fields) bool { return d["v"] != "" && d.distance() <= 3*n }

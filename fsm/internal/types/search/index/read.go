@@ -21,7 +21,7 @@ const (
 	MaxBytes    = 8 << 20 // of the values that the index reads
 	MaxTerms    = 1 << 18 // distinct words and stems of each field, and all tags, numbers and points
 	MaxVectors  = vector.MaxPerDocument
-	MaxPathWork = 1 << 24 // units for finding the values in JSON, and as many for FILTER
+	MaxPathWork = 1 << 24 // units for finding and decoding the values, and as many for FILTER
 )
 
 type quotas struct{ bytes, terms, vectors, paths quota.Quota }

@@ -80,7 +80,7 @@ func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 	}
 	for _, s := range v.strings {
 		if r.work += int64(len(s)); f.Kind == schema.Geo {
-			add(posting.UintTerm(pointBits(parsePoint(s))))
+			add(posting.UintTerm(pointBits(parsePoint(s, &r.quota.paths))))
 		} else {
 			splitTags(f, s, add)
 		}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/quota"
@@ -34,7 +35,7 @@ func (r *reader) values(f *schema.Field) (v values) {
 	}
 	switch f.Kind {
 	case schema.Numeric:
-		x, ok := text.ParseNumber(string(b))
+		x, ok := parseNumber(string(b), &r.quota.paths)
 		if !ok {
 			quota.Fail(errNumber.With(b))
 		}
@@ -49,6 +50,12 @@ func (r *reader) values(f *schema.Field) (v values) {
 		v.strings = []string{string(b)}
 	}
 	return v
+}
+
+// parseNumber counts the work of parsing, which for a number such as 5e-324 is a thousand times the usual.
+func parseNumber(s string, m module.Meter) (float64, bool) {
+	m.Spend(expr.String(s).WorkFloat())
+	return text.ParseNumber(s)
 }
 
 func (r *reader) hashField(name string) ([]byte, bool) {
@@ -136,7 +143,7 @@ func (r *reader) property(s schema.Source, numeric bool) (v expr.Value) {
 		v = expr.String(string(b))
 	}
 	if numeric && v.Kind() == expr.KindString {
-		if x, ok := text.ParseNumber(v.Text()); ok {
+		if x, ok := parseNumber(v.Text(), &r.quota.paths); ok {
 			return expr.Number(x)
 		}
 	}

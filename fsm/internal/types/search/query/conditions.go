@@ -175,11 +175,11 @@ func (p *parser) addFilters() {
 	all := []*Node{p.query.Root}
 	for _, args := range p.options.Filters {
 		p.countToken()
-		low, ok := parseBound(string(args[1]))
+		low, ok := p.parseBound(string(args[1]))
 		if !ok {
 			p.fail(errLowerRange.With(args[1]))
 		}
-		high, ok := parseBound(string(args[2]))
+		high, ok := p.parseBound(string(args[2]))
 		if !ok {
 			p.fail(errUpperRange.With(args[2]))
 		}
@@ -188,7 +188,7 @@ func (p *parser) addFilters() {
 	for _, args := range p.options.GeoFilters {
 		p.countToken()
 		number := func(i int, name string) float64 {
-			x, ok := text.ParseNumber(string(args[i]))
+			x, ok := p.parseNumber(string(args[i]))
 			if !ok {
 				p.fail(errGeoArgument.With(name))
 			}

@@ -239,7 +239,7 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 	ok := true
 	switch keyword := text.Keyword(name); {
 	case keyword == "WEIGHT":
-		n.Weight, ok = text.ParseNumber(value)
+		n.Weight, ok = p.parseNumber(value)
 		ok = ok && n.Weight >= 0 && !math.IsInf(n.Weight, 0)
 	case keyword == "SLOP":
 		slop, err := strconv.Atoi(value)

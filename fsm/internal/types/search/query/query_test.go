@@ -135,6 +135,15 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestSlowNumbersCount(t *testing.T) {
+	for _, input := range []string{"@n:[5e-324 1]", "x=>{$weight: 5e-324}"} {
+		var work module.Tally
+		if _, err := Parse([]byte(input), definition(t), Options{Dialect: 2}, &work); err != nil || work < 1000 {
+			t.Errorf("%s: the work is %d, and the error %v", input, work, err)
+		}
+	}
+}
+
 func TestMatchingWords(t *testing.T) {
 	const content = "The thin King runs, not the queen or the dog."
 	def, m := definition(t), new(module.Tally)

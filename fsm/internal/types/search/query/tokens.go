@@ -2,8 +2,10 @@ package query
 
 import (
 	"math"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
@@ -140,7 +142,7 @@ func (s *tokens) bound() Bound {
 	}
 	t := s.require(s.token.isTerm() && s.token.kind != quoted)
 	written := s.value(t)
-	b, ok := parseBound(written)
+	b, ok := s.parseBound(written)
 	if !ok && t.kind == parameter {
 		s.fail(errParameterNumber.With(written, t.text))
 	} else if !ok {
@@ -149,12 +151,16 @@ func (s *tokens) bound() Bound {
 	return Bound{sign * b.Value, exclusive || b.Exclusive}
 }
 
-func parseBound(s string) (b Bound, ok bool) {
-	if s != "" && s[0] == '(' {
-		b.Exclusive, s = true, s[1:]
-	}
-	b.Value, ok = text.ParseNumber(s)
+func (s *tokens) parseBound(written string) (b Bound, ok bool) {
+	written, b.Exclusive = strings.CutPrefix(written, "(")
+	b.Value, ok = s.parseNumber(written)
 	return b, ok
+}
+
+// parseNumber counts the work of parsing, which for some numbers is far more than that of their bytes.
+func (s *tokens) parseNumber(written string) (float64, bool) {
+	s.meter.Spend(expr.String(written).WorkFloat())
+	return text.ParseNumber(written)
 }
 
 func (s *tokens) number() float64 {

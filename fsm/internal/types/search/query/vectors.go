@@ -69,7 +69,7 @@ func (p *parser) similarity(name token) *Similarity {
 
 // setVectorOption applies an option. Those from BATCH_SIZE on tune the internals of Redis, and are only checked.
 func (p *parser) setVectorOption(s *Similarity, name, value string) {
-	x, ok := text.ParseNumber(value)
+	x, ok := p.parseNumber(value)
 	ok = ok && x > 0 && !math.IsInf(x, 0)
 	algorithm := s.Field.Vector.Algorithm
 	graph, vamana := algorithm != vector.Flat, algorithm == vector.Vamana

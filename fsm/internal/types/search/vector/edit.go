@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
-// An update cannot be stopped, so it has a budget that its vectors share. Usual options and documents need a small part of it.
-// When the budget is exhausted, the editor chooses links with less care.
+// An update cannot be stopped, so it has a budget that all vectors of the document share. Usual options and documents need a small
+// part of it. When the budget is exhausted, the editor chooses links with less care.
 const (
 	updateBudget = 25_000_000 // units of work
 	minDistances = 1000       // that each vector may use, however many there are
@@ -34,10 +34,10 @@ func newEditor(g *graph, ef int) *editor {
 	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
 }
 
-// update takes some vectors from a document and gives it others. It returns the work.
-func (e *editor) update(doc uint32, removed, added []Vector) int64 {
+// update takes some vectors from a document and gives it others, within a budget of about units. It returns the work.
+func (e *editor) update(doc uint32, removed, added []Vector, units int64) int64 {
 	var work module.Tally
-	share := budget{&work, max(updateBudget/int64(len(removed)+len(added)), minDistances*e.space.work)}
+	share := budget{&work, max(units/int64(len(removed)+len(added)), minDistances*e.space.work)}
 	for _, v := range removed {
 		e.walk.budget = share
 		if id, ok := e.byBlob[v.blob]; ok && e.nodes.Get(id).owners > 1 {

@@ -60,7 +60,9 @@ func (x *Index) Bytes() int64 {
 
 // Set replaces the vectors of a document, and returns the work that it has done. Without vectors, it deletes the document.
 // Vectors that the document has already stay in their place in the graph. Set does not keep the slice.
-func (x *Index) Set(doc uint32, vectors []Vector) (work int64) {
+//
+// fields is the number of indexes in which this write may change the document. They divide one budget among them.
+func (x *Index) Set(doc uint32, vectors []Vector, fields int) (work int64) {
 	old := x.documents.Get(doc)
 	work = int64(len(old)+len(vectors)) * x.space.work
 	vectors = distinct(vectors)
@@ -69,7 +71,7 @@ func (x *Index) Set(doc uint32, vectors []Vector) (work int64) {
 		return work
 	}
 	if x.graph != nil {
-		work += x.editor.update(doc, removed, added)
+		work += x.editor.update(doc, removed, added, updateBudget/int64(fields))
 	}
 	x.store(doc, vectors)
 	return work

@@ -38,7 +38,7 @@ func (f *fixture) set(doc uint32, vectors ...Vector) int64 {
 	if f.model[doc] = vectors; len(vectors) == 0 {
 		delete(f.model, doc)
 	}
-	return f.Set(doc, vectors)
+	return f.Set(doc, vectors, 1)
 }
 
 func (f *fixture) fill(n int) {
@@ -129,7 +129,7 @@ func TestModel(t *testing.T) {
 			for range testsize.Of(4, 100) {
 				for range 500 {
 					doc, vectors := f.change(span)
-					if a, b := f.set(doc, vectors...), twin.Set(doc, vectors); a != b {
+					if a, b := f.set(doc, vectors...), twin.Set(doc, vectors, 1); a != b {
 						t.Fatalf("the work of Set is %d, but %d after Load", a, b)
 					}
 				}
@@ -205,7 +205,8 @@ func TestFreeze(t *testing.T) {
 		readers.Wait()
 		readers.Go(func() { check(frozen) })
 		for range 300 {
-			f.Set(f.change(1500))
+			doc, vectors := f.change(1500)
+			f.Set(doc, vectors, 1)
 		}
 		readers.Wait()
 		check(frozen)

@@ -40,7 +40,8 @@ func TestGoldenGraph(t *testing.T) {
 		f := newFixture(o)
 		var work module.Tally
 		for range 1200 {
-			work.Spend(f.Set(f.change(2000)))
+			doc, vectors := f.change(2000)
+			work.Spend(f.Set(doc, vectors, 1))
 		}
 		q := Query{Vector: f.random()}
 		nearest := f.Nearest(q, 10, &work)
@@ -92,12 +93,12 @@ func FuzzLoad(fuzz *testing.F) {
 		if err != nil {
 			return
 		}
-		x.Set(span, []Vector{v}) // this walks through the graph
+		x.Set(span, []Vector{v}, 1) // this walks through the graph
 		if found := x.Nearest(Query{Vector: v}, span+1, new(module.Tally)); len(found) != x.Len() {
 			t.Errorf("found %d of %d documents", len(found), x.Len())
 		}
 		for doc := span; doc >= 0; doc-- {
-			x.Set(uint32(doc), nil)
+			x.Set(uint32(doc), nil, 1)
 			must(f.load(saved(x)...))
 		}
 		if x.Bytes() != 0 {
