@@ -101,7 +101,9 @@ func BenchmarkSet(b *testing.B) {
 }
 
 func BenchmarkText(b *testing.B) {
-	for name, text := range map[string]string{"records": repeated('[', record, 1000), "object": repeated('{', `"key#":#`, 10_000)} {
+	for name, text := range map[string]string{
+		"records": repeated('[', record, 1000), "object": repeated('{', `"key#":#`, 10_000), "subnormal": repeated('[', "1.#1e-310", 1000),
+	} {
 		n, buffer := mustParse(b, text), []byte(text)
 		b.Run(name+"/Parse", func(b *testing.B) {
 			for b.SetBytes(int64(len(text))); b.Loop(); {

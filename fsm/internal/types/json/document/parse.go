@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -271,7 +272,7 @@ func (p *parser) integer(digits []byte) bool {
 }
 
 func (p *parser) decimal(digits []byte) error {
-	f, err := strconv.ParseFloat(string(digits), 64)
+	f, err := parseFloat(digits)
 	if errors.Is(err, strconv.ErrRange) {
 		return p.fail(errNumberRange)
 	}
@@ -281,4 +282,23 @@ func (p *parser) decimal(digits []byte) error {
 	}
 	p.float(f)
 	return nil
+}
+
+// parseFloat has the result of strconv.ParseFloat, but is quick for subnormal numbers as appendFloat writes them (BenchmarkText). A short
+// command can store millions of these, and no limit of work protects the loading of a snapshot.
+//
+// It reads a number that is 1e300 times as large, and scales that down. This guess is off by at most two steps. The right one among its
+// neighbours prints as the same digits.
+func parseFloat(digits []byte) (float64, error) {
+	if at := len(digits) - len("e-308"); at > 0 && bytes.HasPrefix(digits[at:], []byte("e-3")) {
+		large, _ := strconv.ParseFloat(string(digits[:at])+"e-"+string(digits[at+len("e-3"):]), 64) // a wrong guess does no harm
+		var text [32]byte
+		for _, steps := range [...]float64{0, -1, 1, -2, 2} {
+			f := float64(large*1e-300) + float64(steps*math.SmallestNonzeroFloat64)
+			if isTiny(f) && bytes.Equal(appendFloat(text[:0], f), digits) {
+				return f, nil
+			}
+		}
+	}
+	return strconv.ParseFloat(string(digits), 64)
 }

@@ -3,7 +3,9 @@ package document
 import (
 	"bytes"
 	"encoding/json"
+	"math"
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -59,6 +61,19 @@ func TestParse(t *testing.T) {
 		}
 		if got != c[1] {
 			t.Errorf("%s: got %s, want %s", c[0], got, c[1])
+		}
+	}
+}
+
+func TestSubnormalNumbers(t *testing.T) {
+	texts := []string{"2e-324", "3e-324", "-0e-310", "1e-399", "1e-300", "2.225073858507201e-308", "2.2250738585072014e-308"}
+	for bits := uint64(1); bits < 1<<53; bits += 1 + bits/16 {
+		texts = append(texts, textOf(NewFloat(math.Float64frombits(bits))), textOf(NewFloat(-math.Float64frombits(bits))))
+	}
+	for _, text := range texts {
+		want, _ := strconv.ParseFloat(text, 64)
+		if got := textOf(mustParse(t, text)); got != textOf(NewFloat(want)) {
+			t.Errorf("%s: got %s, want %g", text, got, want)
 		}
 	}
 }
