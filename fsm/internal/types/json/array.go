@@ -100,7 +100,11 @@ func popArguments(ctx *call.Context) (format []byte, rest [][]byte) {
 // asPlainPop leaves out FORMAT, which Redis refuses with RESP2.
 func asPlainPop(ctx *call.Context) {
 	_, rest := popArguments(ctx)
-	ctx.Send("JSON.ARRPOP", slices.Concat(ctx.Args[1:2], rest)...)
+	args := slices.Concat(ctx.Args[1:2], rest)
+	if path := pathIn(rest); command.IsWord(path, "FORMAT") { // the name of a member, which would be taken for the option
+		args[1] = append([]byte("."), path...)
+	}
+	ctx.Send("JSON.ARRPOP", args...)
 }
 
 // arrpopCommand accepts FORMAT with both protocols, because followers do not know the client's.

@@ -79,10 +79,16 @@ func (d *draft) overwrite(at document.Location, v document.Node, event string) b
 	return true
 }
 
-// reserve stops the command if there is no room for the draft. A single change stores no more than the arguments have.
+// reserve stops the command if there is no room for the draft. Like SET, a single change is not checked if it takes about as much
+// memory as its arguments. Large values within many levels take far more.
 func (d *draft) reserve() {
-	if d.changes > 1 && d.stored != nil {
-		d.ctx.SpendGrowth(0, int(d.root.Bytes()-d.stored.Root().Bytes()))
+	const slack = 4 << 10 // for containers that become trees
+	var old document.Node
+	if d.stored != nil {
+		old = d.stored.Root()
+	}
+	if growth := d.root.Bytes() - old.Bytes(); d.changes > 1 || growth > slack+2*int64(d.root.Size()-old.Size()) {
+		d.ctx.SpendGrowth(0, int(growth))
 	}
 }
 

@@ -177,7 +177,7 @@ func printPaths(ctx *call.Context, p *document.Printer, root document.Node, path
 
 // answerTyped answers with an array of values for each path. As in Redis, an invalid path has no values.
 func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
-	selected, work := make([][]document.Node, len(paths)), int64(0)
+	selected, work, memory := make([][]document.Node, len(paths)), int64(0), footprint(0)
 	for i, path := range paths {
 		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
 		for j, n := range selected[i] {
@@ -186,8 +186,8 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 				selected[i][j] = document.NewString(p.Text[from:])
 			}
 			work += call.WorkVisit + workOfReply(ctx, selected[i][j])
+			memory.grow(ctx, matchBytes+selected[i][j].Size())
 		}
-		ctx.Afford(work) // limits the memory of selected
 	}
 	ctx.Spend(work)
 	if err := o.refusal(ctx, p); err != nil {

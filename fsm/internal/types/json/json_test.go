@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -51,6 +52,12 @@ func (m *machine) ask(line string) string {
 		return text
 	}
 	return last[1:]
+}
+
+func (m *machine) limitWork(units int) {
+	for _, name := range []string{"max-command-work", "lua-max-steps"} {
+		m.apply([][]byte{fsm.SetParameters(fsm.Setting{Name: name, Value: strconv.Itoa(units)})})
+	}
 }
 
 // withFields returns a machine with the document d and the hash h. Both have the fields field0 and so on.
@@ -104,6 +111,41 @@ func TestEvents(t *testing.T) {
 	}
 }
 
+// TestReplicas: replicas get only options that Redis 8.0 accepts with RESP2, and come to the same document.
+func TestReplicas(t *testing.T) {
+	m, replica, stream := newMachine(), newMachine(), ""
+	m.OnReplication(func(_ fsm.ReplicationPosition, data []byte) { stream += string(data) })
+	m.apply([][]byte{fsm.StartReplication()})
+	m.ask("SET after SELECT")
+	lengths := regexp.MustCompile(`[*$]\d+\r\n`)
+	for _, step := range [][2]string{
+		{"JSON.SET d $ {} NX", "JSON.SET d $ {} NX"},
+		{"JSON.SET d format [0.123456,1,2,3] FPHA FP16", "JSON.SET d format [0.1235,1.0,2.0,3.0]"},
+		{"JSON.SET d $.a [257] fpha bf16 NX", "JSON.SET d $.a [256.0]"},
+		{"JSON.SET d $.a [1] NX FPHA FP32", ""},
+		{"JSON.SET d $.a [1e9] FPHA FP16", ""},
+		{"JSON.ARRPOP d FORMAT EXPAND $.a", "JSON.ARRPOP d $.a"},
+		{"JSON.ARRPOP d FORMAT EXPAND $.a", ""},
+		{"JSON.ARRPOP d FORMAT EXPAND1 $.* 1", "JSON.ARRPOP d $.* 1"},
+		{"JSON.ARRPOP d FORMAT STRINGS format 0", "JSON.ARRPOP d .format 0"},
+		{"JSON.SET d $ [1,2] XX FPHA FP64", "JSON.SET d $ [1.0,2.0]"},
+		{"JSON.ARRPOP d FORMAT STRINGS", "JSON.ARRPOP d"},
+	} {
+		stream = ""
+		m.ask(step[0])
+		sent := strings.Join(strings.Fields(lengths.ReplaceAllString(stream, "")), " ")
+		if !strings.EqualFold(sent, step[1]) {
+			t.Errorf("%s: sent %q, want %q", step[0], sent, step[1])
+		}
+		if step[1] != "" {
+			replica.ask(step[1])
+		}
+		if got, want := replica.ask("JSON.GET d"), m.ask("JSON.GET d"); got != want {
+			t.Errorf("%s: the replica has %s, want %s", step[0], got, want)
+		}
+	}
+}
+
 func TestSimplePathsDoNotAllocate(t *testing.T) {
 	for _, fields := range []int{10, 1000} {
 		m := withFields(fields)
@@ -118,9 +160,7 @@ func TestSimplePathsDoNotAllocate(t *testing.T) {
 func TestLimits(t *testing.T) {
 	m, long := withFields(1000), strings.Repeat("x", 100_000)
 	m.ask("JSON.SET d $.deep " + strings.Repeat("[", 100) + strings.Repeat("]", 100))
-	for _, name := range []string{"max-command-work", "lua-max-steps"} {
-		m.apply([][]byte{fsm.SetParameters(fsm.Setting{Name: name, Value: "1000000"})})
-	}
+	m.limitWork(1_000_000)
 	before := m.ask("JSON.GET d")
 	for line, want := range map[string]string{
 		"JSON.GET d $" + strings.Repeat("..*", 20) + ".none":                  "max-command-work",
@@ -134,13 +174,40 @@ func TestLimits(t *testing.T) {
 			t.Errorf("%.50s: got %.100s, want %s", line, got, want)
 		}
 	}
-	var out reply.Recorder
-	m.apply([][]byte{fsm.Limited(items(`JSON.STRAPPEND d $.* '"` + long[:1000] + `"'`)[0], 500_000, "")}, &out)
-	if !strings.HasPrefix(out.String(), "-OOM") {
-		t.Errorf("without room: got %.100s", out.String())
+	wrapped := strings.Repeat("[", 100) + `"` + long[:1024] + `"` + strings.Repeat("]", 100) // each level is a tree
+	trees := " '[" + strings.Repeat(wrapped+",", 30) + "0]'"
+	for _, line := range []string{`JSON.STRAPPEND d $.* '"` + long[:1000] + `"'`, "JSON.SET new $" + trees, "JSON.ARRAPPEND d deep" + trees} {
+		var out reply.Recorder
+		if m.apply([][]byte{fsm.Limited(items(line)[0], 500_000, "")}, &out); !strings.HasPrefix(out.String(), "-OOM") {
+			t.Errorf("%.20s without room: got %.100s", line, out.String())
+		}
 	}
 	if m.ask("JSON.GET d") != before {
 		t.Error("the document has changed")
+	}
+}
+
+// TestMemoryOfMatches: a short path can select a value any number of times. The limit of work stops it before that takes much memory.
+func TestMemoryOfMatches(t *testing.T) {
+	const work, levels = 2_000_000, 40
+	m := newMachine()
+	m.ask("JSON.SET d $ '" + strings.Repeat("[", levels) + `{"` + strings.Repeat("x", 900) + `":1}` + strings.Repeat("]", levels) + "'")
+	m.ask("JSON.SET small $ " + strings.Repeat("[", levels) + "0" + strings.Repeat("]", levels))
+	m.limitWork(work)
+	path := func(doublings int) string {
+		return " $" + strings.Repeat("[0]", levels-doublings) + strings.Repeat("[0,0]", doublings)
+	}
+	for _, line := range []string{
+		"JSON.DEL small" + path(levels), "JSON.TYPE small" + path(levels), "JSON.GET small FORMAT EXPAND" + strings.Repeat(path(12), 50),
+		"JSON.OBJKEYS d" + path(12), "JSON.RESP d" + path(12),
+	} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		got := m.ask(line)
+		runtime.ReadMemStats(&after)
+		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 3*work/2 || !strings.Contains(got, "max-command-work") {
+			t.Errorf("%.30s: allocated %d bytes, and got %.50s", line, bytes, got)
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package json
 import (
 	"bytes"
 	"cmp"
-	"math/bits"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -13,6 +12,19 @@ import (
 
 // simpleSteps is the number of steps up to which a simple path takes no memory from the heap.
 const simpleSteps = 8
+
+// The bytes that a command keeps for each match and its result, and for each step of a location.
+const matchBytes, stepBytes = 72, 32
+
+// A footprint is the memory that a command keeps for matches and results, in bytes. The document does not bound it: $[0,0][0,0] selects one
+// value four times. Nor does counted work, because the budget of a long read is renewed.
+type footprint int64
+
+// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB.
+func (f *footprint) grow(ctx *call.Context, bytes int) {
+	*f += footprint(bytes)
+	ctx.Afford(2 * int64(*f))
+}
 
 // selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.
 func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
@@ -27,11 +39,10 @@ func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node,
 		return nil, err
 	}
 	var values []document.Node
+	var memory footprint
 	compiled.Locate(root, ctx, func(_ document.Location, n document.Node) bool {
-		// The budget of a long read is renewed. So only work that is counted at once limits the memory.
-		if bits.OnesCount(uint(len(values))) == 1 {
-			ctx.Spend(call.WorkCopy * int64(len(values)))
-		}
+		ctx.Spend(call.WorkCopy)
+		memory.grow(ctx, matchBytes)
 		values = append(values, n)
 		return !onlyFirst
 	})
@@ -59,8 +70,10 @@ func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, name
 		return nil, nil, err
 	}
 	var matches []match
+	var memory footprint
 	compiled.Locate(root, ctx, func(at document.Location, n document.Node) bool {
 		ctx.Spend(call.WorkStore + call.WorkVisit*int64(len(at)))
+		memory.grow(ctx, matchBytes+stepBytes*len(at))
 		matches = append(matches, match{slices.Clone(at), n, len(matches)})
 		return true
 	})

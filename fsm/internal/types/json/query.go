@@ -46,7 +46,7 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 	if err != nil && (!legacy || q.legacyNoMatch != nil) {
 		return err
 	}
-	results, work := make([]result, len(values)), int64(0)
+	results, work, memory := make([]result, len(values)), int64(0), footprint(0)
 	for i, n := range values {
 		if q.accepts != nil && !q.accepts(n) {
 			continue
@@ -55,7 +55,7 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 			n = q.compute(ctx, n)
 		}
 		results[i], work = result{n, true}, work+workOfReply(ctx, n)
-		ctx.Afford(work) // limits the memory of the results
+		memory.grow(ctx, matchBytes+n.Size())
 	}
 	switch ctx.Spend(work); {
 	case !legacy:

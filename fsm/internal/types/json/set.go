@@ -5,6 +5,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
@@ -46,10 +47,7 @@ func (a assignment) run(ctx *call.Context) error {
 		return err
 	}
 	a.path = ctx.Args[2]
-	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], ctx); err == nil && a.rounds {
-		a.value, err = editor(ctx).Round(a.value, a.floats)
-	}
-	if err != nil {
+	if err := a.parseValue(ctx, ctx); err != nil {
 		return err
 	}
 	if !a.overwrite(&d) {
@@ -92,13 +90,24 @@ func (a *assignment) parseOptions(ctx *call.Context) error {
 
 func isFPHA(arg []byte) bool { return command.IsWord(arg, "FPHA") }
 
-// asPlainSet sends the key instead of a command with FPHA, which Redis knows only from 8.8 on.
-func asPlainSet(ctx *call.Context) {
-	if slices.ContainsFunc(ctx.Args[4:], isFPHA) {
-		ctx.SendOwnKey()
-	} else {
-		call.AsIs(ctx)
+// parseValue reads the command's value into ctx.Scratch, and rounds it as the options say.
+func (a *assignment) parseValue(ctx *call.Context, m module.Meter) (err error) {
+	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], m); err == nil && a.rounds {
+		a.value, err = document.Editor{Meter: m}.Round(a.value, a.floats)
 	}
+	return err
+}
+
+// asPlainSet sends the rounded value instead of FPHA, which Redis knows only from 8.8 on. The command has succeeded, so its arguments are
+// valid, and NX and XX make no difference.
+func asPlainSet(ctx *call.Context) {
+	var a assignment
+	if _ = a.parseOptions(ctx); !a.rounds {
+		call.AsIs(ctx)
+		return
+	}
+	_ = a.parseValue(ctx, new(module.Tally))
+	ctx.Send("JSON.SET", ctx.Args[1], ctx.Args[2], a.value.AppendJSON(nil))
 }
 
 // overwrite tries to carry out the assignment in place.
