@@ -105,7 +105,7 @@ const flushSlotsKeys = 20_000
 func (ctx *commandContext) flushSlots(wanted slots.Set) (done slots.Set) {
 	deleted := 0
 	for slot := range wanted.Intersect(ctx.state.ownership.Writable()).Slots() {
-		if deleted >= flushSlotsKeys {
+		if deleted >= ctx.state.deletionsPerEntry(flushSlotsKeys) {
 			break
 		}
 		deleted += clearSlot(ctx, 0, slot)

@@ -65,6 +65,18 @@ func (st *state) advanceIndexes() int64 {
 	return st.indexes.Update(st.Databases[0]) + st.indexes.Build(st.Databases[0])
 }
 
+// affordIndexing stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
+func (ctx *commandContext) affordIndexing() {
+	if !ctx.Writing || ctx.DBNumber != 0 || !ctx.Spec.IsWrite() || ctx.Spec.Is(command.Internal) || ctx.Spec.LastKey() > 0 {
+		return
+	}
+	var work int64
+	ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) {
+		work += ctx.state.indexes.Estimate(key)
+		ctx.Afford(work)
+	})
+}
+
 // deletionsPerEntry lowers a limit on the keys that an entry deletes by itself, if these must also be removed from indexes.
 func (st *state) deletionsPerEntry(limit int) int {
 	if len(st.indexes.All()) > 0 {

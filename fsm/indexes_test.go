@@ -256,3 +256,31 @@ func TestPartsOfOtherDefinitions(t *testing.T) {
 		t.Errorf("after the copy: %s", got)
 	}
 }
+
+// TestExpiryOfAwaitedKeyIsIndexed: the machine deletes this key behind the last command of an entry.
+func TestExpiryOfAwaitedKeyIsIndexed(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i SCHEMA t TEXT")
+	origin := logitem.Origin{Node: "n1", Session: 1, Request: 1}
+	l.apply(nil, SetParameters(Setting{ParamActiveExpire, "0"}), item(nameBlocking, string(origin.Append(nil)), string(item("BLPOP", "k", "0"))))
+	l.db = 1
+	l.says(":1", "HSET k t x")
+	l.says(":1", "PEXPIRE k 1")
+	l.stamp += 10
+	l.apply(nil, Transaction(nil, nil, [][]byte{item("LPUSH", "k", "x"), item("SWAPDB", "0", "1")}))
+	if l.restart(); l.m.state.Databases[0].Stored() != 0 {
+		t.Error("the key was not deleted")
+	}
+}
+
+// TestIndexingOfManyKeysIsLimited: indexing cannot be stopped, so a command with too many indexed keys is refused beforehand.
+func TestIndexingOfManyKeysIsLimited(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i PREFIX 1 doc: SCHEMA v VECTOR HNSW 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2")
+	l.fillHashes(100)
+	l.limitWork(1_000_000)
+	l.says(errTooMuchWork, "DEL"+repeated("doc:#", 100))
+	l.says(":20", "DEL"+repeated("doc:#", 20)+repeated("other:#", 100))
+}

@@ -103,6 +103,7 @@ func (st *state) reseed(seed uint64) {
 	for i, from := range old {
 		from.Each(func(ref keyspace.Ref) { st.Databases[i].PutCopy(from.Key(ref), from, ref) })
 	}
+	st.indexes.Rebuild(st.Databases[0])
 }
 
 // nextDue returns the earliest deadline of anything that Machine.expire deals with, in ms since the epoch; 0 if there is none.

@@ -14,7 +14,8 @@ import (
 // moduleArgument returns a suitable argument for a command of such a type, or nil if any will do.
 func moduleArgument(pick func(n int) int, spec *command.Spec, a *usage.Argument) []byte {
 	choices := map[string][]string{
-		"json path":        {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[0].on", "$.list[1].text", "$.list[?(@.n>1)].text"},
+		"json path": {"$", "$", "$..*", "$..n", "$.list", ".list", "$.list[*]", "$.list[0].n", "$.list[0].on",
+			"$.list[1].text", "$.list[?(@.n>1)].text"},
 		"json value":       {"1", "2.5", `"text"`, "null", "[]", `{"list":[{"n":1,"on":true},{"n":2,"text":"two"}]}`},
 		"json format":      {"STRING"},
 		"bloom error_rate": {"0.01", "0.5"},

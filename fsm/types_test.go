@@ -3,10 +3,12 @@ package fsm
 import (
 	"bytes"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -211,4 +213,19 @@ func checkMove(l partsLog, out *reply.Recorder, words []string) {
 		to.check()
 	}
 	l.do(out, words...)
+}
+
+// TestTypesNeedTheirLevel: until all nodes have a type, it is not listed, and its category is unknown.
+func TestTypesNeedTheirLevel(t *testing.T) {
+	t.Parallel()
+	for _, typ := range dataTypes() {
+		l := newLog(t)
+		for _, level := range []uint64{typ.Level - 1, typ.Level} {
+			l.apply(nil, SetLevel(level))
+			_, err := acl.Notation{Table: l.m.table, Level: level}.Words(acl.NewUser("u", 1, false), []string{"+@" + typ.Module.Category}, false)
+			if want := level == typ.Level; (err == nil) != want || slices.Contains(l.m.Modules(), typ.Module) != want {
+				t.Errorf("%s at level %d: the modules are %v, and its category gives the error %v", typ.Module.Name, level, l.m.Modules(), err)
+			}
+		}
+	}
 }

@@ -28,6 +28,9 @@ func (ctx *commandContext) handle(do call.Handler, size int) (ended bool) {
 		ctx.machine.growth.measure(ctx.state)
 	}
 	ctx.Spend(call.WorkCommand + call.WorkWord*int64(len(ctx.Args)) + int64(size/call.BytesPerUnit))
+	if len(ctx.state.indexes.All()) > 0 {
+		ctx.affordIndexing()
+	}
 	do(&ctx.Context)
 	return true
 }

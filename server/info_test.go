@@ -30,7 +30,7 @@ func TestInfoSections(t *testing.T) {
 		return strings.Join(regexp.MustCompile(`(?m)^# (\w+)`).FindAllString(c.do(line), -1), " ")
 	}
 	const usual = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Errorstats # Cluster # Keyspace # Migration # Raft"
-	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Migration # Raft # Events"
+	const all = "# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Modules # Search # Commandstats # Errorstats # Latencystats # Cluster # Keyspace # Migration # Raft # Events"
 	for line, want := range map[string]string{
 		"info":                             usual,
 		"info default":                     usual,

@@ -79,7 +79,7 @@ func dropIndexes(c *Client, call *Call) string {
 	root, last := rules{in: c.router.groups.Root}, itemCall(nil, nil, fsm.DropIndexes())
 	switch m := c.node.Machine; {
 	case !call.is(command.WholeDatabase):
-		last = plainCall(c, call.Info, 0, call.Args[:len(call.Args)-1], false)
+		last = plainCall(c, call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
 	case !m.HasIndexes(): // this node may be behind. But a flush of a cluster without indexes must not fail because of group 0

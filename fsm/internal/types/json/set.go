@@ -20,8 +20,9 @@ func setCommands() []*command.Spec {
 			Summary: "Apply a merge patch to the values at a path",
 			Keys:    key, Handler: handler(mergeCommand), Replicate: asIs},
 		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
-			Summary: "Set values in several documents", Spread: command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK},
-			Keys: command.KeyRange(1, -1, 3, command.RW|command.Update), Handler: handler(msetCommand), Replicate: asIs},
+			Summary: "Set values in several documents",
+			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK, Divide: divideMSet},
+			Keys:    command.KeyRange(1, -1, 3, command.RW|command.Update), Handler: handler(msetCommand), Replicate: asIs},
 	}
 }
 
@@ -201,6 +202,16 @@ func msetCommand(ctx *call.Context) error {
 	}
 	ctx.Out.Status("OK")
 	return nil
+}
+
+// divideMSet refuses invalid JSON before any group has stored its part.
+func divideMSet(args [][]byte) command.Division {
+	for i := 3; i < len(args); i += 3 {
+		if _, err := document.Parse(args[i], new(module.Tally)); err != nil {
+			return command.Division{Problem: err.Error()}
+		}
+	}
+	return command.Division{Keys: args[1:]}
 }
 
 // A batch has the drafts of JSON.MSET.

@@ -34,6 +34,7 @@ func TestSearchAtEveryNode(t *testing.T) {
 		c.Spread()
 		useIndex(t, c.Running())
 		expectAnswer(t, c.Nodes[0], "JSON.MSET a . 1 b . 2", "OK")
+		c.Nodes[0].ExpectError("EOF while parsing", "JSON.MSET", "a", ".", "3", "b", ".", "[")
 		expectAnswer(t, c.Nodes[1], "JSON.MGET b x a .", "[2 <nil> 1]")
 	})
 }

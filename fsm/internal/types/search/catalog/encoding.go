@@ -98,7 +98,8 @@ func (c *Catalog) Adopt(next Catalog) {
 		if old.altered != x.altered {
 			old.Extend(x.Definition())
 		}
-		if x.Index = old.Index; old.scanned == x.scanned {
+		x.Index = old.Index
+		if old.scanned == x.scanned {
 			x.scan = old.scan
 		}
 	}
@@ -133,7 +134,7 @@ func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 	}
 	for i, x := range c.indexes {
 		if err := x.load(db, byIndex[i]); err != nil {
-			return fmt.Errorf("the index %.64q: %w", x.Name(), err)
+			return err
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/vector"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
@@ -52,6 +54,23 @@ func (x *Index) update(db *keyspace.Database, key []byte) (work int64) {
 		work = x.Update(db, key)
 	}
 	return work + int64(len(x.Definition().Prefixes))
+}
+
+// Estimate returns the work of Update for a typical document with a key.
+func (c *Catalog) Estimate(key []byte) (work int64) {
+	const perField, perGraph = 100, 20_000
+	for _, x := range c.indexes {
+		def := x.Definition()
+		if work += int64(len(def.Prefixes)); !def.Covers(key) {
+			continue
+		}
+		for i := range def.Fields {
+			if work += perField; def.Fields[i].Kind == schema.Vector && def.Fields[i].Vector.Algorithm != vector.Flat {
+				work += perGraph
+			}
+		}
+	}
+	return work
 }
 
 // Building reports whether the index still lacks keys that existed before it was defined or altered.
