@@ -36,7 +36,7 @@ func documentOf(n int) string {
 	return `{"list":[` + strings.Repeat(`{"n":2,"on":true,"text":"two"},`, n) + `1]}`
 }
 
-// fillModule is fillLarge for the keys of a group of commands, if that is such a type. These values move whole, and their changes as effects.
+// fillModule is fillLarge for the keys of a group of commands, if that is such a type. The values move in several pieces.
 func (l partsLog) fillModule(group string) {
 	for i := range 2 {
 		switch key := fmt.Sprintf("{x}%s:%d", group, i); group {

@@ -19,6 +19,15 @@ type Value interface {
 	// Save writes the value in the codec's version. Equal values must give equal items, because digests are made of them. A view calls
 	// Save while a fork of the value changes.
 	Save(w *snapshot.ModuleWriter)
+	// Cut returns a Cutter for the value, or nil if it is a single element. It takes constant time, because the machine is locked.
+	Cut() Cutter
+}
+
+// A Cutter divides a large value into pieces for the move of a slot. It reads the value of a view, while a fork of it changes.
+type Cutter interface {
+	// Next appends the next piece to dst, and estimates the work of Codec.AddPiece for it. Its bytes and its work add up to about room,
+	// but it makes progress with any room. more is false for the last piece.
+	Next(dst []byte, room int64) (_ []byte, work int64, more bool)
 }
 
 // A Codec describes how the values of a type are stored in RDB files and in the payloads of DUMP.
@@ -29,6 +38,9 @@ type Codec struct {
 	// Load reads a value of the version r.ID().Version. It must not trust the input. The work of RESTORE is counted for each item and byte
 	// that it reads. For anything more, r is a Meter.
 	Load func(r *snapshot.ModuleReader, m *value.Memory) (Value, error)
+	// AddPiece adds a piece from a Cutter to v, and returns v. For the first piece v is nil, and it returns a new value. It must neither trust
+	// nor keep the piece, and leaves v valid even if ok is false. Pieces are in the log, so their format changes only with a feature level.
+	AddPiece func(v Value, piece []byte, m *value.Memory, work Meter) (_ Value, ok bool)
 }
 
 // ID returns what precedes a saved value.

@@ -25,6 +25,7 @@ const (
 	kindGroup                        // adds a group to a stream, or consumers to a group
 	kindPending                      // adds pending entries to a group
 	kindStreamExtras                 // adds idempotent producers and the active times of consumers
+	kindModule                       // adds a piece that a module.Value has cut
 )
 
 // A Page is the content of one item while it is filled: whole keys, and records with pieces and effects.

@@ -65,6 +65,8 @@ func cutterOf(db *keyspace.Database, ref keyspace.Ref) *cutter {
 		return cutString(db.TextAt(ref, nil))
 	case typ == keyspace.TypeStream:
 		return cutStream(db.StreamAt(ref))
+	case typ == keyspace.TypeModule:
+		return cutModule(db.ModuleAt(ref))
 	case db.LargeLen(ref) == 0:
 		return nil
 	case typ == keyspace.TypeList:

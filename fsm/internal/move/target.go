@@ -70,14 +70,14 @@ func (t *Target) load(r *record) bool {
 	case kindEffects:
 		return t.replay(r)
 	}
-	typ, load := loaderOf(r.kind)
+	typ, load := t.loaderOf(r.kind)
 	r.deadline = int64(r.Uvarint())
 	return load != nil && r.deadline >= 0 && (!r.ref.Found() || r.ref.Type() == typ) && load(r)
 }
 
 // loaderOf returns the function that loads a kind of piece, and the type of its key. The function is nil for an unknown kind. It leaves
 // a valid key or none, even if it returns false because the piece is damaged.
-func loaderOf(k kind) (keyspace.Type, func(*record) bool) {
+func (t *Target) loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 	switch k {
 	case kindString:
 		return keyspace.TypeString, loadString
@@ -97,6 +97,8 @@ func loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 		return keyspace.TypeStream, loadPending
 	case kindStreamExtras:
 		return keyspace.TypeStream, loadExtras
+	case kindModule:
+		return keyspace.TypeModule, t.loadModule
 	}
 	return 0, nil
 }

@@ -8,7 +8,7 @@
 //
 //   - bloom.go declares the type and its commands.
 //   - filter.go, layer.go and bitmap.go are the value. They know nothing of keys and replies.
-//   - rdb.go and chunks.go are its formats.
+//   - rdb.go, chunks.go and pieces.go are its formats.
 //   - cmd_*.go are the handlers, and errors.go has their errors.
 //   - testdata has the transcripts.
 package bloom

@@ -18,7 +18,7 @@ const (
 var errInvalid = errors.New("the sizes of the Bloom filter contradict each other, or exceed the limits")
 
 func codec() module.Codec {
-	return module.Codec{Name: "MBbloom--", Version: versionExpansion, Load: load}
+	return module.Codec{Name: "MBbloom--", Version: versionExpansion, Load: load, AddPiece: addPiece}
 }
 
 // Codec implements module.Value.

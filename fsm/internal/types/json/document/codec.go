@@ -19,7 +19,7 @@ const (
 
 // Codec returns how documents are stored in RDB files.
 func Codec() module.Codec {
-	return module.Codec{Name: "ReJSON-RL", Version: versionText, Newest: versionCBOR, Load: load}
+	return module.Codec{Name: "ReJSON-RL", Version: versionText, Newest: versionCBOR, Load: load, AddPiece: addPiece}
 }
 
 // Codec returns the result of the function Codec.

@@ -91,6 +91,15 @@ func (n Node) ordered(yield func(entry) bool) {
 		n.stored(yield)
 		return
 	}
+	for _, m := range n.bookmarks() {
+		if !yield(m.member()) {
+			return
+		}
+	}
+}
+
+// bookmarks returns the members of a large object in the order that clients see.
+func (n Node) bookmarks() []bookmark {
 	marks := n.tree.root.appendBookmarks(make([]bookmark, 0, n.Len()))
 	if n.tree.nextOrder == uint64(len(marks)) { // no member was removed, so each order is an index
 		for i := range marks {
@@ -101,11 +110,7 @@ func (n Node) ordered(yield func(entry) bool) {
 	} else {
 		slices.SortFunc(marks, func(a, b bookmark) int { return cmp.Compare(a.order, b.order) })
 	}
-	for _, m := range marks {
-		if r := (run{m.leaf.data[m.data:], m.leaf.large[m.large:]}); !yield(r.next(members)) {
-			return
-		}
-	}
+	return marks
 }
 
 // A bookmark says where a member of a tree begins.
@@ -113,6 +118,11 @@ type bookmark struct {
 	order       uint64
 	leaf        *page
 	data, large int32
+}
+
+func (m bookmark) member() entry {
+	r := run{m.leaf.data[m.data:], m.leaf.large[m.large:]}
+	return r.next(members)
 }
 
 func (p *page) appendBookmarks(marks []bookmark) []bookmark {
