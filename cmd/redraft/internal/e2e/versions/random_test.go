@@ -43,7 +43,7 @@ func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
 	often := map[string]int{"xadd": 12, "xreadgroup": 4, "hset": 3, "hsetex": 3, "sadd": 3, "zadd": 4, "rpush": 4, "set": 4}
 	for _, top := range table.Public() {
 		for _, s := range append([]*command.Spec{top}, top.Sub...) {
-			if s.IsWrite() && s.HasKeys() && s.Name != "pfdebug" {
+			if s.IsWrite() && s.HasKeys() && s.Name != "pfdebug" && !s.InModule() { // the reference servers are built without modules
 				w.specs = append(w.specs, slices.Repeat([]*command.Spec{s}, 1+often[s.Name])...)
 			}
 		}
