@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search"
 )
 
-// dataTypes lists the types that Redis has as modules. A new type needs a line here, and nothing else outside of its package.
+// dataTypes lists the types that Redis has as modules. The machine needs nothing more of a new type than a line here.
 func dataTypes() []datatype.Type {
 	return []datatype.Type{
 		bloom.Type(),
