@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -130,6 +131,7 @@ func FuzzBloomPayload(f *testing.F) {
 		f.Add(earlyPayload(version))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
+		testsize.WithinSecond(t)
 		if loaded, ok := loadPayload(b); ok {
 			checkUsable(t, loaded)
 		}

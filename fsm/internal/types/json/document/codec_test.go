@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -112,6 +113,7 @@ func FuzzLoad(f *testing.F) {
 		f.Add(c.payload)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
+		testsize.WithinSecond(t)
 		for _, b := range [][]byte{b, payload(versionCBOR, string(b))} {
 			if d, err := loadPayload(b); err == nil {
 				checkRoundTrip(t, d.Root())

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 )
 
 func mustParse(t testing.TB, text string) Node {
@@ -93,6 +94,7 @@ func FuzzParse(f *testing.F) {
 		f.Add([]byte(c[0]))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
+		testsize.WithinSecond(t)
 		n, err := Parse(text, new(module.Tally))
 		var got, want any
 		valid := json.Unmarshal(text, &want) == nil

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
@@ -83,6 +84,7 @@ func FuzzPath(f *testing.F) {
 	}
 	root := sample(f)
 	f.Fuzz(func(t *testing.T, text []byte) {
+		testsize.WithinSecond(t)
 		m := &budget{t, 1 << 20}
 		p, err := Parse(text, m)
 		steps, simple := Simple(make(document.Location, 0, 8), text)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -156,6 +157,7 @@ func FuzzForeignIndexes(f *testing.F) {
 		f.Add(fileWith(e.version, e.items))
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
+		testsize.WithinSecond(t)
 		indexes, _, _ := readFile(file)
 		for _, x := range indexes {
 			if again := New(x.Name, x.Args, nil); !slices.Equal(again.Args, x.Args) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
@@ -165,7 +166,8 @@ func FuzzParse(f *testing.F) {
 		f.Add(c[0])
 	}
 	def := definition(f)
-	f.Fuzz(func(_ *testing.T, input string) {
+	f.Fuzz(func(t *testing.T, input string) {
+		testsize.WithinSecond(t)
 		explain(def, input, Options{Dialect: 1})
 		explain(def, input, Options{Dialect: 2})
 	})
