@@ -11,8 +11,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// buildWork is the work after which Build stops, in units: about 2 ms. All clients wait that much longer for each entry.
+// buildWork is the work after which Build stops, in units: about 2 ms. All clients wait meanwhile.
 const buildWork = 100_000
+
+// updateWork is the work after which Update gives up, in units: about 10 s.
+const updateWork = 500_000_000
 
 // A scan visits the keys of the database in their canonical order.
 type scan struct {
@@ -39,9 +42,21 @@ func (c *Catalog) note(key []byte) {
 func (c *Catalog) Outdated() bool { return len(c.changed) > 0 }
 
 // Update indexes the keys that have changed, and returns its work.
-func (c *Catalog) Update(db *keyspace.Database) (work int64) {
-	for _, key := range c.changed {
-		for _, x := range c.indexes {
+//
+// The keys cannot be changed back, and one command can change many large ones that are in many indexes. So after updateWork, each index that
+// is still behind is emptied, and built again in steps. Its searches wait meanwhile, but the other commands do not.
+func (c *Catalog) Update(db *keyspace.Database) (work int64) { return c.updateWithin(db, updateWork) }
+
+func (c *Catalog) updateWithin(db *keyspace.Database, limit int64) (work int64) {
+	if !c.Outdated() {
+		return 0
+	}
+	for _, x := range c.indexes {
+		for _, key := range c.changed {
+			if work > limit && x.Definition().Covers(key) {
+				x.rebuild(db)
+				break
+			}
 			work += x.update(db, key)
 		}
 	}
@@ -112,6 +127,10 @@ func (x *Index) build(db *keyspace.Database, limit int64) (work int64) {
 func (c *Catalog) Rebuild(db *keyspace.Database) {
 	c.changed = nil
 	for _, x := range c.indexes {
-		x.Index, x.scan = index.New(x.Definition()), scan{running: db.Stored() > 0}
+		x.rebuild(db)
 	}
+}
+
+func (x *Index) rebuild(db *keyspace.Database) {
+	x.Index, x.scan = index.New(x.Definition()), scan{running: db.Stored() > 0}
 }
