@@ -19,11 +19,29 @@ const (
 	auxIndexContent = "redraft-index-content"
 )
 
-const nameDropIndexes = "redraft-drop-indexes"
+const (
+	nameBuildIndexes = "redraft-build-indexes"
+	nameDropIndexes  = "redraft-drop-indexes"
+)
 
 func indexCommands() []*command.Spec {
-	return []*command.Spec{{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
-		Flags: command.Write | command.Internal | command.AllGroups, Handler: handler(dropIndexesCommand)}}
+	return []*command.Spec{
+		{Name: nameBuildIndexes, Group: "server", Level: call.LevelModules, Summary: "Index some of the keys that search indexes lack",
+			Flags: command.Write | command.Internal, Handler: handler(buildIndexesCommand)},
+		{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
+			Flags: command.Write | command.Internal | command.AllGroups, Handler: handler(dropIndexesCommand)},
+	}
+}
+
+// BuildsIndexes reports whether a search index is incomplete. The leader must then propose BuildIndexes. It does not lock the machine.
+func (m *Machine) BuildsIndexes() bool { return m.building.Load() }
+
+// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK.
+func BuildIndexes() []byte { return item(nameBuildIndexes) }
+
+func buildIndexesCommand(ctx *commandContext) {
+	ctx.Overspend(ctx.state.advanceIndexes())
+	ctx.Out.Status("OK")
 }
 
 // DropIndexes returns the item that deletes all search indexes. It ends a flush of a spread cluster, and answers OK.

@@ -33,7 +33,10 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 	for _, define := range []string{"FT.CREATE i SCHEMA n NUMERIC", "FT.ALTER i SCHEMA ADD text TEXT"} {
 		l.says("OK", define)
 		steps := 0
-		for ; l.m.Due() != 0; steps++ {
+		for ; l.m.BuildsIndexes(); steps++ {
+			if l.m.Due() != 0 {
+				t.Fatal("reads must wait for the log")
+			}
 			l.says("TRYAGAIN The index is being built", "FT.SEARCH i *")
 			l.says("percent_indexed", "FT.INFO i")
 			write := []string{"RENAME", fmt.Sprint("doc:", steps), fmt.Sprint("renamed:", steps)}
@@ -42,7 +45,7 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 			} else {
 				l.ask(write...)
 			}
-			if l.m.worked > 300_000 {
+			if l.apply(nil, BuildIndexes()); l.m.worked > 300_000 {
 				t.Fatalf("an entry has done %d units of work", l.m.worked)
 			}
 		}

@@ -98,6 +98,7 @@ type Machine struct {
 	uploaded   atomic.Int64 // see UploadedBytes
 	room       atomic.Int64 // bytes; see Room
 	spare      atomic.Int64 // bytes; see SetSpareMemory
+	building   atomic.Bool  // see BuildsIndexes
 	untidy     atomic.Bool  // there is work for Tidy
 	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 
@@ -218,7 +219,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.state.sweeping {
 		m.sweep()
 	}
-	m.worked, m.watchers.Budget = m.state.advanceIndexes(), watchesPerEntry
+	m.worked, m.watchers.Budget = m.state.indexes.Update(m.state.Databases[0]), watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
 	m.timing.stale, m.flushed = true, flushNote{}
@@ -409,6 +410,7 @@ func (m *Machine) publish() {
 	m.index.Store(m.state.index)
 	m.clock.Store(m.state.Clock)
 	m.due.Store(m.state.nextDue())
+	m.building.Store(m.state.indexes.Building())
 	m.level.Store(m.state.Level)
 	if p := m.skipped.Load(); p == nil || !slices.Equal(*p, m.state.skipped) {
 		skipped := m.state.skipped

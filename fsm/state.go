@@ -107,10 +107,9 @@ func (st *state) reseed(seed uint64) {
 }
 
 // nextDue returns the earliest deadline of anything that Machine.expire deals with, in ms since the epoch; 0 if there is none.
-// If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once,
-// and so are the keys that a new index lacks.
+// If active expiry is off, it ignores keys that have already expired, because entries do not delete them. Leftover keys are due at once.
 func (st *state) nextDue() int64 {
-	if st.sweeping || st.indexes.Building() {
+	if st.sweeping {
 		return max(1, st.Clock)
 	}
 	var at int64

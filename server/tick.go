@@ -49,7 +49,8 @@ func (s *Server) tick() {
 }
 
 // doPeriodicWork takes samples for INFO, disconnects clients that are idle or do not read, frees memory, starts snapshots at save points,
-// looks after blocked clients and replicas, announces a changed port, and notices new members and the removal of this node.
+// starts building search indexes, looks after blocked clients and replicas, announces a changed port, and notices new members and the
+// removal of this node.
 //
 // It reports whether the server is busy: clients have been active lately, memory remains to be freed, this node leads and other nodes have
 // blocked clients, or this node was removed.
@@ -64,6 +65,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	for _, g := range s.groups.HostedGroups() {
 		g.Eviction.Check(now)
 		g.Capacity.Check(now)
+		g.Indexes.Check()
 		moreToFree, hasRemoteWaiters := g.Tidy(now.Add(tickEvery/4)), g.LookAfterWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
 	}

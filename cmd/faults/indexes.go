@@ -79,7 +79,7 @@ func (r *Run) prepareSearch() error {
 // The other replies do not matter: whenever the index answers a search, it must be complete.
 func (c *worker) rebuildIndex() (builds int) {
 	for ; !c.end.Load(); time.Sleep(50 * time.Millisecond) {
-		if c.rnd.IntN(40) != 0 { // seldom: during a build reads wait for the log, which would hide their bugs
+		if c.rnd.IntN(40) != 0 { // seldom, so that the index is complete most of the time
 			continue
 		}
 		conn := c.connect(c.nodes[c.rnd.IntN(len(c.nodes))])

@@ -21,6 +21,7 @@ type Copy struct {
 	cancel  context.CancelFunc
 
 	Capacity      Capacity
+	Indexes       IndexBuilder
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
 	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to Acknowledged

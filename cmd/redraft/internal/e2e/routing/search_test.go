@@ -109,3 +109,24 @@ func TestSearchInClusterMode(t *testing.T) {
 		expectAnswer(t, c.Nodes[0], "FT.SEARCH i * LIMIT 0 0", "[2]")
 	})
 }
+
+// TestBuildWaitsForMemory: a build stops at maxmemory, and the next leader goes on with it when there is room.
+func TestBuildWaitsForMemory(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		c := t.StartUnspread(3)
+		p, schema := c.RootLeader(), "SCHEMA"
+		for i := range 20 {
+			schema += fmt.Sprintf(" text AS t%d TEXT", i)
+		}
+		fillDocuments(t, p)
+		limit := p.Figure("memory", "used_memory") + 1<<20
+		p.MustAll(fmt.Sprint("CONFIG SET maxmemory ", limit), "FT.CREATE i "+schema)
+		p.ExpectError("TRYAGAIN The index is being built", "FT.SEARCH", "i", "*", "LIMIT", "0", "0")
+		if used := p.Figure("memory", "used_memory"); used > limit+1<<20 {
+			t.Errorf("%d bytes are used, and maxmemory is %d", used, limit)
+		}
+		p.Kill()
+		c.RootLeader().Insist("CONFIG", "SET", "maxmemory", "0")
+		expectAnswer(t, c.RootLeader(), "FT.SEARCH i many LIMIT 0 0", "[3000]")
+	})
+}

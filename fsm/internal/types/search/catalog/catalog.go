@@ -3,8 +3,8 @@
 // An index is replicated state, and changes only while an entry is applied:
 //
 //  1. The machine reports each key that changes (KeyChanged), and calls Update before the next command runs.
-//  2. A new or altered index has a scan over the keys that exist. Each entry advances it by one Build. Rule 1 holds meanwhile, and it does
-//     no harm to index a key twice. So the index is complete when the scan ends.
+//  2. A new or altered index has a scan over the keys that exist. The leader proposes one Build after the other. Rule 1 holds meanwhile,
+//     and it does no harm to index a key twice. So the index is complete when the scan ends.
 //  3. Indexes also have the keys of hidden slots, which searches leave out. So giving or taking slots costs no indexing.
 //
 // In a spread cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
