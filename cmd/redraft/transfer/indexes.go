@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,8 +14,8 @@ import (
 // An index is the definition of a search index.
 type index struct {
 	fsm.ForeignIndex
-	hidesAliases bool // its server does not list them
-	hidesTuning  bool // its server does not show EF_RUNTIME
+	hidesAliases bool     // its server does not list them
+	hidden       []string // the options that it may have, but its server does not show
 }
 
 // indexSet has indexes by their names.
@@ -28,18 +29,38 @@ func readIndexes(ctx context.Context, s *server) (indexSet, error) {
 		return nil, err
 	}
 	for _, name := range asTexts(names) {
-		info, err := db.do(ctx, "FT.INFO", name)
-		if err != nil {
+		if set[name], err = readIndex(ctx, s, name); err != nil {
 			return nil, fmt.Errorf("search index %.64q: %w", name, err)
 		}
-		aliases, err := db.do(ctx, "FT.ALIASLIST", name)
-		if err != nil && !isReply(err) {
-			return nil, err
-		}
-		args := createArguments(info)
-		set[name] = index{fsm.NewForeignIndex(name, args, asTexts(aliases)), err != nil, !slices.Contains(args, "EF_RUNTIME")}
 	}
 	return set, nil
+}
+
+func readIndex(ctx context.Context, s *server, name string) (index, error) {
+	db := s.database(0)
+	info, err := db.do(ctx, "FT.INFO", name)
+	if err != nil {
+		return index{}, err
+	}
+	aliases, err := db.do(ctx, "FT.ALIASLIST", name)
+	if err != nil && !isReply(err) {
+		return index{}, err
+	}
+	shown := createArguments(info)
+	x := index{ForeignIndex: fsm.NewForeignIndex(name, shown, asTexts(aliases)), hidesAliases: err != nil}
+	if s.clusterID != "" { // redraft shows all options, and has no synonyms
+		return x, nil
+	}
+	x.hidden = hiddenOptions(shown, x.Args)
+	switch synonyms, err := db.do(ctx, "FT.SYNDUMP", name); {
+	case isReply(err):
+		x.hidden = append(x.hidden, "synonyms")
+	case err != nil:
+		return index{}, err
+	case len(asList(synonyms)) > 0:
+		x.Args, x.Problem = nil, errors.New("synonyms are not supported")
+	}
+	return x, nil
 }
 
 // indexes returns the indexes of the source and of the target. All masters of a Redis Cluster have the same. Both sets are nil if indexes
@@ -64,7 +85,7 @@ func (x index) defines(other index) bool {
 		return false
 	}
 	for i, arg := range x.Args {
-		if arg != other.Args[i] && (i == 0 || !x.hidesTuning || x.Args[i-1] != "EF_RUNTIME") {
+		if arg != other.Args[i] && (i == 0 || !slices.Contains(x.hidden, x.Args[i-1])) {
 			return false
 		}
 	}
@@ -111,7 +132,10 @@ func (im *importer) copyIndexes(ctx context.Context) error {
 	for _, old := range to.sorted() {
 		_, kept := im.keptIndexes[old.Name]
 		switch x, wanted := from[old.Name]; {
-		case kept || x.Problem != nil:
+		case kept:
+			delete(from, old.Name)
+		case x.Problem != nil:
+			im.progress.say("warning: redraft cannot build %v, and keeps the index that it has", x)
 			delete(from, old.Name)
 		case !wanted || !x.defines(old):
 			removals = append(removals, command{"FT.DROPINDEX", old.Name})
@@ -194,6 +218,9 @@ func (s *sides) createIndex(ctx context.Context, x index) (created bool, err err
 		s.progress.say("created %v; the source does not list aliases, so add them with FT.ALIASADD", x)
 	default:
 		s.progress.say("created %v", x)
+	}
+	if x.Problem == nil && len(x.hidden) > 0 {
+		s.progress.say("warning: the source does not show %s; if %v has any of that, its copy differs", strings.Join(x.hidden, ", "), x)
 	}
 	return x.Problem == nil, nil
 }

@@ -57,6 +57,21 @@ func fieldArguments(attribute any) []string {
 	return slices.Concat(args, counted(cmp.Or(get("algorithm"), "unknown"), parameters), options)
 }
 
+// hiddenOptions returns the options that an index of Redis may have although FT.INFO does not show them. shown is the result of
+// createArguments, and complete is the same definition with all defaults.
+func hiddenOptions(shown, complete []string) []string {
+	hidden := []string{"TEMPORARY"}
+	if slices.Contains(shown, "TEXT") {
+		hidden = append(hidden, "PHONETIC")
+	}
+	for _, option := range without([]string{"EF_RUNTIME", "SEARCH_WINDOW_SIZE", "EPSILON"}, shown) {
+		if slices.Contains(complete, option) {
+			hidden = append(hidden, option)
+		}
+	}
+	return hidden
+}
+
 func counted(option string, list []string) []string {
 	return append([]string{option, strconv.Itoa(len(list))}, list...)
 }

@@ -190,6 +190,7 @@ func writeField(out reply.Sink, f *schema.Field) {
 	}
 }
 
+// addVectorOptions also adds the options that Redis does not show, unless they have their defaults. An import needs them.
 func addVectorOptions(r *report, o vector.Options) {
 	r.word("algorithm", o.Algorithm.String())
 	r.word("data_type", o.Element.String())
@@ -204,10 +205,16 @@ func addVectorOptions(r *report, o vector.Options) {
 		r.integer("graph_max_degree", int64(o.M))
 		r.integer("construction_window_size", int64(o.EFConstruction))
 		r.word("compression", compression)
+		if o.EFRuntime != vector.DefaultEFRuntime {
+			r.integer("search_window_size", int64(o.EFRuntime))
+		}
 	case vector.HNSW:
 		r.integer("M", int64(o.M))
 		r.integer("ef_construction", int64(o.EFConstruction))
 		r.integer("ef_runtime", int64(o.EFRuntime))
+	}
+	if o.Algorithm != vector.Flat && o.Epsilon != vector.DefaultEpsilon {
+		r.number("epsilon", o.Epsilon)
 	}
 }
 
