@@ -26,7 +26,7 @@ func contentsOf(m *fsm.Machine, withUsers bool) []string {
 		n    int
 		what string
 	}{{keys, "keys"}, {users, "users"}, {libraries, "function libraries"},
-		{len(m.ClusterMap().Groups) - 1, "data groups"}} {
+		{m.Stats().Indexes.Count, "search indexes"}, {len(m.ClusterMap().Groups) - 1, "data groups"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%s (%d)", p.what, p.n))
 		}
