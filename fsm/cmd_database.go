@@ -67,6 +67,9 @@ func (ctx *commandContext) flush(name string, from, to int) {
 		ctx.spendAwaited()
 	}
 	done, keeps := wanted.Intersect(st.ownership.Owned), from == 0 && st.keysIn(st.ownership.Owned.Minus(wanted)) > 0
+	if named && from == 0 && !st.Guarded && len(st.indexes.All()) > 0 { // FLUSHDB would delete the indexes of replicas
+		keeps = true
+	}
 	note, before := Flush{Command: name, Part: from == 0 && (st.Guarded || named)}, st.keys()
 	if keeps {
 		done, from = ctx.flushSlots(wanted), 1

@@ -36,6 +36,11 @@ func (m *Machine) translateAt(level uint64, f *ForeignStream, args [][]byte) (it
 	if len(args) == 0 {
 		return nil, nil
 	}
+	if level >= call.LevelModules { // below it, the indexes of the snapshot are left out too
+		if args, err = foreign.Unwrap(args); err != nil {
+			return nil, err
+		}
+	}
 	switch name := args[0]; {
 	case command.IsWord(name, "PING"), command.IsWord(name, "REPLCONF"), reportsSlotMigration(args):
 		return nil, nil

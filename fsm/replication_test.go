@@ -173,8 +173,7 @@ func TestCommandsSentAsKeys(t *testing.T) {
 		}
 	}
 	slices.Sort(got)
-	want := "ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.dropindex " + // replicas get no indexes
-		"function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
+	want := "ft.dropindex function|restore georadius georadiusbymember geosearchstore pfdebug restore restore-asking sort " +
 		"zdiffstore zinterstore zrangestore zunionstore"
 	if strings.Join(got, " ") != want {
 		t.Errorf("got %s, want %s", got, want)

@@ -6,6 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -24,23 +25,49 @@ func dropCommand(ctx *call.Context) {
 }
 
 func drop(ctx *call.Context) {
-	x, host := lookup(ctx, ctx.Args[1], errUnknownToDrop), hostOf(ctx)
-	switch {
+	switch x := lookup(ctx, ctx.Args[1], errUnknownToDrop); {
 	case x == nil:
 	case len(ctx.Args) == 2 || len(ctx.Args) == 3 && len(ctx.Args[2]) == 0: // redis-py has sent an empty word in the place of DD
-		host.Indexes().Drop(x)
-		redefined(ctx)
+		remove(ctx, x)
 	case !deletesKeys(ctx.Args):
 		ctx.Out.Error(errArgument)
 	case ctx.State.Guarded && isNested(ctx):
 		ctx.Out.Error(errNestedDelete)
 	case ctx.State.Guarded:
 		ctx.Out.Error(ErrChanging)
+	case ctx.State.Foreign && x.Building(): // the other server has deleted the keys, and its stream cannot wait
+		deleteKeys(ctx, keysWhenBuilt(ctx, x))
+		remove(ctx, x)
 	case mayDeleteKeys(ctx, x):
 		deleteKeys(ctx, slices.Collect(x.Keys()))
-		host.Indexes().Drop(x)
-		redefined(ctx)
+		remove(ctx, x)
 	}
+}
+
+// remove drops an index. Replicas get the command without DD, and then DEL for each key that it has deleted.
+func remove(ctx *call.Context, x *catalog.Index) {
+	hostOf(ctx).Indexes().Drop(x)
+	send(ctx, []byte(x.Name()))
+	redefined(ctx)
+}
+
+// keysWhenBuilt returns the keys that an index will have when it is complete. It tries them in small scratch indexes, because a large
+// graph of vectors takes minutes to build.
+func keysWhenBuilt(ctx *call.Context, x *catalog.Index) (keys []string) {
+	const scratchKeys = 16
+	scratch := index.New(x.Definition())
+	for cursor, more := uint64(0), true; more; more = cursor != 0 {
+		cursor = ctx.DB.ScanStored(cursor, func(ref keyspace.Ref) {
+			key := ctx.DB.Key(ref)
+			if ctx.Overspend(call.WorkKey + scratch.Update(ctx.DB, key)); scratch.Has(key) {
+				keys = append(keys, string(key))
+			}
+			if scratch.Len() == scratchKeys {
+				scratch = index.New(x.Definition())
+			}
+		})
+	}
+	return keys
 }
 
 // mayDeleteKeys reports whether the keys of an index can be deleted. If not, it answers with an error.

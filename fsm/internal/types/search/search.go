@@ -20,17 +20,36 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/datatype"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/fsm/replication"
 )
 
 // Type returns the declaration of search. It has no keys of its own.
 func Type() datatype.Type {
 	return datatype.Type{
-		Module:   command.Module{Name: "search", Version: 80600, Category: "search"},
-		Level:    call.LevelModules,
-		Commands: func() []*command.Spec { return slices.Concat(defineCommands(), aliasCommands(), queryCommands()) },
+		Module: command.Module{Name: "search", Version: 80600, Category: "search"},
+		Level:  call.LevelModules,
+		Commands: func() []*command.Spec {
+			return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands())
+		},
 	}
+}
+
+// replicated declares that the writes among specs are sent to replicas with their own arguments. FT.DROPINDEX is sent by its handler.
+func replicated(specs []*command.Spec) []*command.Spec {
+	for _, s := range specs {
+		if s.IsWrite() && s.Hooks.(*call.IndexHooks).DeletesKeys == nil {
+			s.Replicate = call.Replicator(func(ctx *call.Context) { send(ctx, ctx.Args[1:]...) })
+		}
+	}
+	return specs
+}
+
+// send sends the present command to the replicas, in a form that Redis ignores.
+func send(ctx *call.Context, args ...[]byte) {
+	ctx.State.Replication.Command(replication.AnyDB, "PING", foreign.Wrap(ctx.Spec.Name, args...))
 }
 
 // A Host is a call.Host that has indexes.

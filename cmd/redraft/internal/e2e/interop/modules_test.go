@@ -1,6 +1,7 @@
 package interop
 
 import (
+	"fmt"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -30,15 +31,37 @@ func expectModules(p *harness.Node) {
 func TestModulesMigrate(t *testing.T) { harness.Simulated(t, testModulesMigrate) }
 
 func testModulesMigrate(t *harness.T) {
-	from, to := fillModules(t.NewNode("from").Start().Ready()), t.NewNode("to").Start().Ready()
-	to.MustAll("FT.CREATE docs SCHEMA other TAG", "REPLICAOF "+strings.Replace(from.Addr, ":", " ", 1))
-	to.AwaitInfo("master_link_status", "up")
+	from, to := fillModules(t.NewNode("from", "--cluster-enabled", "yes").Start().Ready()), t.NewNode("to").Start().Ready()
+	follow := "REPLICAOF " + strings.Replace(from.Addr, ":", " ", 1)
+	to.MustAll("FT.CREATE docs SCHEMA other TAG")
+	to.ExpectError("holds search indexes (1)", strings.Fields(follow)...)
+	from.MustAll("ACL SETUSER replica on >secret +psync +replconf +ping +cluster|nodes") // with INFO, REPLICAOF would mean --join
+	to.MustAll("CONFIG SET masteruser replica masterauth secret", follow)
+	to.AwaitInfo("migration_stage", "streaming")
 	expectModules(to)
 	from.MustAll("BF.ADD filter z", "JSON.SET doc:1 $.n 3", "SET done 1")
 	to.AwaitInfo("db0", "keys=4,expires=0,avg_ttl=0")
 	say := to.Talk()
 	say("BF.CARD filter", "4")
 	say("FT.SEARCH current * NOCONTENT SORTBY n", "[2 doc:2 doc:1]")
+
+	from.MustAll("FT.CREATE brief ON JSON PREFIX 1 doc:2 SCHEMA $.n NUMERIC", "FT.ALTER current SCHEMA ADD $.n AS m NUMERIC",
+		"EVAL redis.call('del','done');redis.call('ft.create','late','SCHEMA','f','TAG') 0", "FT.ALIASADD next late", "DEL filter")
+	source := from.Talk()
+	source("MULTI", "OK")
+	for _, line := range []string{"FT.ALIASUPDATE next docs", "FT.ALIASDEL current", "FT.DROPINDEX brief DD"} {
+		source(line, "QUEUED")
+	}
+	source("EXEC", "[OK OK OK]")
+	to.AwaitInfo("db0", "keys=1,expires=0,avg_ttl=0")
+	say("FT._LIST", "[docs late]")
+	say("FT.ALIASLIST docs", "[next]")
+	say("FT.SEARCH next * NOCONTENT SORTBY m", "[1 doc:1]")
+
+	from.MustAll(fmt.Sprint("CLUSTER FLUSHSLOT ", harness.KeySlot("doc:1")), "SET a 1", "SET b 1")
+	to.AwaitInfo("db0", "keys=2,expires=0,avg_ttl=0")
+	source("FT._LIST", "[docs late]")
+	say("FT._LIST", "[docs late]")
 }
 
 // TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread. Then it undoes a flush.
@@ -85,13 +108,15 @@ func testModulesImport(t *harness.T) {
 	leader := harness.Leader(t, nodes)
 	from, follower := fillModules(nodes[leader]), nodes[1-leader]
 	compare := "compare --with " + from.URL() + " -p " + to.Port()
-	from.MustAll("FT.CREATE dropped SCHEMA f TAG", "FT.CREATE own SCHEMA f TAG")
+	from.MustAll("FT.CREATE dropped SCHEMA f TAG", "FT.CREATE own SCHEMA f TAG",
+		"FT.CREATE tuned SCHEMA v VECTOR SVS-VAMANA 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 SEARCH_WINDOW_SIZE 33 EPSILON 0.25")
 	to.MustAll("FT.CREATE own SCHEMA f TEXT")
 	running := harness.StartImport(t, from.URL(), to)
 	follower.MustAll("BF.ADD filter d", "BF.ADD new a", "FT.DROPINDEX dropped", "FT.ALTER docs SCHEMA ADD $.g AS g GEO") // none has an event
 	running.EndImport(syscall.SIGINT, 0)
 	expectModules(to)
 	to.Talk()("FT.INFO docs", "ef_runtime 7")
+	to.Talk()("FT.INFO tuned", "search_window_size 33 epsilon 0.25")
 	t.ExpectRun(1, compare, "1 difference(s)", `"own": the definition differs`)
 
 	to.MustAll("BF.ADD filter e", "JSON.SET doc:1 $.n 1.0", "FT.ALIASADD more docs", "FT.CREATE extra SCHEMA f TAG")

@@ -1,0 +1,37 @@
+package foreign
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// All replicas of redraft get the same stream, and some have no search. They would fail at an FT command, and discard the transaction
+// around it. So a change of definitions is sent as the message of a PING, which only redraft reads.
+const wrapPrefix = "redraft-index:"
+
+// Wrap returns the message of the PING that stands for a command.
+func Wrap(name string, args ...[]byte) []byte {
+	message := wire.AppendBytes([]byte(wrapPrefix), name)
+	for _, arg := range args {
+		message = wire.AppendBytes(message, arg)
+	}
+	return message
+}
+
+// Unwrap returns the command for which a PING stands. It returns any other command as it is. The result shares memory with args.
+func Unwrap(args [][]byte) (inner [][]byte, err error) {
+	if len(args) != 2 || !command.IsWord(args[0], "PING") || !bytes.HasPrefix(args[1], []byte(wrapPrefix)) {
+		return args, nil
+	}
+	r := wire.NewReader(args[1][len(wrapPrefix):])
+	for r.Len() > 0 {
+		inner = append(inner, r.Bytes())
+	}
+	if r.Failed() || len(inner) == 0 || Plain(inner) == nil {
+		return nil, fmt.Errorf("unknown change of a search index: %.64q", args[1])
+	}
+	return inner, nil
+}
