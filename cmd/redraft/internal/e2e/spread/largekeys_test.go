@@ -1,6 +1,7 @@
 package spread
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,6 +22,8 @@ type largeKind struct {
 	busy   []string // one round of a client
 	length string   // the command that returns the length
 	growth int64    // of the length in a round
+	size   int64    // in bytes, if the usual sizes do not suit the type
+	check  string   // Lua that is true if the key k has the effects of round n; may be empty
 }
 
 func largeKinds() []largeKind {
@@ -39,6 +42,12 @@ func largeKinds() []largeKind {
 			add: `c('XADD',k,'1-*','f',e) if i%200==0 then c('XREADGROUP','GROUP','slow','c'..i%7,'STREAMS',k,'>') end`,
 			busy: []string{"XADD $K * f $V", "XADD $K * f $V", "XREADGROUP GROUP jobs w COUNT 2 STREAMS $K >", "XACK $K jobs 1-$N",
 				"XTRIM $K MINID 1-$N"}},
+		{name: "bloom", create: []string{"BF.RESERVE $K 0.000000001 20000000 NONSCALING"}, add: `for j=1,5 do c('BF.ADD',k,j..':'..i) end`,
+			length: "BF.CARD", growth: 3, busy: []string{"BF.ADD $K a$N", "BF.MADD $K b$N c$N"}, size: 100 << 20,
+			check: `c('BF.EXISTS',k,'a'..n)+c('BF.EXISTS',k,'c'..n)+c('BF.EXISTS',k,'1:'..n%2000)==3`},
+		{name: "json", create: []string{"JSON.SET $K $ []"}, add: `c('JSON.ARRAPPEND',k,'$','{"n":'..i..',"text":"'..e..'"}')`,
+			length: "JSON.ARRLEN", growth: 1, size: 60 << 20, check: `c('JSON.GET',k,'$['..n..'].n')=='['..(n+1)..']'`,
+			busy: []string{`JSON.ARRAPPEND $K $ {"n":$N} "$V"`, "JSON.ARRPOP $K", "JSON.NUMINCRBY $K $[$N].n 1"}},
 	}
 }
 
@@ -57,6 +66,7 @@ func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
 	c.Spread()
 	from, to := c.Nodes[1], c.Nodes[2]
 	key := c.KeyAt(from, "large")
+	size = cmp.Or(kind.size, size)
 	kind.fill(from, key, size)
 	c.Settle()
 	length, before := from.Must(kind.length, key).(int64), termsOf(c)
@@ -82,6 +92,9 @@ func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
 	}
 	if got := to.Must(kind.length, key); got != length {
 		t.Errorf("%s is %v, want %d", kind.length, got, length)
+	}
+	if busy && kind.check != "" {
+		to.Must("EVAL_RO", fmt.Sprintf("local c, k = redis.call, KEYS[1] for n = 1, %d do assert(%s, n) end", rounds, kind.check), "1", key)
 	}
 	if redistest.TooSlow(max(*source, *target, *slot), 200*time.Millisecond) || redistest.TimeIsLimited() && !slices.Equal(before, after) {
 		t.Error("want no pause of 200 ms, and no election")
