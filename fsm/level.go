@@ -10,7 +10,7 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 10 is not final: no release has it yet.
+// Level 10 is final: versions with it are in use. A further change needs level 11.
 const NewestLevel = call.LevelModules
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.

@@ -63,6 +63,9 @@ func (s spreadWriter) piecesAndEffects(other *harness.Node) {
 	if s.level >= 9 {
 		s.producers("{pieces}stream")
 	}
+	if s.level >= 10 {
+		s.largeModules()
+	}
 	s.do("XADD", "{pieces}effects", "*", "field", strings.Repeat("x", 8000)) // fits into the first page
 
 	s.do("CONFIG", "SET", "cluster-move-rate", "100")

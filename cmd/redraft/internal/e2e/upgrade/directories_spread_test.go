@@ -37,6 +37,10 @@ func (w *directoryWriter) writeSpread(store string) {
 	w.data()
 	s.salvage()
 	other := s.join("node3")
+	if w.level >= 10 {
+		w.doAll("FT.CREATE flushed SCHEMA f TAG", "FLUSHALL") // ends with redraft-drop-indexes
+		w.data()
+	}
 	w.scripts()
 	if w.level >= 6 {
 		w.safeguards()
@@ -44,6 +48,9 @@ func (w *directoryWriter) writeSpread(store string) {
 	w.do("ACL", "SETUSER", "bob", "on", "nopass", "%R~b*", "+get")
 	if w.level >= 9 {
 		w.redis8()
+	}
+	if w.level >= 10 {
+		w.modules()
 	}
 	s.moves(other)
 	if w.level >= 8 {

@@ -55,12 +55,18 @@ var (
 	snapshotSinceLevel8 = []string{"redraft-upload", "redraft-part", "Lreturn 'loaded'", "Ereturn 'read'"}
 	snapshotSinceLevel9 = []string{"redraft-stream", "redraft-parameter-redis-version", "redraft-parameter-rename-command", "CLAIM"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
+
+	// Since level 10. A snapshot has the name of a module's type as a number, which follows the key.
+	loggedModules         = []string{"JSON.SET", "BF.INSERT", "FT.CREATE"}
+	loggedModulesIfSpread = []string{"redraft-drop-indexes", "\x0e\x0c{pieces}json", "\x0e\x0e{pieces}filter", "ReJSON-RL", "MBbloom--"}
+	snapshotModules       = []string{"redraft-indexes", "redraft-index-content", "{10}json\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03",
+		"{10}scaled\x81\x30\x16\xe5\xa2\x89\xbe\xf8\x04"}
 )
 
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
-	"level8": 8, "level9": 9}
+	"level8": 8, "level9": 9, "level10": 10}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -143,15 +149,15 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 			files = append(files, b...)
 		}
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
-			8: snapshotSinceLevel8, 9: snapshotSinceLevel9}
+			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}}
+		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread}
 	case "spread-snapshot":
-		byLevel = [][]string{5: snapshotIfSpread}
+		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules}
 	}
 	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
 		if !bytes.Contains(files, []byte(name)) {
@@ -186,6 +192,8 @@ func unpack(t *harness.T, archive, dir string) (questions []question, files map[
 			err = json.Unmarshal(b, &questions)
 		case h.Typeflag == tar.TypeDir:
 			err = os.MkdirAll(path, 0o700)
+		case h.Typeflag == tar.TypeLink: // a flush keeps segments for its undo
+			err = os.Link(filepath.Join(dir, strings.TrimPrefix(filepath.Clean(h.Linkname), "data")), path)
 		default:
 			files[h.Name], err = b, errors.Join(os.WriteFile(path, b, 0o600), os.Truncate(path, h.Size))
 		}

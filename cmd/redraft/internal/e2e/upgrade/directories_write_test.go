@@ -99,6 +99,9 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 9 {
 		w.redis8()
 	}
+	if w.level >= 10 {
+		w.modules()
+	}
 	w.otherNode()
 	w.c.Close()
 	if w.level >= 1 {
@@ -401,6 +404,11 @@ func (w *directoryWriter) questions() (list []question) {
 	if w.level >= 9 {
 		for _, line := range questionsOnRedis8 {
 			ask(strings.Fields(line)...)
+		}
+	}
+	if w.level >= 10 {
+		for _, words := range questionsOnModules() {
+			ask(words...)
 		}
 	}
 	ask("PFCOUNT", "hyperloglog")
