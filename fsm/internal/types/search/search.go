@@ -23,7 +23,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/foreign"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 	"github.com/redraftdb/redraft/fsm/ownership"
-	"github.com/redraftdb/redraft/fsm/replication"
 )
 
 // Type returns the declaration of search. It has no keys of its own.
@@ -49,7 +48,7 @@ func replicated(specs []*command.Spec) []*command.Spec {
 
 // send sends the present command to the replicas, in a form that Redis ignores.
 func send(ctx *call.Context, args ...[]byte) {
-	ctx.State.Replication.Command(replication.AnyDB, "PING", foreign.Wrap(ctx.Spec.Name, args...))
+	ctx.Send("PING", foreign.Wrap(ctx.Spec.Name, args...))
 }
 
 // A Host is a call.Host that has indexes.
