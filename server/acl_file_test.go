@@ -2,6 +2,7 @@ package server
 
 import (
 	"bufio"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -188,5 +189,35 @@ func TestACLCat(t *testing.T) {
 		if !slices.Equal(a, b) {
 			t.Errorf("@%s:\nredraft has %v\n  Redis has %v", category, a, b)
 		}
+	}
+}
+
+// TestACLRulesNeedLevel: a node of an earlier version cannot start with an ACL file that names a later command or category.
+func TestACLRulesNeedLevel(t *testing.T) {
+	t.Parallel()
+	for rule, level := range map[string]uint64{
+		"+json.get": fsm.LevelModules, "(-bf.add)": fsm.LevelModules, "+ft.search|i": fsm.LevelModules, "+ft.cursor|read": fsm.LevelModules,
+		"+@json": fsm.LevelModules, "-delex": fsm.LevelRedis8,
+	} {
+		path, settings := filepath.Join(t.TempDir(), "users.acl"), config.New()
+		if err := errors.Join(os.WriteFile(path, []byte("user a "+rule), 0o600), settings.Set("aclfile", path)); err != nil {
+			t.Fatal(err)
+		}
+		n := startAtLevel(t, settings, level-1)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c := n.dial()
+		for _, line := range []string{"acl setuser a " + rule, "acl load"} {
+			if got := c.do(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, strings.Trim(rule, "()")) {
+				t.Errorf("%s, with %s at level %d: got %s", line, rule, level-1, got)
+			}
+		}
+		c.expect("acl setuser b +@read -get +client -client|kill +vadd", "+OK")
+		c.expect("acl save", "+OK")
+		c.expect("acl load", "+OK")
+		n.raiseLevel()
+		c.expect("acl setuser a "+rule, "+OK")
+		c.expect("acl save", "+OK")
+		c.expect("acl load", "+OK")
 	}
 }

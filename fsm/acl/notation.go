@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -30,8 +31,8 @@ func (n Notation) Words(u *User, args []string, channels bool) ([]string, error)
 		return nil, err
 	}
 	_, words, err := u.Set(modifiers, n.Table, channels)
-	if err == nil {
-		err = n.checkCategories(words)
+	if i := slices.IndexFunc(words, n.isLater); i >= 0 {
+		return nil, &ModifierError{words[i], errUnknown}
 	}
 	if err != nil || !n.AsGiven {
 		return words, err
@@ -39,15 +40,37 @@ func (n Notation) Words(u *User, args []string, channels bool) ([]string, error)
 	return movedToEnd(words), nil
 }
 
-// checkCategories refuses the categories of a higher feature level. A node of an earlier version could not load them from its ACL file.
-func (n Notation) checkCategories(words []string) error {
-	known := append(n.Table.CategoryWords(n.Level), all[1:])
-	for _, w := range words {
-		if (strings.HasPrefix(w, "+@") || strings.HasPrefix(w, "-@")) && !slices.Contains(known, w[2:]) {
-			return &ModifierError{w, errUnknown}
+// CheckLevel returns an error if a user has a rule that Words refuses because of the feature level.
+func (n Notation) CheckLevel(users *Users) error {
+	for _, u := range users.All() {
+		words := u.rightsWords()
+		if i := slices.IndexFunc(words, n.isLater); i >= 0 {
+			return fmt.Errorf("The rule '%s' of user '%s' needs a higher feature level; upgrade all nodes", QuoteRule(words[i]), u.Name())
 		}
 	}
 	return nil
+}
+
+// isLater reports whether a word names a command or a category of a higher feature level. A node of an earlier version would store the rule,
+// but could not start with it in its ACL file.
+func (n Notation) isLater(word string) bool {
+	if word[0] != '+' && word[0] != '-' || word[1:] == all {
+		return false
+	}
+	if category, ok := strings.CutPrefix(word[1:], "@"); ok {
+		return !slices.Contains(n.Table.CategoryWords(n.Level), category)
+	}
+	spec := n.commandOf(word[1:])
+	return spec != nil && spec.Level > n.Level
+}
+
+// commandOf returns the command that the name of a rule is about, or nil.
+func (n Notation) commandOf(rule string) *command.Spec {
+	spec := publicCommand(n.Table, rule)
+	if name, _, ok := strings.Cut(rule, "|"); spec == nil && ok {
+		return publicCommand(n.Table, name) // the rule has a first argument
+	}
+	return spec
 }
 
 // movedToEnd puts the opposite in front of each rule about a command. A rule that a selector has already would keep its position;
@@ -86,10 +109,7 @@ func (n Notation) commands(s *selector) (words []string) {
 func (n Notation) beyondSummary(s *selector) (words []string) {
 	done := map[string]bool{}
 	for _, r := range s.commands {
-		spec := publicCommand(n.Table, r.name)
-		if name, _, ok := strings.Cut(r.name, "|"); spec == nil && ok {
-			spec = publicCommand(n.Table, name) // the rule has a first argument
-		}
+		spec := n.commandOf(r.name)
 		if spec == nil || done[spec.FullName()] || spec.Level <= n.Level && n.Table.Named(spec.FullName()) != nil {
 			continue
 		}

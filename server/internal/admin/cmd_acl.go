@@ -336,6 +336,14 @@ func (ac *ACL) aclLoad(caller session.Caller, _ [][]byte, out reply.Sink) {
 	if slices.ContainsFunc(users.All(), (*acl.User).LimitsDatabases) && ac.refusesDatabaseRules(caller, out) {
 		return
 	}
+	if text := caller.AwaitReadIndex(); text != "" { // for the present feature level
+		out.Error(text)
+		return
+	}
+	if err := ac.notation().CheckLevel(users); err != nil {
+		out.Error("ERR " + err.Error())
+		return
+	}
 	caller.ChangeUsers(fsm.ReplaceUsers(users), out)
 }
 
