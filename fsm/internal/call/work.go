@@ -41,6 +41,13 @@ type Meter struct {
 	Lacking int64 // units that were missing when the handler was stopped with OverBudget
 
 	watch supervision
+	task  taskLimit
+}
+
+// A taskLimit is the limit of Meter.Within.
+type taskLimit struct {
+	active bool
+	floor  int64 // the task is stopped before Budget falls below this
 }
 
 // supervision says when a Meter asks its Supervisor.
@@ -48,7 +55,7 @@ type supervision struct {
 	supervisor Supervisor
 	began      int64 // Budget when Supervise was called
 	renewed    int64 // units that were added to Budget since
-	askBelow   int64 // the supervisor is asked before Budget falls below this; 0 without one
+	askBelow   int64 // check runs before Budget falls below this; 0 without a supervisor or a taskLimit
 }
 
 // A Supervisor decides for how long a read may go on.
@@ -68,6 +75,24 @@ func (m *Meter) Supervise(s Supervisor) {
 	m.watch = supervision{supervisor: s, began: m.Budget, askBelow: max(0, m.Budget-askEvery)}
 }
 
+// Within runs task, and stops it before it counts more than limit units. Then it returns false, and the command goes on. The work also counts
+// for Budget, whose renewal does not extend the limit. Calls must not be nested.
+func (m *Meter) Within(limit int64, task func()) (ended bool) {
+	m.task = taskLimit{active: true, floor: m.Budget - limit}
+	m.watch.askBelow = max(m.watch.askBelow, m.task.floor)
+	defer func() {
+		if m.task = (taskLimit{}); m.watch.supervisor == nil {
+			m.watch.askBelow = 0
+		}
+		if m.Stopped == overTaskLimit {
+			m.Stopped = NotStopped
+			_ = recover()
+		}
+	}()
+	task()
+	return true
+}
+
 // A Stop is the reason for which a handler was stopped.
 type Stop uint8
 
@@ -78,6 +103,8 @@ const (
 	NonLocal        // it has looked up a key of a slot that the machine does not serve
 	Unwanted        // its Supervisor has said so
 	NoRoom          // it needs more memory than the leader has allowed
+
+	overTaskLimit // Within recovers from it
 )
 
 // Spend counts n units of work that the command is about to do. If that is more than is left, Spend does not return, and the
@@ -98,6 +125,9 @@ func (m *Meter) Afford(n int64) {
 
 // check is the rare part of Afford.
 func (m *Meter) check(n int64) {
+	if m.task.active && n > m.Budget-m.task.floor {
+		m.stop(overTaskLimit)
+	}
 	if n > m.Budget {
 		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
@@ -108,9 +138,13 @@ func (m *Meter) check(n int64) {
 		m.stop(Unwanted)
 	}
 	if w.supervisor.Renews() {
+		m.task.floor += w.began - m.Budget
 		m.Budget, w.renewed = w.began, spent
 	}
 	w.askBelow = max(0, m.Budget-n-askEvery)
+	if m.task.active {
+		w.askBelow = max(w.askBelow, m.task.floor)
+	}
 }
 
 // Overspend counts n units of work without stopping the command. It is for work that is already done, and for a command that has

@@ -22,6 +22,8 @@ type arguments struct {
 	err      error
 	skims    bool // expressions are not parsed, because the plan will not run and nothing limits the work
 	budget   *pipeline.Budget
+
+	timeoutMS int // the option TIMEOUT; 0 for no limit
 }
 
 // newArguments skips the names of the command and the index.

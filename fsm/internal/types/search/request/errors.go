@@ -9,6 +9,7 @@ const (
 	errBounds  schema.Error = "Bad arguments for %s: Value is outside acceptable bounds"
 	errUnknown schema.Error = "Unknown argument `%.128s` at position %d for <main>"
 
+	errTimeout         schema.Error = "Timeout limit was reached"
 	errOtherCommand    schema.Error = "%s is not supported on %s"
 	errLimitOffset     schema.Error = "The `offset` of the LIMIT must be 0 when `num` is 0"
 	errDialect         schema.Error = "DIALECT requires a non negative integer >=1 and <= 4"

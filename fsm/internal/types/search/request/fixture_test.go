@@ -149,7 +149,7 @@ func (g group) part(e example) []byte {
 
 func (e example) merged(resp3 bool, parts ...[]byte) string {
 	out := &reply.Recorder{Protocol3: resp3}
-	e.Merge(e.args(), parts, out, new(module.Tally))
+	e.Merge(e.args(), parts, out, &call.Meter{Budget: call.UnboundedWork})
 	return recorded(out)
 }
 

@@ -226,7 +226,6 @@ func (h *hybrid) answer(out reply.Sink) error {
 	})
 	items.words("warnings", nil)
 	// Clients require a time, but a reply must not depend on a clock. So it is the work on the rows, in the milliseconds for which it stands.
-	const unitsPerMS = 50_000
 	items.number("execution_time", float64(h.budget.Spent())/unitsPerMS)
 	items.write(out)
 	return nil

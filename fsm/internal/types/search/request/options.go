@@ -15,7 +15,7 @@ func (r *retrieval) parseOption(keyword string, a *arguments) {
 	case "PARAMS":
 		r.parseParams(a)
 	case "TIMEOUT":
-		a.rows(keyword) // it allows a partial result, and there is none; the limits of all reads apply
+		a.timeoutMS = a.rows(keyword)
 	case "FORMAT":
 		if format := a.next(keyword); keywordOf(format) != "STRING" {
 			a.fail(schema.ErrUnsupported.With("FORMAT " + format))

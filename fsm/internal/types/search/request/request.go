@@ -12,13 +12,15 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/pipeline"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/query"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
+
+// unitsPerMS is the work that stands for a millisecond. A reply must not depend on a clock.
+const unitsPerMS = 50_000
 
 // A Target is the index that a command names.
 type Target struct {
@@ -53,10 +55,8 @@ type job interface {
 	answer(out reply.Sink) error
 }
 
-// start parses the arguments of the command, which begin with its name and that of the index.
-func (c Command) start(args [][]byte, m module.Meter) (job, error) {
-	a := newArguments(args, m)
-	var j job
+// parse reads the arguments of the command.
+func (c Command) parse(a *arguments) (j job) {
 	switch c {
 	case Search:
 		j = parseSearch(a)
@@ -75,51 +75,53 @@ func (c Command) start(args [][]byte, m module.Meter) (job, error) {
 	case MGet:
 		j = parseDocuments(a)
 	}
-	return j, a.err
+	return j
 }
 
-func (c Command) gather(ctx *call.Context, t Target, whole bool) (job, error) {
-	j, err := c.start(ctx.Args, ctx)
-	if err != nil {
-		return nil, err
+// run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and writes
+// an error to out. steps must count all its work before it writes a reply.
+func (c Command) run(args [][]byte, out reply.Sink, m *call.Meter, steps func(job) error) {
+	a := newArguments(args, m)
+	switch j := c.parse(a); {
+	case a.err != nil:
+	case a.timeoutMS == 0:
+		a.fail(steps(j))
+	case !m.Within(int64(a.timeoutMS)*unitsPerMS, func() { a.fail(steps(j)) }):
+		a.fail(errTimeout)
 	}
-	return j, j.gather(ctx, t, whole)
+	if a.err != nil {
+		out.Error(a.err.Error())
+	}
 }
 
 // Answer writes the reply to ctx.Args.
 func (c Command) Answer(ctx *call.Context, t Target) {
-	j, err := c.gather(ctx, t, true)
-	if err == nil {
-		err = j.answer(ctx.Out)
-	}
-	if err != nil {
-		ctx.Out.Error(err.Error())
-	}
+	c.run(ctx.Args, ctx.Out, &ctx.Meter, func(j job) error {
+		if err := j.gather(ctx, t, true); err != nil {
+			return err
+		}
+		return j.answer(ctx.Out)
+	})
 }
 
 // Part answers with one string, which has what this group adds to the reply to ctx.Args, or with an error.
 func (c Command) Part(ctx *call.Context, t Target) {
-	j, err := c.gather(ctx, t, false)
-	if err != nil {
-		ctx.Out.Error(err.Error())
-		return
-	}
-	ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
+	c.run(ctx.Args, ctx.Out, &ctx.Meter, func(j job) error {
+		err := j.gather(ctx, t, false)
+		if err == nil {
+			ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
+		}
+		return err
+	})
 }
 
 // Merge writes the reply to args. Together the parts must cover each key once. Merge answers with an error if
 // a part is malformed. It calls m only before it writes to out.
-func (c Command) Merge(args, parts [][]byte, out reply.Sink, m module.Meter) {
-	if err := c.merge(args, parts, out, m); err != nil {
-		out.Error(err.Error())
-	}
+func (c Command) Merge(args, parts [][]byte, out reply.Sink, m *call.Meter) {
+	c.run(args, out, m, func(j job) error { return c.merge(j, parts, out) })
 }
 
-func (c Command) merge(args, parts [][]byte, out reply.Sink, m module.Meter) error {
-	j, err := c.start(args, m)
-	if err != nil {
-		return err
-	}
+func (c Command) merge(j job, parts [][]byte, out reply.Sink) error {
 	for _, part := range parts {
 		r := wire.NewReader(part)
 		if r.Byte() != byte(c) {

@@ -247,7 +247,11 @@ func FuzzArguments(f *testing.F) {
 			return
 		}
 		want, _ := g.answer(e, json)
-		if got := e.over([]group{g}, json); got != want && (!isError(got) || !isError(want)) {
+		got := e.over([]group{g}, json)
+		if strings.Contains(strings.ToUpper(rest), "TIMEOUT") { // a part and its merge have a limit each
+			return
+		}
+		if got != want && (!isError(got) || !isError(want)) {
 			t.Errorf("merged\n%sbut answered\n%s", got, want)
 		}
 	})
