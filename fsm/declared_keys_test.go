@@ -28,6 +28,7 @@ func newKeyProbe(t *testing.T) *keyProbe {
 	for _, l := range []*testLog{p.all, p.declared} {
 		l.apply(nil, SetLevel(NewestLevel))
 		l.do(reply.Discard, "SET", "k", "v")
+		l.do(reply.Discard, "FT.CREATE", "a", "PREFIX", "1", "b", "SCHEMA", "a", "TAG")
 	}
 	p.payload = (&workload{testLog: p.all}).dump("k")
 	return p

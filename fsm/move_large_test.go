@@ -162,7 +162,7 @@ func TestEffectsOfEachCommand(t *testing.T) {
 	// These replace or delete a value, or do nothing to a large one.
 	replacing := strings.Fields(`bitop copy decr decrby del georadius georadiusbymember geosearchstore getdel getset incr incrby incrbyfloat
 		move mset msetnx pfmerge psetex rename renamenx restore restore-asking sdiffstore set setex setnx sinterstore sort sunionstore unlink
-		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve`)
+		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve ft.del`)
 	rnd := rand.New(rand.NewPCG(3, 4))
 	for _, spec := range commandsWithKeys(New()) {
 		if !call.MayChange(spec) {

@@ -80,7 +80,7 @@ func (w *workload) moduleCall(pick func(n int) int, spec *command.Spec) [][]byte
 		"ft.create":    {"new SCHEMA text TEXT"}, "ft.alter": {"i SCHEMA ADD text AS more TEXT"}, "ft.dropindex": {"i DD"},
 		"ft.aliasadd": {"other i"}, "ft.aliasupdate": {"alias i"}, "ft.aliasdel": {"alias"}, "ft.aliaslist": {"i"},
 		"ft.spellcheck": {"i wurd12 DISTANCE 2"}, "ft.profile": {"i SEARCH QUERY many"}, "ft.mget": {"i doc:1 doc:2"},
-		"bf.reserve": {"destination 0.01 10000000"},
+		"ft.del": {"i doc:3"}, "bf.reserve": {"destination 0.01 10000000"},
 	}[spec.Name]
 	if lines == nil {
 		return nil

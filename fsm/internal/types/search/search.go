@@ -31,7 +31,7 @@ func Type() datatype.Type {
 		Module: command.Module{Name: "search", Version: 80600, Category: "search"},
 		Level:  call.LevelModules,
 		Commands: func() []*command.Spec {
-			return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands())
+			return slices.Concat(replicated(defineCommands()), replicated(aliasCommands()), queryCommands(), deleteCommands())
 		},
 	}
 }

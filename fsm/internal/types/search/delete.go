@@ -1,0 +1,32 @@
+package search
+
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+)
+
+// deleteCommands declares FT.DEL. It is routed and permitted by its key, like DEL. The index only has to exist.
+func deleteCommands() []*command.Spec {
+	return []*command.Spec{{Name: "ft.del", Usage: "index:string key [DD]", Since: "8.0.0", Complexity: "O(N) for N elements of the key",
+		Summary: "Delete a key, and so remove it from all search indexes", Flags: command.Write,
+		Keys: command.KeyAt(2, command.RM|command.Delete), Handler: call.Handler(deleteCommand),
+		Replicate: call.Replicator((*call.Context).SendOwnKey)}}
+}
+
+func deleteCommand(ctx *call.Context) {
+	switch options := ctx.Args[3:]; {
+	case len(options) > 1 || len(options) == 1 && !command.IsWord(options[0], "DD"):
+		ctx.Out.Error(errArgument)
+	case hostOf(ctx).Indexes().Find(string(ctx.Args[1])) == nil:
+		ctx.Out.Error(errUnknown)
+	case ctx.DBNumber != 0:
+		ctx.Out.Error(errDatabase)
+	default:
+		if _, found := ctx.LookupWrite(ctx.Args[2]); !found {
+			ctx.Out.Int(0)
+			return
+		}
+		deleteKeys(ctx, []string{string(ctx.Args[2])})
+		ctx.Out.Int(1)
+	}
+}
