@@ -41,7 +41,6 @@ type Meter struct {
 	Lacking int64 // units that were missing when the handler was stopped with OverBudget
 
 	watch supervision
-	task  taskLimit
 }
 
 // A taskLimit is the limit of Meter.Within.
@@ -50,12 +49,13 @@ type taskLimit struct {
 	floor  int64 // the task is stopped before Budget falls below this
 }
 
-// supervision says when a Meter asks its Supervisor.
+// supervision says when a Meter asks its Supervisor, and when it stops a task.
 type supervision struct {
 	supervisor Supervisor
 	began      int64 // Budget when Supervise was called
 	renewed    int64 // units that were added to Budget since
 	askBelow   int64 // check runs before Budget falls below this; 0 without a supervisor or a taskLimit
+	task       taskLimit
 }
 
 // A Supervisor decides for how long a read may go on.
@@ -78,11 +78,12 @@ func (m *Meter) Supervise(s Supervisor) {
 // Within runs task, and stops it before it counts more than limit units. Then it returns false, and the command goes on. The work also counts
 // for Budget, whose renewal does not extend the limit. Calls must not be nested.
 func (m *Meter) Within(limit int64, task func()) (ended bool) {
-	m.task = taskLimit{active: true, floor: m.Budget - limit}
-	m.watch.askBelow = max(m.watch.askBelow, m.task.floor)
+	w := &m.watch
+	w.task = taskLimit{active: true, floor: m.Budget - limit}
+	w.askBelow = max(w.askBelow, w.task.floor)
 	defer func() {
-		if m.task = (taskLimit{}); m.watch.supervisor == nil {
-			m.watch.askBelow = 0
+		if w.task = (taskLimit{}); w.supervisor == nil {
+			w.askBelow = 0
 		}
 		if m.Stopped == overTaskLimit {
 			m.Stopped = NotStopped
@@ -125,25 +126,25 @@ func (m *Meter) Afford(n int64) {
 
 // check is the rare part of Afford.
 func (m *Meter) check(n int64) {
-	if m.task.active && n > m.Budget-m.task.floor {
+	w := &m.watch
+	if w.task.active && n > m.Budget-w.task.floor {
 		m.stop(overTaskLimit)
 	}
 	if n > m.Budget {
 		m.Lacking = n - m.Budget
 		m.stop(OverBudget)
 	}
-	w := &m.watch
 	spent := w.began + w.renewed - m.Budget
 	if w.supervisor.Unwanted(spent, n) {
 		m.stop(Unwanted)
 	}
 	if w.supervisor.Renews() {
-		m.task.floor += w.began - m.Budget
+		w.task.floor += w.began - m.Budget
 		m.Budget, w.renewed = w.began, spent
 	}
 	w.askBelow = max(0, m.Budget-n-askEvery)
-	if m.task.active {
-		w.askBelow = max(w.askBelow, m.task.floor)
+	if w.task.active {
+		w.askBelow = max(w.askBelow, w.task.floor)
 	}
 }
 
