@@ -158,10 +158,14 @@ func vectors(o *options, name string) error {
 	}
 	defer peer.stop()
 	began := time.Now()
-	if err := peer.send(blobs); err != nil {
+	if err := peer.send(blobs[:o.keys/10]); err != nil {
 		return err
 	}
-	fmt.Printf("hnswlib has indexed them in %.1f s\n", time.Since(began).Seconds())
+	tenth := time.Since(began)
+	if err := peer.send(blobs[o.keys/10:]); err != nil {
+		return err
+	}
+	fmt.Printf("hnswlib has indexed them in %.1f s, and the first tenth in %.1f s\n", time.Since(began).Seconds(), tenth.Seconds())
 	return compareSearchers(o, flat, []string{"HNSW", "hnswlib"}, hnsw, peer.search)
 }
 
