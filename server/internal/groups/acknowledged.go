@@ -10,7 +10,8 @@ import (
 // Acknowledged knows the newest write that this node has forwarded to the leader, and acknowledged to its client. Reads at the level
 // session wait until this node has applied it, whichever client it was.
 type Acknowledged struct {
-	index atomic.Uint64 // of the write's entry; 0 if this node has applied it
+	index   atomic.Uint64 // of the write's entry; 0 if this node has applied it
+	takenAt atomic.Uint64 // the last clustermap.Group.TakenAt that was added
 }
 
 // Add records a write. It must be called before the client gets the reply.

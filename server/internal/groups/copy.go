@@ -24,7 +24,6 @@ type Copy struct {
 	Indexes       IndexBuilder
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
-	takenAt       atomic.Uint64 // the last clustermap.Group.TakenAt that was added to Acknowledged
 	replicas      replicaCount
 	tallied       core.MachineCounters // what the tally has of the machine's counters
 	groupMessages                      // messages.go

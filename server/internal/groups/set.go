@@ -162,9 +162,9 @@ func (s *Set) GroupOf(m *clustermap.Map, slot int) int {
 		return core.RootGroup
 	}
 	owner := m.Owner(slot)
-	if g := s.Hosted(owner.Number); g != nil && g.takenAt.Load() < owner.TakenAt {
+	if g := s.Hosted(owner.Number); g != nil && g.Acknowledged.takenAt.Load() < owner.TakenAt {
 		g.Acknowledged.Add(owner.TakenAt)
-		g.takenAt.Store(owner.TakenAt)
+		g.Acknowledged.takenAt.Store(owner.TakenAt)
 	}
 	return owner.Number
 }
