@@ -13,12 +13,12 @@ func aliasCommands() []*command.Spec {
 	shared, hooks := command.Spread{Scope: command.ScopeShared}, &call.IndexHooks{}
 	return []*command.Spec{
 		{Name: "ft.aliasadd", Usage: "alias index:string", Since: "8.0.0", Summary: "Give a search index another name", Complexity: "O(1)",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasAddCommand)},
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasAddCommand)},
 		{Name: "ft.aliasupdate", Usage: "alias index:string", Since: "8.0.0", Complexity: "O(1)",
 			Summary: "Give a search index another name, and take it from the index that has it",
-			Flags:   defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasUpdateCommand)},
+			Flags:   defines | command.DenyOOM, Spread: shared, Hooks: hooks, Handler: redefining(aliasUpdateCommand)},
 		{Name: "ft.aliasdel", Usage: "alias", Since: "8.0.0", Summary: "Delete an alias of a search index", Complexity: "O(1)",
-			Flags: defines, Spread: shared, Hooks: hooks, Handler: inGroup0(aliasDelCommand)},
+			Flags: defines, Spread: shared, Hooks: hooks, Handler: redefining(aliasDelCommand)},
 		{Name: "ft.aliaslist", Usage: "index:string", Since: "8.10.0", Summary: "List the aliases of a search index",
 			Complexity: "O(N) for N aliases", Flags: command.ReadOnly, Spread: shared, Hooks: hooks, Handler: call.Handler(aliasListCommand)},
 	}

@@ -17,11 +17,11 @@ func defineCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: "ft.create", Usage: "index:string [option [option ...]] SCHEMA field definition [definition ...]", Since: "8.0.0",
 			Summary: "Create a search index over hashes or JSON documents", Complexity: "O(N) for N keys, in the background",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: inGroup0(createCommand),
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(createCommand),
 			Differs: "Queries wait until the existing keys are indexed. [Some options](search-queries.md) are refused."},
 		{Name: "ft.alter", Usage: "index:string [SKIPINITIALSCAN] SCHEMA ADD field definition [definition ...]", Since: "8.0.0",
 			Summary: "Add fields to a search index", Complexity: "O(N) for N keys, in the background",
-			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: inGroup0(alterCommand),
+			Flags: defines | command.DenyOOM, Spread: shared, Hooks: &call.IndexHooks{}, Handler: redefining(alterCommand),
 			Differs: "Queries wait until the existing keys are indexed."},
 		{Name: "ft.dropindex", Usage: "index:string [DD]", Since: "8.0.0",
 			Summary: "Delete a search index and, with DD, its keys", Complexity: "O(1), or O(N) for N deleted keys",
@@ -32,8 +32,9 @@ func defineCommands() []*command.Spec {
 	}
 }
 
-// inGroup0 returns a handler that runs do in group 0. A transaction or a script can bring the command to another group.
-func inGroup0(do call.Handler) call.Handler {
+// redefining returns the handler of a command that changes the catalog. It counts the work, and fails outside group 0, where a transaction
+// or a script can bring the command.
+func redefining(do call.Handler) call.Handler {
 	return func(ctx *call.Context) {
 		if hostOf(ctx).Ownership().Group != 0 {
 			ctx.Out.Error(errOnlyGroup0)
@@ -82,13 +83,15 @@ func alterCommand(ctx *call.Context) {
 		return
 	}
 	spendParsing(ctx, slices.Concat(x.Definition().Args(), ctx.Args))
-	def, err := x.Definition().Alter(ctx.Args[2:])
-	if err != nil {
+	switch def, err := x.Definition().Alter(ctx.Args[2:]); {
+	case schema.IsDuplicate(err):
+		conflict(ctx, err.Error())
+	case err != nil:
 		ctx.Out.Error(err.Error())
-		return
+	default:
+		hostOf(ctx).Indexes().Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
+		redefined(ctx)
 	}
-	hostOf(ctx).Indexes().Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
-	redefined(ctx)
 }
 
 func listCommand(ctx *call.Context) {

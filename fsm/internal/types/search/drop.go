@@ -20,7 +20,7 @@ func dropCommand(ctx *call.Context) {
 	if hostOf(ctx).IsPart() {
 		deletePart(ctx)
 	} else {
-		inGroup0(drop)(ctx)
+		redefining(drop)(ctx)
 	}
 }
 

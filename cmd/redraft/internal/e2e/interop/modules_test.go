@@ -165,7 +165,7 @@ func testModulesOfRedis(t *harness.T) {
 	commands := harness.Encode(
 		"HSET b f words g x", "HSET expired f word", "PEXPIREAT expired 1", "_FT._ALTERIFNX plain SCHEMA ADD g TAG",
 		"_FT._ALIASADDIFNX current plain", "FT._CREATEIFNX brief SCHEMA f TAG", "BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a",
-		"BF.ADD full b", "SELECT 1", "_FT._DROPINDEXIFX brief _FORCEKEEPDOCS")
+		"BF.ADD full b", "FT._ALTERIFNX plain SCHEMA ADD g TAG", "SELECT 1", "_FT._DROPINDEXIFX brief _FORCEKEEPDOCS")
 	file := t.WriteFile("appendonly.aof", rdb+strings.ReplaceAll(string(commands), " ", "_")) // Encode makes spaces of underscores
 	p := t.NewNode("node1", "--restore", file, "--restore-skip-unsupported")
 	p.RefusedWith([]string{"--restore-skip-unsupported=false"}, `the search index "sounds"`, "PHONETIC")

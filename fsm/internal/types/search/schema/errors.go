@@ -1,6 +1,9 @@
 package schema
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // An Error is the whole text of an error reply.
 type Error string
@@ -59,3 +62,8 @@ const (
 
 	errMaxWork = "ERR the paths and the filter of an index are limited to %d units of work"
 )
+
+// IsDuplicate reports whether err says that the name of a field is taken.
+func IsDuplicate(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), errDuplicate.With("").Error())
+}
