@@ -39,7 +39,7 @@ func (b *IndexBuilder) hasRoom() bool {
 		return true
 	}
 	if time.Since(b.paused) >= calmAfter {
-		g.node.Log.Warn("building a search index has paused for lack of memory. Allow more memory, delete data, or drop the index",
+		g.node.Log.Warn("building a search index has paused for lack of memory. Allow more memory, delete data, or drop the index without DD",
 			"group", g.Number)
 	}
 	b.paused = time.Now()

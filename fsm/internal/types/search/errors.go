@@ -28,7 +28,7 @@ func errNoIndex(name []byte) string {
 
 // Errors after which the server repeats a query. Redis has neither these nor the following ones.
 const (
-	ErrBuilding = "TRYAGAIN The index is being built; FT.INFO shows the progress"
+	ErrBuilding = "TRYAGAIN The index is being built, which needs free memory; FT.INFO shows the progress"
 	ErrChanging = "TRYAGAIN The index is being changed, or its keys are moving"
 )
 
