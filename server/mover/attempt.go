@@ -84,6 +84,7 @@ func (a *attempt) handleResult(ctx context.Context, err error) error {
 	case err == nil:
 		a.chooser.succeeded()
 	case errors.Is(err, errNotPlanned):
+		a.limiter = rateLimiter{} // at a low rate, the last page of a cancelled move would hold up the next move for long
 	case errors.Is(err, errOutOfSpace):
 		return a.cancelMove(ctx, a.stillPlanned(), fmt.Sprintf("group %d is out of memory or disk space", a.To))
 	case !errors.As(err, &heavy):

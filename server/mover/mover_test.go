@@ -353,6 +353,15 @@ func TestRateIsLimitedAndCanChange(t *testing.T) {
 	}
 }
 
+func TestCancelledMoveDoesNotDelayNext(t *testing.T) {
+	t.Parallel()
+	a := attempt{Mover: new(Mover)}
+	a.limiter.add(pageBytes, 100)
+	if err := a.handleResult(t.Context(), errNotPlanned); err != nil || a.limiter.left(100) != 0 {
+		t.Errorf("got the error %v, and a wait of %v", err, a.limiter.left(100))
+	}
+}
+
 func TestFreezeOnlyAfterTargetHasJustAnswered(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
