@@ -1,11 +1,14 @@
 package membership
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // expectMembers checks how many members and voters a node sees at this moment.
@@ -46,10 +49,22 @@ func testRaftAtAFollower(t *harness.T) {
 	at.ExpectError("no node of the cluster has this address", "RAFT", "REMOVE", "127.0.0.1:1")
 
 	at.Must("RAFT", "REMOVE", at.Addr)
-	at.ExpectError("was removed", "RAFT", "READY")
-	at.ExpectError("was removed", "RAFT", "TRANSFER")
+	expectRemoved(at, "RAFT", "READY")
+	expectRemoved(at, "RAFT", "TRANSFER")
 	nodes[2].Must("RAFT", "REMOVE", nodes[1].Addr) // the leader
 	expectMembers(nodes[2], 2, 2)
+}
+
+// expectRemoved checks the reply of a removed node. That disconnects its clients after a second, so the command may need a second connection.
+func expectRemoved(p *harness.Node, words ...string) {
+	p.T.Helper()
+	answer, err := p.Ask(words...)
+	if _, isReply := errors.AsType[client.Error](err); err != nil && !isReply {
+		answer, err = p.Ask(words...)
+	}
+	if err == nil || !strings.Contains(err.Error(), "was removed") {
+		p.T.Errorf("%q: got %v and error %v", words, answer, err)
+	}
 }
 
 // TestRemoveDuringElection: a follower waits for the next leader.
