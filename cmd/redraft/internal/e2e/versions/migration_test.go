@@ -32,6 +32,12 @@ func testRandomMigration(t *harness.T, server redistest.Reference, version strin
 	nodes[0].Must("REPLICAOF", "127.0.0.1", old.Port())
 	rounds := harness.Size(4, 40)
 	for i := range rounds {
+		if i == 1 { // these commands must not stop the migration, but their results cannot be compared
+			w.undefined = true
+			w.write(round)
+			w.undefined = false
+			old.Must("FLUSHALL")
+		}
 		if i == rounds/2 {
 			old.Must("BGREWRITEAOF")
 		}
@@ -40,8 +46,9 @@ func testRandomMigration(t *harness.T, server redistest.Reference, version strin
 		awaitMigrated(t, old, nodes[0])
 		t.MustRun("compare", "--with", old.URL(), "--to", nodes[0].URL())
 	}
-	w.all = true // the data may differ now, but the migration must go on
+	w.partial = true // the data may differ now, but the migration must go on
 	w.write(round)
+	old.MustAll("HSETEX persisted PX 200 FIELDS 1 f v", "HPERSIST persisted FIELDS 1 f") // see reloadAOF
 	time.Sleep(2 * shortDeadline)
 	awaitMigrated(t, old, nodes[0])
 	old.AwaitInfo("sync_full", "1")
@@ -49,9 +56,26 @@ func testRandomMigration(t *harness.T, server redistest.Reference, version strin
 
 	old.AwaitInfo("aof_rewrite_in_progress", "0")
 	old.Must("WAITAOF", "1", "0", "0")
-	old.Must("DEBUG", "LOADAOF") // the file lacks some state, such as pending entries that were deleted
 	loaded := t.NewNode("loaded", "--redis-version", version, "--restore", filepath.Join(old.Dir(), "appendonlydir")).Start().Ready()
+	reloadAOF(old)
 	t.MustRun("compare", "--with", old.URL(), "--to", loaded.URL())
+}
+
+// reloadAOF makes a server forget what its file lacks, such as pending entries that were deleted. Its hashes stay as they are: Redis 8.6
+// replays no HPERSIST for a field whose earlier deadline has passed by now, and so loses the field.
+func reloadAOF(old *harness.Node) {
+	const script = `local commands = {}
+for db = 0, 15 do
+  redis.call('SELECT', db)
+  for _, key in ipairs(redis.call('SCAN', 0, 'COUNT', 1000000, 'TYPE', 'hash')[2]) do
+    local deadline = string.format('%d', math.max(0, redis.call('PEXPIRETIME', key)))
+    table.insert(commands, {db, 'RESTORE', key, deadline, redis.call('DUMP', key), 'REPLACE', 'ABSTTL'})
+  end
+end
+return cmsgpack.pack(commands)`
+	hashes := fmt.Sprint(old.Must("EVAL", script, "0"))
+	old.Must("DEBUG", "LOADAOF")
+	old.Must("EVAL", `for _, c in ipairs(cmsgpack.unpack(ARGV[1])) do redis.call('SELECT', c[1]) redis.call(unpack(c, 2)) end`, "0", hashes)
 }
 
 // awaitMigrated waits until a node has all writes of the old server.

@@ -26,7 +26,9 @@ type randomWriter struct {
 	wire  *harness.Wire
 	rnd   *rand.Rand
 	specs []*command.Spec
-	all   bool // also send the commands for which replicatesInPart, storesUndefinedOrder or hasUndefinedRange is true
+
+	partial   bool // also send the commands for which replicatesInPart is true
+	undefined bool // the same for storesUndefinedOrder and hasUndefinedRange
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -60,7 +62,8 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words), !w.all && (replicatesInPart(words) || w.storesUndefinedOrder(words) || w.hasUndefinedRange(words)):
+		case redistest.Breaks86(words), !w.partial && replicatesInPart(words):
+		case !w.undefined && (w.storesUndefinedOrder(words) || w.hasUndefinedRange(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
 			w.wire.Do("INCR", "transactions")
