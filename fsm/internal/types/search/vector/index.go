@@ -11,7 +11,6 @@ package vector
 
 import (
 	"slices"
-	"sync"
 
 	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
 )
@@ -28,14 +27,13 @@ type Index struct {
 	length    int                   // documents that have vectors
 	vectors   int                   // in all documents
 
-	graph  *graph     // nil for Flat
-	editor *editor    // changes graph; nil for Flat and in a frozen index
-	walks  *sync.Pool // of *walk; searches reuse their buffers (BenchmarkNearest)
+	graph  *graph  // nil for Flat
+	editor *editor // changes graph; nil for Flat and in a frozen index
 }
 
 // New returns an empty index. The options must have passed Check.
 func New(o Options) *Index {
-	x := &Index{options: o.WithDefaults(), space: newSpace(o), walks: &sync.Pool{New: func() any { return new(walk) }}}
+	x := &Index{options: o.WithDefaults(), space: newSpace(o)}
 	if o.Algorithm != Flat {
 		x.graph = newGraph(x.options)
 		x.editor = newEditor(x.graph, x.options.EFConstruction)

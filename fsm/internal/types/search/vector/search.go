@@ -40,7 +40,6 @@ func (x *Index) Nearest(q Query, k int, m module.Meter) []Neighbor {
 	}
 	// A walk finds nodes, and several may belong to one document. So it may have to be repeated with more candidates.
 	w := x.newWalk(q, m)
-	defer x.walks.Put(w)
 	w.filter = q.Filter
 	for ef := max(k, x.ef(q)); x.worthWalking(q, ef); ef *= 4 {
 		nodes := w.fromTop(ef)
@@ -60,7 +59,6 @@ func (x *Index) Within(q Query, radius float64, m module.Meter) []Neighbor {
 	radius = x.space.round(radius)
 	if ef := x.ef(q); radius < math.Inf(1) && x.worthWalking(q, ef) {
 		w := x.newWalk(q, m)
-		defer x.walks.Put(w)
 		nodes := w.fromTop(ef)
 		nodes = w.flood(nodes, radius+float64(math.Abs(radius)*max(0, cmp.Or(q.Epsilon, x.options.Epsilon))))
 		if !w.exhausted() {
@@ -75,9 +73,7 @@ func (x *Index) ef(q Query) int { return max(1, cmp.Or(q.EF, x.options.EFRuntime
 
 // newWalk returns a walk that gives up when it has cost as much as the scan that it is to save.
 func (x *Index) newWalk(q Query, m module.Meter) *walk {
-	w := x.walks.Get().(*walk)
-	w.graph, w.target, w.filter, w.budget = x.graph, q.Vector, nil, budget{m, x.allowedVectors(q) * x.space.work}
-	return w
+	return &walk{graph: x.graph, target: q.Vector, budget: budget{m, x.allowedVectors(q) * x.space.work}}
 }
 
 // allowedVectors estimates how many vectors the query's filter allows.
