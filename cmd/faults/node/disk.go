@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -74,9 +75,10 @@ func (n *Node) FillDisk(leave int64) error {
 	return nil
 }
 
-// FreeDisk frees the space that FillDisk took.
+// FreeDisk frees the space that FillDisk took. It empties the file first, because a child process that is just starting may have it open.
 func (n *Node) FreeDisk() error {
-	if err := os.Remove(filepath.Join(n.Dir, filler)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	path := filepath.Join(n.Dir, filler)
+	if err := cmp.Or(os.Truncate(path, 0), os.Remove(path)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -77,7 +77,7 @@ func TestLosePower(t *testing.T) {
 	write(t, filepath.Join(n.Dir, "next"), []byte("x"), true) // the disk must be usable again
 }
 
-// TestFillDisk: FillDisk must leave the given number of free bytes, and FreeDisk must free the space again.
+// TestFillDisk: FillDisk must leave the given number of free bytes, and FreeDisk must free the space again, even if the file is open.
 func TestFillDisk(t *testing.T) {
 	t.Parallel()
 	n := testNode(t, func(n *Node) error { return n.MountDisk("size=8m") })
@@ -92,6 +92,11 @@ func TestFillDisk(t *testing.T) {
 		if free := int64(space.Bfree) * int64(space.Bsize); free > leave || free < leave-128<<10 {
 			t.Errorf("%d bytes are free, want %d", free, leave)
 		}
+		held, err := os.Open(filepath.Join(n.Dir, filler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = held.Close() })
 		if err := n.FreeDisk(); err != nil {
 			t.Fatal(err)
 		}
