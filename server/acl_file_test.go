@@ -221,3 +221,15 @@ func TestACLRulesNeedLevel(t *testing.T) {
 		c.expect("acl load", "+OK")
 	}
 }
+
+// TestACLRulesOfEarlierVersions: released versions accept rules about these commands at any feature level.
+func TestACLRulesOfEarlierVersions(t *testing.T) {
+	t.Parallel()
+	n := startAtLevel(t, config.New(), fsm.LevelFailover)
+	n.srv.Attach(n.cluster)
+	n.srv.Ready()
+	c := n.dial()
+	for _, rule := range []string{"+psync", "+raft|backup", "-raft|salvage"} {
+		c.expect("acl setuser a "+rule, "+OK")
+	}
+}

@@ -51,6 +51,9 @@ func (n Notation) CheckLevel(users *Users) error {
 	return nil
 }
 
+// Rules about the commands up to acceptedLevel are accepted at any feature level, because a released version does so.
+const acceptedLevel = 5
+
 // isLater reports whether a word names a command or a category of a higher feature level. A node of an earlier version would store the rule,
 // but could not start with it in its ACL file.
 func (n Notation) isLater(word string) bool {
@@ -61,7 +64,7 @@ func (n Notation) isLater(word string) bool {
 		return !slices.Contains(n.Table.CategoryWords(n.Level), category)
 	}
 	spec := n.commandOf(word[1:])
-	return spec != nil && spec.Level > n.Level
+	return spec != nil && spec.Level > max(n.Level, acceptedLevel)
 }
 
 // commandOf returns the command that the name of a rule is about, or nil.
