@@ -1,6 +1,7 @@
 package search
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -84,7 +85,7 @@ func alterCommand(ctx *call.Context) {
 	}
 	spendParsing(ctx, slices.Concat(x.Definition().Args(), ctx.Args))
 	switch def, err := x.Definition().Alter(ctx.Args[2:]); {
-	case schema.IsDuplicate(err):
+	case errors.As(err, new(schema.DuplicateError)):
 		conflict(ctx, err.Error())
 	case err != nil:
 		ctx.Out.Error(err.Error())

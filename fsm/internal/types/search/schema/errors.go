@@ -1,9 +1,6 @@
 package schema
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // An Error is the whole text of an error reply.
 type Error string
@@ -39,7 +36,6 @@ const (
 	errEmptyName      Error = "Field name cannot be empty"
 	errNoType         Error = "Field `%s` does not have a type"
 	errFieldType      Error = "Invalid field type for field `%s`"
-	errDuplicate      Error = "Duplicate field in schema - %s"
 	errSeparator      Error = "Tag separator must be a single character. Got `%s`"
 	errNoIndexMissing Error = "'Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `%s` '"
 	errFieldLimit     Error = "Schema is limited to %d fields"
@@ -63,7 +59,8 @@ const (
 	errMaxWork = "ERR the paths and the filter of an index are limited to %d units of work"
 )
 
-// IsDuplicate reports whether err says that the name of a field is taken.
-func IsDuplicate(err error) bool {
-	return err != nil && strings.HasPrefix(err.Error(), errDuplicate.With("").Error())
-}
+// A DuplicateError says that the name of a field is taken.
+type DuplicateError struct{ Name string }
+
+// Error returns the text of Redis.
+func (e DuplicateError) Error() string { return "Duplicate field in schema - " + e.Name }

@@ -13,7 +13,7 @@ func (d *Definition) parseFields(a *arguments) {
 		case f.Name == "" || f.Identifier == "":
 			a.fail(errEmptyName)
 		case exists:
-			a.fail(errDuplicate.With(f.Name))
+			a.fail(DuplicateError{f.Name})
 		case f.NoIndex && f.IndexMissing:
 			a.fail(errNoIndexMissing.With(f.Name))
 		case len(d.Fields) == MaxFields:
