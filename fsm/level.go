@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 10 is final: versions with it are in use. A further change needs level 11.
-const NewestLevel = call.LevelModules
+// Level 11 is not final: no release has it yet.
+const NewestLevel = call.LevelOnce
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -23,6 +23,7 @@ const (
 	LevelSizes      = call.LevelSizes
 	LevelRedis8     = call.LevelRedis8
 	LevelModules    = call.LevelModules
+	LevelOnce       = call.LevelOnce
 )
 
 const nameLevel = "redraft-level"

@@ -51,6 +51,9 @@ const (
 
 	// LevelModules adds JSON documents, Bloom filters and search indexes, with their commands and ACL categories (fsm/types.go).
 	LevelModules = 10
+
+	// LevelOnce adds the change feed, and the tokens of RAFT ONCE.
+	LevelOnce = 11
 )
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.
