@@ -45,7 +45,7 @@ func (h *scripting) denied(spec *command.Spec, args [][]byte, out lua.CommandRep
 		h.inner.again = ctx.retries
 		return ctx.state.tooMuchWork(ctx.state.parameters.luaSteps, work-most)
 	}
-	if hook := ctx.machine.scripts.Denied; hook != nil && v.Reason != acl.Allowed && ctx.Out != reply.Discard {
+	if hook := ctx.machine.scripts.Denied; hook != nil && v.Reason != acl.Allowed && clientOf(ctx.Out) != reply.Discard {
 		hook(ctx.user, v, spec, args)
 	}
 	return problem

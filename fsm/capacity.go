@@ -56,7 +56,11 @@ type growth struct {
 
 // NeedsLimit reports whether the leader should propose an item, or what AdmitShort makes of it, in the form that Limited returns.
 func (m *Machine) NeedsLimit(item []byte) bool {
-	spec, found := m.table.Lookup([][]byte{logitem.Name(item)})
+	name := logitem.Name(item)
+	if string(name) == nameOnce {
+		name = logitem.Name(unwrapOnce(item))
+	}
+	spec, found := m.table.Lookup([][]byte{name})
 	return found == command.Found && (spec.Is(command.Amplifies) || hooksOf(spec).carriesShortage) && m.HasLevel(call.LevelSizes)
 }
 
@@ -91,7 +95,7 @@ func (g *growth) measure(st *state) {
 
 // dataBytes returns the size of the data. Between two commands it is the same on all nodes.
 func (st *state) dataBytes() int64 {
-	size := st.uploads.Bytes() + st.indexes.Bytes()
+	size := st.uploads.Bytes() + st.indexes.Bytes() + st.tokens.Bytes()
 	for _, db := range st.Databases {
 		if db.Stored() > 0 {
 			size += db.DataBytes()

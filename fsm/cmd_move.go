@@ -30,6 +30,7 @@ const (
 	nameCancelArrival = "redraft-move-cancel"
 	nameMoveKeys      = "redraft-move-keys"
 	nameMoveRecords   = "redraft-move-records"
+	nameMoveTokens    = "redraft-move-tokens"
 	nameSeal          = "redraft-move-seal"
 )
 
@@ -57,6 +58,9 @@ func moveCommands() []*command.Spec {
 			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
 		{Name: nameMoveRecords, Usage: "head file access records", Group: "server", Level: call.LevelSizes,
 			Summary: "Store keys, pieces of keys and effects of slots that arrive",
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+		{Name: nameMoveTokens, Usage: "head file access records tokens", Group: "server", Level: call.LevelOnce,
+			Summary: "Store keys, records and tokens of slots that arrive",
 			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
 		{Name: nameSeal, Group: "server", Level: call.LevelGroups, Summary: "Refuse all slots for ever", Flags: flags,
 			Handler: handler(sealCommand), Hooks: internalHooks{unlimited: true}},
@@ -174,9 +178,11 @@ func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
 }
 
 // keysItem returns the item that carries a page, and the receipt that includes it. sent is the receipt of the items before.
-func keysItem(a *Attempt, sent Receipt, file, access, records []byte) ([]byte, Receipt) {
+func keysItem(a *Attempt, sent Receipt, file, access, records, tokens []byte) ([]byte, Receipt) {
 	args := [][]byte{[]byte(nameMoveKeys), nil, file, access}
-	if len(records) > 0 {
+	if len(tokens) > 0 {
+		args = [][]byte{[]byte(nameMoveTokens), nil, file, access, records, tokens}
+	} else if len(records) > 0 {
 		args = [][]byte{[]byte(nameMoveRecords), nil, file, access, records}
 	}
 	next := Receipt{Items: sent.Items + 1, Digest: digestPage(sent.Digest, args[2:])}
@@ -199,7 +205,7 @@ func moveKeysCommand(ctx *commandContext) {
 	source, number, sequence, before, after := head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint()
 	answer := ownership.Invalid
 	switch {
-	case len(page) > 2 && ctx.state.Level < call.LevelSizes: // the level has reached the source first
+	case len(page) > 2 && ctx.state.Level < ctx.Spec.Level: // the level has reached the source first
 		answer = ownership.Busy
 	case head.Done() && source <= math.MaxInt32 && digestPage(before, page) == after:
 		ctx.machine.changeOwnership(func(o *Ownership) {
@@ -213,9 +219,14 @@ func moveKeysCommand(ctx *commandContext) {
 	ctx.Out.Status(answer.Status(0))
 }
 
-// loadPage stores the whole keys of a page, and then applies its records if it has any. It returns false if something is damaged.
+// loadPage stores the tokens and the whole keys of a page, and then applies its records. It returns false if something is damaged.
 func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
 	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
+	if tokens := optionalArg(page, 3); tokens != nil {
+		if ctx.Overspend(int64(len(tokens))); st.tokens.Load(tokens, arriving) != nil {
+			return false
+		}
+	}
 	if len(file) > 0 || !hasRecords {
 		options := keyspace.ReadOptions{Limits: st.parameters.data.Limits, Modules: ModuleCodecs(st.Level)}
 		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, st.indexes.KeyChanged)

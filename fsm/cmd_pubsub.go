@@ -12,7 +12,7 @@ import (
 func pubsubCommands() []*command.Spec {
 	const (
 		flags   = command.PubSub | command.Loading | command.Stale | command.Fast | command.MayReplicate
-		differs = "Subscribers of all nodes get the message and count; in a script the answer is 0. It goes the way of a write: it needs a leader, and replica-writes says what a follower does with it."
+		differs = "Subscribers of all nodes get the message and count; in a script or with RAFT ONCE the answer is 0. It goes the way of a write: it needs a leader, and replica-writes says what a follower does with it."
 	)
 	channel := command.ChannelSpec{Flags: command.ChannelPublish, First: 1, Last: 1}
 	return []*command.Spec{
@@ -44,14 +44,16 @@ func spublishCommand(ctx *commandContext) {
 }
 
 // publish answers with the number of subscribers that receive the message. In a script it answers with 0, because a script must have
-// the same result on all nodes, and each node knows only approximately how many subscribers the others have.
+// the same result on all nodes, and each node knows only approximately how many subscribers the others have. The same goes
+// for a command with a token.
 func (ctx *commandContext) publish(shard bool) {
 	if ctx.state.Level >= call.LevelAllWork {
 		ctx.machine.worked += ctx.state.entryWork() / publicationsPerEntry
 	}
+	_, hasToken := ctx.Out.(*firstRun)
 	n := ctx.machine.announce(Publication{Channel: ctx.Args[1], Message: ctx.Args[2], Shard: shard,
-		Counted: !ctx.Scripted && ctx.Out != reply.Discard})
-	if ctx.Scripted {
+		Counted: !ctx.Scripted && !hasToken && ctx.Out != reply.Discard})
+	if ctx.Scripted || hasToken {
 		n = 0
 	}
 	ctx.Out.Int(int64(n))

@@ -38,6 +38,7 @@ func Commands() []*command.Spec {
 		evictCommands(),
 		sourceCommands(),
 		transactionCommands(),
+		onceCommands(),
 		partCommands(),
 		blockingCommands(),
 		sharedCommands(),

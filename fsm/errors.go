@@ -47,6 +47,12 @@ const (
 	errWaitRange    = "ERR timeout is out of range"
 )
 
+// Errors of RAFT ONCE.
+const (
+	errTokenUsed    = "TOKENUSED the token was used for another command, or by another user; this command was not applied"
+	errReplyNotKept = "APPLIED the command was applied earlier; its reply was longer than 1 MiB, and was not kept"
+)
+
 // Errors of functions.
 const (
 	errNoFunction    = "ERR Function not found"

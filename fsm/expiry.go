@@ -10,11 +10,12 @@ import (
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
 
-// expire drops abandoned uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
+// expire drops old uploads and tokens, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
 // have expired. It also lets blocking commands try again whose time has come, and expires the records of idempotent producers.
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)
+	m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
 	for c := m.state.Blocked.Expired(now); c != nil; c = m.state.Blocked.Expired(now) {
 		if w := m.waiters.byOrigin[c.Origin]; w != nil {
 			w.TimedOut = w.timeout

@@ -107,6 +107,9 @@ func (f *footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byt
 			f.refused = f.refused || !f.state.hasDatabase(key.DB)
 		})
 	}
+	if h.hasToken {
+		f.addToken(args[1])
+	}
 	if h.guarded == nil {
 		return
 	}

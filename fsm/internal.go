@@ -30,6 +30,8 @@ type internalHooks struct {
 	guarded func(args [][]byte) [][]byte
 	// watched returns the argument that has watched keys; nil if there is none.
 	watched func(args [][]byte) []byte
+	// hasToken is set if the first argument is a Token.
+	hasToken bool
 	// script is set if the command runs a script. Whether the script writes is known only when it runs.
 	script bool
 	// carriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see AdmitShort.

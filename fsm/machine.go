@@ -52,6 +52,7 @@ type Machine struct {
 	writer   *commandContext // for its items; reused because of its buffers
 	inner    *commandContext // for items that are arguments of other items, and for blocking commands that are served
 	foreign  *commandContext // for commands of another server
+	firstRun firstRun        // see cmd_once.go
 	shortage shortage        // what the leader was short of when it proposed the present item
 	growth   growth          // how large the present item may make the data
 	unsent   unsent          // what the present command has changed, for replicas

@@ -8,12 +8,12 @@ import (
 // MemoryUse contains how much memory the data take, in bytes, and for what.
 type MemoryUse = keyspace.MemoryUse
 
-// memory returns how much memory the databases take. Uploads and search indexes count as data.
+// memory returns how much memory the databases take. Uploads, tokens and search indexes count as data.
 func (st *state) memory() MemoryUse {
 	if st.unloaded != nil {
 		return st.unloaded.memory
 	}
-	u := MemoryUse{Data: st.uploads.Bytes() + st.indexes.Bytes()}
+	u := MemoryUse{Data: st.uploads.Bytes() + st.indexes.Bytes() + st.tokens.Bytes(), Tokens: int64(st.tokens.Len()), TokenBytes: st.tokens.Bytes()}
 	for _, db := range st.Databases {
 		u.Add(db.MemoryUse())
 	}

@@ -239,7 +239,7 @@ func FuzzMoveItems(f *testing.F) {
 		file := args[2]
 		file[int(at)%len(file)] ^= flip
 		clear(file[len(file)-8:]) // no checksum
-		it, _ := keysItem(&v.Attempt, Receipt{}, file, args[3], nil)
+		it, _ := keysItem(&v.Attempt, Receipt{}, file, args[3], nil, nil)
 		b.answer(it)
 		b.says(":0", "DBSIZE")
 		for _, l := range []partsLog{a, b} {

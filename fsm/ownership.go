@@ -112,12 +112,13 @@ func (m *Machine) refuseWaiting() {
 	}
 }
 
-// sweep deletes up to sweepPerEntry keys of leftover slots. Only the search indexes learn of that, because the keys are hidden.
+// sweep deletes up to sweepPerEntry keys and tokens of leftover slots. Only the search indexes learn of that, because the keys are hidden.
 func (m *Machine) sweep() {
 	db, left := m.state.Databases[0], m.state.deletionsPerEntry(sweepPerEntry)
+	m.state.tokens.Sweep(&m.state.ownership.Leftover, sweepPerEntry)
 	var empty slots.Set
 	for slot := range m.state.ownership.Leftover.Slots() {
-		if left -= db.ClearEach(slot, left, m.state.indexes.KeyChanged); db.StoredIn(slot) == 0 {
+		if left -= db.ClearEach(slot, left, m.state.indexes.KeyChanged); db.StoredIn(slot) == 0 && m.state.tokens.InSlot(slot) == 0 {
 			empty.Add(slot)
 		}
 	}

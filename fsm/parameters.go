@@ -128,6 +128,8 @@ func Parameters() []*parameter.Spec {
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
 		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
 			Help: "bytes of all writes together that are on their way into the cluster in parts, because they are longer than about 1 MiB"},
+		{Name: paramOnceKeep, Kind: parameter.Int, Default: "300", Min: 1, Max: most32, Level: call.LevelOnce,
+			Help: "seconds for which a token of RAFT ONCE and its reply are kept"},
 		{Name: paramLuaSteps, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60,
 			Help: "instructions that a script may execute as part of an entry"},
 		{Name: paramLuaMemory, Kind: parameter.Memory, Default: "1073741824", Min: 1 << 20, Max: 1 << 40,
@@ -155,6 +157,7 @@ type parameters struct {
 	allowScripts bool
 	commandWork  int64 // units; see work.go
 	maxUpload    int64 // bytes of all uploads
+	onceKeep     int64 // ms
 	luaSteps     int64
 	luaMemory    int64
 	allChannels  bool // new users may use all channels
@@ -266,6 +269,8 @@ func (p *parameters) derive() {
 			p.allowScripts = n == 1
 		case paramUpload:
 			p.maxUpload = n
+		case paramOnceKeep:
+			p.onceKeep = n * 1000
 		case paramWork:
 			p.commandWork = n
 		case paramLuaSteps:

@@ -23,7 +23,11 @@ func prefetchCalls(p *keyspace.Prefetcher, db *keyspace.Database, calls []Call) 
 func prefetchItems(p *keyspace.Prefetcher, db *keyspace.Database, items [][]byte) {
 	for _, item := range items {
 		item, _ = unwrapGrowth(item)
-		if key := logitem.FirstKey(item); key != nil {
+		key := logitem.FirstKey(item)
+		if len(key) == len(Token{}) {
+			key = logitem.FirstKey(unwrapOnce(item))
+		}
+		if key != nil {
 			p.Add(db, key)
 		}
 	}

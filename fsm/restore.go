@@ -196,6 +196,8 @@ func (st *state) readAux(name, text string) (err error) {
 		return st.readSource(text)
 	case auxRecent:
 		return st.recent.Read([]byte(text))
+	case auxTokens:
+		return st.tokens.Load([]byte(text), nil)
 	case auxUpload:
 		return st.uploads.DecodeHead(text)
 	case auxPart:

@@ -143,6 +143,8 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 		return true
 	case writes && !h.ctx.Writing:
 		return false
+	case writes:
+		h.ctx.machine.firstRun.scriptWrote = true
 	}
 	h.wrote, h.answer = h.wrote || writes, out
 	db := h.db // SELECT changes it
@@ -160,14 +162,14 @@ func (h *scripting) reportCall(spec *command.Spec, db int, args [][]byte, reject
 	if hook := h.ctx.machine.scripts.Executed; hook != nil && !rejected {
 		hook(spec, db, args)
 	}
-	if hook := h.ctx.machine.scripts.Called; hook != nil && h.ctx.Out != reply.Discard {
+	if hook := h.ctx.machine.scripts.Called; hook != nil && clientOf(h.ctx.Out) != reply.Discard {
 		hook(spec, rejected, failed)
 	}
 }
 
 // ErrorRepeated is called when the script answers with the error of a command that it has called.
 func (h *scripting) ErrorRepeated(text string) {
-	if hook := h.ctx.machine.scripts.Repeated; hook != nil && h.ctx.Out != reply.Discard {
+	if hook := h.ctx.machine.scripts.Repeated; hook != nil && clientOf(h.ctx.Out) != reply.Discard {
 		hook(text)
 	}
 }
@@ -236,7 +238,7 @@ func (h *scripting) Log(level int, text string) {
 
 // scriptLog returns this node's log, or nil if the script does not run for a client of this node.
 func (ctx *commandContext) scriptLog() func(level int, text string) {
-	if ctx.Out == reply.Discard {
+	if clientOf(ctx.Out) == reply.Discard {
 		return nil
 	}
 	return ctx.machine.scripts.Log

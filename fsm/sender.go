@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/move"
+	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -16,7 +17,7 @@ import (
 // has replaced the state, or if the Sender was closed.
 var ErrAttemptEnded = errors.New("the attempt to move the slots has ended")
 
-// A Sender makes the items that copy the keys of an attempt to the target. It scans the slots once, and remembers how the
+// A Sender makes the items that copy the keys and tokens of an attempt to the target. It scans the slots once, and remembers how the
 // scanned keys change. It belongs to one node and is not replicated. One goroutine at a time may call its methods, in parallel with Apply.
 type Sender struct {
 	machine *Machine
@@ -29,6 +30,7 @@ type Sender struct {
 	scanned  int    // keys that were sent of the cursor's slot
 	queue    *move.Queue
 	recorder *move.Recorder
+	tokens   *once.Outbox
 	receipt  Receipt
 	closed   bool
 }
@@ -43,6 +45,7 @@ func (m *Machine) Send(a Attempt) (*Sender, error) {
 	}
 	s.queue = move.NewQueue(!s.effects)
 	s.recorder = move.NewRecorder(s.queue, m.table)
+	s.tokens = m.state.tokens.Outbox(a.Slots, tokensExpired(m.state))
 	m.senders = append(m.senders, s)
 	return s, nil
 }
@@ -77,8 +80,8 @@ func (s *Sender) keyChanged(key []byte) {
 // it is repeated, or Busy until the target has the source's feature level. After any other status the attempt cannot succeed.
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)
-	spent, err := s.fill(p)
-	if s.release(spent); err != nil || p.Empty() {
+	tokens, spent, err := s.fill(p, maxBytes)
+	if s.release(spent); err != nil || p.Empty() && tokens == nil {
 		return nil, err
 	}
 	file, access, records, err := p.Close()
@@ -86,23 +89,33 @@ func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 		s.Close() // the keys count as sent
 		return nil, fmt.Errorf("writing keys for another group: %w", err)
 	}
-	item, s.receipt = keysItem(&s.attempt, s.receipt, file, access, records)
+	item, s.receipt = keysItem(&s.attempt, s.receipt, file, access, records, tokens)
 	return item, nil
 }
 
-// fill fills a page under the read lock. It returns the views that are no longer needed.
-func (s *Sender) fill(p *move.Page) (spent []*keyspace.View, err error) {
+// fill fills a page under the read lock. It returns the tokens that go with it, and the views that are no longer needed.
+//
+// Each round begins with the tokens that waited at its start. Newer ones get half of each page, so that they cannot keep a round from ending.
+func (s *Sender) fill(p *move.Page, maxBytes int) (tokens []byte, spent []*keyspace.View, err error) {
+	tokens = s.tokens.TakeBacklog(maxBytes) // without the lock, because it passes over the tokens of all other slots
 	s.machine.mu.RLock()
 	defer s.machine.mu.RUnlock()
 	if s.ended() {
-		return nil, ErrAttemptEnded
+		return nil, nil, ErrAttemptEnded
+	} else if tokens != nil {
+		return tokens, nil, nil
 	}
+	tokens, rounds := s.tokens.TakeFresh(maxBytes/2), s.queue.Rounds()
+	p.Reserve(len(tokens))
 	s.machine.freezing.Lock()
 	defer s.machine.freezing.Unlock()
 	if db := s.state.Databases[0]; s.addUnsent(db, p) {
 		s.queue.Fill(db, p)
 	}
-	return s.queue.SpentViews(), nil
+	if s.queue.Rounds() > rounds {
+		s.tokens.EndRound()
+	}
+	return tokens, s.queue.SpentViews(), nil
 }
 
 // backlogOfSenders returns the memory of all effects that wait, in bytes. The caller holds the read lock.
@@ -143,7 +156,7 @@ func (s *Sender) addUnsent(db *keyspace.Database, p *move.Page) (done bool) {
 
 // Pending returns how many keys are waiting to be sent, and their memory in bytes. For the keys that were never sent, both are
 // estimates. largestKey is the largest of those that must be sent again. All are zero after the attempt has ended.
-// A key of which only changes are sent counts with their bytes and their units of work.
+// A key of which only changes are sent counts with their bytes and their units of work. The bytes include tokens.
 func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 	s.machine.mu.RLock()
 	defer s.machine.mu.RUnlock()
@@ -160,7 +173,7 @@ func (s *Sender) Pending() (keys int, bytes int64, largestKey string) {
 		}
 		keys, bytes = keys+n, bytes+size
 	}
-	return keys, bytes, largestKey
+	return keys, bytes + s.tokens.Pending(), largestKey
 }
 
 // Rounds returns how many rounds Next has completed. The first round is the scan. Each later one has the keys that waited at its start.

@@ -126,7 +126,7 @@ func (m *Machine) NeedsSpace(item []byte) bool {
 		return false
 	}
 	h := hooksOf(spec)
-	if h.items != nil {
+	if h.items != nil && !h.hasToken {
 		return slices.ContainsFunc(h.items(args), m.NeedsSpace)
 	}
 	return h.script || m.HasFlag(item, command.DenyOOM)

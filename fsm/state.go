@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -36,6 +37,7 @@ type state struct {
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
 	indexes     catalog.Catalog // of database 0
+	tokens      once.Store      // of RAFT ONCE
 	uploads     upload.Set      // items that come in parts; see parts.go
 
 	view *readView // not nil in the copy that a view has
@@ -55,8 +57,9 @@ func newState() *state {
 	return st
 }
 
-// clear replaces all databases by empty ones.
+// clear replaces all databases by empty ones, and drops all tokens.
 func (st *state) clear() {
+	st.tokens = once.New(st.Seed)
 	st.Databases = make([]*keyspace.Database, st.parameters.databases)
 	for i := range st.Databases {
 		st.Databases[i] = st.newDatabase()
@@ -125,7 +128,7 @@ func (st *state) nextDue() int64 {
 			at = d
 		}
 	}
-	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.Blocked.NextRetry(), st.uploads.NextDeadline()} {
+	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.Blocked.NextRetry(), st.uploads.NextDeadline(), tokensDue(st)} {
 		if d != 0 && (at == 0 || d < at) {
 			at = d
 		}
@@ -143,7 +146,7 @@ func (st *state) keys() (n uint64) {
 
 // freeze returns a view of the whole state.
 func (st *state) freeze() *view {
-	v := &view{functions: st.functions, indexes: st.indexes.Freeze()}
+	v := &view{functions: st.functions, indexes: st.indexes.Freeze(), tokens: st.tokens.Freeze()}
 	for i, db := range st.Databases {
 		if db.Stored() > 0 {
 			v.databases = append(v.databases, numberedView{i, db.Freeze()})

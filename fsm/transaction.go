@@ -67,7 +67,7 @@ func transactionCommand(ctx *commandContext) {
 	ctx.Out.Array(len(items))
 	for i, item := range items {
 		ctx.applyInner(item, itemSeed(uint64(ctx.Random), i), ctx.Out, nil)
-		ctx.machine.timing.lap(ctx.Out)
+		ctx.machine.timing.lap(clientOf(ctx.Out))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/scripts"
@@ -22,6 +23,7 @@ var ErrSnapshotRunning = errors.New("a snapshot is being written already")
 type view struct {
 	aux       [][2]string
 	uploads   upload.View
+	tokens    once.View
 	recent    watch.Changes
 	functions *scripts.Libraries
 	indexes   catalog.Catalog
@@ -43,6 +45,7 @@ func (v *view) write(w io.Writer) error {
 		out.Aux(kv[0], []byte(kv[1]))
 	}
 	v.uploads.Encode(func(head string) { out.Aux(auxUpload, []byte(head)) }, func(part string) { out.Aux(auxPart, []byte(part)) })
+	v.tokens.Encode(func(records []byte) { out.Aux(auxTokens, records) })
 	out.Aux(auxRecent, v.recent.Append(nil))
 	if definitions := v.indexes.Encode(); len(definitions) > 0 {
 		out.Aux(auxIndexes, definitions)

@@ -26,7 +26,11 @@
 // name as args[1]. Indexes of keys count the same way.
 package command
 
-import "github.com/redraftdb/redraft/fsm/command/usage"
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command/usage"
+)
 
 // Spec declares a command, a container of subcommands, or a subcommand.
 //
@@ -186,10 +190,14 @@ func (s *Spec) compute(parent *Spec) (*derived, error) {
 		d.arity = -1
 	}
 	d.triple = tripleOf(s.Keys)
+	d.triple.movable = d.triple.movable || s.wraps()
 	d.flagWords = s.Flags.words(d.triple.movable)
 	d.categories = s.impliedCategories()
 	return d, err
 }
+
+// wraps reports whether the command or one of its subcommands contains another command.
+func (s *Spec) wraps() bool { return s.Spread.Wraps > 0 || slices.ContainsFunc(s.Sub, (*Spec).wraps) }
 
 // FullName returns the name in ACL rules, COMMAND INFO and error messages: "get" or "config|get".
 func (s *Spec) FullName() string { return s.derive().full }

@@ -14,6 +14,10 @@ type Spread struct {
 
 	// NamesDatabases says that the numbers among the arguments after the last key are those of databases. ACL rules check them.
 	NamesDatabases bool
+
+	// Wraps, if not 0, is the index of the argument at which another command begins. Clients get the keys of that one from COMMAND GETKEYS.
+	// So the command has movable keys, and so has its container, because some clients look no further.
+	Wraps int
 }
 
 // A Division says how to split an invocation into one for each slot.

@@ -22,6 +22,9 @@ type MemoryUse struct {
 	Tables  int64 // the tables by which keys are found
 	Expires int64 // the indexes of deadlines
 	Pending int64 // deleted, but not free yet: a view sees it, or it is freed later
+
+	// Only for a whole machine: the number of tokens of RAFT ONCE, and their part of Data.
+	Tokens, TokenBytes int64
 }
 
 // Used returns the sum without Pending.
@@ -29,6 +32,8 @@ func (u MemoryUse) Used() int64 { return u.Data + u.Tables + u.Expires }
 
 // Add adds the figures of o.
 func (u *MemoryUse) Add(o MemoryUse) {
+	u.Tokens += o.Tokens
+	u.TokenBytes += o.TokenBytes
 	u.Data += o.Data
 	u.Tables += o.Tables
 	u.Expires += o.Expires

@@ -43,6 +43,9 @@ type Page struct {
 // NewPage returns an empty page with room for a cost of size.
 func NewPage(size int) *Page { return &Page{size: int64(size)} }
 
+// Reserve takes room for other bytes of the item, but at most half of it.
+func (p *Page) Reserve(bytes int) { p.used += min(int64(bytes), p.size/2) }
+
 // Empty reports whether nothing was added.
 func (p *Page) Empty() bool { return p.batch == nil && len(p.records) == 0 && p.rest == nil }
 

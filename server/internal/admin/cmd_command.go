@@ -115,6 +115,10 @@ func (ct *Catalog) commandGetkeys(caller session.Caller, args [][]byte, out repl
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
 	request := ct.Node.Renames().Translate(args[2:])
 	spec, found := ct.Node.Commands.Specs.Lookup(request)
+	if found == command.Found && spec.Spread.Wraps > 0 && len(request) > spec.Spread.Wraps {
+		request = ct.Node.Renames().Translate(request[spec.Spread.Wraps:])
+		spec, found = ct.Node.Commands.Specs.Lookup(request)
+	}
 	if found != command.Found {
 		out.Error("ERR Invalid command specified")
 		return

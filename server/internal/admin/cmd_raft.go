@@ -73,6 +73,7 @@ func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
 			{Name: "digest", Summary: "Record a digest of the data on all nodes, at the same index, and return that of this node",
 				Complexity: "O(N) where N is the total number of keys in all databases", Flags: command.NoScript | command.Admin,
 				Handler: session.Handler(rf.raftDigest)},
+			session.OnceCommand(),
 			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for reads of this connection",
 				Complexity: "O(1)", Flags: look, Handler: session.Handler(rf.raftConsistency)},
 		}, rf.raftGroupCommands(), []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}

@@ -73,6 +73,8 @@ func memoryFields() []field {
 		ratio("mem_fragmentation_ratio", resident, used),
 		number("mem_fragmentation_bytes", less(resident, used)),
 		number("mem_not_counted_for_evict", func(m *memory) int64 { return m.use.Pending }),
+		{"once_tokens", func(v *view) string { return decimalOf(v.machine.Memory.Tokens) }},
+		{"once_bytes", func(v *view) string { return decimalOf(v.machine.Memory.TokenBytes) }},
 		{"mem_replication_backlog", func(v *view) string { return decimalOf(v.replication.feed.Backlog) }},
 		{"mem_total_replication_buffers", func(v *view) string { return decimalOf(v.replication.feed.Memory) }},
 		{"mem_clients_slaves", func(v *view) string { return decimalOf(v.replication.feed.Memory - v.replication.feed.Backlog) }},

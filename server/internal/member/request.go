@@ -3,6 +3,7 @@ package member
 import (
 	"bytes"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/commandinfo"
@@ -56,6 +57,7 @@ type transaction struct {
 // addCommands adds the commands of a relayed request to the router's. It returns false if they are malformed.
 func (s *stream) addCommands(request *relay.Request) bool {
 	t := transaction{open: request.Multi}
+	var token *fsm.Token // of the next command
 	for rest := request.Commands; len(rest) > 0; {
 		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
 			rest, t = after, transaction{open: true}
@@ -66,7 +68,18 @@ func (s *stream) addCommands(request *relay.Request) bool {
 			return false
 		}
 		rest = after
+		if string(args[0]) == router.RelayedToken {
+			parsed, ok := fsm.ParseToken(args[len(args)-1])
+			if token = &parsed; !ok {
+				return false
+			}
+			continue
+		}
 		s.addCommand(&t, &request.Header, args)
+		if last := s.request.Last(); token != nil && last != nil {
+			last.SetToken(*token)
+		}
+		token = nil
 	}
 	return true
 }

@@ -32,6 +32,7 @@ type Call struct {
 	size   int    // of its item, about
 	batch  *batch // of the present round; nil if the call has to wait for a later one
 	item   []byte // if it is not made from Args as they are
+	token  *token // nil without RAFT ONCE
 	task   Task   // of a taskKind
 
 	gathering *gathering // of a call on all keys, once it has been split

@@ -52,10 +52,12 @@ func (r *Request) split(call *Call) {
 		switch spread := call.Spec.Spread; {
 		case call.kind == transactionKind:
 			out.Error(c.transactionRefusal(call))
-		case spread.Scope == command.ScopeEachSlot:
+		case spread.Scope == command.ScopeEachSlot && call.token == nil:
 			splitBySlot(c, call, out)
 		case call.slot == command.SeveralSlots:
 			out.Error(errs.CrossSlot)
+		case call.token != nil:
+			out.Error(errs.OnceAllKeys)
 		case spread.Join == command.JoinByCursor:
 			scan(c, call, out)
 		case call.Spec.IsWrite():

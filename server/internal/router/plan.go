@@ -175,7 +175,7 @@ func (r *Request) locate(call *Call) {
 	switch {
 	case call.slot >= 0:
 		call.group = c.router.groups.GroupOf(r.by, call.slot)
-	case call.kind == scriptKind && c.Options.Clustered:
+	case call.kind == scriptKind && c.Options.Clustered && call.token == nil:
 		call.group = c.router.ledGroup(r.by) // as in Redis Cluster, a script without keys may use those of the master that it was sent to
 	}
 }
@@ -183,11 +183,15 @@ func (r *Request) locate(call *Call) {
 // otherDatabases stands in the place of a slot for the keys of all databases but 0. They are in group 0.
 const otherDatabases = command.Slots
 
-// slotOf returns the slot of a call, or otherDatabases, command.NoSlot or command.SeveralSlots. The watched keys count for a transaction.
+// slotOf returns the slot of a call, or otherDatabases, command.NoSlot or command.SeveralSlots. For a transaction, the watched keys
+// and the token count.
 func (c *Client) slotOf(call *Call) int {
 	switch {
 	case call.kind == transactionKind:
 		slot := c.watch.commonSlot(command.NoSlot)
+		if call.token != nil {
+			slot = command.CommonSlot(slot, call.token.Slot())
+		}
 		for i := range call.Queue {
 			slot = command.CommonSlot(slot, c.slotOf(&call.Queue[i]))
 		}

@@ -19,6 +19,7 @@ const proposalBytes = 448 << 10
 type proposing struct {
 	proposal *groups.Proposal // nil until it is needed. After an unknown outcome it belongs to the entry, and so does items
 	items    []byte           // the items of the proposal that are made from arguments, concatenated
+	inner    []byte           // room for the item within one that has a token
 	sent     []*Call          // the calls of the proposal
 	upload   *upload          // of the only call, if that is too large for an entry; otherwise nil
 	lent     *Call            // the last call whose reply is in the proposal's output
@@ -37,7 +38,7 @@ func (p *proposing) clear() {
 		p.proposal.Clear()
 	}
 	if cap(p.items) > 2*proposalBytes {
-		p.items = nil
+		p.items, p.inner = nil, nil
 	}
 }
 
@@ -82,7 +83,7 @@ func (c *Call) mayTravel() bool { return c.kind == readKind && !c.has(stays) && 
 // admittedAlike reports whether a shortage affects two calls in the same way. Only such calls share a proposal then, so that DEL makes
 // room for the SET behind it, and PUBLISH is not refused together with a write.
 func admittedAlike(a, b *Call) bool {
-	return a.is(command.DenyOOM) == b.is(command.DenyOOM) && a.is(command.Write) == b.is(command.Write)
+	return a.is(command.DenyOOM) == b.is(command.DenyOOM) && a.is(command.Write) == b.is(command.Write) && (a.token == nil) == (b.token == nil)
 }
 
 func (t *copyTarget) prepare() {
@@ -139,10 +140,11 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 	node, end, size := t.client.node, 0, 0
 	for i, call := range calls {
-		var whole logitem.Draft
+		var bare, whole logitem.Draft
 		nested := call.kind == scriptKind || call.kind == transactionKind
 		if nested || node.NeedsParts(call.size) {
-			whole = t.draft(call)
+			bare = t.draft(call)
+			whole = call.withToken(t.client, bare)
 			call.size = whole.Len()
 		}
 		size += call.size
@@ -150,7 +152,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 		case i > 0 && size > proposalBytes || call.state == answered:
 			return calls[:end]
 		case node.NeedsParts(call.size):
-			if t.startUpload(call, whole); call.state != waiting {
+			if t.startUpload(call, bare); call.state != waiting {
 				return nil
 			}
 			return calls[:1]
@@ -164,7 +166,7 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 	return calls[:end]
 }
 
-// draft returns the item of a call. It answers a transaction whose watched keys have changed.
+// draft returns the item of a call, without its token. It answers a transaction whose watched keys have changed.
 func (t *copyTarget) draft(call *Call) logitem.Draft {
 	c := t.client
 	switch {
@@ -214,6 +216,9 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 	switch {
 	case t.upload != nil:
 		return t.upload.last
+	case call.item == nil && call.token != nil:
+		t.inner = t.client.itemHeader(call).Append(t.inner[:0], call.Args)
+		t.items = call.token.AppendItem(t.items, following, t.client.Out.RESP3(), t.inner)
 	case call.item == nil:
 		h := t.client.itemHeader(call)
 		h.Travels, h.Following = call.kind == readKind, following

@@ -77,6 +77,9 @@ func relayedCommands(calls []*Call) relay.Commands {
 		for j := range call.Queue {
 			commands = append(commands, call.Queue[j].Args)
 		}
+		if call.token != nil {
+			commands = append(commands, [][]byte{[]byte(RelayedToken), call.token.Token[:]})
+		}
 		commands = append(commands, call.Args)
 	}
 	return commands

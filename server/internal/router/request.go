@@ -138,6 +138,7 @@ func (r *Request) run(mayReturn bool) (done bool) {
 			b.target.release()
 		}
 		if r.next < len(r.calls) {
+			r.recallRefused()
 			r.pauseIfRefused(&r.calls[r.next])
 			r.endRound()
 		}
@@ -176,6 +177,8 @@ func (r *Request) receive() {
 func (r *Request) advance() (mustSend bool) {
 	for refusal := r.client.refusal; r.next < len(r.calls); {
 		switch call := &r.calls[r.next]; {
+		case call.needsRecall():
+			return false
 		case call.state == answered:
 			r.passOn()
 		case call.state == retrying || call.batch == nil:
@@ -197,7 +200,7 @@ func (r *Request) passOn() {
 	}
 	out, end := r.client.Out, r.next
 	out.SetMark()
-	for ; end < len(r.calls) && r.calls[end].state == answered && !r.calls[end].Refused; end++ {
+	for ; end < len(r.calls) && r.calls[end].state == answered && !r.calls[end].Refused && !r.calls[end].needsRecall(); end++ {
 		call := &r.calls[end]
 		if call.Failure != "" {
 			r.guardRepetition(end)

@@ -31,6 +31,14 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 // Execute runs a transaction, and returns it with its result. Afterwards no keys are watched. If the slot of watched keys has moved or
 // is moving, the reply is null.
 func (c *Client) Execute(transaction Call) *Call {
+	call := execute(c, transaction)
+	if call.needsRecall() {
+		call.recall(c)
+	}
+	return call
+}
+
+func execute(c *Client, transaction Call) *Call {
 	defer c.Unwatch()
 	switch {
 	case c.refusal != "" && transaction.has(writes): // see repeats.go
@@ -47,7 +55,7 @@ func (c *Client) Execute(transaction Call) *Call {
 	}
 	call := c.atWatcher(transaction)
 	if call.Refused {
-		call.Refused, call.Failure, call.Reply = false, "", c.nullArray()
+		call.Refused, call.Failure, call.Reply, call.state = false, "", c.nullArray(), answered
 	}
 	return call
 }

@@ -40,7 +40,7 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	if watchesLast {
 		whole = fsm.DraftTransaction(whole.Header.Author, nil, whole.Inner)
 	}
-	items := c.node.Machine.NewUpload(u.id, whole)
+	items := c.node.Machine.NewUpload(u.id, call.withToken(c, whole))
 	if !u.sendParts(items, rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
 		return
 	}

@@ -84,6 +84,11 @@ func execCommand(s *session, args [][]byte, out reply.Sink) {
 			return
 		}
 	}
+	if text := t.tokenRefusal(); text != "" {
+		s.client.Unwatch()
+		out.Error(errs.ExecRefused(text))
+		return
+	}
 	s.executeMulti(&t, args)
 	s.caching.next = false // also if a CLIENT CACHING in the transaction has set it
 }

@@ -39,22 +39,17 @@ func gates(clusterGates ...gate) []gate {
 	})
 }
 
-// checkCommand looks a command up and applies all checks to it. It returns the error text for the client, or an empty
-// string. The commands.Info is nil if there is no such command.
-func (s *session) checkCommand(args [][]byte) (*commands.Info, string) {
-	e, text := s.finder.find(args)
-	if text != "" {
-		return nil, text
-	}
+// passGates applies all checks to a command. It returns the error text for the client, or an empty string.
+func (s *session) passGates(e *commands.Info, args [][]byte) string {
 	for _, g := range s.host.gates {
 		if text := g(s, e, args); text != "" {
 			if s.host.rules[e.Index].hooks.Refusal != nil {
 				text = s.host.rules[e.Index].hooks.Refusal(text)
 			}
-			return e, text
+			return text
 		}
 	}
-	return e, ""
+	return ""
 }
 
 func arityGate(s *session, e *commands.Info, args [][]byte) string {
@@ -138,6 +133,9 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
 		return ""
+	}
+	if s.multi.token().by != nil { // a repetition needs no room
+		return tokenGate(s, e)
 	}
 	node, root := s.node, s.host.groups.Root
 	if node.ClusterMap().IsSpread() {
@@ -227,7 +225,7 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 		return errs.Loading
 	case c == nil:
 		return s.node.Start.Explain(errs.Loading)
-	case outlasts:
+	case outlasts, e.Spec.Spread.Wraps > 0:
 	case e.Route == commands.OnSession && !e.Spec.Is(command.Admin) && !e.Writes():
 		return ""
 	case e.Reads() && s.client.ReadLevel(c.Leads(core.RootGroup)).Kind == consistency.Stale:

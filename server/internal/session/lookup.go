@@ -8,18 +8,25 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// admit is checkCommand for a command as the client has sent it. args has the real name, if rename-command has changed that.
-func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, text string) {
+// admit looks up a command as the client has sent it, and applies all checks to it. text is the error for the client, or empty. e is nil
+// if there is no such command. args has the real name, if rename-command has changed that.
+func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
 	early := !s.node.Ready.Load()
 	renames := s.node.Renames()
 	if args = renames.Translate(sent); args == nil {
-		return nil, nil, commandinfo.UnknownCommand(sent)
+		return nil, nil, t, commandinfo.UnknownCommand(sent)
 	}
-	e, text = s.checkCommand(args)
+	switch e, text = s.finder.find(args); {
+	case text != "":
+	case e.Spec.Spread.Wraps > 0:
+		e, args, t, text = admitOnce(s, e, args)
+	default:
+		text = s.passGates(e, args)
+	}
 	if early && text == "" && s.node.Renames() != renames { // a gate has waited until the node had caught up
 		return s.admit(sent)
 	}
-	return e, args, text
+	return e, args, t, text
 }
 
 // A finder looks up the commands of one client.

@@ -142,7 +142,9 @@ func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) rout
 // executeMulti executes a transaction and writes its reply. First the commands on data run together, and then the others, on the session.
 // The replies are in the order of the queue.
 func (s *session) executeMulti(t *transaction, args [][]byte) {
-	call := s.client.Execute(s.dataCall(t, s.status.command.Load(), args))
+	data := s.dataCall(t, s.status.command.Load(), args)
+	t.token().giveTo(s, &data)
+	call := s.client.Execute(data)
 	if output.IsArray(call.Reply) || call.Failure != "" {
 		s.recorder.logWholeDatabaseWrites(call)
 	}

@@ -40,7 +40,7 @@ func (s *session) execute(sent [][]byte) {
 	if len(sent) == 0 {
 		return
 	}
-	e, args, text := s.admit(sent)
+	e, args, token, text := s.admit(sent)
 	if s.caching.next {
 		defer s.caching.endCommand(e)
 	}
@@ -64,9 +64,9 @@ func (s *session) execute(sent [][]byte) {
 		s.enqueue(e, args)
 	case s.replyMode.skip > 0:
 		s.flushPending()
-		s.executeSilently(e, args)
+		s.executeSilently(e, args, token)
 	case e.Route != commands.OnSession:
-		s.addCall(new(s.client.NewCall(e, s.db, args, s.caching.remembers())))
+		s.addCommand(e, args, token)
 	case joins == nil || !joins(s, e, args):
 		s.flushPending()
 		s.runHandler(e, args, false)
@@ -107,14 +107,14 @@ func (s *session) runTimed(e *commands.Info, args [][]byte) {
 }
 
 // executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.
-func (s *session) executeSilently(e *commands.Info, args [][]byte) {
+func (s *session) executeSilently(e *commands.Info, args [][]byte, t token) {
 	if s.replyMode.skip--; e.Route == commands.OnSession {
 		s.runHandler(e, args, true)
 		return
 	}
 	before := s.replyMode.silent
 	s.replyMode.silent = true
-	s.addCall(new(s.client.NewCall(e, s.db, args, s.caching.remembers())))
+	s.addCommand(e, args, t)
 	s.flushPending()
 	s.replyMode.silent = before
 }

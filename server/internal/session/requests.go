@@ -1,6 +1,9 @@
 package session
 
 import (
+	"log/slog"
+
+	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/router"
@@ -19,6 +22,13 @@ type batchState struct {
 // replies. Without replies, a large read must not keep the writes behind it from running.
 func (s *session) mixes(remember bool) bool {
 	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
+}
+
+// addCommand is addCall for a command that is not in a transaction.
+func (s *session) addCommand(e *commands.Info, args [][]byte, t token) {
+	call := s.client.NewCall(e, s.db, args, s.caching.remembers())
+	t.giveTo(s, &call)
+	s.addCall(&call)
 }
 
 // addCall adds a command on data to the request. It runs the request first if the command cannot join it.
@@ -79,4 +89,67 @@ func (s *session) answerBatch() {
 	if s.node.Stopping.Load() {
 		s.batchAnswered()
 	}
+}
+
+// routed is a session as package router sees it. It implements router.Conn and router.Receiver.
+type routed struct{ s *session }
+
+// Answered implements router.Receiver.
+func (r routed) Answered(calls []router.Call) {
+	s := r.s
+	if s.recorder.countCalls(calls); s.replyMode.silent {
+		s.out.Truncate(s.out.Mark)
+	}
+	s.flushLarge()
+}
+
+// HandOff implements router.Conn. While the client waits, others get their turns.
+func (r routed) HandOff() { r.s.turnLock.handOff() }
+
+// Wake implements router.Conn.
+func (r routed) Wake() { r.s.events.Resume() }
+
+// Flush implements router.Conn.
+func (r routed) Flush() { r.s.flush() }
+
+// HangUp implements router.Conn.
+func (r routed) HangUp() { r.s.hangUp() }
+
+// Closed implements router.Conn.
+func (r routed) Closed() bool { return r.s.life.killed.Load() }
+
+// Arrivals implements router.Conn.
+func (r routed) Arrivals() <-chan struct{} { return r.s.events.Arrivals() }
+
+// HasLeft implements router.Conn.
+func (r routed) HasLeft() bool { return r.s.conn.HasLeft() }
+
+// GivesUp implements router.Conn.
+func (r routed) GivesUp(overdue bool) bool {
+	s, node := r.s, r.s.node
+	if !overdue || !s.conn.HasEnded() {
+		return false
+	}
+	node.Log.Log(node.Ctx, slog.LevelInfo-1, "a write was dropped, because its client has left while it waited", "addr", s.conn.Remote)
+	s.life.closing = true
+	return true
+}
+
+// SetWaiting implements router.Conn.
+func (r routed) SetWaiting(waits bool) {
+	if waits {
+		r.s.host.blocked.Add(1)
+	} else {
+		r.s.host.blocked.Add(-1)
+	}
+}
+
+// Denied implements router.Conn.
+func (r routed) Denied(e *commands.Info, args [][]byte, v acl.Decision) {
+	r.s.deniedCommand(e, args, v, "toplevel")
+}
+
+// Redirection implements router.Conn.
+func (r routed) Redirection(e *commands.Info, args [][]byte) string {
+	return r.s.redirector.redirectionAfterMove(e, args)
 }

@@ -34,6 +34,8 @@ const (
 
 func diskShort(p place) {
 	r := p.newRound()
+	once := p.dial()
+	once.Run("RAFT ONCE @first INCR @once", "1")
 	for range 2 { // the reserve shrinks with the disk
 		for _, n := range p.Nodes {
 			resizeDisk(n, func(used int64) int64 { return used + n.Figure("persistence", "disk_reserved_bytes")*3/4 })
@@ -43,6 +45,7 @@ func diskShort(p place) {
 	p.awaitWrite("MISCONF")
 	r.send()
 	r.receive()
+	once.Run("RAFT ONCE @first INCR @once", "1", "RAFT ONCE @second INCR @once", "MISCONF")
 	p.dial().Run("SET @k v", "MISCONF", "DEL @k", "0", "GET @k", "<nil>", "SET @k v", "MISCONF")
 	for _, n := range p.Nodes {
 		resizeDisk(n, func(int64) int64 { return diskMB << 20 })

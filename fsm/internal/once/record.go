@@ -1,0 +1,47 @@
+package once
+
+import (
+	"encoding/binary"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A record is a valid record, as the package comment describes it.
+type record []byte
+
+const headSize = tokenSize + 8
+
+func appendRecord(dst []byte, t *Token, made int64, encoded []byte) []byte {
+	return wire.AppendBytes(binary.LittleEndian.AppendUint64(append(dst, t[:]...), uint64(made)), encoded)
+}
+
+// cut returns the first of some valid records, and the others.
+func cut(records []byte) (r record, rest []byte) {
+	size, n := binary.Uvarint(records[headSize:])
+	end := headSize + n + int(size)
+	return records[:end], records[end:]
+}
+
+// beginsWithRecord reports whether b begins with a valid record.
+func beginsWithRecord(b []byte) bool {
+	if len(b) < headSize {
+		return false
+	}
+	_, ok := ParseToken(b[:tokenSize])
+	r := wire.NewReader(b[headSize:])
+	encoded := r.Bytes()
+	return ok && !r.Failed() && record(b).made() >= 0 && (len(encoded) == 0 || Replay(encoded, reply.Discard))
+}
+
+func (r record) token() *Token { return (*Token)(r) }
+
+func (r record) made() int64 { return int64(binary.LittleEndian.Uint64(r[tokenSize:])) }
+
+func (r record) reply() []byte {
+	_, n := binary.Uvarint(r[headSize:])
+	return r[headSize+n:]
+}
+
+func (t *Token) in(set *slots.Set) bool { return t.Slot() != NoSlot && set.Has(t.Slot()) }

@@ -1,0 +1,228 @@
+package once
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// MaxReply is the size in bytes of the largest encoded reply that is kept.
+const MaxReply = 1 << 20
+
+// An encoded reply is the sequence of the calls of reply.Sink, so it can be written in either protocol. Each call is one of these
+// bytes, and its arguments.
+const (
+	partStatus    = '+' // a byte string
+	partError     = '-'
+	partBulk      = '$'
+	partDecimal   = '.'
+	partBigNumber = '('
+	partVerbatim  = '=' // a byte string: the format. A partBulk with the text follows
+	partInt       = ':' // a number
+	partDouble    = ','
+	partBool      = '#'
+	partNull      = '_' // the number 0, or 1 for a null array
+	partArray     = '*' // the number of elements or pairs
+	partMap       = '%'
+	partSet       = '~'
+	partPush      = '>'
+)
+
+// A Recorder is a reply.Sink that encodes a reply, and passes it on. What it encodes does not depend on the sink behind it.
+type Recorder struct {
+	Out reply.Sink
+
+	resp3    bool
+	encoded  []byte
+	tooLarge bool
+}
+
+// Reset prepares the Recorder for a reply to a client with a protocol.
+func (r *Recorder) Reset(out reply.Sink, resp3 bool) {
+	*r = Recorder{Out: out, resp3: resp3, encoded: r.encoded[:0]}
+}
+
+// Encoded returns the reply, which is valid until Reset. It is empty if it exceeds MaxReply.
+func (r *Recorder) Encoded() []byte {
+	if !r.fits(0) {
+		return nil
+	}
+	return r.encoded
+}
+
+// ErrorText returns the text of the reply if that is an error, and otherwise nil.
+func (r *Recorder) ErrorText() []byte {
+	if in := wire.NewReader(r.encoded); in.Byte() == partError {
+		return in.Bytes()
+	}
+	return nil
+}
+
+// IsNull reports whether the reply is a null or a null array.
+func (r *Recorder) IsNull() bool { return len(r.encoded) > 0 && r.encoded[0] == partNull }
+
+func (r *Recorder) fits(size int) bool {
+	r.tooLarge = r.tooLarge || len(r.encoded)+size > MaxReply
+	return !r.tooLarge
+}
+
+func (r *Recorder) number(part byte, n uint64) {
+	if r.fits(0) {
+		r.encoded = binary.AppendUvarint(append(r.encoded, part), n)
+	}
+}
+
+func addString[T string | []byte](r *Recorder, part byte, s T) {
+	if r.fits(len(s)) {
+		r.encoded = wire.AppendBytes(append(r.encoded, part), s)
+	}
+}
+
+// Status implements reply.Sink.
+func (r *Recorder) Status(s string) { addString(r, partStatus, s); r.Out.Status(s) }
+
+// Error implements reply.Sink.
+func (r *Recorder) Error(s string) { addString(r, partError, s); r.Out.Error(s) }
+
+// Bulk implements reply.Sink.
+func (r *Recorder) Bulk(b []byte) { addString(r, partBulk, b); r.Out.Bulk(b) }
+
+// Text implements reply.Sink.
+func (r *Recorder) Text(s string) { addString(r, partBulk, s); r.Out.Text(s) }
+
+// Decimal implements reply.Sink.
+func (r *Recorder) Decimal(b []byte) { addString(r, partDecimal, b); r.Out.Decimal(b) }
+
+// BigNumber implements reply.Sink.
+func (r *Recorder) BigNumber(s string) { addString(r, partBigNumber, s); r.Out.BigNumber(s) }
+
+// Int implements reply.Sink.
+func (r *Recorder) Int(n int64) { r.number(partInt, uint64(n)); r.Out.Int(n) }
+
+// Null implements reply.Sink.
+func (r *Recorder) Null() { r.number(partNull, 0); r.Out.Null() }
+
+// NullArray implements reply.Sink.
+func (r *Recorder) NullArray() { r.number(partNull, 1); r.Out.NullArray() }
+
+// Array implements reply.Sink.
+func (r *Recorder) Array(n int) { r.number(partArray, uint64(n)); r.Out.Array(n) }
+
+// Map implements reply.Sink.
+func (r *Recorder) Map(n int) { r.number(partMap, uint64(n)); r.Out.Map(n) }
+
+// Set implements reply.Sink.
+func (r *Recorder) Set(n int) { r.number(partSet, uint64(n)); r.Out.Set(n) }
+
+// Push implements reply.Sink.
+func (r *Recorder) Push(n int) { r.number(partPush, uint64(n)); r.Out.Push(n) }
+
+// RESP3 implements reply.Sink.
+func (r *Recorder) RESP3() bool { return r.resp3 }
+
+// Double implements reply.Sink. All NaNs become one, because their bits depend on the processor.
+func (r *Recorder) Double(f float64) {
+	if math.IsNaN(f) {
+		f = math.NaN()
+	}
+	r.number(partDouble, math.Float64bits(f))
+	r.Out.Double(f)
+}
+
+// Bool implements reply.Sink.
+func (r *Recorder) Bool(b bool) {
+	if r.Out.Bool(b); b {
+		r.number(partBool, 1)
+	} else {
+		r.number(partBool, 0)
+	}
+}
+
+// Verbatim implements reply.Sink.
+func (r *Recorder) Verbatim(format, text string) {
+	addString(r, partVerbatim, format)
+	addString(r, partBulk, text)
+	r.Out.Verbatim(format, text)
+}
+
+// BulkPieces writes a string of size bytes from its pieces. It joins one that is too large to keep only for a sink that needs that.
+func (r *Recorder) BulkPieces(size int, pieces iter.Seq[[]byte]) {
+	out, takesPieces := r.Out.(interface{ BulkPieces(int, iter.Seq[[]byte]) })
+	switch fits := r.fits(size); {
+	case !fits && takesPieces:
+		out.BulkPieces(size, pieces)
+	case fits || r.Out != reply.Discard:
+		whole := make([]byte, 0, size)
+		for piece := range pieces {
+			whole = append(whole, piece...)
+		}
+		r.Bulk(whole)
+	}
+}
+
+// Replay writes an encoded reply to out. It reports whether the bytes were exactly one reply.
+func Replay(encoded []byte, out reply.Sink) bool {
+	in := wire.NewReader(encoded)
+	for missing := 1; missing > 0; missing-- {
+		elements, ok := replayPart(&in, out)
+		if missing += elements; !ok {
+			return false
+		}
+	}
+	return in.Done()
+}
+
+// replayPart writes one part, and returns the number of elements that it announces.
+func replayPart(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
+	switch part := in.Byte(); part {
+	case partStatus:
+		out.Status(string(in.Bytes()))
+	case partError:
+		out.Error(string(in.Bytes()))
+	case partBulk:
+		out.Bulk(in.Bytes())
+	case partDecimal:
+		out.Decimal(in.Bytes())
+	case partBigNumber:
+		out.BigNumber(string(in.Bytes()))
+	case partVerbatim:
+		format, next, text := in.Bytes(), in.Byte(), in.Bytes()
+		out.Verbatim(string(format), string(text))
+		return 0, next == partBulk
+	case partInt:
+		out.Int(int64(in.Uvarint()))
+	case partDouble:
+		out.Double(math.Float64frombits(in.Uvarint()))
+	case partBool:
+		out.Bool(in.Uvarint() != 0)
+	case partNull:
+		if in.Uvarint() == 0 {
+			out.Null()
+		} else {
+			out.NullArray()
+		}
+	default:
+		return replayAggregate(part, int(min(in.Uvarint(), MaxReply)), out)
+	}
+	return 0, true
+}
+
+func replayAggregate(part byte, n int, out reply.Sink) (elements int, ok bool) {
+	switch part {
+	case partArray:
+		out.Array(n)
+	case partSet:
+		out.Set(n)
+	case partPush:
+		out.Push(n)
+	case partMap:
+		out.Map(n)
+		n *= 2
+	default:
+		return 0, false
+	}
+	return n, true
+}

@@ -1,0 +1,201 @@
+package once
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/table"
+)
+
+const (
+	blockSize  = 16 << 10 // a longer record has a block of its own
+	indexBytes = 12       // what an entry of the index counts for
+	refMask    = 1<<31 - 1
+)
+
+// A Store holds the records of a group, in the order in which they were added. The zero value is empty. It has one writer at a time, or
+// any number of readers. Times are in ms since the epoch.
+type Store struct {
+	blocks [][]byte    // bytes within their lengths are never written again. The first one is not empty
+	first  int         // the number of blocks[0]
+	index  table.Table // leads from a token to its block. No block has two records with the same fragment
+	seed   uint64      // of the index, so that clients cannot choose tokens that collide
+	inSlot *[NoSlot + 1]int
+	bytes  int64
+	swept  *sweep // nil before the first Sweep
+}
+
+// A sweep remembers that the blocks before a number have no records of some slots.
+type sweep struct {
+	slots  slots.Set
+	before int
+}
+
+// New returns an empty Store. No result depends on the seed.
+func New(seed uint64) Store { return Store{seed: seed} }
+
+// Len returns the number of records.
+func (s *Store) Len() int { return s.index.Len() }
+
+// Bytes returns the memory of the records. It depends on nothing else, so it is the same on all nodes.
+func (s *Store) Bytes() int64 { return s.bytes }
+
+// InSlot returns the number of records in a slot.
+func (s *Store) InSlot(slot int) int {
+	if s.inSlot == nil {
+		return 0
+	}
+	return s.inSlot[slot]
+}
+
+// Oldest returns the time of the record that Expire removes next. The Store must not be empty.
+func (s *Store) Oldest() int64 { return record(s.blocks[0]).made() }
+
+func (s *Store) fragment(t *Token) uint32 { return uint32(xxh3.HashSeed(t[:userAt], s.seed)) }
+
+// ref returns what the index has for blocks[i].
+func (s *Store) ref(i int) uint32 { return uint32(s.first+i)&refMask + 1 }
+
+// A Use says what a token was used for.
+type Use int
+
+// The results of Find.
+const (
+	Unused    Use = iota
+	ForOthers     // for other commands, or by another user
+	ForThis
+)
+
+// Find looks for a token among the records that are newer than expired. With ForThis it returns the encoded reply.
+//
+// Several records may have the client's token: two groups may have taken it before their slots came together, or it was used again after
+// it had expired. The newest one with the same commands counts.
+func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
+	newest := expired
+	s.index.Find(s.fragment(t), func(ref uint32) bool {
+		var r record
+		for rest := s.blocks[(ref-s.ref(0))&refMask]; len(rest) > 0; {
+			switch r, rest = cut(rest); {
+			case r.token().id() != t.id() || r.made() <= newest:
+			case *r.token() == *t:
+				encoded, use, newest = r.reply(), ForThis, r.made()
+			default:
+				use = max(use, ForOthers)
+			}
+		}
+		return false
+	})
+	return encoded, use
+}
+
+// Add adds a record. It copies its arguments.
+func (s *Store) Add(t *Token, made int64, encoded []byte) {
+	fragment, size, last := s.fragment(t), headSize+binary.MaxVarintLen32+len(encoded), len(s.blocks)-1
+	_, collides := s.index.Find(fragment, func(ref uint32) bool { return ref == s.ref(last) })
+	if last < 0 || collides || size > cap(s.blocks[last])-len(s.blocks[last]) {
+		s.addBlock(size)
+		last++
+	}
+	before := len(s.blocks[last])
+	s.blocks[last] = appendRecord(s.blocks[last], t, made, encoded)
+	s.index.Insert(fragment, s.ref(last), func(uint32) bool { return false }, 0)
+	s.inSlot[t.Slot()]++
+	s.bytes += int64(len(s.blocks[last]) - before + indexBytes)
+}
+
+// addBlock adds a block with room for size bytes. It frees the unused end of the last one.
+func (s *Store) addBlock(size int) {
+	if s.inSlot == nil {
+		s.inSlot = new([NoSlot + 1]int)
+	}
+	if last := len(s.blocks) - 1; last >= 0 && cap(s.blocks[last])-len(s.blocks[last]) > blockSize/8 {
+		s.blocks[last] = bytes.Clone(s.blocks[last])
+	}
+	s.blocks = append(s.blocks, make([]byte, 0, max(size, blockSize)))
+}
+
+// uncount takes a record of blocks[i] out of the index and the counts.
+func (s *Store) uncount(i int, r record) {
+	s.index.Delete(s.fragment(r.token()), s.ref(i), 0)
+	s.inSlot[r.token().Slot()]--
+	s.bytes -= int64(len(r) + indexBytes)
+}
+
+// trim removes empty blocks from the front.
+func (s *Store) trim() {
+	for len(s.blocks) > 0 && len(s.blocks[0]) == 0 {
+		s.blocks[0], s.blocks, s.first = nil, s.blocks[1:], s.first+1
+	}
+}
+
+// Expire removes at most limit records from the front that are not newer than expired. So a record that has come from another group waits
+// for those that were here before it.
+func (s *Store) Expire(expired int64, limit int) {
+	for ; limit > 0 && len(s.blocks) > 0 && s.Oldest() <= expired; limit-- {
+		var r record
+		r, s.blocks[0] = cut(s.blocks[0])
+		s.uncount(0, r)
+		s.trim()
+	}
+}
+
+// count returns the number of records in a set of slots.
+func (s *Store) count(set *slots.Set) (n int) {
+	for slot := range set.Slots() {
+		n += s.InSlot(slot)
+	}
+	return n
+}
+
+// Sweep removes the first records of a set of slots, at most limit of them.
+func (s *Store) Sweep(set *slots.Set, limit int) {
+	if s.Len() == 0 {
+		return
+	}
+	if s.swept == nil || !set.Minus(s.swept.slots).IsEmpty() {
+		s.swept = &sweep{}
+	}
+	s.swept.slots = *set
+	for i, left := max(0, s.swept.before-s.first), min(limit, s.count(set)); left > 0; i++ {
+		left -= s.sweepBlock(i, set, left)
+		s.swept.before = s.first + i
+	}
+	s.trim()
+}
+
+// sweepBlock is Sweep for blocks[i], and returns the number of removed records. It copies the others, because a View may see them.
+func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
+	var kept []byte
+	block, copied := s.blocks[i], 0
+	for at := 0; at < len(block) && removed < limit; {
+		r, _ := cut(block[at:])
+		if r.token().in(set) {
+			s.uncount(i, r)
+			kept, copied, removed = append(kept, block[copied:at]...), at+len(r), removed+1
+		}
+		at += len(r)
+	}
+	if removed > 0 {
+		s.blocks[i] = append(kept, block[copied:]...)
+	}
+	return removed
+}
+
+var errDamaged = errors.New("the record of a token is damaged")
+
+// Load adds records of a View or an Outbox. Unless allowed is nil, they must be in these slots. After an error it may have added some.
+func (s *Store) Load(records []byte, allowed *slots.Set) error {
+	for len(records) > 0 {
+		if !beginsWithRecord(records) || allowed != nil && !record(records).token().in(allowed) {
+			return errDamaged
+		}
+		var r record
+		r, records = cut(records)
+		s.Add(r.token(), r.made(), r.reply())
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package once
+
+import (
+	"encoding/binary"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/redraftdb/redraft/fsm/command"
+)
+
+// A Token identifies a write that is applied at most once. Its numbers are little-endian:
+//
+//	16 bytes   a hash of the client's token
+//	4 bytes    a hash of the user's name. It is apart, so that no choice of arguments gets the reply of another user
+//	8 bytes    a hash of the user's name and the commands
+//	2 bytes    the slot, or NoSlot
+//
+// A repetition may come through a node of another version, so the hashes never change.
+type Token [tokenSize]byte
+
+const (
+	userAt     = 16
+	commandsAt = 20
+	slotAt     = 28
+	tokenSize  = 30
+)
+
+// NoSlot is the slot of a Token whose commands name no key of database 0. Such a token stays in group 0.
+const NoSlot = command.Slots
+
+// NewToken returns a Token without commands.
+func NewToken(name []byte, user string) (t Token) {
+	id, ofUser := xxh3.Hash128(name), xxh3.HashString(user)
+	binary.LittleEndian.PutUint64(t[:], id.Lo)
+	binary.LittleEndian.PutUint64(t[8:], id.Hi)
+	binary.LittleEndian.PutUint32(t[userAt:], uint32(ofUser))
+	binary.LittleEndian.PutUint64(t[commandsAt:], ofUser)
+	binary.LittleEndian.PutUint16(t[slotAt:], NoSlot)
+	return t
+}
+
+// ParseToken returns the Token that b holds. It refers to b.
+func ParseToken(b []byte) (t *Token, ok bool) {
+	if len(b) != tokenSize {
+		return nil, false
+	}
+	t = (*Token)(b)
+	return t, t.Slot() <= NoSlot
+}
+
+// AddCommand adds a command in a database. args are those behind its name.
+func (t *Token) AddCommand(db int, name string, args [][]byte) {
+	sum := xxh3.HashStringSeed(name, binary.LittleEndian.Uint64(t[commandsAt:])^uint64(db)<<32^uint64(len(args)))
+	for _, a := range args {
+		sum = xxh3.HashSeed(a, sum)
+	}
+	binary.LittleEndian.PutUint64(t[commandsAt:], sum)
+}
+
+// AddKey adds a key of database 0, or a shard channel. The first one decides the slot.
+func (t *Token) AddKey(key []byte) {
+	if t.Slot() == NoSlot {
+		binary.LittleEndian.PutUint16(t[slotAt:], command.Slot(key))
+	}
+}
+
+// Slot returns the slot with which the token moves, or NoSlot.
+func (t *Token) Slot() int { return int(binary.LittleEndian.Uint16(t[slotAt:])) }
+
+// id returns the hash of the client's token.
+func (t *Token) id() [userAt]byte { return [userAt]byte(t[:userAt]) }

@@ -1,0 +1,101 @@
+package once
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// A View has the records of a Store at one moment. One goroutine may read it while the Store changes. It needs no release.
+type View struct{ blocks [][]byte }
+
+// Freeze returns a View. It copies one slice header for several hundred records.
+func (s *Store) Freeze() View { return View{slices.Clone(s.blocks)} }
+
+// Encode passes all records to write, in pieces for Store.Load. The pieces are the same on all nodes, and valid during the call.
+func (v View) Encode(write func(records []byte)) {
+	const pieceSize = 64 << 10
+	v.blocks = slices.Clone(v.blocks)
+	all := func(record) bool { return true }
+	for piece := v.take(nil, pieceSize, all); len(piece) > 0; piece = v.take(piece[:0], pieceSize, all) {
+		write(piece)
+	}
+}
+
+// take removes records from the front, and appends the wanted ones to dst until that has at least size bytes.
+func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
+	for len(v.blocks) > 0 && len(dst) < size {
+		rest := v.blocks[0]
+		for len(rest) > 0 && len(dst) < size {
+			var r record
+			if r, rest = cut(rest); wanted(r) {
+				dst = append(dst, r...)
+			}
+		}
+		if v.blocks[0] = rest; len(rest) == 0 {
+			v.blocks[0], v.blocks = nil, v.blocks[1:]
+		}
+	}
+	return dst
+}
+
+// An Outbox has the records that the target of a move lacks. Its backlog is what waited at the start of the present round, and the fresh
+// records were added since. TakeBacklog may run in parallel with Add. Nothing else is synchronized.
+type Outbox struct {
+	slots      slots.Set
+	expired    int64
+	backlog    View
+	fresh      View
+	unsent     int64 // bytes of the backlog; an estimate in the first round
+	freshBytes int64
+}
+
+// Outbox returns an Outbox whose backlog has the records of some slots that are newer than expired.
+func (s *Store) Outbox(set slots.Set, expired int64) *Outbox {
+	o := &Outbox{slots: set, expired: expired}
+	if n := s.count(&set); n > 0 {
+		o.backlog, o.unsent = s.Freeze(), s.bytes/int64(s.Len())*int64(n)
+	}
+	return o
+}
+
+// Add is called after Store.Add. It ignores tokens of other slots.
+func (o *Outbox) Add(t *Token, made int64, encoded []byte) {
+	if !t.in(&o.slots) {
+		return
+	}
+	if n := len(o.fresh.blocks); n == 0 || len(o.fresh.blocks[n-1]) >= blockSize {
+		o.fresh.blocks = append(o.fresh.blocks, nil)
+	}
+	last := &o.fresh.blocks[len(o.fresh.blocks)-1]
+	before := len(*last)
+	*last = appendRecord(*last, t, made, encoded)
+	o.freshBytes += int64(len(*last) - before)
+}
+
+func (o *Outbox) wants(r record) bool { return r.token().in(&o.slots) && r.made() > o.expired }
+
+// TakeBacklog removes about size bytes of the backlog, and returns them. It returns nil if the backlog is empty.
+func (o *Outbox) TakeBacklog(size int) []byte {
+	records := o.backlog.take(nil, max(1, size), o.wants)
+	if o.unsent = max(0, o.unsent-int64(len(records))); len(o.backlog.blocks) == 0 {
+		o.unsent = 0
+	}
+	return records
+}
+
+// TakeFresh is TakeBacklog for the fresh records.
+func (o *Outbox) TakeFresh(size int) []byte {
+	records := o.fresh.take(nil, max(1, size), o.wants)
+	o.freshBytes -= int64(len(records))
+	return records
+}
+
+// EndRound adds the fresh records to the backlog.
+func (o *Outbox) EndRound() {
+	o.backlog.blocks, o.unsent = append(o.backlog.blocks, o.fresh.blocks...), o.unsent+o.freshBytes
+	o.fresh, o.freshBytes = View{}, 0
+}
+
+// Pending returns about how many bytes wait.
+func (o *Outbox) Pending() int64 { return o.unsent + o.freshBytes }

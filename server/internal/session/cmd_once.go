@@ -1,0 +1,104 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/commandinfo"
+	"github.com/redraftdb/redraft/server/internal/commands"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/router"
+)
+
+const (
+	tokenAt       = 2 // the index of the token among the arguments of RAFT ONCE
+	maxTokenBytes = 256
+)
+
+// OnceCommand declares the subcommand ONCE of RAFT. A session runs the command within it like any other, and gives its call a token. So
+// the handler runs only in a transaction.
+func OnceCommand() *command.Spec {
+	return &command.Spec{Name: "once", Usage: "token [command [arg [arg ...]]]", Spread: command.Spread{Wraps: tokenAt + 1},
+		Summary:    "Apply a write, or the present transaction, at most once for a token; a repetition gets the first reply",
+		Complexity: "That of the command", Flags: command.NoScript, Categories: command.CatWrite, Level: fsm.LevelOnce,
+		Handler: handler(func(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }), Hooks: Hooks{InCopy: router.Recall}}
+}
+
+// A token is what RAFT ONCE adds to the command within it. The zero value is none.
+type token struct {
+	by   *commands.Info // RAFT ONCE
+	name []byte
+}
+
+// giveTo gives the token to a call of a session, if there is one.
+func (t token) giveTo(s *session, call *router.Call) {
+	if t.by != nil {
+		call.UseToken(t.by, t.name, s.client.Rights.User)
+	}
+}
+
+// token returns the token of a transaction.
+func (t *transaction) token() token {
+	if len(t.queue) == 0 || t.queue[0].Spec.Spread.Wraps == 0 {
+		return token{}
+	}
+	return token{t.queue[0].Info, t.queue[0].args[tokenAt]}
+}
+
+// tokenRefusal returns the error for EXEC if the transaction has a token that it must not have, or "".
+func (t *transaction) tokenRefusal() string {
+	if t.token().by != nil && !slices.ContainsFunc(t.queue, func(q queued) bool { return q.Writes() }) {
+		return errs.OnceOnlyReads
+	}
+	return ""
+}
+
+// tokenGate keeps commands out of a transaction with a token if their replies cannot be replicated.
+func tokenGate(s *session, e *commands.Info) string {
+	if e.Route == commands.OnSession && s.host.rules[e.Index].hooks.selects == nil || fsm.RepliesDiffer(e.Spec) {
+		return errs.OnceQueued(e.Name)
+	}
+	return ""
+}
+
+// admitOnce is admit for RAFT ONCE, which is by. It returns the command within it. In a transaction it returns RAFT ONCE itself.
+func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
+	if text = checkOnce(s, by, sent); text != "" || s.multi.open {
+		return by, sent, token{}, text
+	}
+	if args = s.node.Renames().Translate(sent[by.Spec.Spread.Wraps:]); args == nil {
+		return nil, nil, token{}, commandinfo.UnknownCommand(sent[by.Spec.Spread.Wraps:])
+	}
+	if e, text = s.finder.find(args); text != "" {
+		return nil, nil, token{}, text
+	}
+	if text = arityGate(s, e, args); text == "" {
+		text = router.TokenRefusal(e, s.db, args)
+	}
+	if text != "" {
+		return by, sent, token{}, text
+	}
+	return e, args, token{by, sent[tokenAt]}, s.passGates(e, args)
+}
+
+// checkOnce returns the error for RAFT ONCE itself, or "".
+func checkOnce(s *session, e *commands.Info, args [][]byte) string {
+	for _, g := range [...]gate{arityGate, authGate, startGate, aclGate} {
+		if text := g(s, e, args); text != "" {
+			return text
+		}
+	}
+	switch hasCommand := len(args) > e.Spec.Spread.Wraps; {
+	case !s.node.Machine.Introduced(e.Spec):
+		return errs.NotIntroduced(e.Spec, args)
+	case len(args[tokenAt]) == 0 || len(args[tokenAt]) > maxTokenBytes:
+		return errs.OnceLength
+	case s.multi.open && (hasCommand || len(s.multi.queue) > 0):
+		return errs.OnceInMulti
+	case !s.multi.open && !hasCommand:
+		return errs.OnceAlone
+	}
+	return ""
+}
