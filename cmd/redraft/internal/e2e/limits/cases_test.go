@@ -80,6 +80,9 @@ var cases = []limitCase{
 	{what: "databases", try: lastDatabase, refusal: `DB index is out of range$`},
 	{what: "keys and small values of a database", constant: arena.Capacity / 8 * 7, elsewhere: "fsm.TestRoom"},
 	{what: "memory in a container", elsewhere: "server.TestCgroupLimit"},
+	{what: "a token", elsewhere: "cmd/redraft/internal/e2e/routing.TestOnceRefusals"},
+	{what: "time for which a token is kept", elsewhere: "fsm.TestOnceLifetime"},
+	{what: "a reply that is kept with a token", elsewhere: "fsm/internal/once.TestLargestReply"},
 	{what: "an entry of a stream", try: streamEntry, constant: listpack.MaxSize, long: within | beyond, flags: longCommands,
 		peakMiB: 5600, seconds: 60, refusal: `too large to be stored$`},
 
