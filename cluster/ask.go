@@ -10,6 +10,15 @@ var errNoMember = errors.New("the node is not a member of the group")
 // Ask sends a request to the member with an id, and returns what Options.HandleAsk has returned there. It returns an error if that
 // node does not answer, has an earlier version, which does not know such requests, or refuses the request.
 func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) ([]byte, error) {
+	return ask(ctx, n, number, id, callAsk, request)
+}
+
+// AskSlow is Ask in group 0, for a request whose answer may be large or take long. It does not delay the urgent messages.
+func (n *Node) AskSlow(ctx context.Context, id string, request []byte) ([]byte, error) {
+	return ask(ctx, n, 0, id, callAskSlow, request)
+}
+
+func ask(ctx context.Context, n *Node, number int, id string, kind byte, request []byte) ([]byte, error) {
 	g, err := n.group(number)
 	if err != nil {
 		return nil, err
@@ -18,7 +27,7 @@ func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) (
 	if !ok {
 		return nil, errNoMember
 	}
-	return g.call(ctx, g.locate(member), callAsk, request)
+	return g.call(ctx, g.locate(member), kind, request)
 }
 
 // handleAsk answers a request that another node has sent with Ask. Since that node is up, this one may connect to it again at once.

@@ -33,6 +33,7 @@ const (
 	callTransfer byte = 13 // transfer the leadership; see Node.RequestTransfer
 	callReport   byte = 14 // say whether the node is empty or a member; see package founding
 	callRecall   byte = 15 // the leader has a member at the node's address; see package recall
+	callAskSlow  byte = 16 // the same as callAsk, but not urgent; see Node.AskSlow
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -120,7 +121,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		return answer, nil
 	case callTransfer:
 		return nil, g.handleTransfer(ctx, from, body)
-	case callAsk:
+	case callAsk, callAskSlow:
 		return g.handleAsk(ctx, from, body)
 	case callProposeEmpty:
 		_, err := g.proposer.Propose(ctx, nil, nil)

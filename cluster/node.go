@@ -134,6 +134,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := n.dir.TidyGroups(n.log); err != nil {
 		return err
 	}
+	if report := n.options.OnCluster; report != nil {
+		report(n.ClusterID())
+	}
 	return n.runGroup(n.rootBase())
 }
 
@@ -226,7 +229,9 @@ func (n *Node) bind() error {
 	o := n.portOptions()
 	o.ClusterID, o.ExpectedID = n.ClusterID, n.expectedID
 	o.Handle, o.HandleSession, o.AdmitSession = n.handleCall, n.options.HandleSession, n.admitsSession
-	o.Priority = func(kind byte) bool { return kind != callForward && kind != callRequest && kind != callMember }
+	o.Priority = func(kind byte) bool {
+		return kind != callForward && kind != callRequest && kind != callMember && kind != callAskSlow
+	}
 	var err error
 	if n.link, err = link.Listen(o); err != nil {
 		return err

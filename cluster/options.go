@@ -110,6 +110,8 @@ type Options struct {
 	// Stopping reports whether this node has begun to shut down. Then other nodes do not rely on it (see CheckMajority), and their
 	// DialSession fails. It may be nil.
 	Stopping func() bool
+	// OnCluster, if not nil, is called with the ID of the cluster when the directory is locked, before Raft gives anything to the Machine.
+	OnCluster func(id string)
 	// OnBound, if not nil, gets the address of the cluster port when Open has locked Dir and has opened that port.
 	OnBound func(addr string)
 	// OnWait, if not nil, is told why Open waits for other nodes. what is a sentence without addresses, or "" when the wait is over. cause

@@ -337,7 +337,7 @@ func (m *Machine) deleteIfExpired(key blocked.Key) {
 		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)
 		m.worked += st.indexes.Update(st.Databases[0])
-		st.endSentItem()
+		endSentItem(m)
 	}
 }
 

@@ -2,8 +2,10 @@ package fsm
 
 import (
 	"github.com/redraftdb/redraft/fsm/blocked"
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/watch"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
@@ -27,6 +29,7 @@ import (
 //	moves of slots (Sender)              yes       yes       yes      yes
 //	search indexes                       yes       yes       yes      yes
 //	replicas that are Redis servers      yes       yes       yes
+//	the change feed                      yes       yes       yes
 //	WATCH, Tracker, blocking commands    yes       yes
 //	XREAD BLOCK (Tail)                   yes
 func (m *Machine) keyChanged(db int, key []byte, how call.Change) {
@@ -39,6 +42,9 @@ func (m *Machine) keyChanged(db int, key []byte, how call.Change) {
 	}
 	if st.Replicating() && (how == call.Written || how == call.Failed) {
 		m.unsent.addKey(db, key)
+	}
+	if m.feed.On() && (how == call.Written || how == call.Failed) {
+		m.feed.Changed(db, key)
 	}
 	switch how {
 	case call.Written:
@@ -65,6 +71,9 @@ func (m *Machine) keyExpired(db int, key []byte) {
 	st := m.state
 	st.expired++
 	st.Replication.Command(db, "DEL", key)
+	if m.feed.On() {
+		m.feed.Expired(db, key)
+	}
 	st.recent.KeyExpired(st.index, st.Seed, db, key)
 	if m.tracker != nil {
 		m.tracker.Changed(nil, key)
@@ -91,6 +100,9 @@ func (m *Machine) flushDatabases(from, to int) (keys uint64) {
 		if st.Replicating() {
 			m.unsent.flushed = append(m.unsent.flushed, db)
 		}
+		if m.feed.On() {
+			m.feed.Flushing(db, db == 0 && !st.hasAllKeys())
+		}
 		st.Databases[db] = st.newDatabase()
 		if st.restrict(); db == 0 {
 			st.indexes.Rebuild(st.Databases[0])
@@ -111,6 +123,9 @@ func (m *Machine) swapDatabases(a, b int) {
 	m.databaseReplaced(a, dbs[b])
 	m.databaseReplaced(b, dbs[a])
 	dbs[a], dbs[b] = dbs[b], dbs[a]
+	if a != b && m.feed.On() {
+		m.feed.Swapped(a, b)
+	}
 	if (a == 0) != (b == 0) {
 		st.indexes.Rebuild(dbs[0])
 	}
@@ -127,6 +142,7 @@ func (m *Machine) swapDatabases(a, b int) {
 
 // slotsLost is called after the machine has given up slots.
 func (m *Machine) slotsLost() {
+	m.feed.Mark(changefeed.Gave, m.state.ownership.Group, m.state.ownership.LastAttempt)
 	m.refuseForeignTails()
 	m.markForeignWatchers()
 	if m.tracker != nil {
@@ -135,7 +151,10 @@ func (m *Machine) slotsLost() {
 }
 
 // slotsGained is called after the machine has taken slots from another group.
-func (m *Machine) slotsGained() {
+func (m *Machine) slotsGained(a Attempt) {
+	if m.feed.Mark(changefeed.Took, a.From, a.Number); a.Number >= ownership.Fenced { // salvaged keys may be older than the feed says
+		m.feed.Interrupt()
+	}
 	if st := m.state; st.ownership.LastAttempt > 0 {
 		// The slots may have been here before, and have changed elsewhere since. A transaction that has watched them here must fail.
 		st.recent.DatabaseSwapped(st.index, 0)

@@ -36,6 +36,7 @@ func mapCommand(ctx *commandContext) {
 	if next.IsSpread() && ctx.state.Replication.On() {
 		ctx.state.Replication.Stop() // it would lack the writes of the data groups, so no replica may continue it later
 	}
+	ctx.machine.feed.MapChanged(ctx.state.clusterMap, next)
 	ctx.state.clusterMap = next
 	ctx.machine.publishMap()
 	ctx.Out.Int(int64(next.Epoch))

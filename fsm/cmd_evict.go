@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/logitem"
@@ -46,6 +47,7 @@ func evictCommand(ctx *commandContext) {
 		ctx.Event(EventEvicted, "evicted", key)
 		n++
 	}
+	ctx.machine.feed.WriteChanged(changefeed.Evict)
 	ctx.Out.Int(int64(n))
 }
 

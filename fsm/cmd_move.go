@@ -173,7 +173,7 @@ func takeStep(m *Machine, a Attempt, r Receipt) (answer ownership.Answer) {
 	}
 	st.Clock = max(st.Clock, r.Clock) // otherwise a key that has expired at the source could appear again
 	st.updateAccessTime()
-	m.slotsGained()
+	m.slotsGained(a)
 	return answer
 }
 

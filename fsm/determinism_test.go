@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -25,7 +26,7 @@ var (
 
 // TestDeterminism applies the same random entries to two machines. From time to time, one of them is replaced by a
 // machine that is restored from its snapshot. That one also has views, and frees memory at other times. Replies, replication streams,
-// sizes, digests and snapshots must be the same.
+// change feeds, sizes, digests and snapshots must be the same.
 func TestDeterminism(t *testing.T) {
 	seed := *determinismSeed
 	if seed == 0 {
@@ -44,6 +45,9 @@ func TestDeterminism(t *testing.T) {
 	streamA, streamB := &streamLog{testLog: a}, &streamLog{testLog: b}
 	streamA.listen()
 	streamB.listen()
+	feedA, feedB := &feedLog{testLog: a}, &feedLog{testLog: b}
+	ChangeFeedOf(a.m).SetSink(feedA)
+	ChangeFeedOf(b.m).SetSink(feedB)
 	specs := growStreams(writes(a.m.table), 1)
 	wrapped := wrapper{rnd: rnd, l: a}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
@@ -63,6 +67,7 @@ func TestDeterminism(t *testing.T) {
 		items = wrapped.limit(wrapped.wrap(items))
 		if rnd.IntN(20) == 0 {
 			items = append(append(items, randomEncodings(rnd)), indexesOnAll()...)
+			items = append(items, SetParameters(Setting{paramFeedBytes, strconv.Itoa(50_000 * rnd.IntN(4))}))
 		}
 		if rnd.IntN(4) == 0 {
 			release()
@@ -79,11 +84,15 @@ func TestDeterminism(t *testing.T) {
 		if streamA.at != streamB.at || !bytes.Equal(streamA.data, streamB.data) {
 			t.Fatalf("entry %d: one machine sends its replicas\n%s\nthe other\n%s", a.index, streamA.sent(), streamB.sent())
 		}
-		streamA.data, streamB.data = nil, nil
+		if !bytes.Equal(feedA.frames, feedB.frames) {
+			t.Fatalf("entry %d: one machine has the changes\n%s\nthe other\n%s", a.index, feedA.text(), feedB.text())
+		}
+		streamA.data, streamB.data, feedA.frames, feedB.frames = nil, nil, nil, nil
 		compareSizes(t, a, b)
 		if rnd.IntN(100) == 0 {
 			b.restart()
 			streamB.listen()
+			ChangeFeedOf(b.m).SetSink(feedB)
 			compare(t, a, b)
 		}
 	}

@@ -20,6 +20,7 @@
 //	view.go, restore.go            write it to a snapshot, and read it
 //	context.go, host.go            what the machine adds to the context of a command
 //	changes.go                     announces every change of keys
+//	replicate.go, feed.go          pass the changes on to Redis replicas and to the change feed
 //	cmd_*.go                       commands on databases, scripts and the machine, each declared next to its handler
 //	work.go                        limits the work of a command
 //	blocking.go, waiter.go         blocking commands, such as BLPOP

@@ -33,6 +33,7 @@ func (m *Machine) expire() {
 			m.keyChanged(i, key, call.Expired)
 			m.activeExpired.Add(1)
 			m.state.Replication.EndItem()
+			m.feed.EndUnit()
 		})
 	}
 	if left <= 0 {

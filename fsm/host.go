@@ -16,7 +16,10 @@ func (h host) KeyChanged(db int, key []byte, how call.Change) { h.ctx.machine.ke
 func (h host) FieldsExpired(db int, key []byte, fields [][]byte) {
 	m := h.ctx.machine
 	m.expiredFields.byCommands += uint64(len(fields))
-	if m.keyChanged(db, key, call.Written); m.state.Replicating() {
+	if m.keyChanged(db, key, call.Written); m.feed.On() {
+		m.feed.FieldsExpired(db, key, fields)
+	}
+	if m.state.Replicating() {
 		m.state.Replication.Command(db, "HDEL", append([][]byte{key}, fields...)...)
 		m.unsent.clear()
 	}
@@ -59,7 +62,12 @@ func (h host) Follow(r call.Reader) bool {
 }
 
 // FirstChanged implements call.Host.
-func (h host) FirstChanged() []byte { return h.ctx.machine.unsent.keys[0].name }
+func (h host) FirstChanged() []byte {
+	if feed := &h.ctx.machine.feed; feed.On() {
+		return feed.FirstChanged()
+	}
+	return h.ctx.machine.unsent.keys[0].name
+}
 
 // SendKey implements call.Host.
 func (h host) SendKey(db int, key []byte) { h.ctx.machine.sendKey(db, key) }

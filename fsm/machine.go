@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/capture"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
@@ -80,6 +81,7 @@ type Machine struct {
 	waiters        waiters
 	tails          tails
 	replicas       replicas
+	feed           capture.Recorder
 	onLeftOut      atomic.Pointer[func(version int, what LeftOut)]
 
 	// Copies of the state, which are read without the lock. See publish.
@@ -135,7 +137,7 @@ func New() *Machine {
 	m.inner.Access.Nested = true
 	m.readers.New = func() any { return newContext(m) }
 	m.engines.New = func() any { return lua.NewEngine() }
-	m.callable = table
+	m.callable, m.feed.Table = table, table
 	m.users.Store(&Access{Users: m.state.users})
 	m.publishMap()
 	m.publish()
@@ -211,6 +213,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.index.Store(index)
 	m.applying.Store(true)
 	m.state.begin(index, stamp, seed)
+	m.feed.BeginEntry(&m.state.State, &m.state.feed, m.state.parameters.feed)
 	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
 	}
@@ -255,7 +258,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		m.worked -= m.writer.Budget
 		m.pipeline.work += budget - m.writer.Budget
-		m.state.endSentItem()
+		endSentItem(m)
 		m.timing.lap(out)
 		m.serveReady()
 	}
@@ -263,6 +266,8 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.refusals = refusals{}
 	}
 	m.pipeline, m.flushed.sink = pipeline{}, nil
+	m.feed.EndEntry(&m.state.feed, m.state.parameters.feed)
+	m.state.switchFeed()
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {
@@ -330,7 +335,7 @@ func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, 
 func (m *Machine) applyReady(item []byte, out reply.Sink, key []byte) bool {
 	m.inner.Waiting.Origin, m.inner.Waiting.Ready, m.inner.Waiting.Served = nil, key, false
 	ended := m.apply(m.inner, item, itemSeed(m.state.Seed, int(m.state.index)), out)
-	m.state.endSentItem()
+	endSentItem(m)
 	return m.inner.Waiting.Served || !ended
 }
 
@@ -426,6 +431,7 @@ func (m *Machine) publish() {
 		m.parameters.Store(&now)
 	}
 	m.publishShared()
+	m.feed.Publish(m.state.feedHead())
 }
 
 // lock locks mu for an entry. While it waits, it tells scripts that read, which then take a view; see overdue.

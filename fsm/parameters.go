@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/eviction"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/capture"
 	"github.com/redraftdb/redraft/fsm/internal/dialect"
 	"github.com/redraftdb/redraft/fsm/parameter"
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -123,7 +124,7 @@ func Parameters() []*parameter.Spec {
 				"12 for Redis 7.4, 13 for 8.6, 80 for Valkey 9. Only 12 and higher keep the deadlines of hash fields, " +
 				"and only 13 the idempotent producers of streams. " +
 				"While this was never set, DUMP and MIGRATE use a higher one for a value that needs it"},
-	}, encodingParameters(), []*parameter.Spec{
+	}, feedParameters(), encodingParameters(), []*parameter.Spec{
 		{Name: paramWork, Kind: parameter.Int, Default: "500000000", Min: 1000, Max: 1 << 60, Level: call.LevelBoundedWork,
 			Help: "work that a command may cost, in units of about 20 ns: one for an element visited, or for 64 bytes copied or compared"},
 		{Name: paramUpload, Kind: parameter.Memory, Default: "4294967296", Min: 1 << 20, Max: 1 << 40, Level: call.LevelMigration,
@@ -163,6 +164,7 @@ type parameters struct {
 	allChannels  bool // new users may use all channels
 	maxMemory    int64
 	tenacity     int
+	feed         capture.Retention
 	minReplicas  int
 	maxLag       int64 // seconds
 	autoBalance  bool
@@ -253,6 +255,10 @@ func (p *parameters) derive() {
 			p.data.ReplicaVersion = parseRedisVersion(p.values[i])
 		case paramAutoBalance:
 			p.autoBalance = p.values[i] == "yes"
+		case paramFeedBytes:
+			p.feed.Bytes = n
+		case paramFeedSeconds:
+			p.feed.Millis = n * 1000
 		case paramMoveRate:
 			p.moveRate = n
 		case paramScanExpire:

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/replication"
 )
 
-// This file sends what commands have changed to replicas, and to the targets of moves. call.Replicator and call.Effects say
-// how a command declares that.
+// This file sends what commands have changed to replicas, to the change feed, and to the targets of moves. call.Replicator and
+// call.Effects say how a command declares that.
 
 // parseRedisVersion returns the number for a value of repl-redis-version.
 func parseRedisVersion(text string) int {
@@ -57,22 +57,28 @@ func (u *unsent) clear() {
 // or has changed a key without raising ctx.Result.Changes, the new values of the changed keys are sent instead.
 func (ctx *commandContext) handleAndReplicate(do call.Handler, size int) (ended bool) {
 	m := ctx.machine
-	if !ctx.Writing || !ctx.state.Replicating() && len(m.senders) == 0 {
+	if !ctx.Writing || !ctx.state.Replicating() && len(m.senders) == 0 && !m.feed.On() {
 		return ctx.handle(do, size)
 	}
 	m.sendChanges() // of the command that runs this one
+	ctx.Result.Effects = call.Effects{}
+	m.feed.BeginCommand(&ctx.Context)
 	ended = ctx.handleAndRecord(do, size)
-	if send, ok := ctx.Spec.Replicate.(call.Replicator); ok && ended && ctx.Result.Changes > 0 && ctx.state.Replicating() {
+	send, replicated := ctx.Spec.Replicate.(call.Replicator)
+	if replicated = replicated && ended && ctx.Result.Changes > 0 && ctx.Sends(); replicated {
 		send(&ctx.Context)
 		m.unsent.clear()
 	}
+	m.feed.EndCommand(&ctx.Context, replicated)
+	ctx.Result.Effects = call.Effects{}
 	m.sendChanges()
 	return ended
 }
 
-// endSentItem ends a group of commands that replicas must execute together.
-func (st *state) endSentItem() {
-	if st.Replicating() && st.parameters.data.Version.Dialect().Scripts.SelectInMulti {
+// endSentItem ends a group of commands that replicas and consumers must execute together.
+func endSentItem(m *Machine) {
+	m.worked += m.feed.EndUnit()
+	if st := m.state; st.Replicating() && st.parameters.data.Version.Dialect().Scripts.SelectInMulti {
 		st.Replication.EndItemWithSelect()
 	} else {
 		st.Replication.EndItem()
@@ -127,7 +133,11 @@ func (st *state) sendFunctions() {
 // fieldsExpired announces that fields have expired. Replicas and moves get HDEL, in place of the whole hash.
 func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
 	m.beginEffects()
-	if m.keyChanged(db, key, call.Written); !m.state.Replicating() && len(m.senders) == 0 {
+	if m.keyChanged(db, key, call.Written); m.feed.On() {
+		m.feed.FieldsExpired(db, key, fields)
+		m.feed.EndUnit()
+	}
+	if !m.state.Replicating() && len(m.senders) == 0 {
 		return
 	}
 	hdel := append([][]byte{[]byte("HDEL"), key}, fields...)
@@ -142,11 +152,11 @@ func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
 // handleAndRecord is handle, and gives the effects of the command to the senders of slots.
 func (ctx *commandContext) handleAndRecord(do call.Handler, size int) (ended bool) {
 	m := ctx.machine
-	if len(m.senders) == 0 || ctx.DBNumber != 0 || ctx.FindsExpired() || !move.HasEffects(ctx.Spec) {
+	if len(m.senders) == 0 || ctx.DBNumber != 0 || ctx.FindsExpired() || !call.HasEffects(ctx.Spec) {
 		return ctx.handle(do, size)
 	}
 	budget, random := ctx.Budget, ctx.Random
-	ctx.Result.Effects = call.Effects{Wanted: true}
+	ctx.Result.Effects.Wanted = true
 	m.beginEffects()
 	ended = ctx.handle(do, size)
 	ctx.UpdateSizes() // announces the changes in place
@@ -157,7 +167,6 @@ func (ctx *commandContext) handleAndRecord(do call.Handler, size int) (ended boo
 		}
 	}
 	m.endEffects(c)
-	ctx.Result.Effects = call.Effects{}
 	return ended
 }
 

@@ -71,6 +71,12 @@ func (l *streamLog) sent() string {
 // "+n" in place of a command lets n ms pass.
 func (l *streamLog) expect(script string) {
 	l.t.Helper()
+	l.expectOutput(l.sent, script)
+}
+
+// expectOutput is streamLog.expect for any output of the machine.
+func (l *testLog) expectOutput(sent func() string, script string) {
+	l.t.Helper()
 	for line := range strings.Lines(strings.TrimSpace(script)) {
 		commands, want, _ := strings.Cut(line, "→")
 		for text := range strings.SplitSeq(commands, ";") {
@@ -82,7 +88,7 @@ func (l *streamLog) expect(script string) {
 				l.t.Errorf("%s: %s", text, answer)
 			}
 		}
-		if got := l.sent(); got != strings.TrimSpace(want) {
+		if got := sent(); got != strings.TrimSpace(want) {
 			l.t.Errorf("%s sends\n%s, want\n%s", strings.TrimSpace(commands), got, strings.TrimSpace(want))
 		}
 	}

@@ -180,6 +180,8 @@ func (st *state) readAux(name, text string) (err error) {
 		st.digest.index = number()
 	case auxReplication:
 		st.Replication, err = replication.Decode(text)
+	case auxFeed:
+		return st.feed.Decode([]byte(text))
 	case auxMap:
 		st.clusterMap, err = clustermap.Decode([]byte(text))
 	case auxOwnership:

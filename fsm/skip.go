@@ -15,6 +15,9 @@ func (m *Machine) Skip(index, term uint64, name string) {
 	m.state.index = index
 	m.state.skipped = append(slices.Clip(m.state.skipped), name)
 	m.state.Replication.Break(name)
+	if m.state.feed.On {
+		m.state.feed.Interrupt()
+	}
 	m.publish()
 }
 

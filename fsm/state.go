@@ -5,6 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/blocked"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/capture"
 	"github.com/redraftdb/redraft/fsm/internal/once"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -34,6 +35,7 @@ type state struct {
 	digest      digest
 	source      Source        // the server that the cluster follows
 	recent      watch.Changes // the latest changes of keys, for transactions with watched keys
+	feed        capture.Extent
 	scripts     scripts.Cache
 	functions   *scripts.Libraries
 	indexes     catalog.Catalog // of database 0
@@ -128,7 +130,8 @@ func (st *state) nextDue() int64 {
 			at = d
 		}
 	}
-	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.Blocked.NextRetry(), st.uploads.NextDeadline(), tokensDue(st)} {
+	for _, d := range [...]int64{st.Blocked.NextDeadline(), st.Blocked.NextRetry(), st.uploads.NextDeadline(), tokensDue(st),
+		st.feed.Due(st.parameters.feed)} {
 		if d != 0 && (at == 0 || d < at) {
 			at = d
 		}

@@ -90,6 +90,9 @@ func (st *state) aux() [][2]string {
 	if text := st.Replication.Encode(); text != "" {
 		out = append(out, [2]string{auxReplication, text})
 	}
+	if b := st.feed.Encode(); b != nil {
+		out = append(out, [2]string{auxFeed, string(b)})
+	}
 	for _, name := range st.skipped {
 		out = append(out, [2]string{auxSkipped, name})
 	}
@@ -141,6 +144,9 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	m.setFrozen(v)
 	of, changes := m.state, m.changes.Load()
 	write = func(w io.Writer) error {
+		if m.feed.Sink != nil {
+			m.feed.Sink.Sync()
+		}
 		err := v.write(w)
 		if err == nil {
 			m.saved(of, changes)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/server/internal/admin"
+	"github.com/redraftdb/redraft/server/internal/changes"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/info"
@@ -46,6 +47,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return nil, s.families.members.AnswerRemove(ctx, string(rest))
 		case admin.AskMembers:
 			return s.families.members.Answer(ctx, rest)
+		case changes.Ask:
+			return s.families.changes.Answer(ctx, rest)
 		case core.AskLogFlush:
 			s.node.LogFlush(string(rest))
 			return nil, nil

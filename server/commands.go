@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/redraftdb/redraft/server/internal/admin"
+	"github.com/redraftdb/redraft/server/internal/changes"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/info"
@@ -16,6 +17,7 @@ import (
 type families struct {
 	acl         admin.ACL
 	catalog     admin.Catalog
+	changes     changes.Service
 	cluster     admin.Cluster
 	slotKeys    admin.SlotKeys
 	config      admin.Config
@@ -65,7 +67,7 @@ func (f *families) table() (*commands.Table, session.Rules, error) {
 		f.cluster.Commands(),
 		f.raft.FailoverCommands(),
 		f.slotKeys.Commands(),
-		f.raft.Commands(f.info.RaftStatus, f.persistence.Save),
+		f.raft.Commands(f.info.RaftStatus, f.persistence.Save, f.changes.Command()),
 	), f.scripts.Handlers())
 }
 
@@ -85,6 +87,7 @@ func (s *Server) wireFamilies() {
 	s.survey = survey.Survey{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Describe: f.info.Describe}
 	f.acl = admin.ACL{Node: node, Groups: s.groups}
 	f.catalog = admin.Catalog{Node: node}
+	f.changes.Connect(node, s.groups)
 	f.cluster = admin.Cluster{Node: node, Groups: s.groups, Leaders: s.leaders, Members: &f.members, Meet: o.Meet, Shutdown: o.Shutdown}
 	f.slotKeys = admin.SlotKeys{Node: node}
 	f.config = admin.Config{Node: node, ConfigFile: o.ConfigFile, Changed: s.configChanged, ResetStats: f.info.ResetStats}
@@ -104,6 +107,7 @@ func (s *Server) wireFamilies() {
 		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Members: s.members, Sessions: s.sessions,
 		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port, Survey: &s.survey,
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
+		Changes: &f.changes,
 	}
 	f.info.History = &info.History{Node: node, Groups: s.groups, Sessions: s.sessions}
 	f.latency = info.Latency{Node: node}

@@ -207,6 +207,10 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 	return nil
 }
 
+// KeepChanges lets a server keep the change feed of a cluster below a data directory. It is called once, before the Machine applies an entry
+// of that cluster. Without it, RAFT CHANGES is refused.
+func KeepChanges(s *Server, dir, clusterID string) { s.families.changes.Open(dir, clusterID) }
+
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
 func (s *Server) Attach(c Cluster) {
 	st := c.Status(core.RootGroup)

@@ -61,6 +61,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.feed.Hub.Check(now)
 	s.node.Tracking.Trim()
 	s.migrator.Check()
+	s.families.changes.Check()
 	s.families.info.MeasureMigration()
 	for _, g := range s.groups.HostedGroups() {
 		g.Eviction.Check(now)

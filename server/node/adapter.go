@@ -29,6 +29,7 @@ type member struct {
 var (
 	_ server.Cluster   = (*member)(nil)
 	_ server.Poller    = (*member)(nil)
+	_ core.SlowAsker   = (*member)(nil)
 	_ core.DataLimiter = (*member)(nil)
 
 	_ cluster.FlushReporter = (*fsm.Machine)(nil)

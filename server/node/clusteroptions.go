@@ -93,6 +93,7 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.OnWait = in.wait.Set
 	c.Stopping = func() bool { return in.ctx.Err() != nil }
 	c.WallClock = o.WallClock
+	c.OnCluster = func(id string) { server.KeepChanges(in.server, c.Dir, id) }
 	c.OnBound = func(string) {
 		in.bound.Store(true)
 		in.owner.publish(in)

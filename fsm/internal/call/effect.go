@@ -1,8 +1,11 @@
 package call
 
-import "github.com/redraftdb/redraft/fsm/logitem"
+import (
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
 
-// Effects collects what a command does to each of its keys, while slots move to another group (package move).
+// Effects collects what a command does to each of its keys, for moves of slots (package move) and the change feed (package capture).
 //
 // An effect is a command that names one key. Run on a copy of that key, with the same clock and parameters, it gives exactly the same value.
 // A command with one key that draws no random number is its own effect. Other commands may state theirs with Context.Effect.
@@ -16,4 +19,23 @@ type Effects struct {
 // Effect states an effect of the command. Call it only if ctx.Result.Effects.Wanted is set. It copies the arguments.
 func (ctx *Context) Effect(name string, args ...[]byte) {
 	ctx.Result.Effects.Items = append(ctx.Result.Effects.Items, logitem.Append(nil, 0, append([][]byte{[]byte(name)}, args...)))
+}
+
+// HasEffects reports whether a command works on keys itself. Others, such as scripts and transactions, only run commands that do.
+func HasEffects(spec *command.Spec) bool {
+	return spec.HasKeys() && spec.Script == 0 && !spec.Is(command.Internal) && MayChange(spec)
+}
+
+// KeyOfEffect returns the key of an effect, and its command. ok is false unless the command names one key and can reach no other.
+func KeyOfEffect(table *command.Table, args [][]byte) (key []byte, spec *command.Spec, ok bool) {
+	if len(args) == 0 {
+		return nil, nil, false
+	}
+	spec, found := table.Lookup(args)
+	if found != command.Found || !spec.Accepts(len(args)) || len(spec.Keys) != 1 || !HasEffects(spec) {
+		return nil, nil, false
+	}
+	names := 0
+	spec.EachKey(args, func(name []byte, channel bool) { key, names, ok = name, names+1, !channel })
+	return key, spec, ok && names == 1
 }

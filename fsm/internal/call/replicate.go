@@ -2,8 +2,10 @@ package call
 
 import (
 	"cmp"
+	"math"
 	"strconv"
 
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
@@ -23,14 +25,62 @@ import (
 // anything itself, so it does not use the lookup methods of the context.
 type Replicator func(ctx *Context)
 
-// Send sends a command for the selected database to the replicas, if the stream is on.
+// Sent collects what the running command sends, for the change feed (package capture).
+type Sent struct {
+	Wanted    bool
+	Whole     bool // the values of the command's keys take the place of the commands
+	Commands  changefeed.Commands
+	exclusive bool // the replicas get nothing at present; see Receivers
+}
+
+// maxSent limits Sent.Commands, in bytes. A command may send its key, which may be long, for each of millions of elements.
+const maxSent = 64 << 20
+
+// Sends reports whether anybody gets what the command sends. If not, a handler need not prepare it.
+func (ctx *Context) Sends() bool { return ctx.State.Sent.Wanted || ctx.State.Replicating() }
+
+// Send sends a command for the selected database to the replicas and to the change feed, as far as they are on.
 func (ctx *Context) Send(name string, args ...[]byte) {
-	ctx.State.Replication.Command(ctx.DBNumber, name, args...)
+	sent := &ctx.State.Sent
+	if sent.Wanted && len(sent.Commands) > maxSent {
+		sent.Whole = true
+	} else if sent.Wanted {
+		sent.Commands = sent.Commands.Append(name, args...)
+	}
+	if !sent.exclusive {
+		ctx.State.Replication.Command(ctx.DBNumber, name, args...)
+	}
+}
+
+// ChangeFeed is the version that Receivers yields for the change feed. It is above every version of Redis.
+const ChangeFeed = math.MaxInt
+
+// Receivers yields the version of Redis of each receiver: the replicas, and the change feed. What the loop sends reaches only that receiver.
+func (ctx *Context) Receivers(yield func(version int) bool) {
+	sent := &ctx.State.Sent
+	wanted, exclusive, more := sent.Wanted, sent.exclusive, true
+	if ctx.State.Replicating() && !exclusive {
+		sent.Wanted = false
+		more = yield(ctx.Parameters.ReplicaVersion)
+		sent.Wanted = wanted
+	}
+	if wanted && more {
+		sent.exclusive = true
+		yield(ChangeFeed)
+		sent.exclusive = exclusive
+	}
 }
 
 // SendOwnKey sends the value of the command's first key.
 func (ctx *Context) SendOwnKey() {
-	ctx.Host.SendKey(ctx.DBNumber, ctx.Args[ctx.Spec.FirstKey()])
+	key := ctx.Args[ctx.Spec.FirstKey()]
+	for version := range ctx.Receivers {
+		if version == ChangeFeed {
+			ctx.State.Sent.Whole = true
+		} else {
+			ctx.Host.SendKey(ctx.DBNumber, key)
+		}
+	}
 }
 
 // Decimal returns the digits of an integer, as an argument of Send.
@@ -38,7 +88,7 @@ func Decimal[T int | int64](n T) []byte { return strconv.AppendInt(nil, int64(n)
 
 // AsIs sends a command with its own arguments.
 func AsIs(ctx *Context) {
-	if ctx.State.Replicating() {
+	if ctx.Sends() {
 		spec := cmp.Or(ctx.Spec.Parent(), ctx.Spec)
 		ctx.Send(spec.Name, ctx.Args[1:]...)
 	}

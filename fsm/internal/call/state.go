@@ -15,6 +15,7 @@ type State struct {
 	Seed        uint64             // of all hashes: that of the first entry, or 0 before there is one
 	Blocked     *blocked.Commands  // the blocking commands that wait
 	Replication replication.Stream // for replicas that are Redis servers
+	Sent        Sent               // not replicated
 	Guarded     bool               // commands must be checked against the ownership of slots (fsm/guard.go)
 	Foreign     bool               // a command of another server is running (fsm/foreign.go); not replicated
 	Observed    bool               // this node wants the events of Context.Overwritten; not replicated

@@ -23,6 +23,12 @@ type Value interface {
 	Cut() Cutter
 }
 
+// A Creatable is a Value that an ordinary command can create. The change feed shows other values as payloads of RESTORE.
+type Creatable interface {
+	// CreateCommand returns the command that stores the value at a key that does not exist.
+	CreateCommand(key []byte) (name string, args [][]byte)
+}
+
 // A Cutter divides a large value into pieces for the move of a slot. It reads the value of a view, while a fork of it changes.
 type Cutter interface {
 	// Next appends the next piece to dst, and estimates the work of Codec.AddPiece for it. Its bytes and its work add up to about room,

@@ -56,25 +56,6 @@ func (p *Page) writeEffects(key string, all ...effect) {
 	p.end(key, all[len(all)-1].after)
 }
 
-// HasEffects reports whether a command works on keys itself. Others, such as scripts and transactions, only run commands that do.
-func HasEffects(spec *command.Spec) bool {
-	return spec.HasKeys() && spec.Script == 0 && !spec.Is(command.Internal) && call.MayChange(spec)
-}
-
-// keyOfEffect returns the key of an effect, and its command. ok is false unless the command names one key and can reach no other.
-func keyOfEffect(table *command.Table, args [][]byte) (key []byte, spec *command.Spec, ok bool) {
-	if len(args) == 0 {
-		return nil, nil, false
-	}
-	spec, found := table.Lookup(args)
-	if found != command.Found || !spec.Accepts(len(args)) || len(spec.Keys) != 1 || !HasEffects(spec) {
-		return nil, nil, false
-	}
-	names := 0
-	spec.EachKey(args, func(name []byte, channel bool) { key, names, ok = name, names+1, !channel })
-	return key, spec, ok && names == 1
-}
-
 // A Recorder turns the changes of keys into tasks of a Queue. It is not synchronized.
 type Recorder struct {
 	queue    *Queue
@@ -128,7 +109,7 @@ func (r *Recorder) End(c *Cause) {
 func (r *Recorder) effectsOf(c *Cause) map[string][]arguments {
 	found := map[string][]arguments{}
 	add := func(args arguments) {
-		if key, _, ok := keyOfEffect(r.table, args); ok {
+		if key, _, ok := call.KeyOfEffect(r.table, args); ok {
 			found[string(key)] = append(found[string(key)], args)
 		}
 	}

@@ -25,7 +25,7 @@ func (t *Target) replay(r *record) bool {
 	for r.Len() > 0 {
 		st.Clock = int64(r.Uvarint())
 		_, args, err := logitem.Read(r.Bytes(), ctx.Args[:0])
-		key, spec, ok := keyOfEffect(t.Commands, args)
+		key, spec, ok := call.KeyOfEffect(t.Commands, args)
 		if err != nil || !ok || !bytes.Equal(key, r.key) || max(s.level, spec.Level) > t.Level {
 			return false
 		}

@@ -40,8 +40,8 @@ type Raft struct {
 }
 
 // Commands returns the commands that administer the cluster. Redis does not have them. status and snapshot are the handlers of
-// the subcommands that do the same as INFO raft and SAVE.
-func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
+// the subcommands that do the same as INFO raft and SAVE. others are the subcommands of other packages.
+func (rf *Raft) Commands(status, snapshot session.Handler, others ...*command.Spec) []*command.Spec {
 	const look = command.NoScript | command.Loading | command.Stale
 	const change = command.NoScript | command.Admin
 	return []*command.Spec{{Name: RaftName, Summary: "A container for commands that administer the cluster",
@@ -76,7 +76,7 @@ func (rf *Raft) Commands(status, snapshot session.Handler) []*command.Spec {
 			session.OnceCommand(),
 			{Name: "consistency", Usage: "[level]", Summary: "Get or set the consistency level for reads of this connection",
 				Complexity: "O(1)", Flags: look, Handler: session.Handler(rf.raftConsistency)},
-		}, rf.raftGroupCommands(), []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
+		}, rf.raftGroupCommands(), others, []*command.Spec{command.HelpSub("", session.Handler(session.Help))})}}
 }
 
 // changeMembers returns the handler of a subcommand that changes the members or the leader.

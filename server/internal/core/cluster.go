@@ -200,3 +200,9 @@ type DataLimiter interface {
 	// DataLimit returns the smallest limit of the other voters of a group that this node leads, and who has it; 0 if there is none.
 	DataLimit(group int) (bytes int64, voter string)
 }
+
+// A SlowAsker is a Cluster that can send requests whose answers may be large or take long.
+type SlowAsker interface {
+	// AskSlow is like Cluster.Ask in group 0.
+	AskSlow(ctx context.Context, id string, request []byte) ([]byte, error)
+}

@@ -67,7 +67,8 @@ func (g *Copy) ownershipChanged(o *fsm.Ownership) {
 
 func (s *Set) newCopy(number int) controller.Copy {
 	g := s.NewGroup(number, fsm.NewDataMachine(number))
-	return controller.Copy{Machine: g.Machine, Serve: func() { s.AddGroup(g) }, Withdraw: func() { s.RemoveGroup(g) },
+	withdrawn := s.OnCopy(g)
+	return controller.Copy{Machine: g.Machine, Serve: func() { s.AddGroup(g) }, Withdraw: func() { s.RemoveGroup(g); withdrawn() },
 		Vacate: g.vacate, Resume: g.resume}
 }
 

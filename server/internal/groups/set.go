@@ -30,6 +30,9 @@ type Set struct {
 	changed     chan struct{}  // see MapChanged; nil while nobody waits
 	relayedUpTo map[int]uint64 // the highest index of NoteRelayed for each group
 
+	// OnCopy is called with each new copy of a data group, before it applies anything. Its result is called when the copy is withdrawn.
+	OnCopy func(*Copy) (withdrawn func())
+
 	Controller   atomic.Pointer[controller.Controller] // set before core.Node.Attach
 	forwards     sync.Pool                             // of *Proposal, for HandleForward
 	moment       atomic.Uint64                         // see Moment

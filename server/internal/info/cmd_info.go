@@ -47,7 +47,7 @@ func (rep *Reporter) sections() []section {
 		{title: "Server", fields: serverFields(), lines: zoneLines, later: listenerLines},
 		{title: "Clients", fields: clientFields(), later: laterClientLines},
 		{title: "Memory", fields: memoryFields(), later: laterMemoryLines},
-		{title: "Persistence", fields: persistenceFields(), lines: loadingLines, later: laterPersistenceLines},
+		{title: "Persistence", fields: rep.persistenceFields(), lines: loadingLines, later: laterPersistenceLines},
 		{title: "Stats", fields: statsFields(), later: laterStatsLines},
 		{title: "Replication", lines: replicationLines},
 		{title: "CPU", fields: cpuFields(), later: laterCPULines},

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/server/internal/changes"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/leaders"
@@ -26,6 +27,7 @@ type Reporter struct {
 	Members   *member.Host
 	Sessions  *session.Host
 	Feed      *replicas.Hub
+	Changes   *changes.Service
 	Migrator  *migrator.Migrator
 	LongWork  *LongWork
 	History   *History

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
-func persistenceFields() []field {
+func (rep *Reporter) persistenceFields() []field {
 	status := func(v *view) *groups.Storage { return &v.storage }
 	took := func(v *view) string {
 		if d := status(v).SnapshotTook; v.attached && d >= 0 {
@@ -66,6 +66,9 @@ func persistenceFields() []field {
 		{"disk_reserved_bytes", func(v *view) string { return decimalOf(v.storage.Disk.Reserved) }},
 		{"disk_writes_refused", func(v *view) string { return yesNo(v.storage.DisksFull) }},
 		{"disk_short_nodes", func(v *view) string { return strings.Join(v.storage.Disk.Short, ",") }},
+		{"changes_kept_bytes", func(*view) string { return decimalOf(rep.Changes.Usage().Kept) }},
+		{"changes_missing_bytes", func(*view) string { return decimalOf(rep.Changes.Usage().Missing) }},
+		{"changes_disk_bytes", func(*view) string { return decimalOf(rep.Changes.Usage().Disk) }},
 		{"max_log_bytes", func(v *view) string { return decimalOf(v.storage.Disk.MaxLog) }},
 	}, backupFields()...)
 }

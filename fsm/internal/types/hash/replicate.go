@@ -86,7 +86,13 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 // Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a replica of a newer version may have got
 // a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
-	if ctx.Parameters.ReplicaVersion < call.Redis74 {
+	for version := range ctx.Receivers {
+		sendFieldDeadlinesTo(ctx, version, h, fields, persist)
+	}
+}
+
+func sendFieldDeadlinesTo(ctx *call.Context, version int, h *value.Hash, fields [][]byte, persist bool) {
+	if version < call.Redis74 {
 		var lost snapshot.LeftOut
 		for _, field := range fields {
 			if at, _ := h.Deadline(field); at != 0 {
@@ -103,6 +109,9 @@ func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persi
 	for _, field := range fields {
 		switch at, found := h.Deadline(field); {
 		case at != 0:
+			if persist && version == call.ChangeFeed { // a Redis that gets the change late has deleted the field at its old deadline
+				sendFieldValues(ctx, h, [][]byte{field})
+			}
 			ctx.Send("HPEXPIREAT", key, call.Decimal(at), []byte("FIELDS"), []byte("1"), field)
 		case found && persist:
 			sendFieldValues(ctx, h, [][]byte{field}) // a replica ignores HPERSIST if the old deadline has passed by its clock

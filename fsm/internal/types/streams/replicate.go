@@ -11,17 +11,19 @@ import (
 
 // asIsSince70 is call.AsIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
 func asIsSince70(ctx *call.Context) {
-	if ctx.Parameters.ReplicaVersion >= call.Redis70 {
-		call.AsIs(ctx)
-		return
+	for version := range ctx.Receivers {
+		if version >= call.Redis70 {
+			call.AsIs(ctx)
+		} else {
+			ctx.SendOwnKey()
+		}
 	}
-	ctx.SendOwnKey()
 }
 
 // sendAdded sends XADD for the newest entry of the stream s. If entries were trimmed, it names the number that is left:
 // how many an approximate limit removes depends on the sizes of nodes.
 func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, trimmed bool) {
-	if !ctx.State.Replicating() {
+	if !ctx.Sends() {
 		return
 	}
 	args := [][]byte{key}
@@ -34,21 +36,20 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 // sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED has removed. If it has kept one before
 // them, a length does not describe the result.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
-	if !ctx.State.Replicating() {
-		return
-	}
-	if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
-		ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(s.Len()))
-	} else if end, ok := stream.NextID(acked[len(acked)-1]); ok && ctx.Parameters.ReplicaVersion >= call.Redis86 {
-		ctx.Send("XTRIM", ctx.Args[1], []byte("MINID"), stream.AppendID(nil, end), []byte("ACKED"))
-	} else {
-		sendDeleted(ctx, acked)
+	for version := range ctx.Receivers {
+		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
+			ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(s.Len()))
+		} else if end, ok := stream.NextID(acked[len(acked)-1]); ok && version >= call.Redis86 {
+			ctx.Send("XTRIM", ctx.Args[1], []byte("MINID"), stream.AppendID(nil, end), []byte("ACKED"))
+		} else {
+			sendDeleted(ctx, acked)
+		}
 	}
 }
 
 // sendDeleted sends XDEL for entries of the command's key.
 func sendDeleted(ctx *call.Context, ids []stream.ID) {
-	if !ctx.State.Replicating() {
+	if !ctx.Sends() {
 		return
 	}
 	const most = 1000 // in a command; Redis 6.2 limits the number of arguments
@@ -64,19 +65,22 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 // sendMessage sends that a message of an idempotent producer has become an entry. XADD with IDMP would not do: a replica that still has an
 // expired record for the message would drop the entry.
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
-	switch {
-	case !ctx.State.Replicating():
-	case ctx.Parameters.ReplicaVersion >= call.Redis86:
-		ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
-	default:
-		ctx.Host.ReportLeftOut(ctx.Parameters.StreamRDBVersion(), snapshot.LeftOut{Producers: 1})
+	for version := range ctx.Receivers {
+		switch {
+		case version >= call.Redis86:
+			ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
+		default:
+			ctx.Host.ReportLeftOut(ctx.Parameters.StreamRDBVersion(), snapshot.LeftOut{Producers: 1})
+		}
 	}
 }
 
 // sendRetention sends XCFGSET to replicas that know it.
 func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
-	if ctx.State.Replicating() && ctx.Parameters.ReplicaVersion >= call.Redis86 {
-		ctx.Send("XCFGSET", key, []byte(optionSeconds), call.Decimal(r.Seconds), []byte(optionRecords), call.Decimal(r.Records))
+	for version := range ctx.Receivers {
+		if version >= call.Redis86 {
+			ctx.Send("XCFGSET", key, []byte(optionSeconds), call.Decimal(r.Seconds), []byte(optionRecords), call.Decimal(r.Records))
+		}
 	}
 }
 
@@ -100,7 +104,7 @@ func asGroupChange(ctx *call.Context) {
 // trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later refuse such an XSETID.
 func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	switch {
-	case !ctx.State.Replicating():
+	case !ctx.Sends():
 	case s.Len() == 0 || belowDeleted:
 		ctx.SendOwnKey()
 	default:
@@ -110,7 +114,7 @@ func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 
 // sendPending sends that an entry is pending for a consumer, with the time and the number of its deliveries.
 func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pending) {
-	if ctx.State.Replicating() {
+	if ctx.Sends() {
 		ctx.Send("XCLAIM", key, group, consumer, []byte("0"), stream.AppendID(nil, p.ID), []byte("TIME"), call.Decimal(p.DeliveryTime),
 			[]byte("RETRYCOUNT"), call.Decimal(int64(p.DeliveryCount)), []byte("FORCE"), []byte("JUSTID"))
 	}
@@ -118,12 +122,11 @@ func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pendin
 
 // sendGroupPosition sends how far the group g, which has the given name, has read.
 func sendGroupPosition(ctx *call.Context, key, name []byte, g *stream.Group) {
-	if !ctx.State.Replicating() {
-		return
+	for version := range ctx.Receivers {
+		args := [][]byte{[]byte("SETID"), key, name, stream.AppendID(nil, g.LastID)}
+		if version >= call.Redis70 {
+			args = append(args, []byte("ENTRIESREAD"), call.Decimal(max(g.EntriesRead, stream.ReadUnknown)))
+		}
+		ctx.Send("XGROUP", args...)
 	}
-	args := [][]byte{[]byte("SETID"), key, name, stream.AppendID(nil, g.LastID)}
-	if ctx.Parameters.ReplicaVersion >= call.Redis70 {
-		args = append(args, []byte("ENTRIESREAD"), call.Decimal(max(g.EntriesRead, stream.ReadUnknown)))
-	}
-	ctx.Send("XGROUP", args...)
 }

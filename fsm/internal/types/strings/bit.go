@@ -177,9 +177,11 @@ func isOfRedis8(op value.BitOp) bool { return op >= value.BitDiff }
 
 // asBitop sends a BITOP, or its result if the replicas do not know the operation.
 func asBitop(ctx *call.Context) {
-	if op, _ := parseBitOp(ctx); isOfRedis8(op) && ctx.Parameters.ReplicaVersion < call.Redis86 {
-		ctx.SendOwnKey()
-	} else {
-		call.AsIs(ctx)
+	for version := range ctx.Receivers {
+		if op, _ := parseBitOp(ctx); isOfRedis8(op) && version < call.Redis86 {
+			ctx.SendOwnKey()
+		} else {
+			call.AsIs(ctx)
+		}
 	}
 }

@@ -108,7 +108,14 @@ func asSet(ctx *call.Context) {
 func sendSet(ctx *call.Context, key, v []byte, at int64) {
 	if at == 0 {
 		ctx.Send("SET", key, v)
-	} else {
-		ctx.Send("SET", key, v, []byte("PXAT"), call.Decimal(at))
+		return
+	}
+	for version := range ctx.Receivers {
+		if version == call.ChangeFeed { // its consumers may leave deadlines out
+			ctx.Send("SET", key, v)
+			ctx.Send("PEXPIREAT", key, call.Decimal(at))
+		} else {
+			ctx.Send("SET", key, v, []byte("PXAT"), call.Decimal(at))
+		}
 	}
 }

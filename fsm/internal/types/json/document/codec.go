@@ -30,6 +30,11 @@ func (d *Document) Save(w *snapshot.ModuleWriter) {
 	w.String(d.root.AppendJSON(make([]byte, 0, d.root.Size()+d.root.Size()/4)))
 }
 
+// CreateCommand implements module.Creatable.
+func (d *Document) CreateCommand(key []byte) (name string, args [][]byte) {
+	return "JSON.SET", [][]byte{key, []byte("$"), d.root.AppendJSON(nil)}
+}
+
 func load(r *snapshot.ModuleReader, _ *value.Memory) (module.Value, error) {
 	root, err := readRoot(r, r)
 	if err != nil {

@@ -1,0 +1,2 @@
+// Package feed tests the change feed on whole clusters.
+package feed

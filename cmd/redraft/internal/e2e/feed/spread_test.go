@@ -1,0 +1,63 @@
+package feed
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// TestSlotsMove spreads a cluster, moves slots back and forth, and gathers it. Consumers begin at each stage. Some follow slowly, and the others
+// come back only when all data groups are gone.
+func TestSlotsMove(t *testing.T) { harness.Simulated(t, testSlotsMove) }
+
+func testSlotsMove(t *harness.T) {
+	c := t.StartUnspread(4, feedOn()...)
+	current, away := newConsumer(c.Nodes[0], "NOW"), []*consumer{newConsumer(c.Nodes[0], "NOW", "COUNT", "9")}
+	var slow []*consumer
+	move := func(set string, to int) func() { return func() { c.Move(set, c.Nodes[to]) } }
+	for i, step := range []func(){c.Spread, move("0-9000", 3), move("0-5000", 0), move("3000-12000", 3), c.Gather} {
+		p := c.Nodes[i%len(c.Nodes)]
+		appendToAll(p, strconv.Itoa(i))
+		slow, away = append(slow, newConsumer(p, "COPY", "COUNT", "17")), append(away, newConsumer(p, "COPY", "COUNT", "60"))
+		current.verify(c.Nodes...)
+		step()
+		current.expect(p, "current") // a move is no change
+		for _, s := range slow {
+			s.read(p)
+			s.read(c.Nodes[0])
+		}
+	}
+	appendToAll(c.Nodes[0], "z")
+	for _, p := range c.Nodes {
+		p.Kill()
+		p.Start().Ready()
+	}
+	for _, s := range append(slow, away...) {
+		s.verify(c.Nodes...)
+	}
+}
+
+func TestSpreadBlockAndFlush(t *testing.T) { harness.AlwaysSimulated(t, testSpreadBlockAndFlush) }
+
+func testSpreadBlockAndFlush(t *harness.T) {
+	cluster := t.StartSpread(4)
+	p := cluster.Nodes[0]
+	p.MustAll("CONFIG SET changes-keep-bytes 1mb")
+	c, key := newConsumer(p, "NOW"), cluster.KeyAt(cluster.ForeignHome(p), "k")
+	conn, _ := connect(p, "PING")
+	for i := range 3 {
+		expect := block(p, conn, c)
+		p.Must("SET", key, strconv.Itoa(i))
+		began := time.Now()
+		if expect(fmt.Sprintf("[SET %s %d]", key, i)); time.Since(began) > 2*time.Millisecond {
+			t.Errorf("the change of another node's group has taken %v", time.Since(began))
+		}
+	}
+	appendToAll(p, "a")
+	p.Must("FLUSHALL")
+	appendToAll(p, "b")
+	c.verify(cluster.Nodes...)
+}

@@ -1,0 +1,68 @@
+// Package changefeed has the format of the change feed, which RAFT CHANGES reads.
+//
+// The feed of a group is a stream of bytes that each member derives from the entries as it applies them. All members produce the same
+// bytes at the same offsets, also when they apply an entry again after a restart. So an offset is valid on every node, and a node can copy
+// from any other what it lacks. It follows that the bytes may change only with a feature level.
+//
+// The stream consists of records, and each record of one or more frames. docs/internals/formats/changes.md describes them.
+package changefeed
+
+import "github.com/redraftdb/redraft/fsm/clustermap"
+
+// A Head describes the feed of a group after an entry. It is replicated state. Its JSON is sent between nodes.
+type Head struct {
+	On    bool   `json:"on"`
+	Start uint64 `json:"start"` // the oldest offset that is kept
+	End   uint64 `json:"end"`   // the offset of the next record
+	Seed  uint64 `json:"seed"`  // of the hashes that order the keys of a Page
+	// UsersAt is the index in group 0 of the last change of ACL users that the group knows of.
+	UsersAt uint64 `json:"users_at"`
+}
+
+// A Sink keeps the feed of a group on a node. The machine calls Append and Publish under its lock.
+type Sink interface {
+	// Append gets whole frames, which are valid during the call. It may get the same frames again, and a snapshot may leave a gap.
+	// segment is the last offset before or at the frames that may become Head.Start.
+	Append(segment, offset uint64, frames []byte)
+	// Publish is called when the head has changed, after an entry or a snapshot.
+	Publish(Head)
+	// Sync makes the frames durable. It is called before a snapshot is complete, because a restart does not produce them again then.
+	Sync()
+}
+
+// A Move names an attempt to move slots.
+type Move struct {
+	Group   int    `json:"group"` // the source
+	Attempt uint64 `json:"attempt"`
+}
+
+// A Position has what a consumer needs to begin at the end of a group's feed.
+type Position struct {
+	Head
+	// Given is the number up to which the group's attempts have all ended, or have given their slots away.
+	Given uint64 `json:"given"`
+	// Taken has for each source the last attempt whose slots the group may have taken.
+	Taken []Move `json:"taken,omitempty"`
+	// Map is the cluster map, if this is group 0.
+	Map *clustermap.Map `json:"-"`
+}
+
+// A Place is a point in the order in which keys are copied: by database, and then as SCAN returns them.
+type Place struct {
+	DB     int
+	Cursor uint64
+}
+
+// Before reports whether p comes before q.
+func (p Place) Before(q Place) bool { return p.DB < q.DB || p.DB == q.DB && p.Cursor < q.Cursor }
+
+// A Page is a part of a copy. It has the keys between two places, as they were at one offset of the feed of their group.
+type Page struct {
+	Group  int
+	Offset uint64
+	Next   Place  // where the next page begins. After the last one, its DB is the number of databases
+	Frames []byte // records of the kind Copy, from offset 0 on
+}
+
+// A Chooser says whether a key belongs into a Page. If more is false, the page ends as soon as it can.
+type Chooser func(key []byte) (wanted, more bool)

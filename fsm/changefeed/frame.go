@@ -1,0 +1,107 @@
+package changefeed
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
+
+// A frame is a checksum of 4 bytes, 2 bytes with its length and flags, and a piece of a record.
+const (
+	checksumSize = 4
+	frameHeader  = checksumSize + 2
+	maxPiece     = 1<<14 - 1
+	notFirst     = 1 << 14 // of its record
+	notLast      = 1 << 15
+
+	// MaxFrame is the size of the longest frame.
+	MaxFrame = frameHeader + maxPiece
+)
+
+// checksum returns the checksum of a frame. It depends on the offset, so a frame is invalid in another place.
+func checksum(offset uint64, frame []byte) uint32 {
+	return crc32.Update(uint32(offset^offset>>32), crc32.MakeTable(crc32.Castagnoli), frame[checksumSize:])
+}
+
+// A Frame is a piece of a record.
+type Frame struct {
+	Piece       []byte
+	First, Last bool
+}
+
+// NextFrame returns the first frame of b and its size, which is 0 if b has no whole frame. It does not compare the checksum.
+func NextFrame(b []byte) (f Frame, size int) {
+	if len(b) < frameHeader {
+		return f, 0
+	}
+	word := binary.LittleEndian.Uint16(b[checksumSize:])
+	if size = frameHeader + int(word&maxPiece); size == frameHeader || size > len(b) {
+		return f, 0
+	}
+	return Frame{Piece: b[frameHeader:size], First: word&notFirst == 0, Last: word&notLast == 0}, size
+}
+
+// Intact returns the beginning of b that consists of whole, undamaged frames. offset is that of b in the feed.
+func Intact(offset uint64, b []byte) []byte {
+	for n := 0; ; {
+		_, size := NextFrame(b[n:])
+		if size == 0 || binary.LittleEndian.Uint32(b[n:]) != checksum(offset+uint64(n), b[n:n+size]) {
+			return b[:n]
+		}
+		n += size
+	}
+}
+
+// spillBytes is the size from which a Writer passes its frames on.
+const spillBytes = 256 << 10
+
+// A Writer turns records into frames. The zero value begins at offset 0, and keeps all frames.
+type Writer struct {
+	Offset uint64 // of Frames
+	Frames []byte
+	// Spill, if not nil, takes the frames whenever they are many, and at Flush. They are valid during the call.
+	Spill func(offset uint64, frames []byte)
+}
+
+// End returns the offset of the next record.
+func (w *Writer) End() uint64 { return w.Offset + uint64(len(w.Frames)) }
+
+// Write adds a record.
+func (w *Writer) Write(r *Record) {
+	start, flags := w.begin(), uint16(0)
+	w.Frames = r.appendHead(w.Frames)
+	for _, rest := range [...][]byte{r.Key, r.Commands} {
+		for room := start + MaxFrame - len(w.Frames); len(rest) > room; room = maxPiece {
+			w.Frames, rest = append(w.Frames, rest[:room]...), rest[room:]
+			w.seal(start, flags|notLast)
+			start, flags = w.begin(), notFirst
+		}
+		w.Frames = append(w.Frames, rest...)
+	}
+	w.seal(start, flags)
+}
+
+// begin begins a frame, and returns its index in Frames.
+func (w *Writer) begin() int {
+	w.Frames = append(bigcopy.Grow(w.Frames, MaxFrame), make([]byte, frameHeader)...)
+	return len(w.Frames) - frameHeader
+}
+
+// seal completes the last frame.
+func (w *Writer) seal(start int, flags uint16) {
+	frame := w.Frames[start:]
+	binary.LittleEndian.PutUint16(frame[checksumSize:], flags|uint16(len(frame)-frameHeader))
+	binary.LittleEndian.PutUint32(frame, checksum(w.Offset+uint64(start), frame))
+	if len(w.Frames) >= spillBytes {
+		w.Flush()
+	}
+}
+
+// Flush passes the frames to Spill, if that is set.
+func (w *Writer) Flush() {
+	if w.Spill != nil && len(w.Frames) > 0 {
+		w.Spill(w.Offset, w.Frames)
+		w.Offset, w.Frames = w.End(), w.Frames[:0]
+	}
+}

@@ -1,0 +1,126 @@
+package changefeed
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A Kind says what a record is about. The numbers are on disks.
+type Kind byte
+
+// The kinds up to Swap are changes. The others are markers, by which a consumer follows the slots of a spread cluster.
+const (
+	Write  Kind = iota + 1 // a command has changed a key
+	Expire                 // a key or fields of it have expired
+	Evict                  // a key was evicted
+	Copy                   // a key of a Page
+	Flush                  // a database was emptied
+	Swap                   // the databases DB and OtherDB were swapped
+
+	Gave    // this group has given the slots of Move away
+	Took    // this group has taken the slots of Move
+	Added   // in group 0: Move.Group was added to the cluster map
+	Opened  // in group 0: Move.Group has got its first slots
+	Dropped // in group 0: Move.Group has left the map, and Move was its last one
+)
+
+// IsChange reports whether records of the kind are shown to consumers.
+func (k Kind) IsChange() bool { return k <= Swap }
+
+// HasKey reports whether a change of the kind concerns one key.
+func (k Kind) HasKey() bool { return k <= Copy }
+
+// String returns the name that consumers see.
+func (k Kind) String() string {
+	return [...]string{"", "write", "expire", "evict", "copy", "flush", "swap", "gave", "took", "added", "opened", "dropped"}[k]
+}
+
+// A Record is a change or a marker.
+type Record struct {
+	Kind Kind
+	// Back is the distance in bytes to the first record of the same command, transaction or script. It is 0 for that record.
+	Back        uint64
+	Time        int64 // ms since the epoch
+	DB, OtherDB int
+	Key         []byte
+	Commands    Commands
+	Move        Move // of a marker, which has no other fields
+}
+
+// appendHead appends all that precedes the bytes of the key.
+func (r *Record) appendHead(b []byte) []byte {
+	b = append(b, byte(r.Kind))
+	if !r.Kind.IsChange() {
+		return binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.Move.Group)), r.Move.Attempt)
+	}
+	b = binary.AppendUvarint(b, r.Back)
+	b = binary.AppendUvarint(b, uint64(r.Time))
+	b = binary.AppendUvarint(b, uint64(r.DB))
+	if r.Kind == Swap {
+		b = binary.AppendUvarint(b, uint64(r.OtherDB))
+	}
+	return binary.AppendUvarint(b, uint64(len(r.Key)))
+}
+
+// Decode reads the joined pieces of a record, and reports whether they are valid. Key and Commands are parts of b.
+func (r *Record) Decode(b []byte) bool {
+	in := wire.NewReader(b)
+	number := func() int { return int(min(in.Uvarint(), math.MaxInt32)) }
+	if *r = (Record{Kind: Kind(in.Byte())}); !r.Kind.IsChange() {
+		r.Move = Move{number(), in.Uvarint()}
+		return in.Done() && r.Kind <= Dropped
+	}
+	r.Back, r.Time, r.DB = in.Uvarint(), int64(in.Uvarint()), number()
+	if r.Kind == Swap {
+		r.OtherDB = number()
+	}
+	r.Key, r.Commands = in.Bytes(), in.Rest()
+	return in.Done() && r.Kind >= Write
+}
+
+// Commands are commands for Redis, concatenated. Each is the number of its words, and the words as byte strings of package wire.
+type Commands []byte
+
+// Append appends a command, with its name in upper case.
+func (c Commands) Append(name string, args ...[]byte) Commands {
+	c = append(binary.AppendUvarint(c, uint64(1+len(args))), byte(len(name)))
+	for i := range len(name) {
+		letter := name[i]
+		if 'a' <= letter && letter <= 'z' {
+			letter -= 'a' - 'A'
+		}
+		c = append(c, letter)
+	}
+	for _, a := range args {
+		c = wire.AppendBytes(c, a)
+	}
+	return c
+}
+
+// Next appends the words of the first command to words, and returns the other commands. It returns nil for both if c is empty or invalid.
+func (c Commands) Next(words [][]byte) (_ [][]byte, rest Commands) {
+	in := wire.NewReader(c)
+	n := in.Uvarint()
+	for i := uint64(0); i < n && !in.Failed(); i++ {
+		words = append(words, in.Bytes())
+	}
+	if n == 0 || in.Failed() {
+		return nil, nil
+	}
+	return words, in.Rest()
+}
+
+// Len returns the number of valid commands.
+func (c Commands) Len() (n int) {
+	for in := wire.NewReader(c); in.Len() > 0; {
+		for words := in.Uvarint(); words > 0 && !in.Failed(); words-- {
+			in.Bytes()
+		}
+		if !in.Failed() {
+			n++
+		}
+	}
+	return n
+}

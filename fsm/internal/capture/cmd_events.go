@@ -1,0 +1,41 @@
+package capture
+
+import (
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// This file records the changes that no command on keys describes. The feed must be on.
+
+// Expired records that a key has expired.
+func (r *Recorder) Expired(db int, key []byte) { r.values.deleted(changefeed.Expire, db, key) }
+
+// FieldsExpired records that fields of a hash have expired. It takes the place of the last call of Changed, which was for this key.
+func (r *Recorder) FieldsExpired(db int, key []byte, fields [][]byte) {
+	r.running.changed = r.running.changed[:len(r.running.changed)-1]
+	if len(r.running.changed) == 0 {
+		r.running.names = emptied(r.running.names)
+	}
+	commands := changefeed.Commands{}.Append("HDEL", append([][]byte{key}, fields...)...)
+	if _, found := r.state.Databases[db].Find(key); !found {
+		commands = commands.Append("DEL", key)
+	}
+	r.write(changefeed.Record{Kind: changefeed.Expire, DB: db, Key: key, Commands: commands})
+}
+
+// Flushing is called before a database is emptied. shared says that other groups have keys of it, which FLUSHDB would delete too.
+func (r *Recorder) Flushing(number int, shared bool) {
+	if db := r.state.Databases[number]; shared {
+		db.Each(func(ref keyspace.Ref) { r.values.deleted(changefeed.Write, number, db.Key(ref)) })
+	} else {
+		r.write(changefeed.Record{Kind: changefeed.Flush, DB: number, Commands: changefeed.Commands{}.Append("FLUSHDB")})
+	}
+}
+
+// Swapped records that two databases were swapped.
+func (r *Recorder) Swapped(a, b int) {
+	r.postponed.swap(a, b)
+	commands := changefeed.Commands{}.Append("SWAPDB", call.Decimal(a), call.Decimal(b))
+	r.write(changefeed.Record{Kind: changefeed.Swap, DB: a, OtherDB: b, Commands: commands})
+}

@@ -1,0 +1,120 @@
+package capture
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// Retention says how much of the feed is kept. Either limit suffices to drop a record.
+type Retention struct {
+	Bytes  int64 // 0 switches the feed off
+	Millis int64
+}
+
+// segmentsPerLimit is the number of segments into which each limit is divided. The feed is dropped a segment at a time.
+const segmentsPerLimit = 16
+
+// An Extent is the replicated state of a group's feed. The zero value is a feed that has never been on.
+type Extent struct {
+	On       bool
+	End      uint64
+	segments []segment // the oldest first
+}
+
+// A segment has the records of consecutive entries.
+type segment struct {
+	start       uint64
+	first, last int64 // the times of its records
+}
+
+// Start returns the oldest offset that is kept.
+func (x *Extent) Start() uint64 {
+	if len(x.segments) == 0 {
+		return x.End
+	}
+	return x.segments[0].start
+}
+
+// Due returns when the oldest segment is dropped, in ms since the epoch; 0 if there is none.
+func (x *Extent) Due(keep Retention) int64 {
+	if len(x.segments) == 0 {
+		return 0
+	}
+	return x.segments[0].last + keep.Millis
+}
+
+// Interrupt makes all cursors invalid, because the data have changed in a way that the feed does not show. The offsets jump beyond all
+// that a node may have given out for an entry that the others have skipped.
+func (x *Extent) Interrupt() {
+	const jump = 1 << 40
+	x.End, x.segments = x.End+jump, nil
+}
+
+// Switch switches the feed on or off. unused says that the group has never had a key; its consumers begin at offset 0.
+func (x *Extent) Switch(on, unused bool) {
+	if x.On = on; !unused {
+		x.End, x.segments = x.End+1, nil
+	}
+}
+
+// segmentAt returns the start of the segment that the records of a new entry belong to.
+func (x *Extent) segmentAt(now int64, keep Retention) uint64 {
+	if n := len(x.segments); n > 0 {
+		s := x.segments[n-1]
+		if int64(x.End-s.start) < keep.Bytes/segmentsPerLimit && now-s.first < keep.Millis/segmentsPerLimit {
+			return s.start
+		}
+	}
+	return x.End
+}
+
+// grow adds the records of an entry to the segment that begins at start.
+func (x *Extent) grow(start, end uint64, now int64) {
+	if start == x.End {
+		x.segments = append(x.segments, segment{start: start, first: now})
+	}
+	x.End, x.segments[len(x.segments)-1].last = end, now
+}
+
+// trim drops the segments that are too old, and those without which enough bytes are left.
+func (x *Extent) trim(now int64, keep Retention) {
+	for len(x.segments) > 0 && x.Due(keep) <= now || len(x.segments) > 1 && int64(x.End-x.segments[1].start) >= keep.Bytes {
+		x.segments = x.segments[1:]
+	}
+}
+
+// Encode returns the extent for a snapshot, or nil for the zero value.
+func (x *Extent) Encode() []byte {
+	b := []byte{0}
+	if x.On {
+		b[0] = 1
+	} else if x.End == 0 {
+		return nil
+	}
+	b = binary.AppendUvarint(b, x.End)
+	for _, s := range x.segments {
+		for _, n := range [...]uint64{s.start, uint64(s.first), uint64(s.last)} {
+			b = binary.AppendUvarint(b, n)
+		}
+	}
+	return b
+}
+
+// Decode reads what Encode has returned.
+func (x *Extent) Decode(b []byte) error {
+	r := wire.NewReader(b)
+	*x = Extent{On: r.Byte() == 1, End: r.Uvarint()}
+	for least := uint64(0); r.Len() > 0; {
+		s := segment{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())}
+		if s.start < least || s.start >= x.End {
+			return errors.New("the segments of the change feed are out of order")
+		}
+		x.segments, least = append(x.segments, s), s.start+1
+	}
+	if !r.Done() {
+		return errors.New("it is incomplete")
+	}
+	return nil
+}

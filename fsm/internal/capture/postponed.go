@@ -1,0 +1,72 @@
+package capture
+
+import "github.com/redraftdb/redraft/fsm/changefeed"
+
+// wholeAtOnce is the number of bytes of whole values that a unit records in the order of its commands. Further keys are postponed to the end
+// of the unit, and recorded once. Otherwise a script that renames a large key in a loop would fill the disks.
+const wholeAtOnce = 1 << 20
+
+// postponed has the keys whose whole values follow at the end of the unit.
+type postponed struct {
+	spent int64 // of wholeAtOnce
+	keys  []postponedKey
+	byDB  map[int]*postponedDB
+}
+
+type postponedKey struct {
+	db   *postponedDB
+	name string
+}
+
+type postponedDB struct {
+	number int // SWAPDB changes it
+	names  map[string]bool
+}
+
+func (p *postponed) has(db int, key []byte) bool {
+	return p.byDB != nil && p.byDB[db] != nil && p.byDB[db].names[string(key)]
+}
+
+func (p *postponed) database(number int) *postponedDB {
+	if p.byDB == nil {
+		p.byDB = map[int]*postponedDB{}
+	}
+	if p.byDB[number] == nil {
+		p.byDB[number] = &postponedDB{number, map[string]bool{}}
+	}
+	return p.byDB[number]
+}
+
+func (p *postponed) swap(a, b int) {
+	first, second := p.database(a), p.database(b)
+	first.number, second.number, p.byDB[a], p.byDB[b] = b, a, second, first
+}
+
+// writeWhole records the whole value of a key or that it does not exist, now or at the end of the unit.
+func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
+	p, db := &r.postponed, r.state.Databases[number]
+	switch ref, found := db.Find(key); {
+	case p.has(number, key):
+	case !found:
+		r.values.deleted(kind, number, key)
+	case p.spent+db.Size(ref) <= wholeAtOnce:
+		p.spent += db.Size(ref)
+		r.values.whole(kind, number, db, ref)
+	default:
+		k := postponedKey{p.database(number), string(key)}
+		p.keys, k.db.names[k.name] = append(p.keys, k), true
+	}
+}
+
+func (r *Recorder) writePostponed() {
+	keys := r.postponed.keys
+	r.postponed = postponed{}
+	for _, k := range keys {
+		db := r.state.Databases[k.db.number]
+		if ref, found := db.Find([]byte(k.name)); found {
+			r.values.whole(changefeed.Write, k.db.number, db, ref)
+		} else {
+			r.values.deleted(changefeed.Write, k.db.number, []byte(k.name))
+		}
+	}
+}

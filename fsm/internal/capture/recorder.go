@@ -1,0 +1,124 @@
+package capture
+
+import (
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/clustermap"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+)
+
+// A Recorder writes the feed of one machine, under its write lock. Its methods may be called while the feed is off, and do nothing then.
+//
+// A unit is what one item has changed: a command, a transaction or a script.
+type Recorder struct {
+	Sink  changefeed.Sink // nil if nobody keeps the feed; the offsets grow all the same
+	Table *command.Table  // the commands of the machine
+
+	state       *call.State // nil unless an entry is being recorded
+	writer      changefeed.Writer
+	segment     uint64 // the start of the entry's segment
+	unit        uint64 // the offset of the unit's first record
+	interrupted bool
+	published   changefeed.Head
+
+	running   running
+	postponed postponed
+	values    valueWriter
+}
+
+// On reports whether an entry is being recorded.
+func (r *Recorder) On() bool { return r.state != nil }
+
+// BeginEntry is called before an entry changes anything.
+func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
+	if !x.On {
+		return
+	}
+	if r.writer.Spill == nil {
+		r.writer.Spill, r.values.write = r.spill, r.write
+	}
+	r.state, r.segment, r.unit, r.writer.Offset = st, x.segmentAt(st.Clock, keep), x.End, x.End
+}
+
+// EndEntry passes the entry's records to the sink, and updates the extent.
+func (r *Recorder) EndEntry(x *Extent, keep Retention) {
+	if !r.On() {
+		return
+	}
+	r.EndUnit()
+	if r.writer.Flush(); r.writer.End() > x.End {
+		x.grow(r.segment, r.writer.End(), r.state.Clock)
+	}
+	if x.trim(r.state.Clock, keep); r.interrupted {
+		x.Interrupt()
+	}
+	r.state, r.interrupted = nil, false
+}
+
+// Publish tells the sink if the head has changed.
+func (r *Recorder) Publish(h changefeed.Head) {
+	if h != r.published && r.Sink != nil {
+		r.published = h
+		r.Sink.Publish(h)
+	}
+}
+
+// bytesPerWork is the number of bytes of records that count as one unit of work.
+const bytesPerWork = 8
+
+// EndUnit ends a unit, and returns the work of recording it.
+func (r *Recorder) EndUnit() (work int64) {
+	if !r.On() {
+		return 0
+	}
+	r.WriteChanged(changefeed.Write)
+	r.writePostponed()
+	work, r.unit = int64(r.writer.End()-r.unit)/bytesPerWork, r.writer.End()
+	return work
+}
+
+func (r *Recorder) spill(offset uint64, frames []byte) {
+	if r.Sink != nil {
+		r.Sink.Append(r.segment, offset, frames)
+	}
+}
+
+// write adds a change to the unit, unless the whole value of its key follows anyway.
+func (r *Recorder) write(change changefeed.Record) {
+	if !change.Kind.HasKey() || !r.postponed.has(change.DB, change.Key) {
+		change.Back, change.Time = r.writer.End()-r.unit, r.state.Clock
+		r.writer.Write(&change)
+	}
+}
+
+// Mark adds a marker.
+func (r *Recorder) Mark(kind changefeed.Kind, group int, attempt uint64) {
+	if r.On() {
+		r.EndUnit()
+		r.writer.Write(&changefeed.Record{Kind: kind, Move: changefeed.Move{Group: group, Attempt: attempt}})
+		r.unit = r.writer.End()
+	}
+}
+
+// Interrupt calls Extent.Interrupt at the end of the entry.
+func (r *Recorder) Interrupt() { r.interrupted = r.On() }
+
+// MapChanged adds the markers for a change of the cluster map. A group that is abandoned may lose writes that consumers have seen.
+func (r *Recorder) MapChanged(old, next *clustermap.Map) {
+	if len(next.Abandoned) > len(old.Abandoned) {
+		r.Interrupt()
+	}
+	for i := 1; i < len(next.Groups); i++ {
+		g := &next.Groups[i]
+		if was := old.Group(g.Number); was == nil {
+			r.Mark(changefeed.Added, g.Number, 0)
+		} else if was.TakenAt == 0 && g.TakenAt > 0 {
+			r.Mark(changefeed.Opened, g.Number, 0)
+		}
+	}
+	for i := range old.Groups {
+		if g := &old.Groups[i]; next.Group(g.Number) == nil {
+			r.Mark(changefeed.Dropped, g.Number, g.LastAttempt)
+		}
+	}
+}

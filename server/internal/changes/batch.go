@@ -1,0 +1,71 @@
+package changes
+
+import (
+	"strconv"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/resp"
+)
+
+// A batch collects the changes of one reply, which begins with their number and the cursor behind them. It is reused with its buffers.
+type batch struct {
+	changes resp.Writer
+	count   int
+	status  reader.Status
+	chunk   [chunkBytes]byte // for source
+}
+
+func (s *Service) newBatch(protocol int) *batch {
+	b, ok := s.batches.Get().(*batch)
+	if !ok {
+		b = new(batch)
+	}
+	b.changes.SetProtocol(protocol)
+	return b
+}
+
+func (s *Service) freeBatch(b *batch) {
+	if b.clear(); cap(b.changes.Buf) <= 4*output.FlushBytes {
+		s.batches.Put(b)
+	}
+}
+
+func (b *batch) clear() { b.count, b.changes.Buf = 0, b.changes.Buf[:0] }
+
+// add implements reader.Reader.Emit.
+func (b *batch) add(id reader.ID, change *changefeed.Record) {
+	const fields = 6
+	var room [48]byte
+	w, name := &b.changes, room[:0]
+	if b.count++; id.Copy {
+		name = append(name, "copy-"...)
+	}
+	w.Array(fields)
+	w.Bulk(strconv.AppendUint(append(strconv.AppendInt(name, int64(id.Group), 10), '-'), id.Offset, 10))
+	w.Int(change.Time)
+	if w.Int(int64(change.DB)); change.Kind.HasKey() {
+		w.Bulk(change.Key)
+	} else {
+		w.Null()
+	}
+	w.Status(change.Kind.String())
+	n := change.Commands.Len()
+	w.Array(n)
+	for r := wire.NewReader(change.Commands); n > 0; n-- {
+		words := int(r.Uvarint())
+		for w.Array(words); words > 0; words-- {
+			w.Bulk(r.Bytes())
+		}
+	}
+}
+
+func (b *batch) writeTo(out *output.Buffer, cursor []byte) {
+	out.Array(3)
+	out.Bulk(cursor)
+	out.Array(b.count)
+	out.WriteRaw(b.changes.Buf)
+	out.Status(string(b.status))
+}

@@ -1,0 +1,178 @@
+package changes
+
+import (
+	"math"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// Command declares the subcommand CHANGES of RAFT.
+func (s *Service) Command() *command.Spec {
+	return &command.Spec{Name: "changes", Usage: "cursor:string [COUNT count] [BLOCK milliseconds] [MATCH pattern] [DB index]",
+		Summary:    "Return the changes of keys behind a cursor, and the next cursor; begin with NOW or COPY",
+		Complexity: "O(N) where N is the size of the changes that are read", Level: fsm.LevelOnce, Flags: command.NoScript | command.NoMulti,
+		Categories: command.CatRead | command.CatKeyspace | command.CatBlocking, Tips: []string{"nondeterministic_output"},
+		Handler: session.Handler(s.changesCommand), Hooks: session.Hooks{InCopy: s.readPage}}
+}
+
+const (
+	cursorArg    = 2
+	defaultCount = 1000
+	forEver      = time.Duration(math.MaxInt64)
+
+	// confirmEvery is how often a command that waits makes sure that its node still hears from the leaders.
+	confirmEvery = time.Second
+)
+
+type options struct {
+	count  int
+	block  time.Duration // 0 without BLOCK
+	filter reader.Filter
+}
+
+func parseOptions(args [][]byte, databases int) (o options, problem string) {
+	o.count, o.filter.DB = defaultCount, reader.AllDatabases
+	for rest := args[cursorArg+1:]; len(rest) > 0; rest = rest[2:] {
+		if len(rest) == 1 {
+			return o, errs.Syntax
+		}
+		switch n, isInt := fsm.ParseInt(rest[1]); {
+		case command.IsWord(rest[0], "MATCH"):
+			o.filter.Pattern = append([]byte{}, rest[1]...) // not nil, even if it is empty
+		case command.IsWord(rest[0], "COUNT"):
+			if o.count = int(n); !isInt || n < 1 {
+				return o, errs.ChangesCount
+			}
+		case command.IsWord(rest[0], "DB"):
+			if o.filter.DB = int(n); !isInt || n < 0 || n >= int64(databases) {
+				return o, errs.DBIndex
+			}
+		case !command.IsWord(rest[0], "BLOCK"):
+			return o, errs.Syntax
+		case !isInt || n < 0:
+			return o, errs.ChangesBlock
+		case n == 0 || n > forEver.Milliseconds():
+			o.block = forEver
+		default:
+			o.block = time.Duration(n) * time.Millisecond
+		}
+	}
+	return o, ""
+}
+
+func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply.Sink) {
+	o, problem := parseOptions(args, s.node.Machine.Databases())
+	if problem == "" {
+		problem = caller.AwaitCluster()
+	}
+	if problem != "" {
+		out.Error(problem)
+		return
+	}
+	caller.HandOff()
+	b := s.newBatch(caller.Out().Protocol())
+	defer s.freeBatch(b)
+	from := &source{Service: s, caller: caller, args: args, chunk: b.chunk[:0]}
+	cursor, err := from.begin(args[cursorArg])
+	if err == nil {
+		err = from.collect(cursor, o, b)
+	}
+	if err != nil {
+		out.Error(err.Error())
+		return
+	}
+	b.writeTo(caller.Out(), cursor.Text(s.cluster))
+}
+
+// begin returns the cursor that an argument stands for.
+func (s *source) begin(arg []byte) (*reader.Cursor, error) {
+	withCopy := command.IsWord(arg, "COPY")
+	switch {
+	case s.node.Removed.Load():
+		return nil, reader.Error(errs.Removed)
+	case s.dir.Load() == nil:
+		return nil, reader.ErrOff
+	case !withCopy && !command.IsWord(arg, "NOW"):
+		return reader.ParseCursor(arg, s.cluster)
+	}
+	for began := time.Now(); ; {
+		cursor, err := reader.Begin(s, withCopy)
+		if err != reader.ErrChanging || time.Since(began) > s.node.Settings.RequestTimeout() || !pause(s.node.Ctx) {
+			return cursor, err
+		}
+	}
+}
+
+// collect fills a batch, and moves the cursor. With BLOCK it waits until there is something to return.
+func (s *source) collect(cursor *reader.Cursor, o options, b *batch) error {
+	began, was := time.Now(), cursor.Status()
+	for confirmed, last := began, o.block == 0; ; {
+		changed := s.nextChange()
+		confirm := last || time.Since(confirmed) >= confirmEvery
+		if waits, err := s.read(cursor, o, b, confirm); err != nil || !waits || b.count > 0 || last || cursor.Status() != was {
+			return err
+		} else if confirm {
+			confirmed = time.Now()
+		}
+		limit, start := min(o.block-time.Since(began), confirmEvery-time.Since(confirmed)), time.Now()
+		switch why := s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, max(limit, 1), changed, nil); {
+		case why == groups.EndError:
+			return reader.Error(errs.Unblocked)
+		case why == groups.EndGone || why == groups.EndLost || s.node.Stopping.Load():
+			return nil
+		default:
+			last = time.Since(began) >= o.block || why == groups.EndTimeout && time.Since(start) < limit // CLIENT UNBLOCK
+		}
+	}
+}
+
+// read is reader.Reader.Read for an empty batch. It begins again if the user's rights change meanwhile. Otherwise the batch could have
+// changes that were made after their keys were taken from the user.
+func (s *source) read(cursor *reader.Cursor, o options, b *batch, confirm bool) (waits bool, err error) {
+	for {
+		root, _ := s.localHead(core.RootGroup)
+		r := reader.Reader{Source: s, Cursor: cursor.Clone(), Filter: o.filter, Count: o.count, Databases: s.node.Machine.Databases(),
+			Seed: root.Seed, Confirm: confirm, Emit: b.add}
+		access := s.node.Access()
+		if err := s.restrict(&r.Filter, s.caller.Client(), s.caller.Command().Spec, s.args); err != nil {
+			return false, err
+		}
+		if b.status, waits, err = r.Read(); s.hasSameRights(access) {
+			*cursor = *r.Cursor
+			return waits, err
+		}
+		b.clear()
+	}
+}
+
+// restrict limits a filter to what the client's user may read now. That may have changed while the command waited.
+func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spec, args [][]byte) error {
+	switch u := s.node.Access().Users.Named(c.Rights.User); {
+	case u == nil || u.Generation() != c.Rights.Generation:
+		return reader.Error(errs.Rights)
+	case !u.Unrestricted():
+		if f.Readable = new(u.ReadableWith(spec, args)); f.Readable.Denied() {
+			return reader.Error(s.node.Wording().Refusal(acl.DeniedCommand, u.Name(), spec.FullName()))
+		} else if f.DB != reader.AllDatabases && !f.Database(f.DB) {
+			return reader.Error(s.node.Wording().Refusal(acl.DeniedDatabase, u.Name(), spec.FullName()))
+		}
+	}
+	return nil
+}
+
+// hasSameRights reports whether the client's user is as it was in an earlier state.
+func (s *source) hasSameRights(earlier *fsm.Access) bool {
+	name := s.caller.Client().Rights.User
+	was, now := earlier.Users.Named(name), s.node.Access().Users.Named(name)
+	return was == now || was != nil && now != nil && now.SameRights(was)
+}

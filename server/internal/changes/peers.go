@@ -1,0 +1,168 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// Ask is the first byte of the requests that Answer serves. They change nothing, so it does not matter if one comes late or twice.
+const Ask = 'D'
+
+// The second byte. A group and an offset follow.
+const (
+	askFrames   = 'f' // the frames at the offset, or where the next ones are
+	askPosition = 'p' // the confirmed position
+	askHead     = 'h' // the head, as soon as it is beyond the offset
+)
+
+const (
+	chunkBytes  = 256 << 10       // of frames are read or sent at a time
+	headWait    = time.Second     // after which askHead is answered in any case
+	peerTimeout = 3 * time.Second // for one request to one node
+)
+
+var errNoCopy = errors.New("this node cannot serve the change feed of the group")
+
+// Answer answers a request of another node, which is given without its first byte.
+func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
+	r := wire.NewReader(request)
+	kind, group, offset := r.Byte(), int(r.Uvarint()), r.Uvarint()
+	switch {
+	case !r.Done() || s.dir.Load() == nil:
+	case kind == askFrames:
+		return s.answerFrames(group, offset)
+	case kind == askHead:
+		return s.answerHead(ctx, group, offset)
+	case kind == askPosition:
+		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+		defer cancel()
+		if g, c := s.groups.Serving(group), s.node.Cluster(); g != nil && c != nil && c.WaitLinearizable(ctx, group, false) == nil {
+			return json.Marshal(fsm.ChangeFeedOf(g.Machine).Position())
+		}
+	}
+	return nil, errNoCopy
+}
+
+// answerFrames returns the first offset at or after the given one that this node has, and the frames if the two are equal.
+func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
+	const offsetSize = 8
+	next := uint64(math.MaxUint64)
+	if st := s.storeOf(group); st != nil {
+		answer := make([]byte, offsetSize+chunkBytes)
+		binary.LittleEndian.PutUint64(answer, offset)
+		if frames, err := st.Read(offset, answer[offsetSize:]); err != nil || len(frames) > 0 {
+			return answer[:offsetSize+len(frames)], err
+		}
+		_, next = st.Gap(offset)
+	}
+	if s.mayStillGet(group, offset) {
+		return nil, errNoCopy
+	}
+	return binary.LittleEndian.AppendUint64(nil, next), nil
+}
+
+// mayStillGet reports whether this node has yet to apply the entry with an offset, for example because it has just started.
+func (s *Service) mayStillGet(group int, offset uint64) bool {
+	if h, ok := s.localHead(group); ok {
+		return h.End <= offset
+	}
+	g := s.node.ClusterMap().Group(group)
+	return !s.node.Ready.Load() || g != nil && slices.Contains(g.Members, s.node.ID)
+}
+
+func (s *Service) answerHead(ctx context.Context, group int, after uint64) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, headWait)
+	defer cancel()
+	for {
+		changed := s.nextChange()
+		if g := s.groups.Serving(group); g == nil || !g.KnowsLeader() {
+			return nil, errNoCopy
+		}
+		if h, _ := s.localHead(group); h.End > after || ctx.Err() != nil {
+			return json.Marshal(h)
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// ask sends a request to the node with an ID.
+func (s *Service) ask(ctx context.Context, id string, kind byte, group int, offset uint64) ([]byte, error) {
+	c, ok := s.node.Cluster().(core.SlowAsker)
+	if !ok {
+		return nil, core.ErrNotReady
+	}
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	return c.AskSlow(ctx, id, binary.AppendUvarint(binary.AppendUvarint([]byte{Ask, kind}, uint64(group)), offset))
+}
+
+// peers returns the other members of a data group or the leader of group 0, and with all also the remaining nodes. Those that will probably
+// answer are first.
+func (s *Service) peers(group int, all bool) (ids []string) {
+	var members, down []string
+	if group == core.RootGroup {
+		members = []string{s.node.Cluster().Status(group).LeaderID}
+	} else if g := s.node.ClusterMap().Group(group); g != nil {
+		members = slices.Concat([]string{g.Status.Leader}, g.Members, g.Leaving)
+	}
+	nodes := s.node.Cluster().Members(core.RootGroup)
+	rank := func(m core.Member) uint { return uint(slices.Index(members, m.ID)) } // the highest for -1
+	slices.SortStableFunc(nodes, func(a, b core.Member) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, m := range nodes {
+		switch {
+		case m.ID == s.node.ID || !all && !slices.Contains(members, m.ID):
+		case m.Down:
+			down = append(down, m.ID)
+		default:
+			ids = append(ids, m.ID)
+		}
+	}
+	return append(ids, down...)
+}
+
+// fetchFrames gets the frames at an offset from another node. If none has them, next is the first later offset that one has. The error is
+// reader.ErrMissing only if all nodes have answered.
+func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (frames []byte, next uint64, err error) {
+	next, err = math.MaxUint64, reader.ErrMissing
+	for _, id := range s.peers(group, true) {
+		answer, failure := s.ask(ctx, id, askFrames, group, offset)
+		r := wire.NewReader(answer)
+		at := r.Uint64()
+		switch frames = changefeed.Intact(offset, r.Rest()); {
+		case len(frames) > 0:
+			return frames, offset, nil
+		case failure != nil || at <= offset:
+			err = reader.ErrUnreachable
+		default:
+			next = min(next, at)
+		}
+	}
+	return nil, next, err
+}
+
+// askMembers returns the first answer of a member to askPosition or askHead. After askHead, only the Head is set.
+func (s *Service) askMembers(ctx context.Context, kind byte, group int, offset uint64) (changefeed.Position, error) {
+	for _, id := range s.peers(group, false) {
+		var p changefeed.Position
+		if answer, err := s.ask(ctx, id, kind, group, offset); err == nil && json.Unmarshal(answer, &p) == nil {
+			return p, nil
+		}
+	}
+	return changefeed.Position{}, reader.Error(errs.NoLeader)
+}

@@ -1,0 +1,207 @@
+package reader
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"hash/crc32"
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/fsm/wire"
+)
+
+// A Cursor says which changes a consumer has got. Consumers store its text, so every later version must read that.
+type Cursor struct {
+	groups    []*progress // ordered by number
+	lastGroup int         // the highest number that was added; a lower one that is not in groups is finished
+	next      int         // the number of the group that is read first, so that a busy one does not keep the others waiting
+	partial   bool        // the offset of that group may be within a unit
+	copying   bool
+	place     changefeed.Place // of the copy
+}
+
+// progress is the part of a Cursor for one group.
+type progress struct {
+	number int
+	stage  stage
+	offset uint64
+	given  uint64 // the attempt of the last Gave before the offset
+	owed   uint64 // the feed is known to have the Gave of this attempt
+}
+
+// A stage is the last marker that group 0 has had about a group.
+type stage byte
+
+const (
+	added stage = iota
+	opened
+	dropped
+)
+
+// Clone returns a copy that shares no memory with c.
+func (c *Cursor) Clone() *Cursor {
+	clone := *c
+	clone.groups = make([]*progress, len(c.groups))
+	for i, g := range c.groups {
+		clone.groups[i] = new(*g)
+	}
+	return &clone
+}
+
+// Status returns what the cursor alone says, which is never Current.
+func (c *Cursor) Status() Status {
+	switch {
+	case c.partial:
+		return Partial
+	case c.copying:
+		return Copying
+	}
+	return Behind
+}
+
+func (c *Cursor) group(number int) *progress {
+	if i := slices.IndexFunc(c.groups, func(g *progress) bool { return g.number == number }); i >= 0 {
+		return c.groups[i]
+	}
+	return nil
+}
+
+// hasPassed reports whether the cursor is behind the Gave of a move.
+func (c *Cursor) hasPassed(m changefeed.Move) bool {
+	if g := c.group(m.Group); g != nil {
+		return g.given >= m.Attempt
+	}
+	return m.Group <= c.lastGroup
+}
+
+// pass applies a marker. It returns false if that has to wait for another group.
+func (c *Cursor) pass(kind changefeed.Kind, m changefeed.Move) bool {
+	switch g := c.group(m.Group); {
+	case kind == changefeed.Took:
+		if g != nil {
+			g.owed = max(g.owed, m.Attempt)
+		}
+		return c.hasPassed(m)
+	case kind == changefeed.Added && m.Group > c.lastGroup:
+		c.groups, c.lastGroup = append(c.groups, &progress{number: m.Group}), m.Group
+	case g == nil:
+	case kind == changefeed.Gave:
+		g.given = m.Attempt
+	case kind == changefeed.Opened:
+		g.stage = opened
+	case kind == changefeed.Dropped:
+		g.stage, g.owed = dropped, max(g.owed, m.Attempt)
+	}
+	c.groups = slices.DeleteFunc(c.groups, (*progress).isFinished)
+	return true
+}
+
+// owed returns a number that grows whenever a group turns out to have a further Gave.
+func (c *Cursor) owed() (sum uint64) {
+	for _, g := range c.groups {
+		sum += g.owed
+	}
+	return sum
+}
+
+func (g *progress) isFinished() bool { return g.stage == dropped && g.given >= g.owed }
+
+const (
+	cursorVersion = 1
+	flagPartial   = 1
+	flagCopying   = 2
+	maxCursor     = 64 << 10 // characters; enough for thousands of groups
+)
+
+func clusterTag(id string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(id))) }
+
+// Text returns the cursor for a consumer of the cluster with an ID.
+func (c *Cursor) Text(cluster string) []byte {
+	b := append(make([]byte, 0, 64), cursorVersion, 0)
+	numbers := func(all ...uint64) {
+		for _, n := range all {
+			b = binary.AppendUvarint(b, n)
+		}
+	}
+	if numbers(clusterTag(cluster), uint64(c.lastGroup), uint64(c.next)); c.partial {
+		b[1] |= flagPartial
+	}
+	if c.copying {
+		b[1] |= flagCopying
+		numbers(uint64(c.place.DB), c.place.Cursor)
+	}
+	for _, g := range c.groups {
+		numbers(uint64(g.number), uint64(g.stage), g.offset, g.given, g.owed)
+	}
+	return base64.RawURLEncoding.AppendEncode(nil, binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
+}
+
+// ParseCursor reads what Text has returned. The error is ErrCursor or ErrForeign.
+func ParseCursor(text []byte, cluster string) (*Cursor, error) {
+	b, err := base64.RawURLEncoding.AppendDecode(nil, text[:min(len(text), maxCursor)])
+	end := len(b) - crc32.Size
+	if err != nil || end < 0 || binary.LittleEndian.Uint32(b[end:]) != crc32.ChecksumIEEE(b[:end]) {
+		return nil, ErrCursor
+	}
+	r := wire.NewReader(b[:end])
+	valid := r.Byte() == cursorVersion
+	upTo := func(most uint64) uint64 {
+		n := r.Uvarint()
+		valid = valid && n <= most
+		return n
+	}
+	small := func() int { return int(upTo(math.MaxInt32)) }
+	flags, tag := upTo(flagPartial|flagCopying), r.Uvarint()
+	c := &Cursor{lastGroup: small(), next: small(), partial: flags&flagPartial != 0, copying: flags&flagCopying != 0}
+	if c.copying {
+		c.place = changefeed.Place{DB: small(), Cursor: upTo(slots.Count<<32 - 1)}
+	}
+	for last := -1; r.Len() > 0; {
+		g := &progress{small(), stage(upTo(uint64(dropped))), upTo(math.MaxInt64), r.Uvarint(), r.Uvarint()}
+		valid = valid && last < g.number && g.number <= c.lastGroup && !g.isFinished()
+		c.groups, last = append(c.groups, g), g.number
+	}
+	isRead := func(number int) bool { return c.group(number) != nil && c.group(number).stage != added }
+	switch {
+	case !valid || !r.Done() || !isRead(0) || c.partial && !isRead(c.next):
+		return nil, ErrCursor
+	case tag != clusterTag(cluster):
+		return nil, ErrForeign
+	}
+	return c, nil
+}
+
+// Begin returns a cursor at the present ends of all feeds. With withCopy, it begins with a copy of the keys.
+//
+// The groups are asked one after the other. If slots move meanwhile, the cursor could be before the last changes at the source and behind the
+// first ones at the target, which would be a gap. Then the error is ErrChanging, and the caller tries again.
+func Begin(s Source, withCopy bool) (*Cursor, error) {
+	root, err := s.Position(0)
+	if err != nil {
+		return nil, err
+	} else if !root.On {
+		return nil, ErrOff
+	}
+	c := &Cursor{lastGroup: root.Map.LastGroup, copying: withCopy}
+	var taken []changefeed.Move
+	for i := range root.Map.Groups {
+		g, p := &progress{number: root.Map.Groups[i].Number}, root
+		if c.groups = append(c.groups, g); g.number != 0 {
+			if root.Map.Groups[i].TakenAt == 0 {
+				continue
+			}
+			if p, err = s.Position(g.number); err == ErrDropped || err == nil && !p.On {
+				return nil, ErrChanging
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		g.stage, g.offset, g.given, taken = opened, p.End, p.Given, append(taken, p.Taken...)
+	}
+	if slices.ContainsFunc(taken, func(m changefeed.Move) bool { return !c.hasPassed(m) }) {
+		return nil, ErrChanging
+	}
+	return c, nil
+}

@@ -1,0 +1,23 @@
+// Package reader merges the feeds of all groups into the changes that one consumer gets. All that it knows of the consumer is in the Cursor,
+// so any node can continue what another has begun. It does no I/O of its own.
+//
+// # Order across groups
+//
+// The cursor has an offset for each group. The feeds are read side by side, with three rules:
+//
+//  1. The marker Took is passed only after the marker Gave of the same move. Otherwise a change at the target could overtake an earlier
+//     change of the same key at the source. Give precedes Take, so the groups cannot wait for each other in a circle.
+//  2. The feed of group 0 says which groups there are. A new group is read from offset 0, once the map has given it slots. So a consumer also
+//     finds a group that has come and gone while it was away.
+//  3. A group that was dropped leaves the cursor after the Gave of its last move. No change can follow that.
+//
+// # Copies
+//
+// A copy needs no frozen state. The cursor has a place in the order of SCAN, and the consumer has exactly the keys before that place:
+//
+//  1. A change of a key before the place is returned. A change of a later key is left out.
+//  2. When the consumer has caught up, the reader gets the next page, which shows its keys at an offset of their group.
+//  3. It reads that group up to this offset, returns the page in the same reply, and moves the place behind it.
+//
+// So each change is either contained in a page or follows it. After the last page, the consumer has the data as they were at its cursor.
+package reader

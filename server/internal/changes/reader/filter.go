@@ -1,0 +1,48 @@
+package reader
+
+import (
+	"github.com/redraftdb/redraft/fsm/acl"
+	"github.com/redraftdb/redraft/fsm/glob"
+)
+
+// AllDatabases is the Filter.DB of a consumer that has named none.
+const AllDatabases = -1
+
+// maxTries limits the comparisons of a pattern with one key, to a fraction of a second. A reply ends when all its keys have needed so many.
+const maxTries = 100_000_000
+
+// A Filter says which keys a consumer gets. It serves one reply.
+type Filter struct {
+	DB       int
+	Pattern  []byte        // nil for all keys
+	Readable *acl.Readable // nil if the user may read everything
+
+	tries int
+}
+
+// Database reports whether the consumer may get keys of a database.
+func (f *Filter) Database(db int) bool {
+	return (f.DB == AllDatabases || f.DB == db) && (f.Readable == nil || f.Readable.Database(db))
+}
+
+// Key reports whether the consumer gets a key. The error is ErrPattern.
+func (f *Filter) Key(db int, key []byte) (bool, error) {
+	if f.DB != AllDatabases && f.DB != db || f.Readable != nil && !f.Readable.Key(db, key) {
+		return false, nil
+	} else if f.Pattern == nil {
+		return true, nil
+	}
+	matches, tries := glob.MatchWithin(f.Pattern, key, maxTries)
+	if f.tries += tries; tries > maxTries {
+		return false, ErrPattern
+	}
+	return matches, nil
+}
+
+// Spent reports whether the pattern has cost enough for one reply.
+func (f *Filter) Spent() bool { return f.tries > maxTries }
+
+// alike reports whether the consumer gets the same keys of two databases.
+func (f *Filter) alike(a, b int) bool {
+	return f.DB == AllDatabases && (f.Readable == nil || f.Readable.Alike(a, b))
+}

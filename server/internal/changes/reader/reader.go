@@ -1,0 +1,242 @@
+package reader
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// A Source gives access to the feeds of all groups.
+type Source interface {
+	// Head returns the head of a group, or ErrDropped. With confirm, it covers all that was acknowledged before the call. Otherwise it is what
+	// the node knows, and the error may be ErrUnknown.
+	Head(group int, confirm bool) (changefeed.Head, error)
+	// Position is like a confirmed Head.
+	Position(group int) (changefeed.Position, error)
+	// Frames returns at least one intact frame from an offset on. They are valid until the next call.
+	Frames(group int, offset uint64) ([]byte, error)
+	// Page returns about count keys that pass the consumer's filter, from a place on.
+	Page(from changefeed.Place, count int) (changefeed.Page, error)
+}
+
+// A Status says what follows the changes of a reply.
+type Status string
+
+// The statuses. If several apply, a reply has the first.
+const (
+	Partial Status = "partial" // the rest of the last unit may follow
+	Copying Status = "copying" // the copy is not complete
+	Behind  Status = "behind"  // more changes may wait
+	Current Status = "current" // none wait
+)
+
+// An ID names a unit: what one command, transaction or script has changed, or one key of a copy.
+type ID struct {
+	Copy   bool
+	Group  int    // for a copy, the database
+	Offset uint64 // for a copy, the place of the key
+}
+
+// A reply ends with the unit in which it has read softBytes of records. It ends within a unit after unitBytes of that.
+const (
+	softBytes = 4 << 20
+	unitBytes = 16 << 20
+)
+
+// A Reader makes one reply.
+type Reader struct {
+	Source    Source
+	Cursor    *Cursor
+	Filter    Filter
+	Count     int    // of changes after which no further unit begins
+	Databases int    // how many there are
+	Seed      uint64 // see changefeed.Head
+	Confirm   bool   // see Source.Head
+	Emit      func(ID, *changefeed.Record)
+
+	emitted int
+	read    uint64 // bytes
+	heads   map[int]headResult
+	order   *keyspace.Database // is empty, and knows the places of keys
+}
+
+type headResult struct {
+	changefeed.Head
+	err error
+}
+
+// Read emits the next changes, and moves the cursor behind them. waits says that another call would find no more until a head has changed.
+// An error is returned only if nothing was emitted. Otherwise the next reply meets it.
+func (r *Reader) Read() (s Status, waits bool, err error) {
+	c, current := r.Cursor, false
+	if current, err = r.readGroups(); current && c.copying {
+		err = r.copyPages()
+	}
+	if err != nil && r.emitted == 0 {
+		return "", false, err
+	} else if s = c.Status(); s == Behind && current {
+		s = Current
+	}
+	return s, !r.isFull() && !(current && c.copying), nil
+}
+
+func (r *Reader) isFull() bool {
+	return r.emitted >= r.Count || r.read >= softBytes || r.Filter.Spent()
+}
+
+// readGroups reads all groups up to their heads, and reports whether it has got there. A group that fails does not stop the others.
+func (r *Reader) readGroups() (current bool, failure error) {
+	c := r.Cursor
+	for _, g := range c.groups {
+		if g.stage == added {
+			continue
+		} else if _, err := r.end(g); isFinal(err) { // at once, so that the changes of other groups do not hide it
+			return false, err
+		}
+	}
+	failed := map[*progress]bool{}
+	for again := true; again; {
+		before := r.read
+		current = failure == nil
+		first := max(0, slices.IndexFunc(c.groups, func(g *progress) bool { return g.number >= c.next }))
+		owed := c.owed()
+		for _, g := range slices.Concat(c.groups[first:], c.groups[:first]) {
+			if g.stage == added || g.isFinished() || failed[g] {
+				continue
+			}
+			done, err := r.readGroup(g)
+			if err == ErrUnknown {
+				err = nil
+			} else if err != nil {
+				failed[g], failure = true, cmp.Or(failure, err)
+			}
+			if isFinal(err) {
+				c.next = g.number
+			}
+			if current = current && done; c.partial || !done && r.isFull() || isFinal(err) {
+				return false, cmp.Or(err, failure)
+			}
+		}
+		again = r.read > before || c.owed() > owed // a marker may have let another group go on
+	}
+	return current, failure
+}
+
+// head returns the head of a group, the same one for the whole reply.
+func (r *Reader) head(group int) (changefeed.Head, error) {
+	h, known := r.heads[group]
+	if !known {
+		if h.Head, h.err = r.Source.Head(group, r.Confirm); r.heads == nil {
+			r.heads = map[int]headResult{}
+		}
+		r.heads[group] = h
+	}
+	return h.Head, h.err
+}
+
+// end returns the offset up to which a group can be read, or why the cursor is not valid there.
+func (r *Reader) end(g *progress) (uint64, error) {
+	switch h, err := r.head(g.number); {
+	case err != nil:
+		return 0, err
+	case g.offset < h.Start:
+		return 0, ErrTooOld
+	case g.offset <= h.End && h.On:
+		return h.End, nil
+	case !r.Confirm: // this node may be behind
+		return 0, ErrUnknown
+	case !h.On:
+		return 0, ErrTooOld
+	}
+	return 0, ErrForeign
+}
+
+// untilOwed is the end of a group that was dropped, and so has no head. It is read as far as a Gave is known to follow.
+const untilOwed = math.MaxUint64
+
+func (r *Reader) readGroup(g *progress) (done bool, err error) {
+	end, err := r.end(g)
+	if err == ErrDropped {
+		_, err = r.readUpTo(g, untilOwed, true)
+		return g.isFinished(), err
+	} else if err != nil {
+		return false, err
+	}
+	return r.readUpTo(g, end, true)
+}
+
+// readUpTo reads a group up to an offset between two units, and reports whether it has got there. With limited, it stops when the reply is full.
+func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err error) {
+	c, unit := r.Cursor, g.offset
+	in := records{offset: g.offset, fetch: func(offset uint64) ([]byte, error) { return r.Source.Frames(g.number, offset) }}
+	var record changefeed.Record
+	for g.offset < end && !g.isFinished() && (end != untilOwed || g.given < g.owed || c.partial) {
+		if limited && !c.partial && r.isFull() {
+			c.next = g.number
+			return false, nil
+		}
+		if err := in.next(&record); err != nil {
+			return false, err
+		}
+		if record.Back == 0 {
+			c.partial, unit = false, g.offset
+		}
+		switch {
+		case limited && record.Back == 0 && r.isFull():
+			c.next = g.number + 1
+			return false, nil
+		case limited && (g.offset-unit >= unitBytes || r.Filter.Spent()):
+			return false, nil
+		case record.Kind.IsChange():
+			if err := r.emitIfWanted(ID{Group: g.number, Offset: g.offset - record.Back}, &record); err != nil {
+				return false, err
+			}
+			c.partial, c.next = true, g.number // until the next record says otherwise
+		case !c.pass(record.Kind, record.Move):
+			return false, nil
+		}
+		r.read, g.offset = r.read+in.offset-g.offset, in.offset
+	}
+	c.partial = false
+	return true, nil
+}
+
+func (r *Reader) emitIfWanted(id ID, change *changefeed.Record) error {
+	wanted, err := r.wants(change)
+	if wanted {
+		r.emitted++
+		r.Emit(id, change)
+	}
+	return err
+}
+
+func (r *Reader) wants(change *changefeed.Record) (bool, error) {
+	c := r.Cursor
+	switch {
+	case change.Kind == changefeed.Flush:
+		return r.Filter.Database(change.DB), nil
+	case change.Kind == changefeed.Swap:
+		return r.wantsSwap(min(change.DB, change.OtherDB), max(change.DB, change.OtherDB))
+	case c.copying && !r.placeOf(change).Before(c.place):
+		return false, nil
+	}
+	return r.Filter.Key(change.DB, change.Key)
+}
+
+// wantsSwap is wants for SWAPDB. A consumer can repeat that only if it has the same part of both databases.
+func (r *Reader) wantsSwap(low, high int) (bool, error) {
+	c := r.Cursor
+	hasKeys := func(db int) bool {
+		return r.Filter.Database(db) && (!c.copying || changefeed.Place{DB: db}.Before(c.place))
+	}
+	switch {
+	case !hasKeys(low) && !hasKeys(high):
+		return false, nil
+	case r.Filter.alike(low, high) && (!c.copying || high < c.place.DB):
+		return true, nil
+	}
+	return false, ErrSwapped
+}

@@ -1,0 +1,167 @@
+package changes
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/router"
+	"github.com/redraftdb/redraft/server/internal/session"
+)
+
+// A source is the reader.Source of one command.
+type source struct {
+	*Service
+	caller session.Caller
+	args   [][]byte
+	chunk  []byte // for frames. It grows up to its capacity, so that a short reply does not read much
+}
+
+// Head implements reader.Source. It waits until this node knows the ACL users that were in force at the head.
+func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
+	if confirm {
+		var p changefeed.Position
+		p, err = s.Position(group)
+		h = p.Head
+	} else {
+		h, err = s.knownHead(group)
+	}
+	if err == nil && h.UsersAt > s.node.Access().Index {
+		err = s.confirm(s.caller.Client(), s.groups.Root)
+	}
+	return h, err
+}
+
+// knownHead returns the head of a group without waiting, and sees to it that this node learns of the next one soon.
+func (s *source) knownHead(group int) (h changefeed.Head, err error) {
+	if s.isDropped(group) {
+		return h, reader.ErrDropped
+	} else if s.node.ClusterMap().Group(group) == nil {
+		return h, reader.ErrUnknown
+	}
+	g := s.groups.Serving(group)
+	if g == nil || !g.Leads() {
+		h = s.watchedHead(group)
+	}
+	if g != nil {
+		h, _ = s.localHead(group)
+	}
+	return h, nil
+}
+
+func (s *source) isDropped(group int) bool {
+	m := s.node.ClusterMap()
+	return group <= m.LastGroup && m.Group(group) == nil
+}
+
+// Position implements reader.Source.
+func (s *source) Position(group int) (p changefeed.Position, err error) {
+	c := s.caller.Client()
+	if g := s.groups.Serving(group); g != nil {
+		if err := s.confirm(c, g); err == nil {
+			return fsm.ChangeFeedOf(g.Machine).Position(), nil
+		} else if !g.IsGone() {
+			return p, err
+		}
+	}
+	if group > s.node.ClusterMap().LastGroup { // the head of group 0 was confirmed before
+		return p, reader.ErrForeign
+	}
+	ctx := c.Begin()
+	defer c.Deadline.End()
+	for !s.isDropped(group) {
+		if p, err = s.askMembers(ctx, askPosition, group, 0); err == nil || !pause(ctx) {
+			return p, err
+		}
+	}
+	return p, reader.ErrDropped
+}
+
+// confirm waits until a copy has applied all that was acknowledged.
+func (s *Service) confirm(c *router.Client, g *groups.Copy) error {
+	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
+	if text := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) }); text != "" {
+		return reader.Error(text)
+	}
+	return nil
+}
+
+// Frames implements reader.Source.
+func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
+	if st := s.storeOf(group); st != nil {
+		s.chunk = s.chunk[:min(max(2*len(s.chunk), changefeed.MaxFrame), cap(s.chunk))]
+		if frames, err = st.Read(offset, s.chunk); len(frames) > 0 {
+			return frames, nil
+		}
+	}
+	c, unreadable := s.caller.Client(), err != nil
+	defer c.Deadline.End()
+	if frames, _, err = s.fetchFrames(c.Begin(), group, offset); err != nil && (unreadable || s.mayStillGet(group, offset)) {
+		err = reader.ErrUnreachable
+	}
+	return frames, err
+}
+
+// Page implements reader.Source. The router runs readPage in the group that has the place, which takes the place of the cursor.
+func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err error) {
+	args := slices.Clone(s.args)
+	args[cursorArg] = appendNumbers(nil, uint64(from.DB), from.Cursor, uint64(count))
+	reply := s.caller.Client().RunTask(s.caller.Command(), from.DB, int(from.Cursor>>32), args)
+	if text := output.ErrorText(reply); text != "" {
+		return p, reader.Error(text)
+	}
+	b, _ := output.BulkIn(reply)
+	r := wire.NewReader(b)
+	p.Group, p.Offset, p.Next.DB, p.Next.Cursor, p.Frames = int(r.Uvarint()), r.Uvarint(), int(r.Uvarint()), r.Uvarint(), r.Rest()
+	if r.Failed() {
+		return p, reader.ErrUnreachable
+	}
+	return p, nil
+}
+
+// readPage is the router.Task of the command.
+func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
+	r := wire.NewReader(call.Args[cursorArg])
+	from, count := changefeed.Place{DB: int(r.Uvarint()), Cursor: r.Uvarint()}, int(r.Uvarint())
+	o, problem := parseOptions(call.Args, g.Machine.Databases())
+	if !r.Done() || problem != "" {
+		out.Error(errs.Syntax)
+		return
+	}
+	err := s.confirm(c, g)
+	if err == nil {
+		err = s.restrict(&o.filter, c, call.Spec, call.Args)
+	}
+	page, ok := changefeed.Page{}, false
+	if err == nil {
+		page, ok = fsm.ChangeFeedOf(g.Machine).Page(from, count, func(key []byte) (wanted, more bool) {
+			if err == nil {
+				wanted, err = o.filter.Key(from.DB, key)
+			}
+			return wanted, !o.filter.Spent()
+		})
+	}
+	switch {
+	case err != nil:
+		out.Error(err.Error())
+	case !ok:
+		out.RefuseSlot()
+	default:
+		head := appendNumbers(nil, uint64(page.Group), page.Offset, uint64(page.Next.DB), page.Next.Cursor)
+		out.BulkPieces(len(head)+len(page.Frames), slices.Values([][]byte{head, page.Frames}))
+	}
+}
+
+func appendNumbers(b []byte, all ...uint64) []byte {
+	for _, n := range all {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}

@@ -1,0 +1,63 @@
+package store
+
+import (
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+)
+
+// A Dir has the stores of a node, each in a directory "GROUP-CLUSTER". They are not in the directories of their groups, because a consumer
+// may need a feed after its group was dropped. Any goroutine may use a Dir.
+type Dir struct {
+	path, cluster string
+	log           *slog.Logger
+
+	mu     sync.Mutex
+	stores map[int]*Store
+}
+
+// OpenDir opens the stores of a cluster. It deletes those of other clusters: after a recovery, the same offsets have other changes.
+// The directory is created with the first file.
+func OpenDir(path, cluster string, log *slog.Logger) *Dir {
+	d := &Dir{path: path, cluster: cluster, log: log, stores: map[int]*Store{}}
+	entries, _ := os.ReadDir(path) // a store reports errors when it is used
+	for _, e := range entries {
+		digits, owner, _ := strings.Cut(e.Name(), "-")
+		switch group, err := strconv.Atoi(digits); {
+		case err != nil || !e.IsDir():
+		case owner == cluster:
+			d.Of(group)
+		default:
+			open(filepath.Join(path, e.Name()), log).Trim(^uint64(0))
+		}
+	}
+	return d
+}
+
+// Of returns the store of a group, which may be a new one.
+func (d *Dir) Of(group int) *Store {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.stores[group] == nil {
+		d.stores[group] = open(filepath.Join(d.path, strconv.Itoa(group)+"-"+d.cluster), d.log)
+	}
+	return d.stores[group]
+}
+
+// Find returns the store of a group, or nil if there is none.
+func (d *Dir) Find(group int) *Store {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stores[group]
+}
+
+// All returns the stores by their groups.
+func (d *Dir) All() map[int]*Store {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return maps.Clone(d.stores)
+}

@@ -1,0 +1,87 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+var errDamaged = errors.New("the file is damaged or incomplete")
+
+// A file has the frames of a range of the feed. It is open only while it is used. The lock of its Store guards end, checked and synced.
+type file struct {
+	path       string
+	start, end uint64
+	checked    bool // this process has written or read all of it
+	synced     bool
+}
+
+const (
+	suffix     = ".feed"
+	nameDigits = 20
+)
+
+func newFile(dir string, start, end uint64) *file {
+	return &file{path: filepath.Join(dir, fmt.Sprintf("%0*d%s", nameDigits, start, suffix)), start: start, end: end, synced: true}
+}
+
+func parseName(name string) (start uint64, ok bool) {
+	digits, ok := strings.CutSuffix(name, suffix)
+	start, err := strconv.ParseUint(digits, 10, 63)
+	return start, ok && err == nil && len(digits) == nameDigits
+}
+
+func (f *file) append(frames []byte) error {
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
+		return err
+	}
+	out, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = out.WriteAt(frames, int64(f.end-f.start))
+	if err = errors.Join(err, out.Close()); err == nil {
+		f.end += uint64(len(frames))
+	}
+	return err
+}
+
+// read returns the intact frames between two offsets, as far as they fit into buf. A file that is gone has none.
+func (f *file) read(from, to uint64, buf []byte) ([]byte, error) {
+	in, err := os.Open(f.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	n, err := in.ReadAt(buf[:min(uint64(len(buf)), to-from)], int64(from-f.start))
+	if err == io.EOF {
+		err = nil
+	}
+	return changefeed.Intact(from, buf[:n]), errors.Join(err, in.Close())
+}
+
+// intactUpTo returns the offset of the first frame before end that is damaged, or end.
+func (f *file) intactUpTo(end uint64) (uint64, error) {
+	buf := make([]byte, tailBytes)
+	for at := f.start; ; {
+		frames, err := f.read(at, end, buf)
+		if at += uint64(len(frames)); len(frames) == 0 || err != nil {
+			return at, err
+		}
+	}
+}
+
+func (f *file) remove() error {
+	if err := os.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,309 @@
+// Package store keeps the change feeds of groups in files.
+//
+// A feed is the same bytes on all nodes (package changefeed), so a Store is a set of ranges of it. It keeps no state but its files, each of
+// which is named for its first offset. Frames that it has already are ignored, whether the machine repeats them after a restart or another
+// node sends them. What is damaged is cut off. That leaves a gap, as a snapshot from the leader does, and the caller fills gaps from other
+// nodes. So no failure of a Store stops the node.
+package store
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+const (
+	tailBytes = 256 << 10 // of the newest frames wait in memory, at most
+	fileBytes = 16 << 20  // after so many, a new file begins
+)
+
+// A Store has what this node keeps of the feed of one group. Any goroutine may use it. Readers do not hold its lock while they read files.
+type Store struct {
+	dir      string
+	log      *slog.Logger
+	warnedAt atomic.Int64 // Unix time
+	syncing  sync.Mutex   // held by Sync
+
+	mu       sync.Mutex
+	files    []*file // ordered, and without overlap
+	tail     []byte  // the newest frames
+	tailAt   uint64
+	segment  uint64 // of the tail; see changefeed.Sink
+	modified time.Time
+}
+
+// open lists the files of a directory, which need not exist.
+func open(dir string, log *slog.Logger) *Store {
+	s := &Store{dir: dir, log: log}
+	entries, err := os.ReadDir(dir)
+	if !errors.Is(err, fs.ErrNotExist) {
+		s.warn(err)
+	}
+	for _, e := range entries {
+		start, ok := parseName(e.Name())
+		info, err := e.Info()
+		if !ok || err != nil {
+			continue
+		}
+		if n := len(s.files); n > 0 {
+			s.files[n-1].end = min(s.files[n-1].end, start)
+		}
+		s.files = append(s.files, newFile(dir, start, start+uint64(info.Size())))
+		s.modified = slices.MaxFunc([]time.Time{s.modified, info.ModTime()}, time.Time.Compare)
+	}
+	s.modified = slices.MinFunc([]time.Time{s.modified, time.Now()}, time.Time.Compare)
+	s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
+	return s
+}
+
+// warn logs an error, at most once a minute.
+func (s *Store) warn(err error) {
+	if err != nil && time.Now().Unix()-s.warnedAt.Load() >= 60 {
+		s.warnedAt.Store(time.Now().Unix())
+		s.log.Warn("this node lacks a part of the change feed, and gets it from other nodes if they have it", "error", err)
+	}
+}
+
+// Append implements changefeed.Sink.
+func (s *Store) Append(segment, offset uint64, frames []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if segment != s.segment || offset != s.tailEnd() {
+		s.flush()
+		s.segment, s.tailAt = segment, offset
+	}
+	if len(s.tail)+len(frames) > tailBytes { // first, so that a consumer that keeps up finds the new frames in memory
+		s.flush()
+	}
+	s.tail = append(s.tail, frames...)
+}
+
+func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
+
+// flush moves the tail to the files. The caller holds mu.
+func (s *Store) flush() {
+	s.warn(s.put(s.segment, s.tailAt, s.tail))
+	s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
+}
+
+// Fill stores intact frames from another node, and reports whether that has succeeded.
+func (s *Store) Fill(offset uint64, frames []byte) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.put(0, offset, frames)
+	s.warn(err)
+	return err == nil
+}
+
+// after returns the index of the first file that begins after an offset. The caller holds mu.
+func (s *Store) after(offset uint64) int {
+	i, _ := slices.BinarySearchFunc(s.files, offset+1, func(f *file, at uint64) int { return cmp.Compare(f.start, at) })
+	return i
+}
+
+// put writes those of the frames that no file has. It extends no file that begins before segment, so that Trim can delete that.
+func (s *Store) put(segment, offset uint64, frames []byte) error {
+	for len(frames) > 0 {
+		i, n := s.after(offset), uint64(len(frames))
+		if i < len(s.files) {
+			n = min(n, s.files[i].start-offset)
+		}
+		var f *file // that has the offset, or ends there
+		if i > 0 && s.files[i-1].end >= offset {
+			f = s.files[i-1]
+		}
+		switch {
+		case f != nil && !f.checked: // a crash may have left anything at its end
+			end, err := f.intactUpTo(f.end)
+			if err != nil {
+				return err
+			}
+			s.cut(f, end)
+			continue
+		case f != nil && f.end > offset:
+			n = min(n, f.end-offset)
+		default:
+			if f == nil || f.start < segment || f.end-f.start >= fileBytes {
+				f = newFile(s.dir, offset, offset)
+				s.files, f.checked = slices.Insert(s.files, i, f), true
+			}
+			if err := f.append(frames[:n]); err != nil {
+				s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
+				return err
+			}
+		}
+		f.synced, s.modified = false, time.Now() // a process that was killed may have written them
+		offset, frames = offset+n, frames[n:]
+	}
+	return nil
+}
+
+// cut discards what a file has from an offset on. The frames before it are intact. The caller holds mu.
+func (s *Store) cut(f *file, end uint64) {
+	if f.checked = true; end < f.end && slices.Contains(s.files, f) {
+		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, os.Truncate(f.path, int64(end-f.start))))
+		f.end = end
+		s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
+	}
+}
+
+func (s *Store) removeIfEmpty(f *file) bool {
+	if f.start == f.end {
+		s.warn(f.remove())
+	}
+	return f.start == f.end
+}
+
+// Read returns intact frames from an offset on, or none if the store lacks them. It reads them into buf, which must have room for
+// changefeed.MaxFrame bytes. An error says that the frames may be there.
+func (s *Store) Read(offset uint64, buf []byte) ([]byte, error) {
+	f, end, n := s.locate(offset, buf)
+	if f == nil {
+		return changefeed.Intact(offset, buf[:n]), nil
+	}
+	frames, err := f.read(offset, end, buf)
+	if err != nil || len(frames) > 0 {
+		return frames, err
+	}
+	return nil, s.check(f, end) // the file is damaged, or no frame begins at the offset
+}
+
+// locate returns the file that has an offset, and its end. If the tail has it, locate copies n bytes to buf instead.
+func (s *Store) locate(offset uint64, buf []byte) (f *file, end uint64, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tailAt <= offset && offset < s.tailEnd() {
+		return nil, 0, copy(buf, s.tail[offset-s.tailAt:])
+	}
+	if i := s.after(offset) - 1; i >= 0 && offset < s.files[i].end {
+		return s.files[i], s.files[i].end, 0
+	}
+	return nil, 0, 0
+}
+
+// check reads a file up to end, and cuts it where it is damaged.
+func (s *Store) check(f *file, end uint64) error {
+	intact, err := f.intactUpTo(end)
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f.checked = true; intact < end {
+		s.cut(f, intact)
+	}
+	return nil
+}
+
+// Gap returns the first range at or after an offset that the store lacks. to is math.MaxUint64 if it has nothing behind from.
+func (s *Store) Gap(offset uint64) (from, to uint64) {
+	from, to, unchecked := s.gap(offset)
+	for unchecked != nil && s.check(unchecked, from) == nil { // it may end within a frame
+		from, to, unchecked = s.gap(offset)
+	}
+	return from, to
+}
+
+// Lacks returns how many bytes of a range are known to be missing. It reads no file.
+func (s *Store) Lacks(start, end uint64) (bytes int64) {
+	for start < end {
+		from, to, _ := s.gap(start)
+		bytes, start = bytes+int64(min(to, end)-min(from, end)), to
+	}
+	return bytes
+}
+
+// gap is Gap without reading. It also returns the file that ends at from, if that was never checked.
+func (s *Store) gap(offset uint64) (from, to uint64, unchecked *file) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for from = offset; ; {
+		switch i := s.after(from); {
+		case s.tailAt <= from && from < s.tailEnd():
+			from, unchecked = s.tailEnd(), nil
+		case i > 0 && from < s.files[i-1].end:
+			if from, unchecked = s.files[i-1].end, nil; !s.files[i-1].checked {
+				unchecked = s.files[i-1]
+			}
+		default:
+			if to = ^uint64(0); i < len(s.files) {
+				to = s.files[i].start
+			}
+			if from < s.tailAt && len(s.tail) > 0 {
+				to = min(to, s.tailAt)
+			}
+			return from, to, unchecked
+		}
+	}
+}
+
+// Sync implements changefeed.Sink. Others can use the store while it waits for the disk.
+func (s *Store) Sync() {
+	s.syncing.Lock()
+	defer s.syncing.Unlock()
+	paths := s.takeUnsynced()
+	if len(paths) > 0 {
+		paths = append(paths, s.dir, filepath.Dir(s.dir), filepath.Dir(filepath.Dir(s.dir)))
+	}
+	for _, path := range paths {
+		if err := fileutil.SyncDir(path); !errors.Is(err, fs.ErrNotExist) { // it syncs files too; Trim may have deleted one
+			s.warn(err)
+		}
+	}
+}
+
+func (s *Store) takeUnsynced() (paths []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flush()
+	for _, f := range s.files {
+		if !f.synced {
+			paths, f.synced = append(paths, f.path), true
+		}
+	}
+	return paths
+}
+
+// Trim deletes the files that have nothing from an offset on.
+func (s *Store) Trim(offset uint64) {
+	for s.trimFirst(offset) {
+	}
+}
+
+func (s *Store) trimFirst(offset uint64) (trimmed bool) {
+	s.mu.Lock()
+	if s.tailEnd() <= offset {
+		s.tailAt, s.tail = s.tailEnd(), nil
+	}
+	if trimmed = len(s.files) > 0 && s.files[0].end <= offset; trimmed {
+		if held, err := os.Open(s.files[0].path); err == nil { // so the system frees its blocks after the lock is released
+			defer func() { _ = held.Close() }()
+		}
+		s.warn(s.files[0].remove())
+		if s.files = s.files[1:]; len(s.files) == 0 {
+			_ = os.Remove(s.dir) // it may have files of others
+		}
+	}
+	s.mu.Unlock()
+	return trimmed
+}
+
+// Usage returns the size of the files, and when one was last written.
+func (s *Store) Usage() (bytes int64, modified time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, f := range s.files {
+		bytes += int64(f.end - f.start)
+	}
+	return bytes, s.modified
+}

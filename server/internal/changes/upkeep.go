@@ -1,0 +1,101 @@
+package changes
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/server/internal/changes/store"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// upkeep is the state of the periodic work.
+type upkeep struct {
+	trimming, filling atomic.Bool
+	nextFill          time.Time // belongs to the goroutine that fills
+}
+
+// fillEvery is the time between two searches for gaps.
+const fillEvery = time.Second
+
+// Check starts the periodic work, if the node has any feed. It does not wait.
+func (s *Service) Check() {
+	d := s.dir.Load()
+	if d == nil || !s.node.Ready.Load() {
+		return
+	}
+	if stores := d.All(); len(stores) > 0 {
+		s.node.StartTask(&s.upkeep.trimming, func() { s.trim(stores) })
+		s.node.StartTask(&s.upkeep.filling, func() { s.fill(stores) })
+	}
+}
+
+// trim deletes what is no longer kept. The feed of a group that this node has left gets no new head, and is deleted by its age alone.
+func (s *Service) trim(stores map[int]*store.Store) {
+	keep := time.Duration(fsm.ChangeFeedOf(s.node.Machine).KeepMillis()) * time.Millisecond
+	for group, st := range stores {
+		if h, ok := s.localHead(group); ok {
+			st.Trim(h.Start)
+		} else if _, modified := st.Usage(); time.Since(modified) >= keep && !s.mayStillGet(group, 0) {
+			st.Trim(math.MaxUint64)
+		}
+	}
+}
+
+// fill copies from other nodes what the feeds of this node's groups lack. So a feed outlives the nodes that have written it.
+func (s *Service) fill(stores map[int]*store.Store) {
+	if time.Now().Before(s.upkeep.nextFill) {
+		return
+	}
+	for group, st := range stores {
+		if h, ok := s.localHead(group); ok {
+			s.fillGroup(group, st, h)
+		}
+	}
+	s.upkeep.nextFill = time.Now().Add(fillEvery)
+}
+
+func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
+	filled := false
+	for at := h.Start; at < h.End && s.node.Ctx.Err() == nil; {
+		if at, _ = st.Gap(at); at >= h.End || s.isShortOfSpace() {
+			break
+		}
+		frames, next, err := s.fetchFrames(s.node.Ctx, group, at)
+		if err == nil && !st.Fill(at, frames) {
+			break
+		}
+		now, _ := s.localHead(group)
+		at, filled = max(next+uint64(len(frames)), now.Start), filled || err == nil
+	}
+	if filled {
+		st.Sync()
+	}
+}
+
+// isShortOfSpace reports whether more of the feed would take space that the log and the next snapshot need.
+func (s *Service) isShortOfSpace() bool {
+	disk := s.node.Cluster().Disk(core.RootGroup)
+	return disk.Free < disk.Reserved+chunkBytes
+}
+
+// Usage describes the feeds of a node, in bytes.
+type Usage struct {
+	Kept    int64 // by the groups of which it has a copy
+	Missing int64 // of these, on this node
+	Disk    int64 // of all its files
+}
+
+// Usage returns the figures for INFO. It reads no file.
+func (s *Service) Usage() (u Usage) {
+	if d := s.dir.Load(); d != nil {
+		for group, st := range d.All() {
+			h, _ := s.localHead(group)
+			size, _ := st.Usage()
+			u.Kept, u.Missing, u.Disk = u.Kept+int64(h.End-h.Start), u.Missing+st.Lacks(h.Start, h.End), u.Disk+size
+		}
+	}
+	return u
+}

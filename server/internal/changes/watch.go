@@ -1,0 +1,81 @@
+package changes
+
+import (
+	"context"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+// watched is the head of a group that another node leads. One goroutine keeps it current for all consumers. The service's lock guards it.
+type watched struct {
+	head   changefeed.Head
+	usedAt time.Time
+}
+
+const (
+	watchFor   = 5 * time.Second       // after a consumer has last looked at the head
+	retryPause = 50 * time.Millisecond // after a request that has failed
+)
+
+// watchedHead returns what this node has heard of the head of another group. That is the zero value at first.
+func (s *Service) watchedHead(group int) changefeed.Head {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.remote[group]
+	if w == nil {
+		w = new(watched)
+		s.remote[group] = w
+		s.node.Go(func() { s.watch(group, w) })
+	}
+	w.usedAt = time.Now()
+	return w.head
+}
+
+func (s *Service) watch(group int, w *watched) {
+	for ctx := s.node.Ctx; ctx.Err() == nil; {
+		own, _ := s.localHead(group)
+		p, err := s.askMembers(ctx, askHead, group, max(own.End, w.head.End)) // only this goroutine changes w.head
+		s.catchUp(group, p.End)
+		if !s.updateWatched(group, w, p.Head) {
+			return
+		} else if err != nil {
+			pause(ctx)
+		}
+	}
+}
+
+// catchUp lets this node's copy of a group apply what another member has applied, if it has a copy. By itself, a follower learns of the last
+// commit only after commit-timeout.
+func (s *Service) catchUp(group int, end uint64) {
+	if own, ok := s.localHead(group); ok && own.End < end {
+		ctx, cancel := context.WithTimeout(s.node.Ctx, peerTimeout)
+		defer cancel()
+		_ = s.node.Cluster().WaitLinearizable(ctx, group, false) // consumers find a failure when they confirm the head
+	}
+}
+
+// updateWatched notes a head, unless it is old. It reports whether consumers still need the group.
+func (s *Service) updateWatched(group int, w *watched, h changefeed.Head) (needed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if h.End >= w.head.End && h != w.head {
+		if w.head = h; s.groups.Serving(group) == nil {
+			s.signal()
+		}
+	}
+	if needed = time.Since(w.usedAt) < watchFor; !needed {
+		delete(s.remote, group)
+	}
+	return needed
+}
+
+// pause waits for retryPause, and reports whether ctx has not ended.
+func pause(ctx context.Context) bool {
+	select {
+	case <-time.After(retryPause):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
