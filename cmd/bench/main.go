@@ -4,6 +4,8 @@
 //	bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 //	bench [flags] restart|failover|join|idle SYSTEM
 //	bench [flags] json|json-memory|vectors|indexing SYSTEM
+//	bench [flags] changes|once SYSTEM WORKLOAD…
+//	bench [flags] changes-delay SYSTEM
 //
 // The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
 // ratios of the same run mean anything, and only if nothing else runs on the machine. docs/reference/performance.md has results.
@@ -23,6 +25,8 @@ const usage = `bench [flags] throughput SYSTEM,SYSTEM[,…] [WORKLOAD…]
 bench [flags] memory|node-memory|files|latency|sizes SYSTEM,SYSTEM[,…]
 bench [flags] restart|failover|join|idle SYSTEM
 bench [flags] json|json-memory|vectors|indexing SYSTEM
+bench [flags] changes|once SYSTEM WORKLOAD…
+bench [flags] changes-delay SYSTEM
 
 flags:
 `
@@ -63,7 +67,7 @@ func run(args []string) error {
 	flags.IntVar(&o.rounds, "rounds", 3, "runs of each workload on each system, in turn; results are medians")
 	flags.DurationVar(&o.length, "for", 3*time.Second, "duration of a run")
 	flags.IntVar(&o.keys, "keys", 0, "keys of 16 bytes with 64-byte values, or documents;\n"+
-		"0: 100000 for throughput and for documents, 10000000 for sizes, 1000000 otherwise")
+		"0: 100000 for throughput, changes, tokens and documents, 10000000 for sizes, 1000000 otherwise")
 	flags.IntVar(&o.dim, "dim", 768, "floats in a vector, for vectors and indexing")
 	flags.DurationVar(&o.rtt, "rtt", 0, "time that a proxy adds to each round trip between two nodes; clients are not delayed")
 	flags.Usage = func() {
@@ -97,7 +101,7 @@ func run(args []string) error {
 
 func defaultKeys(what string) int {
 	switch what {
-	case "throughput", "json", "json-memory", "vectors", "indexing":
+	case "throughput", "json", "json-memory", "vectors", "indexing", "changes", "changes-delay", "once":
 		return 100_000
 	case "sizes":
 		return fullKeys
@@ -136,6 +140,12 @@ func dispatch(o *options, what string, systems, workloads []string) error {
 		return vectors(o, systems[0])
 	case "indexing":
 		return indexing(o, systems[0])
+	case "changes":
+		return changes(o, systems[0], workloads)
+	case "changes-delay":
+		return changesDelay(o, systems[0])
+	case "once":
+		return once(o, systems[0], workloads)
 	}
 	return fmt.Errorf("%q is nothing to measure; bench -help lists what is", what)
 }

@@ -79,10 +79,12 @@ type sample struct {
 	cpu      float64 // µs of the servers for a command
 	cpuFirst float64 // of that, at the first node, which leads group 0
 	errors   int
+	total    int       // successful commands, with those outside the measured time
+	ended    time.Time // when the last reply had arrived
 }
 
-// throughput runs each workload on each system, in turn, and prints a table.
-func throughput(o *options, names, chosen []string) error {
+// chooseWorkloads returns the workloads with the given names, or all if there are no names.
+func chooseWorkloads(chosen []string) ([]workload, error) {
 	var list []workload
 	for _, w := range workloads() {
 		if len(chosen) == 0 || slices.Contains(chosen, w.name) {
@@ -90,7 +92,16 @@ func throughput(o *options, names, chosen []string) error {
 		}
 	}
 	if len(chosen) > 0 && len(list) != len(chosen) {
-		return fmt.Errorf("unknown workload among %s; bench -help lists them", strings.Join(chosen, " "))
+		return nil, fmt.Errorf("unknown workload among %s; bench -help lists them", strings.Join(chosen, " "))
+	}
+	return list, nil
+}
+
+// throughput runs each workload on each system, in turn, and prints a table.
+func throughput(o *options, names, chosen []string) error {
+	list, err := chooseWorkloads(chosen)
+	if err != nil {
+		return err
 	}
 	names, peers := withPeers(o, names)
 	clusters, err := startAll(o, names)
@@ -150,6 +161,7 @@ func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
 		return sample{}, err
 	}
 	s := sample{rate: r.Rate(), p50: time.Duration(r.Latency.Percentile(50)), p99: time.Duration(r.Latency.Percentile(99))}
+	s.total, s.ended = r.Total, time.Now()
 	for _, n := range r.Errors {
 		s.errors += n
 	}

@@ -59,6 +59,7 @@ type Result struct {
 	Duration time.Duration       // of the measurement
 	Latency  *stats.Distribution // of the commands
 	Errors   map[string]int      // error replies by their text
+	Total    int                 // Commands, and those that succeeded before or after the measurement
 }
 
 // Rate returns the successful commands in a second.

@@ -95,6 +95,25 @@ func TestFillWritesEachKeyOnce(t *testing.T) {
 	}
 }
 
+// TestTokensAreNew: a repeated token, even one of an earlier run, would not be a write.
+func TestTokensAreNew(t *testing.T) {
+	t.Parallel()
+	addr, seen := listen(t, map[string]string{"RAFT": "+OK\r\n"})
+	tokens := map[string]bool{}
+	for range 2 {
+		r, err := Run(Options{Addrs: []string{addr}, Connections: 3, Pipeline: 7, Mix: []Share{{SetOnce, 1}}, Keys: 100, ValueSize: 4, Fill: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for range r.Total {
+			tokens[strings.Fields(<-seen)[2]] = true
+		}
+	}
+	if len(tokens) != 200 {
+		t.Errorf("%d different tokens were sent, want 200", len(tokens))
+	}
+}
+
 // TestOutstanding: a transaction counts as one command, and only if all its parts and its WAIT succeed.
 func TestOutstanding(t *testing.T) {
 	t.Parallel()

@@ -25,7 +25,7 @@ type loop struct {
 
 	measureFrom, end time.Time
 	stop             atomic.Bool // Options.While has returned
-	succeeded        int
+	succeeded, total int         // see Result.Commands and Result.Total
 	latency          stats.Histogram
 	errors           map[string]int
 }
@@ -78,7 +78,7 @@ func run(o Options) (*Result, error) {
 	if err := errors.Join(l.run(), <-finished); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
-	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors}
+	r := &Result{Commands: l.succeeded, Duration: l.end.Sub(l.measureFrom), Latency: l.latency.Snapshot(), Errors: l.errors, Total: l.total}
 	if o.Fill {
 		r.Duration = time.Since(started)
 	}
@@ -309,6 +309,7 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 		good, c.answered = good+c.answered, 0
 	}
 	c.open -= good
+	l.total += good
 	if good > 0 && !now.Before(l.measureFrom) && now.Before(l.end) {
 		l.succeeded += good
 		for range good {

@@ -2,6 +2,8 @@ package load
 
 import (
 	"crypto/sha1"
+	"encoding/binary"
+	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -22,6 +24,7 @@ const (
 	Transaction // MULTI, INCR, EXPIRE and EXEC on one key, which count as one command
 	Script      // EVALSHA of TokenBucket on one key
 	Prepared    // a random one of Options.Requests
+	SetOnce     // Set in RAFT ONCE, with a new random token of 32 bytes
 )
 
 // TokenBucket is a rate limiter in Lua. The servers must have loaded it before a run with Script. Its argument is the time in ms.
@@ -53,6 +56,7 @@ type requests struct {
 	own     []int32 // the keys of the present connection; nil for all
 	text    []byte  // values are parts of it
 	key     [keySize]byte
+	token   [32]byte
 	turn    int    // commands so far, if o.InTurn
 	sha     []byte // of TokenBucket, in hexadecimal
 }
@@ -91,6 +95,8 @@ func (r *requests) appendCommand(b []byte, c Command) []byte {
 		return AppendRequest(b, "GET", r.nextKey("key:"))
 	case Set:
 		return AppendRequest(b, "SET", r.nextKey("key:"), r.value())
+	case SetOnce:
+		return AppendRequest(b, "RAFT", []byte("ONCE"), r.nextToken(), []byte("SET"), r.nextKey("key:"), r.value())
 	case Incr:
 		return AppendRequest(b, "INCR", r.nextKey("num:"))
 	case HSet:
@@ -122,6 +128,14 @@ func (r *requests) nextKey(prefix string) []byte {
 		n = int(r.own[n%len(r.own)])
 	}
 	return formatKey(r.key[:], prefix, n)
+}
+
+// nextToken returns 128 random bits in hexadecimal, which are valid until the next call.
+func (r *requests) nextToken() []byte {
+	var bits [16]byte
+	binary.LittleEndian.PutUint64(bits[:], r.random.Uint64())
+	binary.LittleEndian.PutUint64(bits[8:], r.random.Uint64())
+	return hex.AppendEncode(r.token[:0], bits[:])
 }
 
 // formatKey writes the prefix and a decimal number with leading zeros over b.
