@@ -1,6 +1,7 @@
 package main
 
 import (
+	"github.com/redraftdb/redraft/cmd/redraft/internal/changes"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
 )
@@ -29,6 +30,7 @@ func subcommands() []cli.Command {
 		exportCommand(),
 		importCommand(),
 		compareCommand(),
+		changes.Command(untilSignal),
 
 		// The program itself.
 		versionCommand(),

@@ -281,6 +281,8 @@ func nodeImports() map[string][]string {
 		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/join", "cluster/link", "server/config",
 			"server/resp/client"},
 		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
+		"cmd/redraft/internal/changes": {"cluster/fileutil", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
+			"cmd/redraft/internal/remote", "server/resp/client"},
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 

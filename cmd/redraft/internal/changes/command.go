@@ -1,0 +1,160 @@
+// Package changes is `redraft changes`, which prints the change feed as JSON lines.
+//
+// It repeats three steps:
+//
+//  1. Read a whole reply to RAFT CHANGES. After a failure, ask the next node with the same cursor (source.go).
+//  2. Print its changes, the last one with the new cursor. If the output is a file, sync it (output.go).
+//  3. Replace the cursor file (cursorfile.go).
+//
+// A signal interrupts only step 1, so the next start repeats nothing. After a crash in step 2 or 3 it repeats the changes of one reply. A
+// program that must see each change once even then stores the printed cursor with its results.
+package changes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
+)
+
+// options are the flags.
+type options struct {
+	server                 remote.Server
+	cursor, cursorFile     string // empty if not given
+	copy                   bool
+	filter                 []string // MATCH and DB, with their values
+	untilCurrent, progress bool
+	timeout                time.Duration
+}
+
+// Command returns the subcommand. It runs until the context that untilSignal returns has ended.
+func Command(untilSignal func() context.Context) cli.Command {
+	return cli.Command{
+		Name: "changes", Usage: "[-h HOST] [-p PORT] [--cursor-file FILE] [--copy | --cursor CURSOR] [--match PATTERN] [--db N]",
+		Summary: "print each change of the data as a line of JSON, through failovers",
+		Details: "The cluster needs the parameter changes-keep-bytes. Without a cursor or --copy, the output begins now. " +
+			`A line has id, time, db, key, kind and commands. Bytes that are not UTF-8 are written as {"base64":"..."}. ` +
+			"The last line of each batch also has cursor and status. To see each change exactly once, even after a crash, " +
+			"store that cursor with the results of the batch, and give it to --cursor. " +
+			"The exit status is 0 after SIGINT or SIGTERM, 1 after an error, and 2 if changes are lost.",
+		Define: func(flags *pflag.FlagSet) cli.Run {
+			parsed := defineFlags(flags)
+			return func([]string) error {
+				o, err := parsed()
+				if err != nil {
+					return err
+				}
+				if o.cursorFile != "" && wasClosed(os.Stdout) {
+					return errors.New("the standard output is closed; to skip changes on purpose, add >/dev/null")
+				}
+				signal.Ignore(syscall.SIGPIPE) // a write fails instead
+				return run(untilSignal(), o, os.Stdout, os.Stderr)
+			}
+		},
+	}
+}
+
+// exitLost is the exit status if the feed cannot continue at the cursor. Starting the command again does not help then.
+const exitLost = 2
+
+// defineFlags declares the flags. The function that it returns checks them when they are parsed.
+func defineFlags(flags *pflag.FlagSet) func() (options, error) {
+	var o options
+	flags.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `file`, and continue there if it exists")
+	flags.BoolVar(&o.copy, "copy", false, "begin with a copy of the keys, unless the cursor file exists")
+	flags.StringVar(&o.cursor, "cursor", "", "continue after the line that had this `cursor`")
+	match := flags.String("match", "", "only the keys that match this `pattern`")
+	db := flags.String("db", "", "only the database with this `number`")
+	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit when no more changes wait")
+	flags.BoolVar(&o.progress, "progress", false, "print a line with only cursor and status when they advance without a change")
+	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "ask another node if one is silent for this long")
+	where := remote.AddFlags(flags)
+	return func() (_ options, err error) {
+		for _, name := range []string{"cursor-file", "cursor", "match", "db"} {
+			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably a variable that is not set
+				return o, fmt.Errorf("--%s must not be empty", name)
+			}
+		}
+		if *match != "" {
+			o.filter = append(o.filter, "MATCH", *match)
+		}
+		if *db != "" {
+			n, err := strconv.ParseUint(*db, 10, 31)
+			if err != nil {
+				return o, errors.New("--db must be the number of a database")
+			}
+			o.filter = append(o.filter, "DB", strconv.FormatUint(n, 10))
+		}
+		switch {
+		case o.copy && o.cursor != "":
+			return o, errors.New("--copy and --cursor both say where to begin: give one of them")
+		case o.timeout <= 0:
+			return o, errors.New("--timeout must be positive")
+		}
+		o.server, err = where.Server()
+		return o, err
+	}
+}
+
+// run prints changes to stdout, and notes for the operator to stderr. It returns nil when ctx ends.
+func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
+	file, err := openCursorFile(o.cursorFile)
+	if err != nil {
+		return err
+	}
+	defer file.close()
+	if o.cursor != "" && file.cursor != "" && o.cursor != file.cursor {
+		return fmt.Errorf("%s has another cursor than --cursor: remove the file, or leave out the flag", o.cursorFile)
+	}
+	last := position{cursor: cmp.Or(file.cursor, o.cursor, "NOW")}
+	if o.copy && file.cursor == "" {
+		last.cursor = "COPY"
+	}
+	feed, out := newSource(o, stderr), newOutput(stdout)
+	defer feed.disconnect()
+	for !o.untilCurrent || last.status != statusCurrent {
+		b, err := feed.next(ctx, last.cursor)
+		if ctx.Err() != nil {
+			return nil
+		} else if err != nil {
+			return advise(err, file)
+		}
+		if len(b.changes) > 0 || o.progress && b.position != last {
+			if err := out.print(b); err != nil {
+				return fmt.Errorf("the output has failed, so the cursor was not advanced: %w", err)
+			}
+		}
+		if err := file.save(b.cursor); err != nil {
+			return err
+		}
+		last = b.position
+	}
+	return nil
+}
+
+// advise adds to an error of the source what the operator can do.
+func advise(err error, file *cursorFile) error {
+	switch {
+	case code(err) == "CHANGESLOST" || errors.Is(err, errOtherCluster):
+		steps := "empty what you have built from the changes"
+		if file.cursor != "" {
+			steps += ", remove " + file.path
+		}
+		return &cli.ExitError{Status: exitLost, Err: fmt.Errorf("changes: %w. If this is the right cluster, %s, and start with --copy. "+
+			"changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid", err, steps)}
+	case code(err) == "ERR" && file.cursor != "":
+		return fmt.Errorf("cannot continue at the cursor in %s: %w", file.path, err)
+	}
+	return remote.Advise(err)
+}

@@ -1,0 +1,106 @@
+package changes
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// maxCursorFile is the size in bytes above which a file is not read, because it must be something else.
+const maxCursorFile = 1 << 20
+
+// cursorFile is a file with a cursor as its only line. Each save replaces the file, so the lock is on a second one, with the suffix .lock.
+// That one is never removed: two processes could then lock different files of the same name.
+type cursorFile struct {
+	path   string // empty if the cursor is not kept
+	cursor string // what the file has; empty if it does not exist
+	lock   *os.File
+}
+
+// openCursorFile locks and reads the file at path, which need not exist. With an empty path, the result stores nothing.
+func openCursorFile(path string) (*cursorFile, error) {
+	if path == "" {
+		return &cursorFile{}, nil
+	}
+	path, err := resolve(path)
+	if err != nil {
+		return nil, err
+	}
+	f := &cursorFile{path: path}
+	if f.lock, err = os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+		return nil, fmt.Errorf("locking the cursor file: %w", err)
+	}
+	switch err = syscall.Flock(int(f.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+	case errors.Is(err, syscall.EWOULDBLOCK):
+		err = fmt.Errorf("another process uses %s; each one needs its own cursor file", path)
+	case err != nil:
+		err = fmt.Errorf("locking %s: %w", f.lock.Name(), err)
+	default:
+		err = f.read()
+	}
+	if err != nil {
+		f.close()
+		return nil, err
+	}
+	return f, nil
+}
+
+// resolve follows symbolic links, so that they share the lock of their target and are not replaced. It refuses what is no cursor file.
+func resolve(path string) (string, error) {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		return path, nil
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return "", fmt.Errorf("reading the cursor file: %w", err)
+	}
+	if !info.Mode().IsRegular() || info.Size() > maxCursorFile {
+		return "", fmt.Errorf("%s is not a cursor file", path)
+	}
+	return filepath.EvalSymlinks(path)
+}
+
+// read accepts what an editor may have added: a byte order mark, and white space. Only a node can check the cursor itself.
+func (f *cursorFile) read() error {
+	content, err := os.ReadFile(f.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return fmt.Errorf("reading the cursor file: %w", err)
+	}
+	f.cursor = strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+	if !isCursor(f.cursor) {
+		return fmt.Errorf("%s is damaged: it must have one line with a cursor. Write the last cursor of the output into it, "+
+			"or remove it and start anew with --copy", f.path)
+	}
+	return nil
+}
+
+// isCursor reports whether text is one word of printable ASCII.
+func isCursor(text string) bool {
+	return text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
+}
+
+// save returns when cursor is on disk.
+func (f *cursorFile) save(cursor string) error {
+	if f.path == "" || cursor == f.cursor {
+		return nil
+	}
+	if err := fileutil.WriteFile(f.path, []byte(cursor+"\n")); err != nil {
+		return fmt.Errorf("saving the cursor %s: %w", cursor, err)
+	}
+	f.cursor = cursor
+	return nil
+}
+
+func (f *cursorFile) close() {
+	if f.lock != nil {
+		_ = f.lock.Close() // nothing was written to it
+	}
+}

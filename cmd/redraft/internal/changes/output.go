@@ -1,0 +1,117 @@
+package changes
+
+import (
+	"encoding/base64"
+	"fmt"
+	"io"
+	"os"
+	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
+)
+
+// output writes batches as JSON lines.
+type output struct {
+	w    io.Writer
+	file *os.File // w, if that is a regular file
+}
+
+func newOutput(w io.Writer) output {
+	if f, ok := w.(*os.File); ok {
+		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
+			return output{w, f}
+		}
+	}
+	return output{w: w}
+}
+
+// wasClosed reports whether a standard file was closed when the process began. Go's runtime then opens the null device in its place, for
+// reading and writing. A shell opens it only for writing.
+func wasClosed(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil {
+		return true
+	}
+	if null, err := os.Stat(os.DevNull); err != nil || !os.SameFile(info, null) {
+		return false
+	}
+	mode, err := unix.FcntlInt(f.Fd(), unix.F_GETFL, 0)
+	return err == nil && mode&unix.O_ACCMODE == unix.O_RDWR
+}
+
+// print writes a batch. It syncs a file, or a loss of power could leave the cursor file ahead of it.
+func (o output) print(b batch) error {
+	if _, err := o.w.Write(encode(b)); err != nil || o.file == nil {
+		return err
+	}
+	return o.file.Sync()
+}
+
+// encode returns a line for each change, the last one with the position. Without changes, the position has a line of its own.
+func encode(b batch) []byte {
+	out := []byte{'{'}
+	for i, c := range b.changes {
+		if i > 0 {
+			out = append(out, "}\n{"...)
+		}
+		out = appendFields(out, c)
+	}
+	if len(b.changes) > 0 {
+		out = append(out, ',')
+	}
+	out = appendBytes(append(out, `"cursor":`...), []byte(b.cursor))
+	out = appendBytes(append(out, `,"status":`...), []byte(b.status))
+	return append(out, "}\n"...)
+}
+
+func appendFields(out []byte, c change) []byte {
+	out = appendBytes(append(out, `"id":`...), c.id)
+	out = fmt.Appendf(out, `,"time":%d,"db":%d,"key":`, c.time, c.db)
+	if c.key == nil {
+		out = append(out, "null"...)
+	} else {
+		out = appendBytes(out, c.key)
+	}
+	out = appendBytes(append(out, `,"kind":`...), []byte(c.kind))
+	return appendArray(append(out, `,"commands":`...), c.commands, func(out []byte, words [][]byte) []byte {
+		return appendArray(out, words, appendBytes)
+	})
+}
+
+func appendArray[E any](out []byte, elements []E, appendElement func([]byte, E) []byte) []byte {
+	out = append(out, '[')
+	for i, e := range elements {
+		if i > 0 {
+			out = append(out, ',')
+		}
+		out = appendElement(out, e)
+	}
+	return append(out, ']')
+}
+
+// appendBytes appends UTF-8 as a string, with only the escapes that JSON requires. Other bytes become an object, so that no string can be
+// mistaken for them.
+func appendBytes(out, text []byte) []byte {
+	if !utf8.Valid(text) {
+		return append(base64.StdEncoding.AppendEncode(append(out, `{"base64":"`...), text), `"}`...)
+	}
+	const digits = "0123456789abcdef"
+	out = append(out, '"')
+	for _, c := range text {
+		switch {
+		case c == '"' || c == '\\':
+			out = append(out, '\\', c)
+		case c >= ' ':
+			out = append(out, c)
+		case c == '\n':
+			out = append(out, `\n`...)
+		case c == '\r':
+			out = append(out, `\r`...)
+		case c == '\t':
+			out = append(out, `\t`...)
+		default:
+			out = append(out, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
+		}
+	}
+	return append(out, '"')
+}

@@ -1,0 +1,172 @@
+package changes
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+const (
+	blockFor    = time.Second // how long a node waits for a change before it answers
+	retryPause  = 100 * time.Millisecond
+	remindEvery = time.Minute // while a node keeps failing
+)
+
+// source gets the changes from one node until that fails, and then from the next.
+type source struct {
+	o        options
+	notes    io.Writer
+	contacts contacts
+	reached  bool // some node has answered, so the address and the flags for TLS are right
+	warned   bool // the operator knows that the members cannot be listed
+
+	conn   *client.Conn // nil while there is no connection
+	in     *bufio.Reader
+	hangUp context.CancelFunc
+	block  bool // the next request waits for a change
+}
+
+func newSource(o options, notes io.Writer) *source {
+	return &source{o: o, notes: notes, contacts: contacts{connect: o.server.ConnectAt, timeout: o.timeout, addrs: []string{o.server.Addr}}}
+}
+
+// next returns the reply for a cursor. It tries the nodes in turn, until ctx ends or an error shows that trying again cannot help.
+func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
+	reported := map[string]time.Time{} // when the failure of each node was last reported
+	for refusals := 0; ; {
+		addr := s.contacts.current()
+		if err = s.connect(ctx, addr); err == nil {
+			if b, err = s.request(cursor); isRefusal(err) {
+				return b, err
+			}
+		}
+		if err == nil {
+			if len(reported) > 0 {
+				s.note("continuing at %s", addr)
+			}
+			return b, nil
+		}
+		s.disconnect()
+		if ctx.Err() != nil || !s.reached {
+			return b, s.o.server.Explain(err)
+		}
+		// One refused connection proves nothing: the node may not have the users yet, or its address may have a new owner.
+		if refusals++; !isRefusal(err) {
+			refusals = 0
+		}
+		if refusals >= s.contacts.rotate() {
+			return b, err
+		}
+		if time.Since(reported[addr]) >= remindEvery {
+			reported[addr] = time.Now()
+			s.note("cannot go on at %s, still trying: %s", addr, reason(err))
+		}
+		sleep(ctx, retryPause)
+	}
+}
+
+// isRefusal reports whether a node would answer a repetition with the same error.
+func isRefusal(err error) bool {
+	switch code(err) {
+	case "CHANGESLOST", "NOPERM", "NOAUTH", "WRONGPASS", "DENIED":
+		return true
+	case "ERR":
+		return !strings.Contains(err.Error(), "max number of clients")
+	}
+	return errors.Is(err, errOtherCluster)
+}
+
+// reason describes the failure of a node.
+func reason(err error) string {
+	switch {
+	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
+		return "it does not answer within --timeout"
+	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
+		return "it has closed the connection"
+	}
+	return err.Error()
+}
+
+func (s *source) note(format string, args ...any) {
+	_, _ = fmt.Fprintln(s.notes, overview.Printable(fmt.Sprintf(format, args...))) // the changes matter more than the notes
+}
+
+// connect opens a connection unless there is one, and learns the other nodes. The connection is closed when ctx ends.
+func (s *source) connect(ctx context.Context, addr string) error {
+	if s.conn != nil {
+		return nil
+	}
+	err := s.contacts.learn(ctx, addr)
+	s.reached = s.reached || err == nil || code(err) != ""
+	switch {
+	case code(err) == "NOPERM" || code(err) == "ERR" && isRefusal(err): // INFO is forbidden or renamed, or this is another server
+		if !s.warned {
+			s.note("warning: cannot learn the other nodes from %s, for a failover: %v", addr, err)
+		}
+		s.warned = true
+	case err != nil:
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, s.o.timeout)
+	defer cancel()
+	conn, err := s.o.server.ConnectAt(limited, addr)
+	if err != nil {
+		return err
+	}
+	ctx, s.hangUp = context.WithCancel(ctx)
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if !s.warned { // each refusal would be an entry of ACL LOG
+		go s.contacts.keepLearning(ctx, addr)
+	}
+	s.conn, s.in, s.block = conn, bufio.NewReaderSize(timedReader{conn, blockFor + s.o.timeout}, 64<<10), false
+	return nil
+}
+
+func (s *source) disconnect() {
+	if s.conn != nil {
+		s.hangUp()
+		s.conn = nil
+	}
+}
+
+// request sends RAFT CHANGES once. Only a request without BLOCK proves that the node is current. So one follows each wait that has
+// brought nothing, or a node that is cut off would look like a cluster without writes. The first request does not block either, so that
+// NOW becomes a cursor at once.
+func (s *source) request(cursor string) (batch, error) {
+	words := append([]string{"RAFT", "CHANGES", cursor}, s.o.filter...)
+	if s.block {
+		words = append(words, "BLOCK", strconv.FormatInt(blockFor.Milliseconds(), 10))
+	}
+	if err := s.conn.SetWriteDeadline(time.Now().Add(s.o.timeout)); err != nil {
+		return batch{}, err
+	}
+	if err := s.conn.Send(words...); err != nil {
+		return batch{}, err
+	}
+	b, err := readBatch(s.in)
+	s.block = b.status == statusCurrent && (len(b.changes) > 0 || !s.block)
+	return b, err
+}
+
+// timedReader limits the time of each read. A large reply may take any time, as long as its bytes keep arriving.
+type timedReader struct {
+	conn  net.Conn
+	limit time.Duration
+}
+
+func (r timedReader) Read(b []byte) (int, error) {
+	if err := r.conn.SetReadDeadline(time.Now().Add(r.limit)); err != nil {
+		return 0, err
+	}
+	return r.conn.Read(b)
+}
