@@ -136,13 +136,10 @@ func allowedImports() map[string][]string {
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
 	}
-	maps.Copy(all, testImports())
-	maps.Copy(all, typeImports())
-	maps.Copy(all, scriptImports())
-	maps.Copy(all, serverImports())
-	maps.Copy(all, serverLayerImports())
-	maps.Copy(all, clusterImports())
-	maps.Copy(all, nodeImports())
+	for _, more := range []map[string][]string{testImports(), typeImports(), scriptImports(), serverImports(), serverLayerImports(),
+		clusterImports(), nodeImports()} {
+		maps.Copy(all, more)
+	}
 	return all
 }
 

@@ -2,8 +2,11 @@ package routing
 
 import (
 	"fmt"
+	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -186,4 +189,55 @@ func testOnceLikeOthers(t *harness.T) {
 	}
 	t.DialWire(p.Addr, 3).Expect("RAFT ONCE z ZINCRBY z 1.5 m", ",1.5")
 	t.DialWire(p.Addr, 2).Expect("RAFT ONCE z ZINCRBY z 1.5 m", `"1.5"`)
+}
+
+// TestOnceRaces sends each token through all nodes at the same time, while its slot moves from group to group.
+func TestOnceRaces(t *testing.T) { harness.Simulated(t, testOnceRaces) }
+
+func testOnceRaces(t *harness.T) {
+	cluster := t.StartSpread(4, harness.AvoidElections()...)
+	var stopped atomic.Bool
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer stopped.Store(true)
+	for _, p := range cluster.Nodes {
+		c := harness.NewPipeline(t, p, "{a}")
+		clients.Go(func() {
+			for n := 1; !stopped.Load(); n++ {
+				now, earlier := strconv.Itoa(n), strconv.Itoa(n/2+1)
+				if err := c.Check("RAFT ONCE "+now+" INCR @", now, "RAFT ONCE "+earlier+" INCR @", earlier); err != nil {
+					t.Error(err)
+					return
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+		})
+	}
+	for _, p := range cluster.Nodes {
+		cluster.Move(strconv.Itoa(harness.KeySlot("a")), p)
+	}
+}
+
+// TestOnceAfterRestore: a cluster that is restored from a backup has the keys, and no tokens.
+func TestOnceAfterRestore(t *testing.T) { harness.Loopback(t, testOnceAfterRestore) }
+
+func testOnceAfterRestore(t *harness.T) {
+	p, restored, file := t.NewNode("node").Start().Ready(), t.NewNode("restored"), filepath.Join(t.TempDir(), "backup.rdb")
+	p.Must("RAFT", "ONCE", "t", "INCR", "n")
+	t.MustRun("backup", "--from", p.Addr, file)
+	t.MustRun(restored.RestoreArgs("--to-latest", "--from", file)...)
+	harness.NewPipeline(t, restored.Start().Ready(), "{a}").Run("RAFT ONCE t INCR n", "2")
+}
+
+// TestOnceInFeed: a write with a token is one change, and its repetition none.
+func TestOnceInFeed(t *testing.T) { harness.Simulated(t, testOnceInFeed) }
+
+func testOnceInFeed(t *harness.T) {
+	p := t.StartCluster(1)[0]
+	p.Must("CONFIG", "SET", "changes-keep-bytes", "64mb")
+	cursor := p.Must("RAFT", "CHANGES", "NOW").([]any)[0].(string)
+	p.MustAll("RAFT ONCE t LPUSH l element", "RAFT ONCE t LPUSH l element")
+	if got := fmt.Sprint(p.Must("RAFT", "CHANGES", cursor)); strings.Count(got, "element") != 1 {
+		t.Errorf("want one change: %s", got)
+	}
 }
