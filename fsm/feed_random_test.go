@@ -19,6 +19,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/value"
+	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
 var feedSeed = flag.Uint64("feed.seed", testsize.Of[uint64](1, 0), "seed of the random tests of the change feed; 0 for a random one")
@@ -78,7 +79,7 @@ func compareMirror(t *testing.T, source, target *Machine) {
 }
 
 // randomChanges applies random entries to a machine, and calls check after every 500 commands.
-func randomChanges(t *testing.T, l *feedLog, specs []*command.Spec, check func()) {
+func randomChanges(t *testing.T, l *feedLog, specs []*command.Spec, versions []string, check func()) {
 	seed := *feedSeed
 	if seed == 0 {
 		seed = rand.Uint64()
@@ -90,7 +91,7 @@ func randomChanges(t *testing.T, l *feedLog, specs []*command.Spec, check func()
 	wrapped := wrapper{rnd: rnd, l: l.testLog}
 	for range testsize.Of(30, 200) {
 		l.apply(nil, SetParameters(Setting{ParamActiveExpire, strconv.Itoa(rnd.IntN(2))}, Setting{paramBacklogTTL, "1"},
-			Setting{ParamRedisVersion, []string{"7.0", "8.6"}[rnd.IntN(2)]}))
+			Setting{ParamRedisVersion, versions[rnd.IntN(len(versions))]}))
 		for range 50 {
 			var items [][]byte
 			for range 10 {
@@ -107,7 +108,7 @@ func randomChanges(t *testing.T, l *feedLog, specs []*command.Spec, check func()
 func TestFeedOfRandomCommands(t *testing.T) {
 	t.Parallel()
 	l, follower := newFeedLog(t), newMirror(t)
-	randomChanges(t, l, growStreams(replicatedCommands(l.m.table), 1), func() {
+	randomChanges(t, l, growStreams(replicatedCommands(l.m.table), 1), []string{"7.0", "8.6"}, func() {
 		follower.follow(l.take())
 		compareMirror(t, l.m, follower.m)
 	})
@@ -119,17 +120,20 @@ func TestFeedOfRandomCommands(t *testing.T) {
 	compareMirror(t, l.m, copied.m)
 }
 
-// TestFeedForRedis86 is the same with a Redis that is no replica. The machine's clock is ahead, so that no deadline passes for Redis.
+// TestFeedForRedis86 is the same with a Redis that is no replica. The consumer postpones all deadlines, which have long passed.
 func TestFeedForRedis86(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	redis, l := dialRedis(t, startServer(t, redistest.Redis86.Program(t, "server"), dir)), newFeedLog(t)
-	l.stamp *= 2
+	follower := newMirror(t)
 	specs := slices.DeleteFunc(growStreams(replicatedCommands(l.m.table), 1), (*command.Spec).InModule)
-	randomChanges(t, l, specs, func() {
+	randomChanges(t, l, specs, []string{"8.6"}, func() {
 		for _, r := range l.take() {
 			redis.ask("SELECT", strconv.Itoa(r.DB))
 			for _, args := range commandsOf(&r) {
+				if isOneOf(args[0], "PEXPIREAT", "HPEXPIREAT") && len(args[2]) == len("1700000000000") {
+					args[2][0] = '9' // in the record
+				}
 				var words []string
 				for _, a := range args {
 					words = append(words, string(a))
@@ -138,6 +142,7 @@ func TestFeedForRedis86(t *testing.T) {
 					t.Fatalf("%.300q: %s", words, answer)
 				}
 			}
+			follower.follow([]changefeed.Record{r})
 		}
 		redis.ask("SAVE")
 		theirs := New()
@@ -148,6 +153,20 @@ func TestFeedForRedis86(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		compareMirror(t, l.m, theirs)
+		forgetEntriesRead(follower.m, theirs)
+		compareMirror(t, follower.m, theirs)
 	})
+}
+
+// forgetEntriesRead clears a counter of consumer groups. Random commands can set it above the number of entries, and Redis 8.6 lowers it then.
+func forgetEntriesRead(machines ...*Machine) {
+	for _, m := range machines {
+		for _, db := range m.state.Databases {
+			db.Each(func(ref keyspace.Ref) {
+				if ref.Type() == keyspace.TypeStream {
+					db.StreamAt(ref).EachGroup(func(g *stream.Group) { g.EntriesRead = 0 })
+				}
+			})
+		}
+	}
 }

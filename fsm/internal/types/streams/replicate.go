@@ -67,6 +67,7 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 	for version := range ctx.Receivers {
 		switch {
+		case version == call.ChangeFeed: // a Redis that gets the changes late still has the expired record, and refuses the new one
 		case version >= call.Redis86:
 			ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
 		default:

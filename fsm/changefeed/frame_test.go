@@ -1,0 +1,65 @@
+package changefeed
+
+import (
+	"bytes"
+	"reflect"
+	"testing"
+)
+
+func TestRecordsOfAnyLength(t *testing.T) {
+	t.Parallel()
+	sizes := []int{0, 3 * spillBytes}
+	for n := maxPiece - 30; n < maxPiece+3; n++ {
+		sizes = append(sizes, n)
+	}
+	for _, size := range sizes {
+		const offset = 1<<40 + 7
+		text := bytes.Repeat([]byte{'x'}, size)
+		want := Record{Kind: Write, Back: 5, Time: 1 << 41, DB: 3, Key: text, Commands: Commands{}.Append("del", text)}
+		var frames, joined []byte
+		w := Writer{Offset: offset, Spill: func(_ uint64, b []byte) { frames = append(frames, b...) }}
+		w.Write(&want)
+		w.Flush()
+		for rest := Intact(offset, frames); len(rest) > 0; {
+			f, n := NextFrame(rest)
+			if rest = rest[n:]; f.First != (joined == nil) || f.Last != (len(rest) == 0) {
+				t.Fatalf("size %d: the frame at byte %d has the wrong flags", size, len(joined))
+			}
+			joined = append(joined, f.Piece...)
+		}
+		if got := (Record{}); !got.Decode(joined) || !reflect.DeepEqual(got, want) || w.End() != offset+uint64(len(frames)) {
+			t.Fatalf("size %d: the record has changed", size)
+		}
+	}
+}
+
+func TestDamageIsFound(t *testing.T) {
+	t.Parallel()
+	var w Writer
+	w.Write(&Record{Kind: Gave, Move: Move{1, 2}})
+	if len(Intact(1, w.Frames))+len(Intact(0, make([]byte, 100))) > 0 {
+		t.Error("a frame at another offset is accepted, or zeros are")
+	}
+	for bit := range 8 * len(w.Frames) {
+		b := bytes.Clone(w.Frames)
+		if b[bit/8] ^= 1 << (bit % 8); len(Intact(0, b))+len(Intact(0, w.Frames[:bit/8])) > 0 {
+			t.Errorf("damage at bit %d is accepted", bit)
+		}
+	}
+}
+
+func FuzzRecord(f *testing.F) {
+	f.Add([]byte("\x01\x00\x05\x00\x01k\x02\x03DEL\x01k"))
+	f.Add([]byte("\x08\x01\x02"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		Intact(0, b)
+		var r, again Record
+		if !r.Decode(b) {
+			return
+		}
+		r.Commands.Next(nil)
+		if !again.Decode(append(append(r.appendHead(nil), r.Key...), r.Commands...)) || !reflect.DeepEqual(r, again) || r.Commands.Len() > len(b) {
+			t.Fatalf("%s %+v has become %+v", r.Kind, r, again)
+		}
+	})
+}

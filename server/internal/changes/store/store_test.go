@@ -1,0 +1,140 @@
+package store
+
+import (
+	"bytes"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+// testFeed returns the bytes of a feed, and the offsets between its records.
+func testFeed(rnd *rand.Rand, records int) (feed []byte, offsets []uint64) {
+	var w changefeed.Writer
+	for range records {
+		offsets = append(offsets, w.End())
+		w.Write(&changefeed.Record{Kind: changefeed.Write, Key: bytes.Repeat([]byte{byte(rnd.Int())}, rnd.IntN(1<<rnd.IntN(16)))})
+	}
+	return w.Frames, append(offsets, w.End())
+}
+
+func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
+func filesIn(dir string) []string {
+	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+	return files
+}
+
+// damage deletes, shortens, extends or changes a file.
+func damage(t *testing.T, rnd *rand.Rand, path string) {
+	b, err := os.ReadFile(path)
+	switch how := rnd.IntN(4); {
+	case err != nil:
+	case how == 0 || len(b) == 0:
+		err = os.Remove(path)
+	case how == 1:
+		err = os.Truncate(path, int64(rnd.IntN(2*len(b))))
+	default:
+		b[rnd.IntN(len(b))]++
+		err = os.WriteFile(path, b, 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// readAll compares all that a store has with the feed, and fills its gaps. It returns how many bytes that took.
+func readAll(t *testing.T, s *Store, feed []byte) (filled int) {
+	buf := make([]byte, changefeed.MaxFrame)
+	for at := uint64(0); at < uint64(len(feed)); {
+		frames, err := s.Read(at, buf)
+		if err != nil || !bytes.HasPrefix(feed[at:], frames) {
+			t.Fatalf("wrong frames at offset %d: %v", at, err)
+		}
+		if len(frames) == 0 {
+			if from, _ := s.Gap(0); from != at {
+				t.Fatalf("offset %d is missing, and the first gap is at %d", at, from)
+			}
+			frames = changefeed.Intact(at, feed[at:min(len(feed), int(at)+changefeed.MaxFrame)])
+			if filled += len(frames); !s.Fill(at, frames) || filled > 10*len(feed) {
+				t.Fatalf("cannot fill the gap at %d", at)
+			}
+			continue
+		}
+		at += uint64(len(frames))
+	}
+	return filled
+}
+
+// TestRandomHistories: whatever was repeated, left out, lost in a crash or damaged, a store returns only the right bytes, and can be completed.
+func TestRandomHistories(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(30) {
+		rnd, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
+		feed, offsets := testFeed(rnd, 200)
+		s := open(dir, quiet())
+		for range 20 {
+			first := rnd.IntN(200)
+			for i := first; i < min(200, first+rnd.IntN(200)); i++ {
+				s.Append(offsets[i/20*20], offsets[i], feed[offsets[i]:offsets[i+1]])
+			}
+			if files := filesIn(dir); len(files) > 0 && rnd.IntN(3) == 0 {
+				damage(t, rnd, files[rnd.IntN(len(files))])
+			}
+			if rnd.IntN(3) == 0 {
+				s = open(dir, quiet())
+			}
+		}
+		s.takeUnsynced()
+		readAll(t, s, feed)
+		if s = open(dir, quiet()); readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
+			t.Fatalf("seed %d: a store that was complete has gaps after a restart", seed)
+		}
+	}
+}
+
+func TestWrongOffsetDestroysNothing(t *testing.T) {
+	t.Parallel()
+	feed, _ := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
+	s := open(t.TempDir(), quiet())
+	s.Fill(0, feed)
+	if frames, err := s.Read(3, make([]byte, changefeed.MaxFrame)); len(frames) > 0 || err != nil || readAll(t, s, feed) > 0 {
+		t.Errorf("Read within a frame returns %d bytes and %v, or has cut the file", len(frames), err)
+	}
+}
+
+func TestFailedWriteLeavesAGap(t *testing.T) {
+	t.Parallel()
+	feed, offsets := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
+	dir := filepath.Join(t.TempDir(), "store")
+	s := open(dir, quiet())
+	if err := os.WriteFile(dir, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.Append(0, 0, feed[:offsets[5]])
+	s.Sync()
+	if err := os.Remove(dir); err != nil {
+		t.Fatal(err)
+	}
+	s.Append(0, offsets[5], feed[offsets[5]:])
+	if from, to := s.Gap(0); from != 0 || to != offsets[5] {
+		t.Errorf("the gap is from %d to %d", from, to)
+	}
+	readAll(t, s, feed)
+}
+
+func TestFeedOfAnotherClusterIsDeleted(t *testing.T) {
+	t.Parallel()
+	feed, _ := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
+	dir := t.TempDir()
+	OpenDir(dir, "old", quiet()).Of(2).Fill(0, feed)
+	if readAll(t, OpenDir(dir, "old", quiet()).Find(2), feed) > 0 {
+		t.Error("the same cluster has lost its feed")
+	}
+	if OpenDir(dir, "new", quiet()).Find(2) != nil || len(filesIn(dir)) > 0 {
+		t.Errorf("the new cluster has %v", filesIn(dir))
+	}
+}
