@@ -29,13 +29,13 @@ func feedParameters() []*parameter.Spec {
 }
 
 // switchFeed lets the feed follow changes-keep-bytes. It is called after each entry.
-func (st *state) switchFeed() {
+func switchFeed(st *state) {
 	if on := st.parameters.feed.Bytes > 0; on != st.feed.On {
 		st.feed.Switch(on, st.ownership.Owned.IsEmpty() && st.ownership.LastAttempt == 0)
 	}
 }
 
-func (st *state) feedHead() changefeed.Head {
+func feedHead(st *state) changefeed.Head {
 	return changefeed.Head{On: st.feed.On, Start: st.feed.Start(), End: st.feed.End, Seed: st.Seed, UsersAt: st.shared.usersAt}
 }
 
@@ -62,7 +62,7 @@ func (f ChangeFeed) Position() changefeed.Position {
 	defer f.machine.mu.RUnlock()
 	st := f.machine.state
 	o := st.ownership
-	p := changefeed.Position{Head: st.feedHead(), Given: o.LastAttempt, Map: st.clusterMap}
+	p := changefeed.Position{Head: feedHead(st), Given: o.LastAttempt, Map: st.clusterMap}
 	if o.Stage == ownership.Leaving || o.Stage == ownership.Frozen {
 		p.Given--
 	}
@@ -83,8 +83,8 @@ func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Choo
 	var db *keyspace.Database
 	m, now := f.machine, int64(0)
 	locked(m.mu.RLocker(), func() {
-		if st := m.state; st.hasPlace(from) {
-			p, now = changefeed.Page{Group: m.group, Offset: st.feed.End, Next: changefeed.Place{DB: st.nextUsedDatabase(from.DB)}}, st.Clock
+		if st := m.state; hasPlace(st, from) {
+			p, now = changefeed.Page{Group: m.group, Offset: st.feed.End, Next: changefeed.Place{DB: nextUsedDatabase(st, from.DB)}}, st.Clock
 			locked(&m.freezing, func() { view, db = st.Databases[from.DB].FreezeReadable() })
 		}
 	})
@@ -98,13 +98,13 @@ func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Choo
 	return p, true
 }
 
-func (st *state) hasPlace(p changefeed.Place) bool {
+func hasPlace(st *state, p changefeed.Place) bool {
 	valid := 0 <= p.DB && p.DB < len(st.Databases) && p.Cursor>>32 < slots.Count
 	return valid && st.unloaded == nil && st.hasDatabase(p.DB) && (p.DB != 0 || st.ownership.Owned.Has(int(p.Cursor>>32)))
 }
 
 // nextUsedDatabase returns the first database behind db that may have keys, or the number of databases.
-func (st *state) nextUsedDatabase(db int) int {
+func nextUsedDatabase(st *state, db int) int {
 	for db++; db < len(st.Databases) && st.hasDatabase(db) && st.Databases[db].Len() == 0; {
 		db++
 	}

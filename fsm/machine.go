@@ -267,7 +267,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	}
 	m.pipeline, m.flushed.sink = pipeline{}, nil
 	m.feed.EndEntry(&m.state.feed, m.state.parameters.feed)
-	m.state.switchFeed()
+	switchFeed(m.state)
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {
@@ -431,7 +431,7 @@ func (m *Machine) publish() {
 		m.parameters.Store(&now)
 	}
 	m.publishShared()
-	m.feed.Publish(m.state.feedHead())
+	m.feed.Publish(feedHead(m.state))
 }
 
 // lock locks mu for an entry. While it waits, it tells scripts that read, which then take a view; see overdue.

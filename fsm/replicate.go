@@ -65,7 +65,7 @@ func (ctx *commandContext) handleAndReplicate(do call.Handler, size int) (ended 
 	m.feed.BeginCommand(&ctx.Context)
 	ended = ctx.handleAndRecord(do, size)
 	send, replicated := ctx.Spec.Replicate.(call.Replicator)
-	if replicated = replicated && ended && ctx.Result.Changes > 0 && ctx.Sends(); replicated {
+	if replicated = replicated && ended && ctx.Result.Changes > 0 && ctx.State.Sends(); replicated {
 		send(&ctx.Context)
 		m.unsent.clear()
 	}

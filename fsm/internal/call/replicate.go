@@ -2,6 +2,7 @@ package call
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"strconv"
 
@@ -17,6 +18,8 @@ import (
 //   - ByHandler, if only the handler knows what to send, such as the members that SPOP has drawn
 //   - nil, to send the new values of the keys that it has changed. That is always right, but expensive if a small command
 //     changes a large value.
+//
+// The change feed gets the same commands, if each names one key (package capture).
 //
 // What is sent for a command is a format. All nodes must produce the same bytes, so a change needs a feature level. Sending costs no
 // work (work.go): a command has the same result whether the cluster has replicas or not. replication.MaxEntryBytes limits it instead.
@@ -37,7 +40,7 @@ type Sent struct {
 const maxSent = 64 << 20
 
 // Sends reports whether anybody gets what the command sends. If not, a handler need not prepare it.
-func (ctx *Context) Sends() bool { return ctx.State.Sent.Wanted || ctx.State.Replicating() }
+func (st *State) Sends() bool { return st.Sent.Wanted || st.Replicating() }
 
 // Send sends a command for the selected database to the replicas and to the change feed, as far as they are on.
 func (ctx *Context) Send(name string, args ...[]byte) {
@@ -56,25 +59,27 @@ func (ctx *Context) Send(name string, args ...[]byte) {
 const ChangeFeed = math.MaxInt
 
 // Receivers yields the version of Redis of each receiver: the replicas, and the change feed. What the loop sends reaches only that receiver.
-func (ctx *Context) Receivers(yield func(version int) bool) {
-	sent := &ctx.State.Sent
-	wanted, exclusive, more := sent.Wanted, sent.exclusive, true
-	if ctx.State.Replicating() && !exclusive {
-		sent.Wanted = false
-		more = yield(ctx.Parameters.ReplicaVersion)
-		sent.Wanted = wanted
-	}
-	if wanted && more {
-		sent.exclusive = true
-		yield(ChangeFeed)
-		sent.exclusive = exclusive
+func Receivers(ctx *Context) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		sent := &ctx.State.Sent
+		wanted, exclusive, more := sent.Wanted, sent.exclusive, true
+		if ctx.State.Replicating() && !exclusive {
+			sent.Wanted = false
+			more = yield(ctx.Parameters.ReplicaVersion)
+			sent.Wanted = wanted
+		}
+		if wanted && more {
+			sent.exclusive = true
+			yield(ChangeFeed)
+			sent.exclusive = exclusive
+		}
 	}
 }
 
 // SendOwnKey sends the value of the command's first key.
 func (ctx *Context) SendOwnKey() {
 	key := ctx.Args[ctx.Spec.FirstKey()]
-	for version := range ctx.Receivers {
+	for version := range Receivers(ctx) {
 		if version == ChangeFeed {
 			ctx.State.Sent.Whole = true
 		} else {
@@ -88,7 +93,7 @@ func Decimal[T int | int64](n T) []byte { return strconv.AppendInt(nil, int64(n)
 
 // AsIs sends a command with its own arguments.
 func AsIs(ctx *Context) {
-	if ctx.Sends() {
+	if ctx.State.Sends() {
 		spec := cmp.Or(ctx.Spec.Parent(), ctx.Spec)
 		ctx.Send(spec.Name, ctx.Args[1:]...)
 	}

@@ -86,7 +86,7 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 // Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a replica of a newer version may have got
 // a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		sendFieldDeadlinesTo(ctx, version, h, fields, persist)
 	}
 }

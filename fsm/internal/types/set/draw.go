@@ -176,7 +176,7 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 
 // sendRemoved sends SREM for members of the set at key, to replicas and as an effect.
 func sendRemoved(ctx *call.Context, key []byte, members ...value.Value) {
-	if !ctx.Sends() && !ctx.Result.Effects.Wanted {
+	if !ctx.State.Sends() && !ctx.Result.Effects.Wanted {
 		return
 	}
 	args := append(make([][]byte, 0, 1+len(members)), key)

@@ -96,7 +96,7 @@ func (r *references) release(ctx *call.Context, s *stream.Stream, id stream.ID) 
 // acknowledge removes a pending entry from a writable group of the command's key, and tells the replicas. It reports whether there was one.
 func acknowledge(ctx *call.Context, g *stream.Group, name []byte, id stream.ID) bool {
 	found := g.Ack(ctx.DB.Memory(), id)
-	if found && ctx.Sends() {
+	if found && ctx.State.Sends() {
 		ctx.Send("XACK", ctx.Args[1], name, stream.AppendID(nil, id))
 	}
 	return found

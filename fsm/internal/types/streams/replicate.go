@@ -11,7 +11,7 @@ import (
 
 // asIsSince70 is call.AsIs for a command with options that Redis 6.2 does not know. For that version, the value of its key is sent instead.
 func asIsSince70(ctx *call.Context) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		if version >= call.Redis70 {
 			call.AsIs(ctx)
 		} else {
@@ -23,7 +23,7 @@ func asIsSince70(ctx *call.Context) {
 // sendAdded sends XADD for the newest entry of the stream s. If entries were trimmed, it names the number that is left:
 // how many an approximate limit removes depends on the sizes of nodes.
 func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, trimmed bool) {
-	if !ctx.Sends() {
+	if !ctx.State.Sends() {
 		return
 	}
 	args := [][]byte{key}
@@ -36,7 +36,7 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 // sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED has removed. If it has kept one before
 // them, a length does not describe the result.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
 			ctx.Send("XTRIM", ctx.Args[1], []byte("MAXLEN"), call.Decimal(s.Len()))
 		} else if end, ok := stream.NextID(acked[len(acked)-1]); ok && version >= call.Redis86 {
@@ -49,7 +49,7 @@ func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
 
 // sendDeleted sends XDEL for entries of the command's key.
 func sendDeleted(ctx *call.Context, ids []stream.ID) {
-	if !ctx.Sends() {
+	if !ctx.State.Sends() {
 		return
 	}
 	const most = 1000 // in a command; Redis 6.2 limits the number of arguments
@@ -65,7 +65,7 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 // sendMessage sends that a message of an idempotent producer has become an entry. XADD with IDMP would not do: a replica that still has an
 // expired record for the message would drop the entry.
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		switch {
 		case version == call.ChangeFeed: // a Redis that gets the changes late still has the expired record, and refuses the new one
 		case version >= call.Redis86:
@@ -78,7 +78,7 @@ func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 
 // sendRetention sends XCFGSET to replicas that know it.
 func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		if version >= call.Redis86 {
 			ctx.Send("XCFGSET", key, []byte(optionSeconds), call.Decimal(r.Seconds), []byte(optionRecords), call.Decimal(r.Records))
 		}
@@ -105,7 +105,7 @@ func asGroupChange(ctx *call.Context) {
 // trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later refuse such an XSETID.
 func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	switch {
-	case !ctx.Sends():
+	case !ctx.State.Sends():
 	case s.Len() == 0 || belowDeleted:
 		ctx.SendOwnKey()
 	default:
@@ -115,7 +115,7 @@ func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 
 // sendPending sends that an entry is pending for a consumer, with the time and the number of its deliveries.
 func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pending) {
-	if ctx.Sends() {
+	if ctx.State.Sends() {
 		ctx.Send("XCLAIM", key, group, consumer, []byte("0"), stream.AppendID(nil, p.ID), []byte("TIME"), call.Decimal(p.DeliveryTime),
 			[]byte("RETRYCOUNT"), call.Decimal(int64(p.DeliveryCount)), []byte("FORCE"), []byte("JUSTID"))
 	}
@@ -123,7 +123,7 @@ func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pendin
 
 // sendGroupPosition sends how far the group g, which has the given name, has read.
 func sendGroupPosition(ctx *call.Context, key, name []byte, g *stream.Group) {
-	for version := range ctx.Receivers {
+	for version := range call.Receivers(ctx) {
 		args := [][]byte{[]byte("SETID"), key, name, stream.AppendID(nil, g.LastID)}
 		if version >= call.Redis70 {
 			args = append(args, []byte("ENTRIESREAD"), call.Decimal(max(g.EntriesRead, stream.ReadUnknown)))

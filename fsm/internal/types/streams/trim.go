@@ -78,7 +78,7 @@ func (t *trim) run(ctx *call.Context, s *stream.Stream) int64 {
 	}
 	return s.TrimEach(ctx.DB.Memory(), t.TrimOptions, t.refs.last, func(id stream.ID) bool {
 		free := t.refs.release(ctx, s, id)
-		if free && t.refs.policy == onlyAcked && ctx.Sends() {
+		if free && t.refs.policy == onlyAcked && ctx.State.Sends() {
 			t.removed = append(t.removed, id)
 		}
 		return free

@@ -79,7 +79,7 @@ func zremrange(ctx *call.Context, q zrange, event string) {
 
 // sendRemovedRanks sends ZREMRANGEBYRANK for the ranks in [from, to).
 func sendRemovedRanks(ctx *call.Context, key []byte, from, to int) {
-	if ctx.Sends() && to > from {
+	if ctx.State.Sends() && to > from {
 		ctx.Send("ZREMRANGEBYRANK", key, call.Decimal(from), call.Decimal(to-1))
 	}
 }
