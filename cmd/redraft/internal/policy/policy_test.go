@@ -84,42 +84,53 @@ func allowedImports() map[string][]string {
 		"fsm/internal/types/strings": family("fsm/hll"),
 		"fsm/internal/types/zset":    family("fsm/geo"),
 
-		"fsm/command":          {"fsm/command/usage"},
-		"fsm/command/usage":    nil,
-		"fsm/reply":            nil,
-		"fsm/slots":            nil,
-		"fsm/ownership":        {"fsm/slots", "fsm/wire"},
-		"fsm/clustermap":       {"fsm/slots"},
-		"fsm/arena":            nil,
-		"fsm/elementary":       nil,
-		"fsm/geo":              {"fsm/elementary"},
-		"fsm/hll":              {"fsm/internal/murmur"},
-		"fsm/internal/murmur":  nil,
-		"fsm/glob":             nil,
-		"fsm/wire":             nil,
-		"fsm/logitem":          {"fsm/wire"},
-		"fsm/blocked":          {"fsm/logitem", "fsm/wire"},
-		"fsm/internal/once":    {"fsm/command", "fsm/reply", "fsm/slots", "fsm/table", "fsm/wire"},
-		"fsm/upload":           {"fsm/wire"},
-		"fsm/watch":            {"fsm/wire"},
-		"fsm/acl":              {"fsm/command", "fsm/glob", "fsm/wire"},
-		"fsm/parameter":        nil,
-		"fsm/transcript":       nil,
-		"fsm/redistest":        nil,
-		"fsm/table":            {"fsm/arena"},
-		"snapshot":             nil,
-		"snapshot/bigcopy":     nil,
-		"snapshot/aof":         nil,
-		"snapshot/meter":       nil,
-		"fsm/value":            {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot"},
-		"fsm/value/number":     nil,
-		"fsm/value/listpack":   {"fsm/value/number"},
-		"fsm/value/stream":     {"fsm/internal/idempotence", "fsm/wire", "fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
-		"fsm/keyspace":         {"fsm/internal/idempotence", "fsm/internal/module", "fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot"},
-		"fsm/eviction":         {"fsm/keyspace", "fsm/random"},
-		"fsm/replication":      nil,
-		"fsm/random":           nil,
-		"fsm":                  {"fsm/*", "snapshot"},
+		"fsm/command":         {"fsm/command/usage"},
+		"fsm/command/usage":   nil,
+		"fsm/reply":           nil,
+		"fsm/slots":           nil,
+		"fsm/ownership":       {"fsm/slots", "fsm/wire"},
+		"fsm/clustermap":      {"fsm/slots"},
+		"fsm/arena":           nil,
+		"fsm/elementary":      nil,
+		"fsm/geo":             {"fsm/elementary"},
+		"fsm/hll":             {"fsm/internal/murmur"},
+		"fsm/internal/murmur": nil,
+		"fsm/glob":            nil,
+		"fsm/wire":            nil,
+		"fsm/logitem":         {"fsm/wire"},
+		"fsm/blocked":         {"fsm/logitem", "fsm/wire"},
+		"fsm/internal/once":   {"fsm/command", "fsm/reply", "fsm/slots", "fsm/table", "fsm/wire"},
+		"fsm/upload":          {"fsm/wire"},
+		"fsm/watch":           {"fsm/wire"},
+		"fsm/acl":             {"fsm/command", "fsm/glob", "fsm/wire"},
+		"fsm/parameter":       nil,
+		"fsm/transcript":      nil,
+		"fsm/redistest":       nil,
+		"fsm/table":           {"fsm/arena"},
+		"snapshot":            nil,
+		"snapshot/bigcopy":    nil,
+		"snapshot/aof":        nil,
+		"snapshot/meter":      nil,
+		"fsm/value":           {"fsm/table", "fsm/arena", "fsm/value/listpack", "fsm/value/number", "snapshot"},
+		"fsm/value/number":    nil,
+		"fsm/value/listpack":  {"fsm/value/number"},
+		"fsm/value/stream":    {"fsm/internal/idempotence", "fsm/wire", "fsm/value", "fsm/value/listpack", "fsm/value/number", "snapshot"},
+		"fsm/keyspace":        {"fsm/internal/idempotence", "fsm/internal/module", "fsm/value", "fsm/value/*", "fsm/table", "fsm/arena", "fsm/command", "fsm/slots", "snapshot"},
+		"fsm/eviction":        {"fsm/keyspace", "fsm/random"},
+		"fsm/replication":     nil,
+		"fsm/random":          nil,
+		"fsm":                 {"fsm/*", "snapshot"},
+	}
+	for _, more := range []map[string][]string{testImports(), typeImports(), scriptImports(), serverImports(), serverLayerImports(),
+		clusterImports(), nodeImports(), programImports()} {
+		maps.Copy(all, more)
+	}
+	return all
+}
+
+// programImports is allowedImports for the programs.
+func programImports() map[string][]string {
+	return map[string][]string{
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
@@ -136,11 +147,6 @@ func allowedImports() map[string][]string {
 		"cmd/faults/node":      {"cmd/internal/linux", "cmd/internal/suspend", "fsm/redistest"},
 		"cmd/internal/suspend": nil,
 	}
-	for _, more := range []map[string][]string{testImports(), typeImports(), scriptImports(), serverImports(), serverLayerImports(),
-		clusterImports(), nodeImports()} {
-		maps.Copy(all, more)
-	}
-	return all
 }
 
 // scriptImports is allowedImports for the packages of scripts.
@@ -340,7 +346,7 @@ func testImports() map[string][]string {
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	const topics = "clients cluster interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"
+	const topics = "clients cluster feed interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
