@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -17,7 +16,7 @@ import (
 // value by copies of a unique token, so a read shows which write it sees, and whether all of it.
 
 const (
-	firstBulkClient = 202 // above the numbers of all other clients
+	firstBulkClient = 202 // above the numbers of the searchers
 	bulkElements    = 2500
 	elementBytes    = 1000
 	bulkPatience    = 4 * time.Second
@@ -180,9 +179,6 @@ func (r *Run) checkBulk() {
 
 // finalAnswer returns the answer to a read after the faults. If there is none, that is a violation.
 func (r *Run) finalAnswer(words ...string) (answer any, ok bool) {
-	err := await(strconv.Quote(strings.Join(words, " ")), func() (err error) {
-		answer, err = r.cluster.nodes[0].Ask(waitTimeout, words...)
-		return err
-	})
+	answer, err := r.cluster.askFirst(words...)
 	return answer, !r.addViolation(err)
 }

@@ -208,6 +208,14 @@ func (c *cluster) node(id string) *node.Node {
 	return nil
 }
 
+// addresses returns the client addresses of all nodes.
+func (c *cluster) addresses() (list []string) {
+	for _, n := range c.nodes {
+		list = append(list, n.Addr)
+	}
+	return list
+}
+
 // others returns the client addresses of all nodes except n, separated by commas.
 func (c *cluster) others(n *node.Node) string {
 	var list []string
@@ -251,6 +259,15 @@ func (c *cluster) askLeader(what string, words ...string) (any, error) {
 		}
 		var err error
 		answer, err = leads.Ask(waitTimeout, words...)
+		return err
+	})
+	return answer, err
+}
+
+// askFirst sends a command to the first node, which never redirects, and repeats it until it succeeds.
+func (c *cluster) askFirst(words ...string) (answer any, err error) {
+	err = await(strconv.Quote(strings.Join(words, " ")), func() (err error) {
+		answer, err = c.nodes[0].Ask(waitTimeout, words...)
 		return err
 	})
 	return answer, err

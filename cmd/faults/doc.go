@@ -6,7 +6,8 @@
 //     disturbed (package network);
 //   - [worker]: clients that read and write through all nodes, and record the commands and their replies
 //     (package history). Those of a [pipeliner] send mixed pipelines, and share connections. Others write
-//     indexed documents, and search for them;
+//     indexed documents, and search for them. Some repeat their writes with tokens (package retry), and one applies
+//     the change feed to a redis-server (package mirror);
 //   - [injector]: injects one fault after the other, of a [Kind], by a schedule drawn from the seed;
 //   - the checks: when all faults are over, every node must recover by itself and have the same data,
 //     and the history must be possible under the consistency levels that the clients used.

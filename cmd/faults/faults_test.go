@@ -56,6 +56,7 @@ func TestFaults(t *testing.T) {
 	}
 	chosen := chosenKinds(t)
 	var good, bad, void int
+	var sum totals
 	stepped := map[string]int{}
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
@@ -65,6 +66,7 @@ func TestFaults(t *testing.T) {
 		}
 		passed := t.Run(r.Name(), func(t *testing.T) { play(t, r) })
 		t.Logf("%s: %s", r.Name(), r.Verdict())
+		sum.add(r.once.totals)
 		for name, count := range r.Steps() {
 			stepped[name] += count
 		}
@@ -79,6 +81,7 @@ func TestFaults(t *testing.T) {
 	}
 	t.Logf("seed %d, runs %d to %d of %v: %d passed, %d failed, %d were inconclusive",
 		seed, *from, *from+*runs-1, *lasts, good, bad, void)
+	t.Logf("in all runs: %s; %s", sum.ofFeed(), sum.ofRetries())
 	if len(stepped) > 0 {
 		t.Logf("faults at the steps of moves: %s", StepReport(stepped))
 	}

@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -50,9 +49,7 @@ func (s *searchClients) start(running *sync.WaitGroup, client func(i int) *worke
 func (r *Run) prepareSearch() error {
 	first := r.cluster.nodes[0]
 	if r.oldBin != "" {
-		status, err := first.Ask(waitTimeout, "RAFT", "STATUS")
-		text, _ := node.Field(status, "feature_level").(string)
-		if level, _ := strconv.Atoi(text); level < searchLevel {
+		if level, err := r.cluster.featureLevel(); level < searchLevel {
 			return err
 		}
 	}

@@ -17,7 +17,7 @@ func (r *Run) Keep(dir, command string) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return dir, err
 	}
-	var failed error
+	failed := r.once.feed.save(dir)
 	write := func(name, text string) {
 		failed = errors.Join(failed, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
 	}

@@ -58,6 +58,7 @@ type Run struct {
 	queue    [queueClients]queueLog
 	bulk     bulkClients
 	search   searchClients
+	once     onceClients
 
 	lastingSince time.Time // just before the lasting keys were stored; see storeLasting
 
@@ -105,6 +106,8 @@ func (r *Run) Inconclusive() string {
 		return fmt.Sprintf("less than %d op/s or %d moves", leastSpreadRate, leastMoves)
 	case r.search.enabled && r.search.answered < leastSearches:
 		return fmt.Sprintf("less than %d searches", leastSearches)
+	case r.once.retries.enabled && r.once.totals.tokens.Writes < leastTokens:
+		return fmt.Sprintf("less than %d tokens", leastTokens)
 	}
 	return ""
 }
@@ -131,6 +134,7 @@ func (r *Run) Verdict() string {
 	if r.cluster.noTCP != nil {
 		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
 	}
+	verdict = r.once.report() + "; " + verdict
 	if r.oldBin != "" {
 		verdict = fmt.Sprintf("old at the end: %v; %s", r.cluster.oldNodes(), verdict)
 	}
@@ -158,10 +162,10 @@ func (r *Run) Verdict() string {
 // options returns the nodes' flags and disks.
 func (r *Run) options() clusterOptions {
 	o := clusterOptions{bin: r.Bin, size: r.size, tcp: r.Kind.tcp, disk: r.Kind.disk, power: r.Kind.power, spread: r.Kind.spread,
-		wrongClocks: r.Kind.wrongClocks, old: r.oldBin}
+		wrongClocks: r.Kind.wrongClocks, old: r.oldBin, args: []string{"--enable-debug-command", "yes"}}
 	if r.Kind.spread {
 		o.clusterMode = r.clusterMode
-		o.args = append(o.args, "--enable-debug-command", "yes", "--loglevel", "debug")
+		o.args = append(o.args, "--loglevel", "debug")
 	}
 	if r.Kind.small() {
 		coin := rand.New(rand.NewPCG(r.Seed, uint64(r.Number)<<8+254))
@@ -188,6 +192,9 @@ func (r *Run) Play() error {
 	c, err := newCluster(rnd, r.options())
 	r.cluster = c
 	if err != nil {
+		return err
+	}
+	if err := r.once.prepare(r); err != nil {
 		return err
 	}
 	if err := r.prepareSearch(); err != nil {
@@ -234,6 +241,7 @@ func (r *Run) check() {
 	c := r.cluster
 	r.addViolation(r.injector.violations)
 	if !r.addViolation(c.heal()) {
+		r.addViolation(r.once.retries.check(c, &r.once.totals))
 		r.addViolation(c.agree())
 		time.Sleep(ttlMost + ttlMost/5 + time.Second) // every deadline has passed then
 		if r.Kind.wrongClocks {
@@ -249,6 +257,7 @@ func (r *Run) check() {
 			r.checkQueue()
 			r.checkGroups()
 		}
+		r.addViolation(r.once.feed.check(c, &r.once.totals))
 	}
 	for _, n := range c.nodes {
 		r.addViolation(n.CheckLog())
@@ -269,15 +278,13 @@ func (r *Run) Close() error {
 	if r.cluster == nil {
 		return errors.New("the run has not begun")
 	}
+	r.once.feed.close()
 	return r.cluster.close()
 }
 
 // startClients starts the clients. stop ends them and waits for them.
 func (r *Run) startClients() (stop func()) {
-	var nodes []string
-	for _, n := range r.cluster.nodes {
-		nodes = append(nodes, n.Addr)
-	}
+	nodes := r.cluster.addresses()
 	announced := map[string]string{}
 	for name, n := range r.cluster.announced {
 		announced[name] = n.Addr
@@ -310,6 +317,8 @@ func (r *Run) startClients() (stop func()) {
 	for _, p := range newPipeliners(firstPipeliner, client) {
 		running.Go(func() { p.run(ctx) })
 	}
+	r.once.retries.start(ctx, running, client)
+	r.once.feed.start(ctx, running, client(variedClient))
 	for i := range lateReaders {
 		running.Go(func() { client(workers + i).readLate(nodes[i%len(nodes)]) })
 	}
@@ -319,12 +328,14 @@ func (r *Run) startClients() (stop func()) {
 			name += "{" + busyTag(i) + "}"
 		}
 		if r.Kind.small() {
-			running.Go(func() { fill(r.cluster.network.Dial, nodes, end, name, strings.Repeat("x", 4096), 0) })
+			running.Go(func() {
+				fill(r.cluster.network.Dial, nodes, end, r.once.feed.admit, name, strings.Repeat("x", 4096), 0)
+			})
 		}
 	}
 	if r.Kind.large > 0 {
 		running.Go(func() {
-			fill(r.cluster.network.Dial, nodes, end, "large", strings.Repeat("x", r.Kind.large), 20*time.Millisecond)
+			fill(r.cluster.network.Dial, nodes, end, r.once.feed.admit, "large", strings.Repeat("x", r.Kind.large), 20*time.Millisecond)
 		})
 	}
 	if r.Kind.costly {

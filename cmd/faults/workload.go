@@ -311,8 +311,8 @@ func (c *worker) hash(key string) []string {
 	return one[c.rnd.IntN(len(one))]
 }
 
-// fill sets a few keys to a value repeatedly until the end, so that the log grows.
-func fill(dial node.Dialer, nodes []string, end *atomic.Bool, name, value string, pause time.Duration) {
+// fill sets a few keys to a value repeatedly until the end, so that the log grows. Each write waits until admit allows its size.
+func fill(dial node.Dialer, nodes []string, end *atomic.Bool, admit func(bytes int) bool, name, value string, pause time.Duration) {
 	for i := 0; !end.Load(); i++ {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		conn, err := dial.Dial(ctx, nodes[i%len(nodes)])
@@ -322,6 +322,10 @@ func fill(dial node.Dialer, nodes []string, end *atomic.Bool, name, value string
 			continue
 		}
 		for n := 0; err == nil && n < 50 && !end.Load(); n++ {
+			if !admit(len(value)) {
+				time.Sleep(10 * time.Millisecond)
+				continue
+			}
 			conn.SetDeadline(time.Now().Add(2 * time.Second))
 			_, err = conn.Do("SET", name+":"+strconv.Itoa(n%4), value)
 			time.Sleep(pause)

@@ -341,6 +341,8 @@ func clusterImports() map[string][]string {
 // testImports is allowedImports for the packages that test the whole program.
 func testImports() map[string][]string {
 	all := map[string][]string{
+		"cmd/faults/internal/mirror":  {"cmd/faults/node"},
+		"cmd/faults/internal/retry":   {"cmd/faults/node"},
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",

@@ -1,0 +1,152 @@
+// Package mirror keeps a redis-server equal to a cluster through the change feed, and compares the two.
+//
+// A consumer applies each reply of RAFT CHANGES in one transaction, which also stores the cursor. It keeps nothing else, and is killed
+// again and again. So the server ends with the cluster's data only if the feed gives each change once, at whichever node it is read.
+//
+// The consumer alters the commands in two ways:
+//
+//   - It moves deadlines a century ahead. Otherwise the server would expire keys by its own clock, before a late PERSIST arrives.
+//   - Redis 7.0 has no JSON, no Bloom filters and no deadlines of fields. For a key that needs these, the consumer appends the commands to
+//     a list, the key's journal. [Mirror.Compare] replays the journals in an empty database of the cluster.
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// The start of a consumer that finds no cursor.
+const (
+	Now  = "NOW"
+	Copy = "COPY"
+)
+
+const (
+	// ownDB is a database that no client of the cluster may use. On the server it has stateKey and the journals.
+	ownDB = 15
+	// stateKey is a hash with the cursor and the number of applied changes.
+	stateKey = "consumer"
+	// patience is the timeout for a server that no fault disturbs.
+	patience = 30 * time.Second
+)
+
+// Mirror runs one consumer after the other. Only Admit may be called in parallel with other methods.
+type Mirror struct {
+	Target    *node.Node // the redis-server; it is empty at first
+	Nodes     []string   // addresses; the first one must not redirect
+	Dial      node.Dialer
+	Rand      *rand.Rand
+	Start     string           // Now or Copy
+	Journaled []string         // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
+	Transient func(error) bool // reports whether a request to a node may be repeated after an error
+	MostLag   int64            // in bytes; see Admit
+
+	Changes  int // that the server has applied
+	Restarts int // of the consumer
+
+	following          atomic.Bool
+	admitted, consumed atomic.Int64 // bytes
+}
+
+// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer is more than MostLag of
+// such bytes behind. So the feed has no reason to discard changes that the consumer still needs.
+func (m *Mirror) Admit(bytes int) bool {
+	if !m.following.Load() {
+		return true
+	}
+	if m.admitted.Load()-m.consumed.Load() > m.MostLag {
+		return false
+	}
+	m.admitted.Add(int64(bytes))
+	return true
+}
+
+// Follow starts and kills consumers until ctx is done. It returns early with an error that no fault excuses.
+func (m *Mirror) Follow(ctx context.Context) error {
+	m.following.Store(true)
+	defer m.following.Store(false)
+	for ; ctx.Err() == nil; m.Restarts++ {
+		life, kill := context.WithTimeout(ctx, m.upTo(3*time.Second))
+		err := m.consume(life, (*consumer).follow)
+		kill()
+		if !errors.Is(err, errKilled) {
+			return err
+		}
+		time.Sleep(m.upTo(100 * time.Millisecond))
+	}
+	return nil
+}
+
+// CatchUp applies changes until a random node says that none wait. The cluster must be free of faults.
+func (m *Mirror) CatchUp() error { return m.consume(context.Background(), (*consumer).catchUp) }
+
+// consume lets a new consumer work. The end of life closes its connections, whatever it is doing.
+func (m *Mirror) consume(life context.Context, work func(*consumer) error) error {
+	target, err := connect(m.Target.Dialer, m.Target.Addr)
+	if err != nil {
+		return fmt.Errorf("redis-server: %w", err)
+	}
+	defer target.Close()
+	defer context.AfterFunc(life, target.Close)()
+	c := &consumer{m: m, life: life, target: target}
+	defer c.leaveNode()
+	if err := c.loadCursor(); err != nil {
+		return err
+	}
+	return work(c)
+}
+
+func (m *Mirror) upTo(most time.Duration) time.Duration {
+	return time.Duration(m.Rand.Int64N(int64(most)))
+}
+
+func connect(dial node.Dialer, addr string) (*node.Client, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return dial.Dial(ctx, addr)
+}
+
+// pipeline sends commands, and returns their answers. After an error the connection is unusable.
+func pipeline(conn *node.Client, commands ...[]string) ([]any, error) {
+	conn.SetDeadline(time.Now().Add(patience))
+	if err := conn.Send(commands...); err != nil {
+		return nil, err
+	}
+	answers := make([]any, len(commands))
+	for i, words := range commands {
+		var err error
+		if answers[i], err = conn.Receive(); err != nil {
+			return nil, commandError(words, err)
+		}
+	}
+	return answers, nil
+}
+
+// transact runs commands in a transaction, and returns the first error.
+func transact(conn *node.Client, commands [][]string) error {
+	answers, err := pipeline(conn, inTransaction(commands)...)
+	if err != nil {
+		return err
+	}
+	results, _ := answers[len(answers)-1].([]any)
+	for i, result := range results {
+		if refusal, ok := result.(node.ErrorReply); ok {
+			return commandError(commands[i], refusal)
+		}
+	}
+	return nil
+}
+
+func inTransaction(commands [][]string) [][]string {
+	return append(append([][]string{{"MULTI"}}, commands...), []string{"EXEC"})
+}
+
+func commandError(words []string, err error) error {
+	return fmt.Errorf("%.60q: %w", words[:min(len(words), 8)], err)
+}
