@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -52,15 +53,24 @@ func (w *directoryWriter) writeSpread(store string) {
 	if w.level >= 10 {
 		w.modules()
 	}
+	if w.level >= 11 {
+		w.switchFeedOn()
+		w.writeOnce("first")
+	}
 	s.moves(other)
+	if w.level >= 11 {
+		w.writeOnce("second")
+	}
 	if w.level >= 8 {
 		s.piecesAndEffects(other)
 	}
 	s.cluster.Drain(other)
 	s.passOn(other)
 	s.cluster.Remove(other)
+	if w.level >= 11 {
+		w.writeOnce("third")
+	}
 	s.stall(0, "RAFT", "GATHER")
-	w.do("CONFIG", "SET", "cluster-move-rate", "1")
 	s.finish("log")
 
 	w.node.Start().Ready()
@@ -158,6 +168,9 @@ func (s spreadWriter) awaitArrival(group int, want bool) {
 		}
 		return err
 	})
+	if want && s.level >= 11 {
+		time.Sleep(5 * time.Second) // the first page has tokens; by then, one with keys has followed
+	}
 }
 
 // passOn sends a message of the data group to a subscriber at a node that has no copy of it.

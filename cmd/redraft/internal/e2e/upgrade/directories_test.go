@@ -56,6 +56,8 @@ var (
 	snapshotSinceLevel9 = []string{"redraft-stream", "redraft-parameter-redis-version", "redraft-parameter-rename-command", "CLAIM"}
 	snapshotIfSpread    = []string{"redraft-map", "redraft-shared", "redraft-ownership"}
 
+	snapshotSinceLevel11 = []string{"redraft-changes", "redraft-tokens"}
+
 	// Since level 10. A snapshot has the name of a module's type as a number, which follows the key.
 	loggedModules         = []string{"JSON.SET", "BF.INSERT", "FT.CREATE"}
 	loggedModulesIfSpread = []string{"redraft-drop-indexes", "\x0e\x0c{pieces}json", "\x0e\x0e{pieces}filter", "ReJSON-RL", "MBbloom--"}
@@ -66,7 +68,7 @@ var (
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
-	"level8": 8, "level9": 9, "level10": 10}
+	"level8": 8, "level9": 9, "level10": 10, "level11": 11}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -130,11 +132,30 @@ func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
 		if slices.Contains(q.Command, "lua-max-steps") {
 			redistest.Eventually(t, "lua-max-steps to rise", func() bool { return harness.AsText(p.Must(q.Command...)) == q.Answer })
 		}
-		got, err := p.Ask(q.Command...)
+		got, err := answerTo(p, q.Command)
 		if err != nil {
 			t.Errorf("%q: %v", q.Command, err)
-		} else if harness.AsText(got) != q.Answer {
-			t.Errorf("%q returned\n%.2000s\nand from the old version\n%.2000s", q.Command, harness.AsText(got), q.Answer)
+		} else if got != q.Answer {
+			t.Errorf("%q returned\n%.2000s\nand from the old version\n%.2000s", q.Command, got, q.Answer)
+		}
+	}
+}
+
+// answerTo returns the reply to a question. For RAFT CHANGES it returns all changes behind the cursor.
+func answerTo(p *harness.Node, words []string) (string, error) {
+	if !strings.HasPrefix(strings.Join(words, " "), "RAFT CHANGES") {
+		answer, err := p.Ask(words...)
+		return harness.AsText(answer), err
+	}
+	var changes []any
+	for words = slices.Clone(words); ; {
+		answer, err := p.Ask(words...)
+		if err != nil {
+			return "", err
+		}
+		parts := answer.([]any)
+		if words[2], changes = parts[0].(string), append(changes, parts[1].([]any)...); harness.AsText(parts[2]) == "current" {
+			return harness.AsText(changes), nil
 		}
 	}
 }
@@ -149,15 +170,17 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 			files = append(files, b...)
 		}
 	}
-	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules}
+	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
+		11: {"redraft-once"}}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
-			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules}
+			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules, 11: snapshotSinceLevel11}
 	case "spread-log":
-		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread}
+		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread,
+			11: {"redraft-once", "redraft-move-tokens"}}
 	case "spread-snapshot":
-		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules}
+		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules, 11: snapshotSinceLevel11}
 	}
 	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
 		if !bytes.Contains(files, []byte(name)) {

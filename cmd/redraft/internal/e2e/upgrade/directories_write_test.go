@@ -58,6 +58,8 @@ type directoryWriter struct {
 	bin   string // its binary
 	node  *harness.Node
 	c     *client.Conn
+
+	cursor string // of the change feed
 }
 
 func (w *directoryWriter) write(store string) {
@@ -76,6 +78,9 @@ func (w *directoryWriter) write(store string) {
 	harness.SmallDisk(w.t, w.node, 300)
 	w.node.Start().Ready()
 	w.connect()
+	if w.level >= 11 {
+		w.switchFeedOn()
+	}
 	if w.level >= 4 {
 		w.migration()
 		w.parts()
@@ -106,6 +111,9 @@ func (w *directoryWriter) write(store string) {
 	w.c.Close()
 	if w.level >= 1 {
 		w.skip()
+	}
+	if w.level >= 11 {
+		w.writeOnce("first")
 	}
 	questions := w.questions()
 	if w.level >= 9 {
@@ -378,7 +386,11 @@ func (w *directoryWriter) skip() {
 // questions queries everything that the node's directory contains. It returns the commands and their replies.
 func (w *directoryWriter) questions() (list []question) {
 	ask := func(words ...string) {
-		list = append(list, question{words, harness.AsText(w.node.Must(words...))})
+		answer, err := answerTo(w.node, words)
+		if err != nil {
+			w.t.Fatalf("%q: %v", words, err)
+		}
+		list = append(list, question{words, answer})
 	}
 	for _, key := range []string{"string", "number", "bits", "by script"} {
 		ask("GET", key)
@@ -408,6 +420,11 @@ func (w *directoryWriter) questions() (list []question) {
 	}
 	if w.level >= 10 {
 		for _, words := range questionsOnModules() {
+			ask(words...)
+		}
+	}
+	if w.level >= 11 {
+		for _, words := range w.questionsOnOnce() {
 			ask(words...)
 		}
 	}
