@@ -84,7 +84,10 @@ func (w *Writer) Write(r *Record) {
 
 // begin begins a frame, and returns its index in Frames.
 func (w *Writer) begin() int {
-	w.Frames = append(bigcopy.Grow(w.Frames, MaxFrame), make([]byte, frameHeader)...)
+	if cap(w.Frames)-len(w.Frames) < MaxFrame {
+		w.Frames = bigcopy.Grow(w.Frames, MaxFrame)
+	}
+	w.Frames = w.Frames[:len(w.Frames)+frameHeader]
 	return len(w.Frames) - frameHeader
 }
 

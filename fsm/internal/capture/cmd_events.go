@@ -21,7 +21,7 @@ func (r *Recorder) FieldsExpired(db int, key []byte, fields [][]byte) {
 	if _, found := r.state.Databases[db].Find(key); !found {
 		commands = commands.Append("DEL", key)
 	}
-	r.write(changefeed.Record{Kind: changefeed.Expire, DB: db, Key: key, Commands: commands})
+	r.write(&changefeed.Record{Kind: changefeed.Expire, DB: db, Key: key, Commands: commands})
 }
 
 // Flushing is called before a database is emptied. shared says that other groups have keys of it, which FLUSHDB would delete too.
@@ -29,7 +29,7 @@ func (r *Recorder) Flushing(number int, shared bool) {
 	if db := r.state.Databases[number]; shared {
 		db.Each(func(ref keyspace.Ref) { r.values.deleted(changefeed.Write, number, db.Key(ref)) })
 	} else {
-		r.write(changefeed.Record{Kind: changefeed.Flush, DB: number, Commands: changefeed.Commands{}.Append("FLUSHDB")})
+		r.write(&changefeed.Record{Kind: changefeed.Flush, DB: number, Commands: changefeed.Commands{}.Append("FLUSHDB")})
 	}
 }
 
@@ -37,5 +37,5 @@ func (r *Recorder) Flushing(number int, shared bool) {
 func (r *Recorder) Swapped(a, b int) {
 	r.postponed.swap(a, b)
 	commands := changefeed.Commands{}.Append("SWAPDB", call.Decimal(a), call.Decimal(b))
-	r.write(changefeed.Record{Kind: changefeed.Swap, DB: a, OtherDB: b, Commands: commands})
+	r.write(&changefeed.Record{Kind: changefeed.Swap, DB: a, OtherDB: b, Commands: commands})
 }

@@ -26,7 +26,7 @@ const longKey = 1 << 10
 // A valueWriter turns a whole value into the commands that create it. They are ordinary ones wherever Redis has them, so that consumers
 // need not read RDB. A large collection takes several changes.
 type valueWriter struct {
-	write func(changefeed.Record)
+	write func(*changefeed.Record)
 
 	change changefeed.Record
 	words  [][]byte // the arguments of the next command, beginning with the key
@@ -146,13 +146,13 @@ func (w *valueWriter) endElements(name string) {
 
 func (w *valueWriter) command(name string, args ...[]byte) {
 	if len(w.change.Commands) >= batchBytes {
-		w.write(w.change)
+		w.write(&w.change)
 		w.change.Commands = w.change.Commands[:0]
 	}
 	w.change.Commands = w.change.Commands.Append(name, args...)
 }
 
 func (w *valueWriter) end() {
-	w.write(w.change)
+	w.write(&w.change)
 	w.change, w.words[0] = changefeed.Record{Commands: emptied(w.change.Commands)}, nil
 }

@@ -84,10 +84,10 @@ func (r *Recorder) spill(offset uint64, frames []byte) {
 }
 
 // write adds a change to the unit, unless the whole value of its key follows anyway.
-func (r *Recorder) write(change changefeed.Record) {
+func (r *Recorder) write(change *changefeed.Record) {
 	if !change.Kind.HasKey() || !r.postponed.has(change.DB, change.Key) {
 		change.Back, change.Time = r.writer.End()-r.unit, r.state.Clock
-		r.writer.Write(&change)
+		r.writer.Write(change)
 	}
 }
 

@@ -119,7 +119,7 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 			return
 		}
 	}
-	r.write(changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: c.key, Commands: commands})
+	r.write(&changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: c.key, Commands: commands})
 	c.forget()
 }
 
@@ -142,7 +142,7 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 		switch _, found := ctx.DB.Find(key); {
 		case effects.byKey[string(key)] == nil:
 		case found:
-			r.write(changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: key, Commands: effects.byKey[string(key)]})
+			r.write(&changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: key, Commands: effects.byKey[string(key)]})
 		default:
 			r.values.deleted(changefeed.Write, ctx.DBNumber, key)
 		}

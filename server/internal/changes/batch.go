@@ -16,6 +16,9 @@ type batch struct {
 	count   int
 	status  reader.Status
 	chunk   [chunkBytes]byte // for source
+
+	time        int64 // of the last change; those of an entry share it
+	encodedTime resp.Writer
 }
 
 func (s *Service) newBatch(protocol int) *batch {
@@ -45,7 +48,11 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	}
 	w.Array(fields)
 	w.Bulk(strconv.AppendUint(append(strconv.AppendInt(name, int64(id.Group), 10), '-'), id.Offset, 10))
-	w.Int(change.Time)
+	if change.Time != b.time || b.encodedTime.Buf == nil {
+		b.time, b.encodedTime.Buf = change.Time, b.encodedTime.Buf[:0]
+		b.encodedTime.Int(b.time)
+	}
+	w.WriteRaw(b.encodedTime.Buf)
 	if w.Int(int64(change.DB)); change.Kind.HasKey() {
 		w.Bulk(change.Key)
 	} else {

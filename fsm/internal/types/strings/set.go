@@ -104,6 +104,15 @@ func asSet(ctx *call.Context) {
 	}
 }
 
+// asPlainSet is asSet for SET. Without options it saves the lookup, which is a third of the cost of recording it in the change feed.
+func asPlainSet(ctx *call.Context) {
+	if len(ctx.Args) == 3 {
+		ctx.Send("SET", ctx.Args[1:]...)
+	} else {
+		asSet(ctx)
+	}
+}
+
 // sendSet sends a string to the replicas. at is its deadline, or 0.
 func sendSet(ctx *call.Context, key, v []byte, at int64) {
 	if at == 0 {

@@ -20,7 +20,7 @@ func stringCommands() []*command.Spec {
 	replace := command.OneKey(command.OW | command.Update)
 	return []*command.Spec{
 		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: w, Handler: call.Handler(setCommand),
-			Replicate: call.Replicator(asSet),
+			Replicate: call.Replicator(asPlainSet),
 			Usage:     "key value condition=[NX | XX | " + conditionUsage + "] [GET] [" + timeUsage + " | KEEPTTL]",
 			Differs:   "With GET, a digest of a wrong length gets only the error. Redis 8.6 sends two replies.",
 			Summary:   "Set the string value of a key",
