@@ -123,7 +123,7 @@ func (m *Machine) swapDatabases(a, b int) {
 	m.databaseReplaced(a, dbs[b])
 	m.databaseReplaced(b, dbs[a])
 	dbs[a], dbs[b] = dbs[b], dbs[a]
-	if a != b && m.feed.On() {
+	if a != b && m.feed.On() && dbs[a].Len()+dbs[b].Len() > 0 {
 		m.feed.Swapped(a, b)
 	}
 	if (a == 0) != (b == 0) {

@@ -111,7 +111,7 @@ func TestFeedFormat(t *testing.T) {
 		XADD x * f v; RENAME x w → XADD x 1700000002000-0 f v; DEL x & DEL w, RESTORE w 0
 		JSON.SET j $ {"a":1}; JSON.NUMINCRBY j $.a 2; COPY j k → JSON.SET j $ {"a":1}; JSON.NUMINCRBY j $.a 2; DEL k, JSON.SET k $ {"a":3}
 		EVAL redis.call('incr','a')redis.call('incr','b') 0 → INCR a & INCR b
-		SWAPDB 1 2; SWAPDB 1 1; FLUSHALL → swap db1 SWAPDB 1 2; flush FLUSHDB & flush db2 FLUSHDB`)
+		SWAPDB 1 2; SWAPDB 1 1; SWAPDB 3 4; FLUSHALL → swap db1 SWAPDB 1 2; flush FLUSHDB & flush db2 FLUSHDB`)
 }
 
 func TestFeedBytes(t *testing.T) {

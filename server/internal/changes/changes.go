@@ -6,6 +6,7 @@
 //	cmd_changes.go   the command, and its waiting
 //	source.go        finds a head, frames or a page, on this node or on another
 //	peers.go         the requests between nodes
+//	confirm.go       finds where a feed ends, and remembers the groups that are down
 //	watch.go         waits for changes in groups that other nodes lead
 //	upkeep.go        deletes what is too old, and fills gaps
 //
@@ -32,6 +33,7 @@ type Service struct {
 	cluster string                    // its ID; set before dir
 	upkeep  upkeep
 	batches sync.Pool // of *batch
+	down    sync.Map  // the numbers of the groups that are being probed
 
 	mu      sync.Mutex
 	sinks   map[int]*sink    // of this node's copies, by group

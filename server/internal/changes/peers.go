@@ -10,12 +10,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
 // Ask is the first byte of the requests that Answer serves. They change nothing, so it does not matter if one comes late or twice.
@@ -49,8 +47,8 @@ func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	case kind == askPosition:
 		ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 		defer cancel()
-		if g, c := s.groups.Serving(group), s.node.Cluster(); g != nil && c != nil && c.WaitLinearizable(ctx, group, false) == nil {
-			return json.Marshal(fsm.ChangeFeedOf(g.Machine).Position())
+		if p, err := s.localPosition(ctx, group); err == nil {
+			return json.Marshal(p)
 		}
 	}
 	return nil, errNoCopy
@@ -164,5 +162,5 @@ func (s *Service) askMembers(ctx context.Context, kind byte, group int, offset u
 			return p, nil
 		}
 	}
-	return changefeed.Position{}, reader.Error(errs.NoLeader)
+	return changefeed.Position{}, reader.ErrUnreachable
 }

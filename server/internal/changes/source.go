@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
@@ -26,12 +27,17 @@ type source struct {
 
 // Head implements reader.Source. It waits until this node knows the ACL users that were in force at the head.
 func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
-	if confirm {
-		var p changefeed.Position
-		p, err = s.Position(group)
-		h = p.Head
-	} else {
+	switch c, m := s.caller.Client(), s.node.ClusterMap(); {
+	case !confirm:
 		h, err = s.knownHead(group)
+	case group > m.LastGroup: // this node is behind, and could not confirm group 0
+		err = reader.Error(errs.ChangesDown(group))
+	case group == core.RootGroup && !m.IsSpread():
+		err = s.confirm(c, s.groups.Root)
+		h, _ = s.localHead(group)
+	default:
+		h, err = s.confirmedHead(c.Begin(), group)
+		c.Deadline.End()
 	}
 	if err == nil && h.UsersAt > s.node.Access().Index {
 		err = s.confirm(s.caller.Client(), s.groups.Root)
@@ -56,32 +62,11 @@ func (s *source) knownHead(group int) (h changefeed.Head, err error) {
 	return h, nil
 }
 
-func (s *source) isDropped(group int) bool {
-	m := s.node.ClusterMap()
-	return group <= m.LastGroup && m.Group(group) == nil
-}
-
 // Position implements reader.Source.
-func (s *source) Position(group int) (p changefeed.Position, err error) {
+func (s *source) Position(group int) (changefeed.Position, error) {
 	c := s.caller.Client()
-	if g := s.groups.Serving(group); g != nil {
-		if err := s.confirm(c, g); err == nil {
-			return fsm.ChangeFeedOf(g.Machine).Position(), nil
-		} else if !g.IsGone() {
-			return p, err
-		}
-	}
-	if group > s.node.ClusterMap().LastGroup { // the head of group 0 was confirmed before
-		return p, reader.ErrForeign
-	}
-	ctx := c.Begin()
 	defer c.Deadline.End()
-	for !s.isDropped(group) {
-		if p, err = s.askMembers(ctx, askPosition, group, 0); err == nil || !pause(ctx) {
-			return p, err
-		}
-	}
-	return p, reader.ErrDropped
+	return s.position(c.Begin(), group)
 }
 
 // confirm waits until a copy has applied all that was acknowledged.

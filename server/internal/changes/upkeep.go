@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/changes/store"
 	"github.com/redraftdb/redraft/server/internal/core"
 )
@@ -59,13 +60,16 @@ func (s *Service) fill(stores map[int]*store.Store) {
 
 func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 	filled := false
-	for at := h.Start; at < h.End && s.node.Ctx.Err() == nil; {
+	for at := st.Wanted(h.Start); at < h.End && s.node.Ctx.Err() == nil; {
 		if at, _ = st.Gap(at); at >= h.End || s.isShortOfSpace() {
 			break
 		}
 		frames, next, err := s.fetchFrames(s.node.Ctx, group, at)
 		if err == nil && !st.Fill(at, frames) {
 			break
+		}
+		if err == reader.ErrMissing { // as after a recovery
+			st.GiveUp(min(next, h.End))
 		}
 		now, _ := s.localHead(group)
 		at, filled = max(next+uint64(len(frames)), now.Start), filled || err == nil
@@ -94,7 +98,7 @@ func (s *Service) Usage() (u Usage) {
 		for group, st := range d.All() {
 			h, _ := s.localHead(group)
 			size, _ := st.Usage()
-			u.Kept, u.Missing, u.Disk = u.Kept+int64(h.End-h.Start), u.Missing+st.Lacks(h.Start, h.End), u.Disk+size
+			u.Kept, u.Missing, u.Disk = u.Kept+int64(h.End-h.Start), u.Missing+st.Lacks(st.Wanted(h.Start), h.End), u.Disk+size
 		}
 	}
 	return u

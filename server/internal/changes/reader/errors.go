@@ -26,6 +26,8 @@ const (
 	ErrForeign Error = lost + "the cursor is of another cluster, or from before a recovery or a restore" + advice
 	ErrSwapped Error = lost + "SWAPDB has brought keys that this consumer has not seen" + advice
 
+	ErrSwitchedOff Error = lost + "the change feed is off; set changes-keep-bytes" + advice
+
 	ErrUnreachable Error = "TRYAGAIN the nodes that may have the changes at the cursor do not answer"
 	ErrChanging    Error = "TRYAGAIN slots are moving, or not all groups have switched the change feed on yet"
 )

@@ -69,18 +69,18 @@ type headResult struct {
 }
 
 // Read emits the next changes, and moves the cursor behind them. waits says that another call would find no more until a head has changed.
-// An error is returned only if nothing was emitted. Otherwise the next reply meets it.
+// An error is returned only if that costs the consumer no progress. Otherwise the next reply meets it.
 func (r *Reader) Read() (s Status, waits bool, err error) {
 	c, current := r.Cursor, false
 	if current, err = r.readGroups(); current && c.copying {
 		err = r.copyPages()
 	}
-	if err != nil && r.emitted == 0 {
+	if err != nil && r.emitted == 0 && (r.read == 0 || isFinal(err)) {
 		return "", false, err
 	} else if s = c.Status(); s == Behind && current {
 		s = Current
 	}
-	return s, !r.isFull() && !(current && c.copying), nil
+	return s, err == nil && !r.isFull() && !(current && c.copying), nil
 }
 
 func (r *Reader) isFull() bool {
@@ -142,14 +142,14 @@ func (r *Reader) end(g *progress) (uint64, error) {
 	switch h, err := r.head(g.number); {
 	case err != nil:
 		return 0, err
+	case !h.On && (r.Confirm || g.offset < h.Start):
+		return 0, ErrSwitchedOff
 	case g.offset < h.Start:
 		return 0, ErrTooOld
 	case g.offset <= h.End && h.On:
 		return h.End, nil
 	case !r.Confirm: // this node may be behind
 		return 0, ErrUnknown
-	case !h.On:
-		return 0, ErrTooOld
 	}
 	return 0, ErrForeign
 }

@@ -31,8 +31,9 @@ const (
 type Store struct {
 	dir      string
 	log      *slog.Logger
-	warnedAt atomic.Int64 // Unix time
-	syncing  sync.Mutex   // held by Sync
+	warnedAt atomic.Int64  // Unix time
+	givenUp  atomic.Uint64 // see GiveUp
+	syncing  sync.Mutex    // held by Sync
 
 	mu       sync.Mutex
 	files    []*file // ordered, and without overlap
@@ -213,6 +214,12 @@ func (s *Store) Gap(offset uint64) (from, to uint64) {
 	}
 	return from, to
 }
+
+// GiveUp notes that no node can fill the gap before an offset. Only Wanted uses that, until the next start.
+func (s *Store) GiveUp(offset uint64) { s.givenUp.Store(offset) }
+
+// Wanted returns the offset from which gaps are worth filling, given the start of the feed.
+func (s *Store) Wanted(start uint64) uint64 { return max(start, s.givenUp.Load()) }
 
 // Lacks returns how many bytes of a range are known to be missing. It reads no file.
 func (s *Store) Lacks(start, end uint64) (bytes int64) {

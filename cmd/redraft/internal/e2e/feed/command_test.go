@@ -29,7 +29,9 @@ func testArguments(t *harness.T) {
 		p.ExpectError("invalid cursor", "RAFT", "CHANGES", cursor)
 	}
 	t.NewNode("other", feedOn()...).Start().Ready().ExpectError("another cluster", c.request()...)
-	p.MustAll("CONFIG SET changes-keep-bytes 0", "SET a 2", "CONFIG SET changes-keep-bytes 1mb")
+	p.MustAll("CONFIG SET changes-keep-bytes 0", "SET a 2")
+	p.ExpectError("CHANGESLOST the change feed is off", c.request()...)
+	p.MustAll("CONFIG SET changes-keep-bytes 1mb")
 	p.ExpectError("CHANGESLOST", c.request()...)
 }
 

@@ -85,6 +85,7 @@ func testDamagedFiles(t *harness.T) {
 	}
 	late.read(nodes[0])
 	nodes[0].ExpectError("CHANGESLOST no node has", late.request()...)
+	nodes[0].AwaitInfo("changes_missing_bytes", "0") // nobody should wait for what no node has
 	nodes[2].Kill()
 	nodes[0].ExpectError("TRYAGAIN", late.request()...)
 }

@@ -2,7 +2,9 @@ package feed
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,4 +62,34 @@ func testSpreadBlockAndFlush(t *harness.T) {
 	p.Must("FLUSHALL")
 	appendToAll(p, "b")
 	c.verify(cluster.Nodes...)
+}
+
+// TestGroupIsDown: a consumer gets the changes of the other groups without delay, also behind many that it does not want.
+func TestGroupIsDown(t *testing.T) { harness.AlwaysSimulated(t, testGroupIsDown) }
+
+func testGroupIsDown(t *harness.T) {
+	harness.SkipIfShort(t)
+	cluster := t.StartSpread(5, feedOn()...)
+	c, dead := newConsumer(cluster.Nodes[0], "NOW", "MATCH", "*wanted"), cluster.Groups()[1].Members[:2]
+	healthy := cluster.Find("a group that keeps its majority", func(g harness.Group) bool {
+		return g.Number != 0 && !(slices.Contains(g.Members, dead[0]) && slices.Contains(g.Members, dead[1]))
+	})
+	tag := "{" + cluster.KeyIn(healthy, "k") + "}"
+	cluster.Node(dead[0]).Kill()
+	cluster.Node(dead[1]).Kill()
+	time.Sleep(20 * time.Second) // the elections
+	p := cluster.Running()[0]
+	p.ExpectError("CLUSTERDOWN", c.request()...)
+	for range 10 {
+		p.Must("SET", tag, strings.Repeat("x", 1<<20))
+	}
+	p.Must("SET", tag+"wanted", "v")
+	for began := time.Now(); len(c.data) == 0; {
+		if c.read(p); time.Since(began) > 100*time.Millisecond || c.status != "behind" {
+			t.Fatalf("after %v the status is %s", time.Since(began), c.status)
+		}
+	}
+	cluster.Node(dead[0]).Start().Ready()
+	cluster.Node(dead[1]).Start().Ready()
+	c.expect(p, "current")
 }

@@ -1,0 +1,67 @@
+package changes
+
+import (
+	"context"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/server/internal/changes/reader"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// position returns the position of a group behind all that was acknowledged, from this node's copy or from a member. It tries until ctx ends.
+func (s *Service) position(ctx context.Context, group int) (p changefeed.Position, err error) {
+	for !s.isDropped(group) {
+		if p, err = s.localPosition(ctx, group); err == errNoCopy {
+			p, err = s.askMembers(ctx, askPosition, group, 0)
+		}
+		if err == nil {
+			return p, nil
+		} else if !pause(ctx) {
+			return p, reader.Error(errs.ChangesDown(group))
+		}
+	}
+	return p, reader.ErrDropped
+}
+
+func (s *Service) localPosition(ctx context.Context, group int) (p changefeed.Position, err error) {
+	g, c := s.groups.Serving(group), s.node.Cluster()
+	if g == nil || c == nil {
+		return p, errNoCopy
+	}
+	if err = c.WaitLinearizable(ctx, group, false); err == nil {
+		p = fsm.ChangeFeedOf(g.Machine).Position()
+	}
+	return p, err
+}
+
+func (s *Service) isDropped(group int) bool {
+	m := s.node.ClusterMap()
+	return group <= m.LastGroup && m.Group(group) == nil
+}
+
+// confirmedHead is position for a consumer that has other groups to read. A group that has not answered within the time of an election
+// counts as down, and nobody waits for it until it answers again.
+func (s *Service) confirmedHead(ctx context.Context, group int) (changefeed.Head, error) {
+	if _, down := s.down.Load(group); down {
+		return changefeed.Head{}, reader.Error(errs.ChangesDown(group))
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.ElectionLimit())
+	defer cancel()
+	p, err := s.position(ctx, group)
+	if err != nil && ctx.Err() == context.DeadlineExceeded {
+		if _, probed := s.down.LoadOrStore(group, true); !probed {
+			s.node.Go(func() { s.probe(group) })
+		}
+	}
+	return p.Head, err
+}
+
+// probe waits for a group that is down. It ends after a while in any case, because the consumers may have left.
+func (s *Service) probe(group int) {
+	defer s.down.Delete(group)
+	ctx, cancel := context.WithTimeout(s.node.Ctx, time.Minute)
+	defer cancel()
+	_, _ = s.position(ctx, group) // the next consumer finds the result itself
+}
