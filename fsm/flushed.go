@@ -40,11 +40,14 @@ type flushNote struct {
 // noteFlush records a flush, unless an earlier one in the entry has affected keys. A flush without keys counts only as a Part: it proves that
 // its slots were empty.
 func noteFlush(ctx *commandContext, f Flush) {
+	how := ""
 	if ctx.Scripted {
-		f.ScriptUser = ctx.user
-		if sink, ok := ctx.machine.flushed.sink.(scriptFlushSink); ok {
-			sink.ScriptFlushed(f.Command, ctx.state.index)
-		}
+		f.ScriptUser, how = ctx.user, " in a script"
+	} else if ctx.machine.firstRun.Out != nil {
+		how = " with a token"
+	}
+	if sink, ok := ctx.machine.flushed.sink.(flushSink); ok && how != "" {
+		sink.Flushed(f.Command+how, ctx.state.index)
 	}
 	if n := &ctx.machine.flushed; n.flush == nil && f.Part || f.Keys > 0 && (n.flush == nil || n.flush.Keys == 0) {
 		n.item, n.flush = n.running, &f
@@ -60,7 +63,7 @@ func (m *Machine) LastFlush() (item int, flush fmt.Stringer) {
 	return m.flushed.item, m.flushed.flush
 }
 
-// A scriptFlushSink is a sink that needs to know if a script of its item has flushed. The reply does not show that.
-type scriptFlushSink interface {
-	ScriptFlushed(command string, index uint64)
+// A flushSink is a sink that needs to know if a script or a write with a token has flushed. The reply does not show that.
+type flushSink interface {
+	Flushed(command string, index uint64)
 }

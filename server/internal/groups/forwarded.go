@@ -48,8 +48,8 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use p
 	}
-	if len(p.Out.ScriptFlushes) > 0 { // before the answer, after which the client may disconnect
-		p.AnnounceScriptFlushes(s.node, nameClient(ctx, s.node, from, p.Frame.Client))
+	if len(p.Out.Flushes) > 0 { // before the answer, after which the client may disconnect
+		p.AnnounceFlushes(s.node, nameClient(ctx, s.node, from, p.Frame.Client))
 	}
 	answer := a.Append(make([]byte, 0, len(a.Replies)+3*len(a.Times)+32))
 	p.Clear()

@@ -8,15 +8,15 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// This file names the client whose script has flushed. The leader does that, because only it is sure to see what the script calls.
+// This file names the client that has flushed in a script or with a token. The leader does that, because only it is sure to see what has run.
 
 // AskClientAddr is the first byte of a request for server.Server.HandleAsk. The ID of a client follows, and the answer is its address.
 const AskClientAddr = 'A'
 
-// AnnounceScriptFlushes tells all nodes of p.Out.ScriptFlushes.
-func (p *Proposal) AnnounceScriptFlushes(node *core.Node, client string) {
-	for _, f := range p.Out.ScriptFlushes {
-		sentence := fmt.Sprintf("%s in a script from %s as user %.100s, in entry %d", f.Command, client, p.Frame.User, f.Index)
+// AnnounceFlushes tells all nodes of p.Out.Flushes.
+func (p *Proposal) AnnounceFlushes(node *core.Node, client string) {
+	for _, f := range p.Out.Flushes {
+		sentence := fmt.Sprintf("%s from %s as user %.100s, in entry %d", f.Command, client, p.Frame.User, f.Index)
 		if p.Frame.Group != core.RootGroup {
 			sentence += fmt.Sprint(" of group ", p.Frame.Group)
 		}

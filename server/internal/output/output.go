@@ -20,7 +20,7 @@ type Buffer struct {
 	Refusals []int     // the offsets in Buf at which commands were refused instead of answered
 	Times    Durations // execution times of the items whose replies were written here
 
-	ScriptFlushes []ScriptFlush // of these items
+	Flushes []Flush // of these items
 
 	timesBefore int // length of Times at the first refusal
 	forecast    forecast
@@ -53,24 +53,24 @@ func (o *Buffer) Protocol() int {
 // Took implements fsm.Timed.
 func (o *Buffer) Took(ns int64) { o.Times = append(o.Times, ns) }
 
-// A ScriptFlush is a FLUSHALL, FLUSHDB or SWAPDB that a script has called.
-type ScriptFlush struct {
-	Command string // as in fsm.Flush
+// A Flush is a FLUSHALL, FLUSHDB or SWAPDB that a script has called, or that was applied with a token.
+type Flush struct {
+	Command string // as in fsm.Flush, followed by "in a script" or "with a token"
 	Index   uint64 // of its entry
 }
 
-// ScriptFlushed adds to ScriptFlushes, within a limit, since a script may flush in a loop. The machine calls it.
-func (o *Buffer) ScriptFlushed(command string, index uint64) {
+// Flushed adds to Flushes, within a limit, since a script may flush in a loop. The machine calls it.
+func (o *Buffer) Flushed(command string, index uint64) {
 	const most = 16
-	if f := (ScriptFlush{command, index}); len(o.ScriptFlushes) < most && !slices.Contains(o.ScriptFlushes, f) {
-		o.ScriptFlushes = append(o.ScriptFlushes, f)
+	if f := (Flush{command, index}); len(o.Flushes) < most && !slices.Contains(o.Flushes, f) {
+		o.Flushes = append(o.Flushes, f)
 	}
 }
 
 // Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
-	o.forecast.elements, o.ScriptFlushes = 0, nil
+	o.forecast.elements, o.Flushes = 0, nil
 	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
 }
 

@@ -21,6 +21,7 @@ import (
 type token struct {
 	fsm.Token
 	recallBy *commands.Info // the command whose Task is Recall; nil after the recall, and for a call that another node has relayed
+	barred   bool           // a spread cluster does not allow the command
 }
 
 // tokenBytes is more than a token adds to an item.
@@ -31,14 +32,42 @@ const RelayedToken = "redraft-once"
 
 // TokenRefusal returns the error for a command that cannot have a token outside of a transaction, or "".
 func TokenRefusal(e *commands.Info, db int, args [][]byte) string {
-	const groupAndConsumer = 3 // the first arguments of a write that waits for streams
 	switch {
-	case !e.Writes() || e.Route == commands.OnSession || (&Call{Info: e, DB: db, Args: args}).usesDocuments():
+	case !e.Writes() || e.Route == commands.OnSession || DeletesDocuments(e, db, args):
 		return errs.OnceCommand(e.Name)
-	case e.Route == commands.AsBlockingWrite && (e.Spec.Group != "stream" || WantsToWait(args[groupAndConsumer:])):
+	case e.Route == commands.AsBlockingWrite && (e.Spec.Group != "stream" || groupWantsToWait(args)):
 		return errs.OnceBlocking
 	}
 	return ""
+}
+
+// DeletesDocuments reports whether a command deletes the documents of a search index.
+func DeletesDocuments(e *commands.Info, db int, args [][]byte) bool {
+	return e.Writes() && (&Call{Info: e, DB: db, Args: args}).usesDocuments()
+}
+
+// groupWantsToWait reports whether XREADGROUP has its option BLOCK.
+func groupWantsToWait(args [][]byte) bool {
+	for i := 1; i < len(args) && !command.IsWord(args[i], "STREAMS"); i++ {
+		switch {
+		case command.IsWord(args[i], "BLOCK"):
+			return true
+		case command.IsWord(args[i], "GROUP"):
+			i += 2 // the group and the consumer may have any name
+		}
+	}
+	return false
+}
+
+// HasToken reports whether the call has a token of RAFT ONCE.
+func (c *Call) HasToken() bool { return c.token != nil }
+
+// spreadTokenRefusal is SpreadRefusal for a command with a token, which its session lets pass. It returns "" for other commands.
+func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
+	if c.token == nil {
+		return ""
+	}
+	return SpreadRefusal(m, c.Spec, c.DB, c.Args, false)
 }
 
 // UseToken makes a write or a transaction of a user apply at most once for a client's token. by is the command whose Task is Recall.
@@ -87,7 +116,7 @@ func (c *Call) endedBeforeLog() bool {
 		return !output.IsArray(c.Reply) && !errs.IsOutcome(c.Failure)
 	}
 	text := output.ErrorText(c.Reply)
-	return errs.IsShortage(text) || text == errs.CrossSlot || text == errs.OnceAllKeys
+	return errs.IsShortage(text) || text == errs.CrossSlot || text == errs.OnceAllKeys || c.token.barred
 }
 
 // recall replaces the refusal of a call if its token was used, or if that cannot be found out. No round of the client may be in progress.

@@ -95,7 +95,7 @@ func (t *copyTarget) afterEntry() {
 	if forwarded {
 		g.Acknowledged.Add(t.index)
 	} else {
-		t.proposal.AnnounceScriptFlushes(c.node, c.Addr)
+		t.proposal.AnnounceFlushes(c.node, c.Addr)
 	}
 	// Monitors must see what a script calls before the client's next command. Invalidations precede a read that sees the change. And a
 	// later read must not see older data than one that has travelled, even if its level waits for nothing.

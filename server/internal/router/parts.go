@@ -39,7 +39,8 @@ func (r *Request) needsSplit(call *Call) bool {
 	if call.kind == transactionKind {
 		return r.client.transactionRefusal(call) != ""
 	}
-	return call.slot == command.SeveralSlots || usesAllKeys(call.Spec, call.DB) || call.gathering != nil || call.usesDocuments()
+	return call.slot == command.SeveralSlots || usesAllKeys(call.Spec, call.DB) || call.gathering != nil || call.usesDocuments() ||
+		call.spreadTokenRefusal(r.client.node.Machine) != ""
 }
 
 // split runs a call as a request of its parts, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
@@ -52,6 +53,9 @@ func (r *Request) split(call *Call) {
 		switch spread := call.Spec.Spread; {
 		case call.kind == transactionKind:
 			out.Error(c.transactionRefusal(call))
+		case call.spreadTokenRefusal(c.node.Machine) != "":
+			call.token.barred = true
+			out.Error(call.spreadTokenRefusal(c.node.Machine))
 		case spread.Scope == command.ScopeEachSlot && call.token == nil:
 			splitBySlot(c, call, out)
 		case call.slot == command.SeveralSlots:

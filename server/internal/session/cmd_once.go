@@ -55,8 +55,28 @@ func (t *transaction) tokenRefusal() string {
 	return ""
 }
 
-// tokenGate keeps commands out of a transaction with a token if their replies cannot be replicated.
-func tokenGate(s *session, e *commands.Info) string {
+// abortPartial answers EXEC with an error if the transaction has a token, and a command that may no longer run. The other commands must
+// not run without it, because a token stands for the same commands in every attempt.
+func abortPartial(s *session, t *transaction) (aborted bool) {
+	if t.token().by == nil {
+		return false
+	}
+	for _, q := range t.queue {
+		if q.refused != "" {
+			q.refused = errs.ExecRefused(q.refused)
+			s.client.Unwatch()
+			s.refuseQueued(&q)
+			return true
+		}
+	}
+	return false
+}
+
+// tokenGate keeps commands out of a transaction with a token if they may take several steps, or their replies cannot be replicated.
+func tokenGate(s *session, e *commands.Info, args [][]byte) string {
+	if router.DeletesDocuments(e, s.multi.db, args) {
+		return errs.OnceCommand(e.Name)
+	}
 	if e.Route == commands.OnSession && s.host.rules[e.Index].hooks.selects == nil || fsm.RepliesDiffer(e.Spec) {
 		return errs.OnceQueued(e.Name)
 	}
@@ -80,7 +100,10 @@ func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, 
 	if text != "" {
 		return by, sent, token{}, text
 	}
-	return e, args, token{by, sent[tokenAt]}, s.passGates(e, args)
+	s.batch.inOnce = true
+	text = s.passGates(e, args)
+	s.batch.inOnce = false
+	return e, args, token{by, sent[tokenAt]}, text
 }
 
 // checkOnce returns the error for RAFT ONCE itself, or "".

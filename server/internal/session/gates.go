@@ -121,6 +121,8 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	switch {
 	case !s.node.ClusterMap().IsSpread():
 		return ""
+	case s.batch.inOnce || s.multi.token().by != nil: // the router refuses it, unless it was applied before the cluster was spread
+		return ""
 	case s.multi.open:
 		return router.SpreadRefusal(s.node.Machine, e.Spec, s.multi.db, args, true)
 	}
@@ -135,7 +137,7 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	if s.multi.token().by != nil { // a repetition needs no room
-		return tokenGate(s, e)
+		return tokenGate(s, e, args)
 	}
 	node, root := s.node, s.host.groups.Root
 	if node.ClusterMap().IsSpread() {

@@ -143,6 +143,9 @@ func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) rout
 // The replies are in the order of the queue.
 func (s *session) executeMulti(t *transaction, args [][]byte) {
 	data := s.dataCall(t, s.status.command.Load(), args)
+	if abortPartial(s, t) {
+		return
+	}
 	t.token().giveTo(s, &data)
 	call := s.client.Execute(data)
 	if output.IsArray(call.Reply) || call.Failure != "" {

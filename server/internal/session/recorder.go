@@ -148,6 +148,9 @@ func (r *recorder) countError(e *commands.Info, reply []byte) {
 
 // logWholeDatabaseWrites calls logWholeDatabaseWrite for a call that needs it, or for the commands in it.
 func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
+	if call.HasToken() && call.Failure == "" { // it may be a repetition; see groups.Proposal.AnnounceFlushes
+		return
+	}
 	if call.Spec.Is(command.WholeDatabase) {
 		r.logWholeDatabaseWrite(call.Info, call.Failure)
 	}

@@ -16,6 +16,7 @@ type batchState struct {
 	arrived    groups.Moment   // by which the commands had arrived, or the last one before request had run
 	argStorage argRoom         // storage for their arguments
 	inExec     bool            // EXEC is running the queued commands that have handlers
+	inOnce     bool            // the gates are checking the command within RAFT ONCE
 }
 
 // mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the

@@ -133,6 +133,66 @@ func testOnceSpread(t *harness.T) {
 	cluster.Nodes[0].AwaitInfo("once_tokens", strconv.Itoa(4+12+2+4*(12+2)+3))
 }
 
+// TestOnceBeforeSpread repeats writes that a spread cluster does not allow.
+func TestOnceBeforeSpread(t *testing.T) { harness.Simulated(t, testOnceBeforeSpread) }
+
+func testOnceBeforeSpread(t *harness.T) {
+	cluster := t.StartUnspread(4, harness.AvoidElections()...)
+	writes := [][2]string{{"COPY l l DB 1", "1"}, {"SORT l BY w* STORE {l}s", "1"}, {"MOVE l 2", "1"}, {"SWAPDB 0 5", "OK"}}
+	repeat := func(c harness.Pipeline) {
+		for i, w := range writes {
+			c.Run(fmt.Sprint("RAFT ONCE ", i, " ", w[0]), w[1])
+		}
+		c.Run("MULTI", "OK", "RAFT ONCE t", "QUEUED", "FLUSHDB", "QUEUED", "EXEC", "[OK OK]")
+	}
+	cluster.Nodes[0].Must("LPUSH", "l", "1")
+	repeat(harness.NewPipeline(t, cluster.Nodes[0], "{a}"))
+	cluster.Spread()
+	for _, p := range cluster.Nodes {
+		c := harness.NewPipeline(t, p, "{a}")
+		repeat(c)
+		for _, w := range writes {
+			c.Run("SET l v", "OK", "RAFT ONCE new "+w[0], "ERR", "GET l", "v")
+		}
+		c.Run("MULTI", "OK", "RAFT ONCE new", "QUEUED", "FLUSHDB", "QUEUED", "EXEC", "EXECABORT", "GET l", "v")
+	}
+}
+
+// TestOnceRevokedRight takes a right away just before EXEC: in a first attempt, and in a repetition.
+func TestOnceRevokedRight(t *testing.T) { harness.Simulated(t, testOnceRevokedRight) }
+
+func testOnceRevokedRight(t *harness.T) {
+	p := t.StartCluster(1)[0]
+	c := harness.NewPipeline(t, p, "{a}")
+	for _, step := range [][2]string{{"-decr", "EXECABORT"}, {"+decr", "[OK 1 -1]"}, {"-decr", "EXECABORT"}, {"+decr", "[OK 1 -1]"}} {
+		p.MustAll("ACL SETUSER app on nopass +@all ~*")
+		c.Run("AUTH app x", "OK", "MULTI", "OK", "RAFT ONCE t", "QUEUED", "INCR a", "QUEUED", "DECR b", "QUEUED")
+		p.Must("ACL", "SETUSER", "app", step[0])
+		c.Run("EXEC", step[1])
+	}
+	p.Talk()("ACL LOG", "decr")
+}
+
+// TestOnceFlushEvents: only the attempt that flushes is an event.
+func TestOnceFlushEvents(t *testing.T) { harness.Simulated(t, testOnceFlushEvents) }
+
+func testOnceFlushEvents(t *harness.T) {
+	nodes := t.StartCluster(3)
+	for i, p := range nodes {
+		for range 2 {
+			harness.NewPipeline(t, p, strconv.Itoa(i)).Run("RAFT ONCE @a FLUSHALL", "OK", "RAFT ONCE @a FLUSHDB", "TOKENUSED",
+				"MULTI", "OK", "RAFT ONCE @b", "QUEUED", "FLUSHDB", "QUEUED", "EXEC", "[OK OK]")
+		}
+	}
+	const event = " as user default, in entry "
+	for _, p := range nodes {
+		p.AwaitOutput(event, 2*len(nodes))
+		if err := p.LogsTimes(event, 2*len(nodes))(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // TestOnceRefusals sends what RAFT ONCE does not take. None of it uses the token.
 func TestOnceRefusals(t *testing.T) { harness.Simulated(t, testOnceRefusals) }
 
@@ -148,6 +208,7 @@ func testOnceRefusals(t *harness.T) {
 		{"t CONFIG SET maxmemory 1", "cannot have a token"}, {"t RAFT ONCE u INCR n", "cannot have a token"},
 		{"t FT.DROPINDEX i DD", "cannot have a token"}, {"t BLPOP l 0", "cannot block"},
 		{"t XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "cannot block"}, {"t RESTORE k 0 damaged", "payload"},
+		{"t XREADGROUP BLOCK 0 GROUP g c STREAMS s >", "cannot block"}, {"t XREADGROUP COUNT 1 GROUP g streams BLOCK 0 STREAMS s >", "cannot block"},
 	} {
 		say(strings.TrimSpace("RAFT ONCE "+c[0]), c[1])
 	}
@@ -156,7 +217,7 @@ func testOnceRefusals(t *harness.T) {
 	c := harness.NewPipeline(t, p, "{a}")
 	for _, queue := range [][2]string{
 		{"INCR n", "RAFT ONCE t"}, {"INCR n", "RAFT ONCE t INCR n"}, {"RAFT ONCE t", "RAFT ONCE u"}, {"RAFT ONCE t", "TIME"},
-		{"RAFT ONCE t", "OBJECT IDLETIME n"},
+		{"RAFT ONCE t", "OBJECT IDLETIME n"}, {"RAFT ONCE t", "FT.DROPINDEX i DD"},
 	} {
 		c.Run("MULTI", "OK", queue[0], "QUEUED", queue[1], "ERR", "EXEC", "EXECABORT")
 	}
