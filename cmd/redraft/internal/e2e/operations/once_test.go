@@ -35,6 +35,15 @@ func testOperationsOnce(t *harness.T) {
 			nodes[(leader+1)%3].Start().Ready() // only one, so that the old leader wins, and commits the first attempts
 		})
 	})
+	t.Run("cluster clients lose their first node", func(t *harness.T) {
+		nodes := t.StartCluster(3, harness.AvoidElections("--cluster-enabled", "yes")...)
+		leader := harness.Leader(t, nodes)
+		writeOnce(t, programs, []string{"cluster"}, func(string) *harness.Node { return nodes[leader] }, func() {
+			nodes[leader].Kill()
+			nodes = slices.Concat(nodes[:leader], nodes[leader+1:])
+			leader = harness.Leader(t, nodes)
+		})
+	})
 	t.Run("cluster clients while slots move", func(t *harness.T) {
 		c := t.StartSpread(3, harness.AvoidElections("--cluster-enabled", "yes")...)
 		writeOnce(t, programs, []string{"cluster"}, func(key string) *harness.Node { return c.Node(c.Owner(key).Leader) }, func() {
