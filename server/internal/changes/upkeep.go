@@ -24,10 +24,15 @@ const fillEvery = time.Second
 // Check starts the periodic work, if the node has any feed. It does not wait.
 func (s *Service) Check() {
 	d := s.dir.Load()
-	if d == nil || !s.node.Ready.Load() {
+	if d == nil || s.node.Cluster() == nil {
 		return
 	}
-	if stores := d.All(); len(stores) > 0 {
+	stores := d.All()
+	if len(stores) == 0 {
+		return
+	}
+	// Other writes are refused at the whole reserve. Deletes go on into it, so their changes may do that too.
+	if d.Reserved.Store(s.node.Cluster().Disk(core.RootGroup).Reserved * 3 / 4); s.node.Ready.Load() {
 		s.node.StartTask(&s.upkeep.trimming, func() { s.trim(stores) })
 		s.node.StartTask(&s.upkeep.filling, func() { s.fill(stores) })
 	}

@@ -244,7 +244,7 @@ func serverLayerImports() map[string][]string {
 			"server/internal/groups", "server/internal/leaders", "server/internal/output", "server/internal/router", "server/pubsub",
 			"server/internal/credentials", "server/internal/hotspots",
 			"server/push", "server/rediscluster", "server/replicas", "server/resp", "server/stats", "server/topology", "server/tracking"},
-		"server/internal/changes/store":  {"cluster/fileutil", "fsm/changefeed"},
+		"server/internal/changes/store":  {"cluster/diskspace", "cluster/fileutil", "fsm/changefeed"},
 		"server/internal/changes/reader": {"fsm/acl", "fsm/changefeed", "fsm/glob", "fsm/keyspace", "fsm/slots", "fsm/wire"},
 		"server/internal/changes": {"fsm", "fsm/acl", "fsm/changefeed", "fsm/command", "fsm/reply", "fsm/wire", "server/consistency",
 			"server/internal/changes/reader", "server/internal/changes/store", "server/internal/core", "server/internal/errs",

@@ -8,11 +8,17 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
+
+	"github.com/redraftdb/redraft/cluster/diskspace"
 )
 
 // A Dir has the stores of a node, each in a directory "GROUP-CLUSTER". They are not in the directories of their groups, because a consumer
 // may need a feed after its group was dropped. Any goroutine may use a Dir.
 type Dir struct {
+	// Reserved is the number of bytes that the stores leave free on the disk.
+	Reserved atomic.Int64
+
 	path, cluster string
 	log           *slog.Logger
 
@@ -32,10 +38,15 @@ func OpenDir(path, cluster string, log *slog.Logger) *Dir {
 		case owner == cluster:
 			d.Of(group)
 		default:
-			open(filepath.Join(path, e.Name()), log).Trim(^uint64(0))
+			open(filepath.Join(path, e.Name()), log, d.hasRoom).Trim(^uint64(0))
 		}
 	}
 	return d
+}
+
+func (d *Dir) hasRoom(bytes int64) bool {
+	free, total, err := diskspace.Stat(filepath.Dir(d.path))
+	return err != nil || total == 0 || free-bytes >= d.Reserved.Load()
 }
 
 // Of returns the store of a group, which may be a new one.
@@ -43,7 +54,7 @@ func (d *Dir) Of(group int) *Store {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.stores[group] == nil {
-		d.stores[group] = open(filepath.Join(d.path, strconv.Itoa(group)+"-"+d.cluster), d.log)
+		d.stores[group] = open(filepath.Join(d.path, strconv.Itoa(group)+"-"+d.cluster), d.log, d.hasRoom)
 	}
 	return d.stores[group]
 }

@@ -13,7 +13,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
-var errDamaged = errors.New("the file is damaged or incomplete")
+var (
+	errDamaged = errors.New("the file is damaged or incomplete")
+	errNoRoom  = errors.New("the rest of the disk is needed for the log; lower changes-keep-bytes, or enlarge the disk")
+)
 
 // A file has the frames of a range of the feed. It is open only while it is used. The lock of its Store guards end, checked and synced.
 type file struct {

@@ -23,7 +23,8 @@ import (
 )
 
 const (
-	tailBytes = 256 << 10 // of the newest frames wait in memory, at most
+	tailBytes = 256 << 10 // of the newest frames wait in memory
+	maxTail   = 8 << 20   // while they cannot be written. Then they are dropped
 	fileBytes = 16 << 20  // after so many, a new file begins
 )
 
@@ -31,6 +32,7 @@ const (
 type Store struct {
 	dir      string
 	log      *slog.Logger
+	hasRoom  func(bytes int64) bool
 	warnedAt atomic.Int64  // Unix time
 	givenUp  atomic.Uint64 // see GiveUp
 	syncing  sync.Mutex    // held by Sync
@@ -44,8 +46,8 @@ type Store struct {
 }
 
 // open lists the files of a directory, which need not exist.
-func open(dir string, log *slog.Logger) *Store {
-	s := &Store{dir: dir, log: log}
+func open(dir string, log *slog.Logger, hasRoom func(int64) bool) *Store {
+	s := &Store{dir: dir, log: log, hasRoom: hasRoom}
 	entries, err := os.ReadDir(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.warn(err)
@@ -79,22 +81,24 @@ func (s *Store) warn(err error) {
 func (s *Store) Append(segment, offset uint64, frames []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if segment != s.segment || offset != s.tailEnd() {
-		s.flush()
-		s.segment, s.tailAt = segment, offset
-	}
-	if len(s.tail)+len(frames) > tailBytes { // first, so that a consumer that keeps up finds the new frames in memory
+	// The tail is flushed first, so that a consumer that keeps up finds the new frames in memory.
+	if segment != s.segment || offset != s.tailEnd() || len(s.tail)/tailBytes != (len(s.tail)+len(frames))/tailBytes {
 		s.flush()
 	}
-	s.tail = append(s.tail, frames...)
+	if offset != s.tailEnd() || len(s.tail) > maxTail {
+		s.tailAt, s.tail = offset, nil
+	}
+	s.segment, s.tail = segment, append(s.tail, frames...)
 }
 
 func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
 
-// flush moves the tail to the files. The caller holds mu.
+// flush moves the tail to the files. If that fails, the tail stays for the next attempt. The caller holds mu.
 func (s *Store) flush() {
-	s.warn(s.put(s.segment, s.tailAt, s.tail))
-	s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
+	err := s.put(s.segment, s.tailAt, s.tail)
+	if s.warn(err); err == nil {
+		s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
+	}
 }
 
 // Fill stores intact frames from another node, and reports whether that has succeeded.
@@ -133,6 +137,8 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 			continue
 		case f != nil && f.end > offset:
 			n = min(n, f.end-offset)
+		case !s.hasRoom(int64(n)):
+			return errNoRoom
 		default:
 			if f == nil || f.start < segment || f.end-f.start >= fileBytes {
 				f = newFile(s.dir, offset, offset)

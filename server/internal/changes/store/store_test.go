@@ -23,6 +23,8 @@ func testFeed(rnd *rand.Rand, records int) (feed []byte, offsets []uint64) {
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
+func openQuietly(dir string) *Store { return open(dir, quiet(), func(int64) bool { return true }) }
+
 func filesIn(dir string) []string {
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	return files
@@ -75,7 +77,7 @@ func TestRandomHistories(t *testing.T) {
 	for seed := range uint64(30) {
 		rnd, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()
 		feed, offsets := testFeed(rnd, 200)
-		s := open(dir, quiet())
+		s := openQuietly(dir)
 		for range 20 {
 			first := rnd.IntN(200)
 			for i := first; i < min(200, first+rnd.IntN(200)); i++ {
@@ -85,12 +87,12 @@ func TestRandomHistories(t *testing.T) {
 				damage(t, rnd, files[rnd.IntN(len(files))])
 			}
 			if rnd.IntN(3) == 0 {
-				s = open(dir, quiet())
+				s = openQuietly(dir)
 			}
 		}
 		s.takeUnsynced()
 		readAll(t, s, feed)
-		if s = open(dir, quiet()); readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
+		if s = openQuietly(dir); readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
 			t.Fatalf("seed %d: a store that was complete has gaps after a restart", seed)
 		}
 	}
@@ -99,18 +101,18 @@ func TestRandomHistories(t *testing.T) {
 func TestWrongOffsetDestroysNothing(t *testing.T) {
 	t.Parallel()
 	feed, _ := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
-	s := open(t.TempDir(), quiet())
+	s := openQuietly(t.TempDir())
 	s.Fill(0, feed)
 	if frames, err := s.Read(3, make([]byte, changefeed.MaxFrame)); len(frames) > 0 || err != nil || readAll(t, s, feed) > 0 {
 		t.Errorf("Read within a frame returns %d bytes and %v, or has cut the file", len(frames), err)
 	}
 }
 
-func TestFailedWriteLeavesAGap(t *testing.T) {
+func TestFailedWriteIsRepeated(t *testing.T) {
 	t.Parallel()
 	feed, offsets := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
 	dir := filepath.Join(t.TempDir(), "store")
-	s := open(dir, quiet())
+	s := openQuietly(dir)
 	if err := os.WriteFile(dir, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -120,10 +122,9 @@ func TestFailedWriteLeavesAGap(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Append(0, offsets[5], feed[offsets[5]:])
-	if from, to := s.Gap(0); from != 0 || to != offsets[5] {
-		t.Errorf("the gap is from %d to %d", from, to)
+	if s.Sync(); readAll(t, openQuietly(dir), feed) > 0 {
+		t.Error("the files lack a part")
 	}
-	readAll(t, s, feed)
 }
 
 func TestFeedOfAnotherClusterIsDeleted(t *testing.T) {
