@@ -274,7 +274,7 @@ bench: build references ## what docs/reference/performance.md reports, beside Re
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' -rtt 10ms throughput redis-wait,redraft W2
 	$(GO) run ./cmd/bench -for 2s -peers '$(PEERS)' throughput redis-always,redraft-one W2 W4
 	$(GO) run ./cmd/bench throughput redraft,redraft-3,redraft-6 W2 W4 W5
-	$(GO) run ./cmd/bench -rounds 5 -for 2s changes redraft W2 W4
+	$(GO) run ./cmd/bench -rounds 7 -for 2s changes redraft W2 W4
 	$(GO) run ./cmd/bench -for 2s changes-delay redraft
 	$(GO) run ./cmd/bench -rounds 5 -for 2s once redraft W2
 	$(GO) run ./cmd/bench node-memory redraft,redraft-3,redraft-6
