@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/changefeed"
@@ -15,7 +16,7 @@ type batch struct {
 	changes resp.Writer
 	count   int
 	status  reader.Status
-	chunk   [chunkBytes]byte // for source
+	chunk   []byte // for frames; see nextChunk
 
 	time        int64 // of the last change; those of an entry share it
 	encodedTime resp.Writer
@@ -31,12 +32,20 @@ func (s *Service) newBatch(protocol int) *batch {
 }
 
 func (s *Service) freeBatch(b *batch) {
-	if b.clear(); cap(b.changes.Buf) <= 4*output.FlushBytes {
+	if b.chunk = b.chunk[:0]; cap(b.changes.Buf) <= 4*output.FlushBytes {
+		b.clear()
 		s.batches.Put(b)
 	}
 }
 
 func (b *batch) clear() { b.count, b.changes.Buf = 0, b.changes.Buf[:0] }
+
+// nextChunk returns room for frames. It grows with each call, so that a short reply does not read much.
+func (b *batch) nextChunk() []byte {
+	size := min(max(2*len(b.chunk), changefeed.MaxFrame), chunkBytes)
+	b.chunk = slices.Grow(b.chunk[:0], size)[:size]
+	return b.chunk
+}
 
 // add implements reader.Reader.Emit.
 func (b *batch) add(id reader.ID, change *changefeed.Record) {

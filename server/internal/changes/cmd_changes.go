@@ -82,10 +82,10 @@ func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply
 	caller.HandOff()
 	b := s.newBatch(caller.Out().Protocol())
 	defer s.freeBatch(b)
-	from := &source{Service: s, caller: caller, args: args, chunk: b.chunk[:0]}
+	from := &source{Service: s, caller: caller, args: args, batch: b}
 	cursor, err := from.begin(args[cursorArg])
 	if err == nil {
-		err = from.collect(cursor, o, b)
+		err = from.collect(cursor, o)
 	}
 	if err != nil {
 		out.Error(err.Error())
@@ -113,13 +113,13 @@ func (s *source) begin(arg []byte) (*reader.Cursor, error) {
 	}
 }
 
-// collect fills a batch, and moves the cursor. With BLOCK it waits until there is something to return.
-func (s *source) collect(cursor *reader.Cursor, o options, b *batch) error {
+// collect fills the batch, and moves the cursor. With BLOCK it waits until there is something to return.
+func (s *source) collect(cursor *reader.Cursor, o options) error {
 	began, was := time.Now(), cursor.Status()
 	for confirmed, last := began, o.block == 0; ; {
 		changed := s.nextChange()
 		confirm := last || time.Since(confirmed) >= confirmEvery
-		if waits, err := s.read(cursor, o, b, confirm); err != nil || !waits || b.count > 0 || last || cursor.Status() != was {
+		if waits, err := s.read(cursor, o, confirm); err != nil || !waits || s.batch.count > 0 || last || cursor.Status() != was {
 			return err
 		} else if confirm {
 			confirmed = time.Now()
@@ -138,20 +138,20 @@ func (s *source) collect(cursor *reader.Cursor, o options, b *batch) error {
 
 // read is reader.Reader.Read for an empty batch. It begins again if the user's rights change meanwhile. Otherwise the batch could have
 // changes that were made after their keys were taken from the user.
-func (s *source) read(cursor *reader.Cursor, o options, b *batch, confirm bool) (waits bool, err error) {
+func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits bool, err error) {
 	for {
 		root, _ := s.localHead(core.RootGroup)
 		r := reader.Reader{Source: s, Cursor: cursor.Clone(), Filter: o.filter, Count: o.count, Databases: s.node.Machine.Databases(),
-			Seed: root.Seed, Confirm: confirm, Emit: b.add}
+			Seed: root.Seed, Confirm: confirm, Emit: s.batch.add}
 		access := s.node.Access()
 		if err := s.restrict(&r.Filter, s.caller.Client(), s.caller.Command().Spec, s.args); err != nil {
 			return false, err
 		}
-		if b.status, waits, err = r.Read(); s.hasSameRights(access) {
+		if s.batch.status, waits, err = r.Read(); s.hasSameRights(access) {
 			*cursor = *r.Cursor
 			return waits, err
 		}
-		b.clear()
+		s.batch.clear()
 	}
 }
 

@@ -22,7 +22,7 @@ type source struct {
 	*Service
 	caller session.Caller
 	args   [][]byte
-	chunk  []byte // for frames. It grows up to its capacity, so that a short reply does not read much
+	batch  *batch
 }
 
 // Head implements reader.Source. It waits until this node knows the ACL users that were in force at the head.
@@ -81,8 +81,7 @@ func (s *Service) confirm(c *router.Client, g *groups.Copy) error {
 // Frames implements reader.Source.
 func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 	if st := s.storeOf(group); st != nil {
-		s.chunk = s.chunk[:min(max(2*len(s.chunk), changefeed.MaxFrame), cap(s.chunk))]
-		if frames, err = st.Read(offset, s.chunk); len(frames) > 0 {
+		if frames, err = st.Read(offset, s.batch.nextChunk()); len(frames) > 0 {
 			return frames, nil
 		}
 	}
