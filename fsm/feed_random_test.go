@@ -48,6 +48,13 @@ func (l mirror) follow(changes []changefeed.Record) {
 	}
 }
 
+func (l mirror) copyOf(source *Machine) {
+	for page := (changefeed.Page{}); page.Next.DB < source.Databases(); {
+		page, _ = ChangeFeedOf(source).Page(page.Next, 50, func([]byte) (bool, bool) { return true, true })
+		l.follow(recordsIn(l.t, page.Frames))
+	}
+}
+
 // compareMirror compares all that describeKeys has, and the deadlines of fields.
 func compareMirror(t *testing.T, source, target *Machine) {
 	t.Helper()
@@ -113,10 +120,7 @@ func TestFeedOfRandomCommands(t *testing.T) {
 		compareMirror(t, l.m, follower.m)
 	})
 	copied := newMirror(t)
-	for page := (changefeed.Page{}); page.Next.DB < l.m.Databases(); {
-		page, _ = ChangeFeedOf(l.m).Page(page.Next, 50, func([]byte) (bool, bool) { return true, true })
-		copied.follow(recordsIn(t, page.Frames))
-	}
+	copied.copyOf(l.m)
 	compareMirror(t, l.m, copied.m)
 }
 
@@ -168,5 +172,31 @@ func forgetEntriesRead(machines ...*Machine) {
 				}
 			})
 		}
+	}
+}
+
+// TestFeedBesideAMove: only the leader has a Sender, which collects effects too. Its feed must be that of a follower, also for large keys.
+func TestFeedBesideAMove(t *testing.T) {
+	t.Parallel()
+	var feeds [2]feedLog
+	for i := range feeds {
+		rnd, v := rand.New(rand.NewPCG(1, 0)), beginLargeMove(t)
+		if v.catchUp("the start"); i == 1 {
+			v.sender.Close()
+		}
+		feeds[i].testLog = v.from.testLog
+		ChangeFeedOf(v.from.m).SetSink(&feeds[i])
+		v.from.config(paramFeedBytes, "1gb")
+		follower, specs := newMirror(t), commandsWithKeys(v.from.m)
+		follower.apply(nil, SetParameters(Setting{paramZSetEntries, "0"})) // as in Redis, a listpack stores the score -0 as 0
+		follower.copyOf(v.from.m)
+		for range testsize.Of(1000, 10_000) {
+			v.disturb(rnd, specs)
+		}
+		follower.follow(recordsIn(t, feeds[i].frames))
+		compareMirror(t, v.from.m, follower.m)
+	}
+	if !bytes.Equal(feeds[0].frames, feeds[1].frames) {
+		t.Error("the feeds differ")
 	}
 }

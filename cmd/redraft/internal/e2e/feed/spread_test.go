@@ -93,3 +93,24 @@ func testGroupIsDown(t *harness.T) {
 	cluster.Node(dead[1]).Start().Ready()
 	c.expect(p, "current")
 }
+
+// TestSalvage: a salvaged group may lack writes that a consumer has seen, so the consumer has to begin again.
+func TestSalvage(t *testing.T) { harness.AlwaysSimulated(t, testSalvage) }
+
+func testSalvage(t *harness.T) {
+	cluster := t.StartSpread(2, feedOn()...)
+	p, other := cluster.Nodes[0], cluster.Nodes[1]
+	before := newConsumer(p, "NOW")
+	appendToAll(p, "a")
+	before.verify(p)
+	other.Kill()
+	p.Must("RAFT", "DEMOTE", other.Addr) // before the leader of group 0 misses its majority
+	cluster.Admin("RAFT", "ABANDON", "1", "2")
+	p.Salvage(1, "COPY")
+	p.Salvage(2, "COPY")
+	cluster.Remove(other)
+	p.ExpectError("CHANGESLOST", before.request()...)
+	after := newConsumer(p, "COPY", "COUNT", "50")
+	appendToAll(p, "b")
+	after.verify(p)
+}
