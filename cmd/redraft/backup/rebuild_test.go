@@ -94,7 +94,8 @@ func TestSamePointDuringMove(t *testing.T) {
 			state, file := rebuildAt(t, empty, dir, target), new(bytes.Buffer)
 			must(t, state.Check())
 			must(t, state.write(file))
-			if got := regexp.MustCompile("first|second|third").FindAllString(file.String(), -1); len(got) != 1 || got[0] != want {
+			values := regexp.MustCompile("\x05first|\x06second|\x05third") // with their lengths, since names of parameters have "second" too
+			if got := values.FindAllString(file.String(), -1); len(got) != 1 || got[0][1:] != want {
 				t.Errorf("skew %d, target %v: got %q, want %s", skew, target, got, want)
 			}
 		}
