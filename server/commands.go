@@ -99,13 +99,13 @@ func (s *Server) wireFamilies() {
 	f.persistence = admin.Persistence{Node: node, Groups: s.groups, Health: s.health, Shutdown: o.Shutdown}
 	f.raft = admin.Raft{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Members: &f.members,
 		Backups: s.survey.WatchBackups(o.Backups)}
-	f.replication = admin.Replication{Node: node, Groups: s.groups, Leaders: s.leaders, Feed: s.feed.Hub, Migrator: s.migrator,
+	f.replication = admin.Replication{Node: node, Groups: s.groups, Leaders: s.leaders, Feed: s.replicaFeed.Hub, Migrator: s.migrator,
 		SourceSettings: s.sourceSettings, Dialer: o.Network, Join: o.Join}
 	f.scripts = admin.Scripts{Node: node}
 	f.selfTest = admin.SelfTest{Node: node}
 	f.info = info.Reporter{
 		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Members: s.members, Sessions: s.sessions,
-		Feed: s.feed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port, Survey: &s.survey,
+		Feed: s.replicaFeed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port, Survey: &s.survey,
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 		Changes: &f.changes,
 	}

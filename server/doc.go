@@ -9,8 +9,10 @@
 // Each of these packages knows only those in later rows:
 //
 //	admin, info              the commands about the node and the cluster
+//	changes                  the change feed
 //	session, member          a client of this node; a client whose commands another node relays
-//	router, feed, health     where a command runs; the stream for Redis replicas; the checks for probes
+//	router, health           where a command runs; the checks for probes
+//	replicafeed              the stream for Redis replicas
 //	leaders                  who leads which group
 //	groups                   this node's copies of Raft groups
 //	core                     what all parts share

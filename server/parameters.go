@@ -78,5 +78,5 @@ func electionLimit(c *config.Config) time.Duration {
 // configChanged is called after each CONFIG SET. It updates what follows from several parameters, or from replicated ones.
 func (s *Server) configChanged() {
 	s.limits.update()
-	s.feed.Configure()
+	s.replicaFeed.Configure()
 }

@@ -15,12 +15,12 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
 	"github.com/redraftdb/redraft/server/internal/core"
-	"github.com/redraftdb/redraft/server/internal/feed"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/health"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/internal/member"
+	"github.com/redraftdb/redraft/server/internal/replicafeed"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/internal/survey"
@@ -85,20 +85,20 @@ type Options struct {
 // Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
 // goroutine.
 type Server struct {
-	options  Options            // for Machine, Config, Log and Fatal, use node
-	node     *core.Node         // what all parts of the server share
-	groups   *groups.Set        // the Raft groups of which this node has a copy
-	leaders  *leaders.View      // who leads which group
-	router   *router.Router     // runs the commands on data
-	members  *member.Host       // runs those that other nodes relay
-	sessions *session.Host      // the clients
-	loop     *eventloop.Loop    // serves their connections
-	families families           // the administrative commands, and INFO
-	feed     *feed.Feed         // Redis servers that replicate this node
-	migrator *migrator.Migrator // the Redis server that the cluster follows
-	health   *health.Checker
-	survey   survey.Survey // the facts of all nodes
-	longWork info.LongWork
+	options     Options            // for Machine, Config, Log and Fatal, use node
+	node        *core.Node         // what all parts of the server share
+	groups      *groups.Set        // the Raft groups of which this node has a copy
+	leaders     *leaders.View      // who leads which group
+	router      *router.Router     // runs the commands on data
+	members     *member.Host       // runs those that other nodes relay
+	sessions    *session.Host      // the clients
+	loop        *eventloop.Loop    // serves their connections
+	families    families           // the administrative commands, and INFO
+	replicaFeed *replicafeed.Feed  // Redis servers that replicate this node
+	migrator    *migrator.Migrator // the Redis server that the cluster follows
+	health      *health.Checker
+	survey      survey.Survey // the facts of all nodes
+	longWork    info.LongWork
 
 	listeners *listen.Set
 	sentinel  sentinelPort
@@ -188,7 +188,7 @@ func (s *Server) applyConfig() error {
 // prepareClients makes the parts that talk to clients, Redis servers and other nodes.
 func (s *Server) prepareClients(rules session.Rules) (err error) {
 	patience := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
-	s.feed = feed.New(s.node, s.groups)
+	s.replicaFeed = replicafeed.New(s.node, s.groups)
 	s.router = router.New(s.node, s.groups, s.leaders, rules.Tasks(s.node.Commands), patience)
 	if !s.options.SharedProcess {
 		s.node.Stats.MemoryAtStart = heapBytes()
@@ -220,7 +220,7 @@ func (s *Server) Attach(c Cluster) {
 	s.node.Attach(c)
 	s.node.Go(func() { s.groups.Controller.Load().Run(s.node.Ctx) })
 	s.node.Go(func() { s.node.Peers.Run(s.node.Ctx, others{c, st.NodeID}) })
-	s.node.Go(func() { s.feed.Hub.Run(s.node.Ctx) })
+	s.node.Go(func() { s.replicaFeed.Hub.Run(s.node.Ctx) })
 	c.KeepLog(s.node.Config.Int("repl-backlog-size"))
 }
 

@@ -93,7 +93,7 @@ func (s *Server) shutDown() {
 	s.members.Wait()
 	s.router.Close()
 	s.loop.Close()
-	s.feed.Hub.Wait()
+	s.replicaFeed.Hub.Wait()
 	s.node.Wait()
 	close(s.shutdown.ended)
 }

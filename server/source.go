@@ -22,7 +22,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 		Settings: s.sourceSettings,
 		ShowLoad: s.ShowLoad,
 		Leads:    func() bool { return s.node.Ready.Load() && s.node.Leads() },
-		OwnID:    func() string { return s.feed.IDMapper()(s.node.Machine.Replication().ID) },
+		OwnID:    func() string { return s.replicaFeed.IDMapper()(s.node.Machine.Replication().ID) },
 		CatchUp: func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 			defer cancel()

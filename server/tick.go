@@ -58,7 +58,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 	s.families.info.SampleRates(now)
 	s.limits.update()
 	s.sessions.EnforceLimits(now, idleTickEvery)
-	s.feed.Hub.Check(now)
+	s.replicaFeed.Hub.Check(now)
 	s.node.Tracking.Trim()
 	s.migrator.Check()
 	s.families.changes.Check()
@@ -87,7 +87,7 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 			g.WatchReplicas()
 		}
 		s.announcer.announcePort()
-		s.feed.KeepAlive(now)
+		s.replicaFeed.KeepAlive(now)
 		s.node.Peers.RefreshMembers()
 		s.leaders.SearchLeaders(now)
 		s.leaders.WatchClusterMode()
