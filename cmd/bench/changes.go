@@ -21,40 +21,21 @@ type feedSample struct {
 
 // changes compares a cluster that has the change feed on and one consumer at its first node with a cluster that has the feed off.
 func changes(o *options, name string, chosen []string) error {
-	list, err := chooseSetWorkloads(chosen)
-	if err != nil {
-		return err
-	}
-	clusters, err := startAll(o, []string{name, name})
-	defer stopAll(clusters)
-	if err != nil {
-		return err
-	}
-	if err := switchFeedOn(clusters[1]); err != nil {
-		return err
-	}
-	labels := []string{"feed off", "feed on, 1 consumer"}
-	width := labelWidth(labels)
-	printHeading(width)
-	for _, w := range list {
-		var consumed []feedSample
-		samples, err := inRounds(o, labels, func(i int) (sample, error) {
-			if i == 0 {
-				return measure(o, w, clusters[i])
-			}
-			s, err := measureConsumed(o, w, clusters[i])
+	var consumed []feedSample
+	return feature{
+		without: "feed off",
+		with:    "feed on, 1 consumer",
+		prepare: switchFeedOn,
+		measure: func(w workload, c *cluster) (sample, error) {
+			s, err := measureConsumed(o, w, c)
 			consumed = append(consumed, s)
 			return s.sample, err
-		})
-		if err != nil {
-			return fmt.Errorf("%s with %w", w.name, err)
-		}
-		for i, label := range labels {
-			printSamples(w.name, width, label, samples[i], samples[0])
-		}
-		printConsumed(consumed)
-	}
-	return nil
+		},
+		report: func() {
+			printConsumed(consumed)
+			consumed = nil
+		},
+	}.compare(o, name, chosen)
 }
 
 // switchFeedOn switches the change feed on, and waits until all nodes serve it.
