@@ -4,6 +4,7 @@
 // package connects the two, and lets the nodes help each other:
 //
 //	cmd_changes.go   the command, and its waiting
+//	batch.go         encodes the reply
 //	source.go        finds a head, frames or a page, on this node or on another
 //	peers.go         the requests between nodes
 //	confirm.go       finds where a feed ends, and remembers the groups that are down

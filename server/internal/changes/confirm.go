@@ -6,9 +6,21 @@ import (
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/router"
 )
+
+// awaitAcknowledged waits until a copy has applied all that was acknowledged, with the client's timeout and errors.
+func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
+	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
+	if text := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) }); text != "" {
+		return reader.Error(text)
+	}
+	return nil
+}
 
 // position returns the position of a group behind all that was acknowledged, from this node's copy or from a member. It tries until ctx ends.
 func (s *Service) position(ctx context.Context, group int) (p changefeed.Position, err error) {

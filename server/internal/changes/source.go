@@ -7,7 +7,6 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/wire"
-	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -32,15 +31,15 @@ func (s *source) Head(group int, confirm bool) (h changefeed.Head, err error) {
 		h, err = s.knownHead(group)
 	case group > m.LastGroup: // this node is behind, and could not confirm group 0
 		err = reader.Error(errs.ChangesDown(group))
-	case group == core.RootGroup && !m.IsSpread():
-		err = s.confirm(c, s.groups.Root)
+	case group == core.RootGroup && !m.IsSpread(): // no other group could be read meanwhile, so it waits as any read does
+		err = s.awaitAcknowledged(c, s.groups.Root)
 		h, _ = s.localHead(group)
 	default:
 		h, err = s.confirmedHead(c.Begin(), group)
 		c.Deadline.End()
 	}
 	if err == nil && h.UsersAt > s.node.Access().Index {
-		err = s.confirm(s.caller.Client(), s.groups.Root)
+		err = s.awaitAcknowledged(s.caller.Client(), s.groups.Root)
 	}
 	return h, err
 }
@@ -67,15 +66,6 @@ func (s *source) Position(group int) (changefeed.Position, error) {
 	c := s.caller.Client()
 	defer c.Deadline.End()
 	return s.position(c.Begin(), group)
-}
-
-// confirm waits until a copy has applied all that was acknowledged.
-func (s *Service) confirm(c *router.Client, g *groups.Copy) error {
-	level := consistency.Level{Kind: max(consistency.Linearizable, c.ReadLevel(false).Kind)}
-	if text := c.Untimed(func() string { return c.AwaitLevel(g, level, s.node.Settings.RequestTimeout()) }); text != "" {
-		return reader.Error(text)
-	}
-	return nil
 }
 
 // Frames implements reader.Source.
@@ -119,7 +109,7 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 		out.Error(errs.Syntax)
 		return
 	}
-	err := s.confirm(c, g)
+	err := s.awaitAcknowledged(c, g)
 	if err == nil {
 		err = s.restrict(&o.filter, c, call.Spec, call.Args)
 	}
