@@ -23,9 +23,22 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 	if _, err := io.ReadFull(rand.NewChaCha8([32]byte{}), huge); err != nil {
 		t.Fatal(err)
 	}
+	run := func(t *testing.T, l *testLog, commands string) {
+		for line := range strings.SplitSeq(commands, ", ") {
+			var args [][]byte
+			for _, word := range strings.Fields(line) {
+				if args = append(args, []byte(word)); word == "HUGE" {
+					args[len(args)-1] = huge
+				}
+			}
+			item := logitem.Append(nil, 0, args)
+			checkPreemption(t, line, func() { l.apply(nil, item) })
+		}
+	}
 	for name, commands := range map[string]string{
 		"string": "SET k HUGE, APPEND k x, COPY k k2, BITOP NOT k2 k, SETRANGE k2 1 HUGE, GETDEL k2",
 		"key":    "SET HUGE 1 EX 1000, RENAME HUGE k, MOVE k 1, HSET HUGE f v, HEXPIRE HUGE 1000 FIELDS 1 f",
+		"keys":   "RPUSH k a b, LMOVE k HUGE LEFT LEFT, RENAME k HUGE, DEL k HUGE",
 		"hash":   "HSET k f HUGE, COPY k k2, DEL k2, HSET k HUGE 1, HEXPIRE k 1000 FIELDS 1 HUGE, HDEL k f",
 		"list":   "RPUSH k a HUGE, LMOVE k k2 RIGHT LEFT, SORT k2 ALPHA GET w* STORE k, LSET k 0 HUGE, RPOP k2",
 		"set":    "SADD k HUGE, SUNIONSTORE k2 k k, SUNION k k2, SPOP k, SMOVE k2 k HUGE",
@@ -33,18 +46,14 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 		"errors": "EXPIRE k 1 HUGE, XPENDING HUGE g, SCAN HUGE, XTRIM k MAXLEN HUGE, ZADD k HUGE m, FUNCTION LIST HUGE",
 		"stream": "XADD k * f HUGE, XADD k * f 1, COPY k k2, DEL k2, XGROUP CREATE k HUGE 0",
 	} {
+		t.Run(name+" with the change feed", func(t *testing.T) {
+			l := newLog(t)
+			l.apply(nil, SetLevel(NewestLevel), SetParameters(Setting{paramFeedBytes, "1gb"}))
+			run(t, l, commands)
+		})
 		t.Run(name, func(t *testing.T) {
 			l := newLog(t)
-			for line := range strings.SplitSeq(commands, ", ") {
-				var args [][]byte
-				for _, word := range strings.Fields(line) {
-					if args = append(args, []byte(word)); word == "HUGE" {
-						args[len(args)-1] = huge
-					}
-				}
-				item := logitem.Append(nil, 0, args)
-				checkPreemption(t, line, func() { l.apply(nil, item) })
-			}
+			run(t, l, commands)
 			checkPreemption(t, "the digest", func() { l.m.DebugDigest() })
 			file := l.image()
 			checkPreemption(t, "loading", func() {

@@ -1,6 +1,9 @@
 package capture
 
-import "github.com/redraftdb/redraft/fsm/changefeed"
+import (
+	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
+)
 
 // wholeAtOnce is the number of bytes of whole values that a unit records in the order of its commands. Further keys are postponed to the end
 // of the unit, and recorded once. Otherwise a script that renames a large key in a loop would fill the disks.
@@ -53,7 +56,7 @@ func (r *Recorder) writeWhole(kind changefeed.Kind, number int, key []byte) {
 		p.spent += db.Size(ref)
 		r.values.whole(kind, number, db, ref)
 	default:
-		k := postponedKey{p.database(number), string(key)}
+		k := postponedKey{p.database(number), bigcopy.String(key)}
 		p.keys, k.db.names[k.name] = append(p.keys, k), true
 	}
 }
@@ -62,11 +65,11 @@ func (r *Recorder) writePostponed() {
 	keys := r.postponed.keys
 	r.postponed = postponed{}
 	for _, k := range keys {
-		db := r.state.Databases[k.db.number]
-		if ref, found := db.Find([]byte(k.name)); found {
+		db, key := r.state.Databases[k.db.number], bigcopy.Append(nil, k.name)
+		if ref, found := db.Find(key); found {
 			r.values.whole(changefeed.Write, k.db.number, db, ref)
 		} else {
-			r.values.deleted(changefeed.Write, k.db.number, []byte(k.name))
+			r.values.deleted(changefeed.Write, k.db.number, key)
 		}
 	}
 }

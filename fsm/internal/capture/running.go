@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // running is what a Recorder knows of the command that is running.
@@ -43,7 +44,7 @@ func (c *running) forget() {
 func (r *Recorder) Changed(db int, key []byte) {
 	c := &r.running
 	if n := len(c.changed); n == 0 || c.changed[n-1].db != db || !bytes.Equal(c.changed[n-1].name, key) {
-		c.names = append(c.names, key...)
+		c.names = bigcopy.Append(c.names, key)
 		c.changed = append(c.changed, changedKey{db, c.names[len(c.names)-len(key):]})
 	}
 }
@@ -134,7 +135,7 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 	for _, k := range c.changed {
 		if !complete || effects.byKey[string(k.name)] == nil {
 			whole = append(whole, k)
-			delete(effects.byKey, string(k.name))
+			delete(effects.byKey, bigcopy.String(k.name))
 		}
 	}
 	c.changed = whole
@@ -167,7 +168,7 @@ func (e *effects) add(table *command.Table, args [][]byte) bool {
 	if e.byKey[string(key)] == nil {
 		e.keys = append(e.keys, key)
 	}
-	e.byKey[string(key)] = e.byKey[string(key)].Append(string(args[0]), args[1:]...)
+	e.byKey[bigcopy.String(key)] = e.byKey[string(key)].Append(string(args[0]), args[1:]...)
 	return true
 }
 
