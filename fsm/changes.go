@@ -24,6 +24,7 @@ import (
 // indexes also follow the keys that clients cannot see, in loadPage and sweep.
 
 // keyChanged informs everything that depends on a key. It is called after the change, but before an expired key is deleted.
+// FieldsExpired has the column of Written.
 //
 //	                                     Written   Expired   Failed   InPlace
 //	moves of slots (Sender)              yes       yes       yes      yes
@@ -47,7 +48,7 @@ func (m *Machine) keyChanged(db int, key []byte, how call.Change) {
 		m.feed.Changed(db, key)
 	}
 	switch how {
-	case call.Written:
+	case call.Written, call.FieldsExpired:
 		st.recent.KeyChanged(st.index, st.Seed, db, key)
 		if m.tracker != nil {
 			m.tracker.Changed(m.author, key)

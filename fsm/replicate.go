@@ -133,7 +133,7 @@ func (st *state) sendFunctions() {
 // fieldsExpired announces that fields have expired. Replicas and moves get HDEL, in place of the whole hash.
 func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
 	m.beginEffects()
-	if m.keyChanged(db, key, call.Written); m.feed.On() {
+	if m.keyChanged(db, key, call.FieldsExpired); m.feed.On() {
 		m.feed.FieldsExpired(db, key, fields)
 		m.feed.EndUnit()
 	}

@@ -5,10 +5,11 @@ type Change uint8
 
 // The kinds of changes.
 const (
-	Written Change = iota // the key was set, changed, deleted or evicted, or fields of it have expired
-	Expired               // the key is about to be deleted, because it has expired
-	Failed                // a command has changed a part of the value and then failed; as in Redis, clients do not learn of that
-	InPlace               // the value may have changed in a way that only a copy of it shows; see Context.ChangesInPlace
+	Written       Change = iota // the key was set, changed, deleted or evicted
+	FieldsExpired               // as Written, but the caller tells the replicas and the change feed which fields have expired
+	Expired                     // the key is about to be deleted, because it has expired
+	Failed                      // a command has changed a part of the value and then failed; as in Redis, clients do not learn of that
+	InPlace                     // the value may have changed in a way that only a copy of it shows; see Context.ChangesInPlace
 )
 
 // Touched informs everything that depends on a key. A handler calls it once for each key, after it has changed the key. If Redis

@@ -11,12 +11,8 @@ import (
 // Expired records that a key has expired.
 func (r *Recorder) Expired(db int, key []byte) { r.values.deleted(changefeed.Expire, db, key) }
 
-// FieldsExpired records that fields of a hash have expired. It takes the place of the last call of Changed, which was for this key.
+// FieldsExpired records that fields of a hash have expired.
 func (r *Recorder) FieldsExpired(db int, key []byte, fields [][]byte) {
-	r.running.changed = r.running.changed[:len(r.running.changed)-1]
-	if len(r.running.changed) == 0 {
-		r.running.names = emptied(r.running.names)
-	}
 	commands := changefeed.Commands{}.Append("HDEL", append([][]byte{key}, fields...)...)
 	if _, found := r.state.Databases[db].Find(key); !found {
 		commands = commands.Append("DEL", key)

@@ -104,7 +104,7 @@ func asSet(ctx *call.Context) {
 	}
 }
 
-// asPlainSet is asSet for SET. Without options it saves the lookup, which is a third of the cost of recording it in the change feed.
+// asPlainSet is asSet for SET. Without options it saves a lookup, which `cmd/bench changes` shows in W4.
 func asPlainSet(ctx *call.Context) {
 	if len(ctx.Args) == 3 {
 		ctx.Send("SET", ctx.Args[1:]...)
