@@ -22,6 +22,9 @@ type batch struct {
 	encodedTime resp.Writer
 }
 
+// maxKept is the size in bytes up to which the buffer of a batch is reused.
+const maxKept = 4 * output.FlushBytes
+
 func (s *Service) newBatch(protocol int) *batch {
 	b, ok := s.batches.Get().(*batch)
 	if !ok {
@@ -32,7 +35,7 @@ func (s *Service) newBatch(protocol int) *batch {
 }
 
 func (s *Service) freeBatch(b *batch) {
-	if b.chunk = b.chunk[:0]; cap(b.changes.Buf) <= 4*output.FlushBytes {
+	if b.chunk = b.chunk[:0]; cap(b.changes.Buf) <= maxKept {
 		b.clear()
 		s.batches.Put(b)
 	}
@@ -82,6 +85,11 @@ func (b *batch) writeTo(out *output.Buffer, cursor []byte) {
 	out.Array(3)
 	out.Bulk(cursor)
 	out.Array(b.count)
-	out.WriteRaw(b.changes.Buf)
+	if len(b.changes.Buf) > maxKept {
+		out.MoveRaw(b.changes.Buf)
+		b.changes.Buf = nil
+	} else {
+		out.WriteRaw(b.changes.Buf)
+	}
 	out.Status(string(b.status))
 }
