@@ -10,7 +10,7 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 11 is not final: no release has it yet.
+// Level 11 is final: versions with it are in use. A further change needs level 12.
 const NewestLevel = call.LevelOnce
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
