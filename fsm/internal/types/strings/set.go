@@ -113,7 +113,7 @@ func asPlainSet(ctx *call.Context) {
 	}
 }
 
-// sendSet sends a string to the replicas. at is its deadline, or 0.
+// sendSet sends a string to the replicas and the change feed. at is its deadline, or 0.
 func sendSet(ctx *call.Context, key, v []byte, at int64) {
 	if at == 0 {
 		ctx.Send("SET", key, v)
