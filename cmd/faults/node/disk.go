@@ -61,15 +61,12 @@ func (n *Node) FillDisk(leave int64) error {
 	}
 	defer func() { _ = f.Close() }()
 	piece := make([]byte, 64<<10)
-	for err == nil {
+	for err == nil && (leave == 0 || space.Bfree > least) {
 		if _, err = f.Write(piece); err == nil {
 			err = syscall.Statfs(n.Dir, &space)
 		}
-		if leave > 0 && space.Bfree <= least {
-			return err
-		}
 	}
-	if !errors.Is(err, syscall.ENOSPC) {
+	if err != nil && !errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("filling the disk: %w", err)
 	}
 	return nil

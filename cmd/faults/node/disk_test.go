@@ -85,6 +85,9 @@ func TestFillDisk(t *testing.T) {
 		if err := n.FillDisk(leave); err != nil {
 			t.Fatal(err)
 		}
+		if err := n.FillDisk(4 << 20); err != nil {
+			t.Errorf("a disk that is full enough already: %v", err)
+		}
 		var space syscall.Statfs_t
 		if err := syscall.Statfs(n.Dir, &space); err != nil {
 			t.Fatal(err)
