@@ -13,6 +13,10 @@ import (
 // it returns. During the transfer the network loses packets, or one of the nodes is killed. Often the other nodes are
 // disturbed soon after.
 func (i *injector) disturbInstall() {
+	if leads := i.leader(); leads != nil && time.Until(i.until) > 25*time.Second && i.chance(50) {
+		i.delaySnapshot(leads)
+		return
+	}
 	n := i.nodes[i.rnd.IntN(len(i.nodes))]
 	if leads := i.leader(); leads != nil && i.chance(85) {
 		n = i.others(leads)[0] // a new leader would first send entries to the old one
@@ -47,6 +51,37 @@ func (i *injector) disturbInstall() {
 	if i.chance(90) {
 		i.disturbRest(n)
 	}
+}
+
+// delaySnapshot lets a snapshot arrive when it can do the most harm. Random faults rarely achieve that. It may extend the run.
+//
+//  1. A snapshot is lost until the leader gives up. It sends another, which the node installs.
+//  2. Other followers are killed, so that the leader needs this node for each commit.
+//  3. After a write, the leader falls silent. Its kernel delivers the first snapshot, about 3 s after step 1.
+//  4. The followers return, and elect a leader. They must get the commits of step 2 from the node.
+func (i *injector) delaySnapshot(leads *node.Node) {
+	followers := i.others(leads)
+	n := followers[0]
+	gone := i.stop(n)
+	i.awaitTruncation()
+	bad := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
+	gone.end()
+	leads.AwaitLog("failed to install snapshot", 25*time.Second) // a message with entries often has to time out first
+	bad.end()
+	var away []activeFault
+	for _, f := range followers[1 : 1+len(i.nodes)/2] {
+		away = append(away, i.stop(f))
+	}
+	_, err := leads.Ask(3*time.Second, "SET", "after-snapshot", "1")
+	i.note("a write that needs %s has ended with the error %v", n.ID, err)
+	time.Sleep(200 * time.Millisecond) // for the replies to the clients
+	silent := i.silence(leads)
+	n.AwaitLog("Installed remote snapshot", 5*time.Second)
+	for _, f := range away {
+		f.end()
+	}
+	time.Sleep(4 * time.Second) // for their start and the election
+	silent.end()
 }
 
 // killAtSnapshot kills a node that returns, or the leader, at some point of the snapshot's transfer.
