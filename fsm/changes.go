@@ -24,7 +24,7 @@ import (
 // indexes also follow the keys that clients cannot see, in loadPage and sweep.
 
 // keyChanged informs everything that depends on a key. It is called after the change, but before an expired key is deleted.
-// FieldsExpired has the column of Written.
+// In the table, FieldsExpired counts as Written.
 //
 //	                                     Written   Expired   Failed   InPlace
 //	moves of slots (Sender)              yes       yes       yes      yes
