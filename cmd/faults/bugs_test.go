@@ -29,7 +29,7 @@ func bugs() []bug {
 		{"lease", "late", 15 * time.Second},
 		{"verify-leader", "late", 15 * time.Second},
 		{"definite", "isolate", 15 * time.Second},
-		{"late-snapshot", "install", 45 * time.Second},
+		{"late-snapshot", "late-snapshot", 15 * time.Second},
 		{"crash-installing", "install", 45 * time.Second},
 		{"damaged-log", "damage", 20 * time.Second},
 		{"damaged-snapshot", "damage", 20 * time.Second},

@@ -27,6 +27,8 @@ type injector struct {
 	outage    time.Duration // for how long abandonWrites has kept a majority down; this time does not count for the rate
 	replaced  int           // the number of nodes that replaceInTurn has replaced
 
+	lateSnapshots int // how often delaySnapshot has got a commit that depends on the node with the late snapshot
+
 	violations error // what nodes did wrong in the meantime; it ends the run
 }
 

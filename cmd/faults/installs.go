@@ -13,10 +13,6 @@ import (
 // it returns. During the transfer the network loses packets, or one of the nodes is killed. Often the other nodes are
 // disturbed soon after.
 func (i *injector) disturbInstall() {
-	if leads := i.leader(); leads != nil && time.Until(i.until) > 25*time.Second && i.chance(50) {
-		i.delaySnapshot(leads)
-		return
-	}
 	n := i.nodes[i.rnd.IntN(len(i.nodes))]
 	if leads := i.leader(); leads != nil && i.chance(85) {
 		n = i.others(leads)[0] // a new leader would first send entries to the old one
@@ -53,27 +49,32 @@ func (i *injector) disturbInstall() {
 	}
 }
 
-// delaySnapshot lets a snapshot arrive when it can do the most harm. Random faults rarely achieve that. It may extend the run.
+// delaySnapshot lets a snapshot arrive when it can do the most harm. Random faults rarely achieve that. It takes about 35 s, and
+// may extend the run.
 //
 //  1. A snapshot is lost until the leader gives up. It sends another, which the node installs.
 //  2. Other followers are killed, so that the leader needs this node for each commit.
 //  3. After a write, the leader falls silent. Its kernel delivers the first snapshot, about 3 s after step 1.
 //  4. The followers return, and elect a leader. They must get the commits of step 2 from the node.
-func (i *injector) delaySnapshot(leads *node.Node) {
+func (i *injector) delaySnapshot() {
+	leads := i.leader()
+	if leads == nil {
+		return
+	}
 	followers := i.others(leads)
 	n := followers[0]
-	gone := i.stop(n)
-	i.awaitTruncation()
-	bad := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
-	gone.end()
-	leads.AwaitLog("failed to install snapshot", 25*time.Second) // a message with entries often has to time out first
-	bad.end()
+	if !i.loseSnapshot(leads, n) {
+		return
+	}
 	var away []activeFault
 	for _, f := range followers[1 : 1+len(i.nodes)/2] {
 		away = append(away, i.stop(f))
 	}
 	_, err := leads.Ask(3*time.Second, "SET", "after-snapshot", "1")
 	i.note("a write that needs %s has ended with the error %v", n.ID, err)
+	if err == nil {
+		i.lateSnapshots++
+	}
 	time.Sleep(200 * time.Millisecond) // for the replies to the clients
 	silent := i.silence(leads)
 	n.AwaitLog("Installed remote snapshot", 5*time.Second)
@@ -82,6 +83,20 @@ func (i *injector) delaySnapshot(leads *node.Node) {
 	}
 	time.Sleep(4 * time.Second) // for their start and the election
 	silent.end()
+}
+
+// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether
+// the leader has. Two messages time out until then: the entries that the leader was sending when the follower was killed, and the snapshot.
+func (i *injector) loseSnapshot(leads, n *node.Node) bool {
+	gone := i.stop(n)
+	if !i.awaitTruncation() {
+		gone.end()
+		return false
+	}
+	bad := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
+	defer bad.end()
+	gone.end()
+	return leads.AwaitLog("failed to install snapshot", 25*time.Second)
 }
 
 // killAtSnapshot kills a node that returns, or the leader, at some point of the snapshot's transfer.
@@ -113,8 +128,8 @@ func (i *injector) awaitSnapshot(n *node.Node) {
 }
 
 // awaitTruncation waits until the leader has truncated all log entries that exist now, so that a node that is away from now on
-// needs a snapshot. It requests snapshots, because there may be no others.
-func (i *injector) awaitTruncation() {
+// needs a snapshot. It requests snapshots, because there may be no others. It returns false if that takes too long, or the run ends.
+func (i *injector) awaitTruncation() bool {
 	first := 0
 	for till := time.Now().Add(10 * time.Second); time.Now().Before(till) && time.Now().Before(i.until); i.wait(300 * time.Millisecond) {
 		leads := i.leader()
@@ -130,7 +145,8 @@ func (i *injector) awaitTruncation() {
 		_, to, _ := strings.Cut(leads.LastLogged("compacting logs"), " to=")
 		if index, _ := strconv.Atoi(to); index > first {
 			i.note("%s has truncated its log to %d, beyond %d", leads.ID, index, first)
-			return
+			return true
 		}
 	}
+	return false
 }

@@ -12,9 +12,10 @@ type Kind struct {
 	bulk   bool   // some clients write values and transactions that go in parts, and add to large keys
 	clocks bool   // wall clocks are set, so keys may expire at any time
 	// wrongClocks: a minority of the wall clocks is wrong from the start, and no key may expire early.
-	wrongClocks bool
-	impatient   bool // a run counts only if clients have given up on writes
-	rolling     bool // a run counts only if nodes were replaced one after the other
+	wrongClocks  bool
+	impatient    bool // a run counts only if clients have given up on writes
+	rolling      bool // a run counts only if nodes were replaced one after the other
+	lateSnapshot bool // a run counts only if a snapshot was delayed beyond a commit
 	// snapshots is set for runs with small logs. Each run takes a snapshot after a number of entries, which is one of these.
 	snapshots []string
 
@@ -52,6 +53,7 @@ func Kinds() []Kind {
 		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
 		{Name: "large", bulk: true, inject: oneOf((*injector).killSome, (*injector).killAll, (*injector).pauseSome, (*injector).isolate,
 			(*injector).flap, (*injector).transfer)},
+		{Name: "late-snapshot", inject: (*injector).delaySnapshot, tcp: true, lateSnapshot: true, snapshots: []string{onRequest}},
 	}
 }
 

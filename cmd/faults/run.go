@@ -76,6 +76,9 @@ func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
 	r := &Run{Seed: seed, ballast: ballast, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
 		size: 3 + 2*(turn%2), smallLog: turn/2%2 == 0, boltdb: turn%3 == 1, finals: map[string]string{}}
 	r.noExpiry = lasting && !r.Kind.wrongClocks
+	if r.Kind.lateSnapshot {
+		r.ballast = 0 // the timeout of a snapshot grows with its size
+	}
 	if r.Kind.spread {
 		r.size = []int{3, 5, 6}[(number%len(kinds)+turn)%3]
 		r.clusterMode = coin.IntN(3) == 0 && r.ballast == 0 // the script for the ballast uses many slots
@@ -98,6 +101,8 @@ func (r *Run) Inconclusive() string {
 		return "no client gave up on a write"
 	case r.Kind.rolling && r.injector.replaced < leastReplacements:
 		return fmt.Sprintf("less than %d replacements", leastReplacements)
+	case r.Kind.lateSnapshot && r.injector.lateSnapshots == 0:
+		return "no snapshot was late"
 	case r.Kind.bulk && r.bulk.acknowledged() < leastBulk:
 		return fmt.Sprintf("less than %d large writes", leastBulk)
 	case !r.Kind.spread && r.rate < leastRate:
