@@ -114,6 +114,19 @@ func TestFeedFormat(t *testing.T) {
 		SWAPDB 1 2; SWAPDB 1 1; SWAPDB 3 4; FLUSHALL → swap db1 SWAPDB 1 2; flush FLUSHDB & flush db2 FLUSHDB`)
 }
 
+// A late consumer may have lost a hash with its last field, and would create it again without the deadline of the key.
+func TestFeedRepeatsTheDeadlineOfAHashWithExpiringFields(t *testing.T) {
+	t.Parallel()
+	l := newFeedLog(t)
+	l.expectOutput(l.text, `
+		HSET h a 1; EXPIRE h 9; HSET h a 2 → HSET h a 1; PEXPIREAT h 1700000009000; HSET h a 2
+		HEXPIRE h 1 FIELDS 1 a → HSET h a 2, HPEXPIREAT h 1700000001000 FIELDS 1 a
+		HSET h b 1 → HSET h b 1, PEXPIREAT h 1700000009000
+		EXPIRE h 8 → PEXPIREAT h 1700000008000
+		HSET h a 3; HSET h a 4 → HSET h a 3, PEXPIREAT h 1700000008000; HSET h a 4
+		HSET g a 1; HEXPIRE g 1 FIELDS 1 a; HSET g b 1 → HSET g a 1; HSET g a 1, HPEXPIREAT g 1700000001000 FIELDS 1 a; HSET g b 1`)
+}
+
 func TestFeedBytes(t *testing.T) {
 	t.Parallel()
 	l := newFeedLog(t)

@@ -17,6 +17,8 @@ type running struct {
 	key      []byte       // the only key of the command, if single is set
 	single   bool
 	deadline int64 // of that key before the command
+	// expiringFields says that the key had both a deadline and fields with deadlines before the command.
+	expiringFields bool
 }
 
 type changedKey struct {
@@ -75,13 +77,14 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 		return
 	}
 	c := &r.running
-	ctx.State.Sent.Wanted, c.single, c.deadline = true, hasOneKey(ctx.Spec), 0
+	ctx.State.Sent.Wanted, c.single, c.deadline, c.expiringFields = true, hasOneKey(ctx.Spec), 0, false
 	if ctx.Result.Effects.Wanted = !c.single; !c.single {
 		return
 	}
 	if c.key = ctx.Args[ctx.Spec.FirstKey()]; ctx.DB.Expires() > 0 {
 		ref, _ := ctx.DB.Find(c.key)
 		c.deadline = ref.Deadline()
+		c.expiringFields = c.deadline != 0 && ctx.DB.FieldDeadlines(ref) > 0
 	}
 }
 
@@ -118,6 +121,10 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 		if !found || renewed && ctx.DB.Size(ref) <= maxRenewed {
 			r.Changed(ctx.DBNumber, c.key)
 			return
+		}
+		// At a late consumer the hash may have expired with its last field. Then the commands create it again, without a deadline.
+		if c.expiringFields && ref.Deadline() == c.deadline {
+			commands = commands.Append("PEXPIREAT", c.key, call.Decimal(c.deadline))
 		}
 	}
 	r.write(&changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: c.key, Commands: commands})
