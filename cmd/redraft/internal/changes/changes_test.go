@@ -211,10 +211,40 @@ func TestFailedOutputKeepsCursor(t *testing.T) {
 	expectFile(t, path, "c1")
 }
 
+func TestOutputBeginsOnANewLine(t *testing.T) {
+	t.Parallel()
+	for before, kept := range map[string]string{"": "", line("a"): line("a"), `{"id":"7","ti`: `{"id":"7","ti` + "\n"} {
+		path := fileWith(t, before)
+		out, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		addr := startNode(t, members("a"), step{"NOW", reply("c1", "behind", "b")}, step{"c1", reply("c2", "current", "c")})
+		if _, err := execute(t.Context(), out, addr, "--until-current"); errors.Join(err, out.Close()) != nil {
+			t.Error(err)
+		}
+		expectFile(t, path, kept+line("b", "c1", "behind")+line("c", "c2", "current"))
+	}
+}
+
+func TestAdvice(t *testing.T) {
+	t.Parallel()
+	const again = "; begin again with COPY or NOW"
+	for answer, want := range map[string]string{
+		"ERR DB index is out of range":           "ERR DB index is out of range",
+		"CHANGESLOST too old" + again:            "changes: CHANGESLOST too old. To begin again, empty ",
+		"CHANGESLOST of another cluster" + again: "changes: CHANGESLOST of another cluster. If this is the right cluster, empty ",
+	} {
+		if got := advise(client.Error(answer), &cursorFile{path: "f", cursor: "c"}).Error(); !strings.HasPrefix(got, want) {
+			t.Errorf("got %q, want it to begin with %q", got, want)
+		}
+	}
+}
+
 func TestFatalReplies(t *testing.T) {
 	t.Parallel()
 	path := fileWith(t, "c1")
-	for answer, want := range map[string]string{"CHANGESLOST old": "--copy", "ERR invalid": path, "NOAUTH": "--pass", "NOPERM": "NOPERM"} {
+	for answer, want := range map[string]string{"CHANGESLOST old": "--copy", "ERR invalid cursor": path, "NOAUTH": "--pass", "NOPERM": "NOPERM"} {
 		_, err := execute(t.Context(), io.Discard, startNode(t, members("a"), step{"c1", "-" + answer + "\r\n"}), "--cursor-file", path)
 		if _, lost := errors.AsType[*cli.ExitError](err); !strings.Contains(fmt.Sprint(err), want) || lost != (want == "--copy") {
 			t.Errorf("%s: error %#v, want one with %q", answer, err, want)
@@ -229,7 +259,7 @@ func TestRefusedStarts(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t, members("a"))
 	for args, want := range map[string]string{"--cursor=": "empty", "--cursor-file=": "empty", "--match=": "empty", "--db=-1": "--db",
-		"--copy --cursor=c": "one of them", "--timeout=0": "positive"} {
+		"--copy --cursor=c": "one of them", "--timeout=0": "positive", "--match=a --match=b": "only once", "--db=0 --db=1": "only once"} {
 		expectError(t, want, addr, strings.Fields(args)...)
 	}
 	for _, content := range []string{"", "\r\n", "\x00\x00", "c1\nc2\n", "c\xff"} {

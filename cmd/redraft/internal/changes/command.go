@@ -19,6 +19,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -47,7 +48,9 @@ func Command(untilSignal func() context.Context) cli.Command {
 			`A line has id, time, db, key, kind and commands. Bytes that are not UTF-8 are written as {"base64":"..."}. ` +
 			"The last line of each batch also has cursor and status. To see each change exactly once, even after a crash, " +
 			"store that cursor with the results of the batch, and give it to --cursor. " +
-			"The exit status is 0 after SIGINT or SIGTERM, 1 after an error, and 2 if changes are lost.",
+			"--cursor-file records what was printed, not what a program behind a pipe has processed. " +
+			"After SIGINT or SIGTERM the command completes the batch that it is printing, and exits with status 0. " +
+			"The status is 2 if the feed cannot continue at the cursor, and 1 after other errors.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			parsed := defineFlags(flags)
 			return func([]string) error {
@@ -73,28 +76,21 @@ func defineFlags(flags *pflag.FlagSet) func() (options, error) {
 	var o options
 	flags.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `file`, and continue there if it exists")
 	flags.BoolVar(&o.copy, "copy", false, "begin with a copy of the keys, unless the cursor file exists")
-	flags.StringVar(&o.cursor, "cursor", "", "continue after the line that had this `cursor`")
-	match := flags.String("match", "", "only the keys that match this `pattern`")
-	db := flags.String("db", "", "only the database with this `number`")
+	flags.StringVar(&o.cursor, "cursor", "", "continue at this `cursor`, taken from an earlier output")
+	patterns := flags.StringArray("match", nil, "only the keys that match this `pattern`")
+	databases := flags.StringArray("db", nil, "only the database with this `number`")
 	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit when no more changes wait")
-	flags.BoolVar(&o.progress, "progress", false, "print a line with only cursor and status when they advance without a change")
+	flags.BoolVar(&o.progress, "progress", false, "also print cursor and status for a batch without changes, if they are new")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "ask another node if one is silent for this long")
 	where := remote.AddFlags(flags)
 	return func() (_ options, err error) {
-		for _, name := range []string{"cursor-file", "cursor", "match", "db"} {
+		for _, name := range []string{"cursor-file", "cursor"} {
 			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably a variable that is not set
 				return o, fmt.Errorf("--%s must not be empty", name)
 			}
 		}
-		if *match != "" {
-			o.filter = append(o.filter, "MATCH", *match)
-		}
-		if *db != "" {
-			n, err := strconv.ParseUint(*db, 10, 31)
-			if err != nil {
-				return o, errors.New("--db must be the number of a database")
-			}
-			o.filter = append(o.filter, "DB", strconv.FormatUint(n, 10))
+		if o.filter, err = filterOf(*patterns, *databases); err != nil {
+			return o, err
 		}
 		switch {
 		case o.copy && o.cursor != "":
@@ -105,6 +101,28 @@ func defineFlags(flags *pflag.FlagSet) func() (options, error) {
 		o.server, err = where.Server()
 		return o, err
 	}
+}
+
+// filterOf returns the options of RAFT CHANGES for the values of --match and --db. `redraft import` takes several of each, so a repetition
+// is refused rather than left to replace the first value.
+func filterOf(patterns, databases []string) (filter []string, err error) {
+	if len(patterns) > 1 || len(databases) > 1 {
+		return nil, errors.New("--match and --db may each be given only once")
+	}
+	for _, pattern := range patterns {
+		if pattern == "" {
+			return nil, errors.New("--match must not be empty")
+		}
+		filter = append(filter, "MATCH", pattern)
+	}
+	for _, db := range databases {
+		n, err := strconv.ParseUint(db, 10, 31)
+		if err != nil {
+			return nil, errors.New("--db must be the number of a database")
+		}
+		filter = append(filter, "DB", strconv.FormatUint(n, 10))
+	}
+	return filter, nil
 }
 
 // run prints changes to stdout, and notes for the operator to stderr. It returns nil when ctx ends.
@@ -147,13 +165,17 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 func advise(err error, file *cursorFile) error {
 	switch {
 	case code(err) == "CHANGESLOST" || errors.Is(err, errOtherCluster):
-		steps := "empty what you have built from the changes"
-		if file.cursor != "" {
+		cause, _, _ := strings.Cut(err.Error(), "; begin again") // that advice is for callers of RAFT CHANGES
+		steps := "To begin again"
+		if strings.Contains(cause, "another cluster") {
+			steps = "If this is the right cluster"
+		}
+		if steps += ", empty what you have built from the changes"; file.cursor != "" {
 			steps += ", remove " + file.path
 		}
-		return &cli.ExitError{Status: exitLost, Err: fmt.Errorf("changes: %w. If this is the right cluster, %s, and start with --copy. "+
-			"changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid", err, steps)}
-	case code(err) == "ERR" && file.cursor != "":
+		return &cli.ExitError{Status: exitLost, Err: fmt.Errorf("changes: %s. %s, and start with --copy. "+
+			"changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid", cause, steps)}
+	case code(err) == "ERR" && file.cursor != "" && strings.Contains(err.Error(), "cursor"):
 		return fmt.Errorf("cannot continue at the cursor in %s: %w", file.path, err)
 	}
 	return remote.Advise(err)

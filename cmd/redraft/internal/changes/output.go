@@ -12,17 +12,31 @@ import (
 
 // output writes batches as JSON lines.
 type output struct {
-	w    io.Writer
-	file *os.File // w, if that is a regular file
+	w       io.Writer
+	file    *os.File // w, if that is a regular file
+	midLine bool     // the file ends within a line, because an earlier run has failed or crashed there
 }
 
-func newOutput(w io.Writer) output {
+func newOutput(w io.Writer) *output {
 	if f, ok := w.(*os.File); ok {
 		if info, err := f.Stat(); err == nil && info.Mode().IsRegular() {
-			return output{w, f}
+			return &output{w: w, file: f, midLine: endsMidLine(f.Name(), info.Size())}
 		}
 	}
-	return output{w: w}
+	return &output{w: w}
+}
+
+// endsMidLine reports whether the last byte of a file can be read, and is not a line break. It opens the file again, because a shell opens
+// the standard output only for writing.
+func endsMidLine(path string, size int64) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	var last [1]byte
+	_, err = f.ReadAt(last[:], size-1)
+	return err == nil && last[0] != '\n'
 }
 
 // wasClosed reports whether a standard file was closed when the process began. Go's runtime then opens the null device in its place, for
@@ -40,8 +54,12 @@ func wasClosed(f *os.File) bool {
 }
 
 // print writes a batch. It syncs a file, or a loss of power could leave the cursor file ahead of it.
-func (o output) print(b batch) error {
-	if _, err := o.w.Write(encode(b)); err != nil || o.file == nil {
+func (o *output) print(b batch) error {
+	lines := encode(b)
+	if o.midLine {
+		lines, o.midLine = append([]byte{'\n'}, lines...), false
+	}
+	if _, err := o.w.Write(lines); err != nil || o.file == nil {
 		return err
 	}
 	return o.file.Sync()
