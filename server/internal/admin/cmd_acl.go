@@ -212,19 +212,21 @@ func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
 		out.Error("ERR User '" + string(args[2]) + "' not found")
 		return
 	}
-	args = args[3:]
-	spec, found := ac.Node.Commands.Specs.Lookup(ac.Node.Renames().Translate(args))
-	switch {
-	case found != command.Found && found != command.MissingSub:
-		out.Error("ERR Command '" + string(args[0]) + "' not found")
-		return
-	case !ac.Node.Machine.Accepts(spec, len(args)):
-		out.Error(errs.Arity(spec.FullName()))
-		return
-	}
-	if v := u.CheckAt(ac.Node.Place(caller.DB()), spec, args); v.Reason != acl.Allowed {
-		out.Text(ac.Node.Wording().DryRun(v, u.Name(), spec.FullName(), args))
-		return
+	for args = args[3:]; len(args) > 0; { // a command, and then the one that it wraps
+		spec, found := ac.Node.Commands.Specs.Lookup(ac.Node.Renames().Translate(args))
+		switch {
+		case found != command.Found && found != command.MissingSub:
+			out.Error("ERR Command '" + string(args[0]) + "' not found")
+			return
+		case !ac.Node.Machine.Accepts(spec, len(args)):
+			out.Error(errs.Arity(spec.FullName()))
+			return
+		}
+		if v := u.CheckAt(ac.Node.Place(caller.DB()), spec, args); v.Reason != acl.Allowed {
+			out.Text(ac.Node.Wording().DryRun(v, u.Name(), spec.FullName(), args))
+			return
+		}
+		args = spec.Spread.Wrapped(args)
 	}
 	out.Status("OK")
 }

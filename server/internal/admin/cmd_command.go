@@ -115,8 +115,8 @@ func (ct *Catalog) commandGetkeys(caller session.Caller, args [][]byte, out repl
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
 	request := ct.Node.Renames().Translate(args[2:])
 	spec, found := ct.Node.Commands.Specs.Lookup(request)
-	if found == command.Found && spec.Spread.Wraps > 0 && len(request) > spec.Spread.Wraps {
-		request = ct.Node.Renames().Translate(request[spec.Spread.Wraps:])
+	if found == command.Found && spec.Spread.Wrapped(request) != nil {
+		request = ct.Node.Renames().Translate(spec.Spread.Wrapped(request))
 		spec, found = ct.Node.Commands.Specs.Lookup(request)
 	}
 	if found != command.Found {

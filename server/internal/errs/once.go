@@ -8,7 +8,11 @@ const (
 	OnceBlocking  = "ERR a command with a token cannot block; use the form that does not wait"
 	OnceOnlyReads = "ERR a transaction with a token needs a write"
 	OnceAllKeys   = "ERR a command on all keys of a spread cluster cannot have a token"
+	OnceDocuments = "ERR a command that deletes the documents of an index cannot have a token, because it takes several steps"
 )
+
+// OnceOrderHint is added to the error for an unknown command if the token is the name of a command.
+const OnceOrderHint = "(the token must come before the command)"
 
 // OnceCommand returns the error for a command that RAFT ONCE does not run.
 func OnceCommand(name string) string {

@@ -33,8 +33,10 @@ const RelayedToken = "redraft-once"
 // TokenRefusal returns the error for a command that cannot have a token outside of a transaction, or "".
 func TokenRefusal(e *commands.Info, db int, args [][]byte) string {
 	switch {
-	case !e.Writes() || e.Route == commands.OnSession || DeletesDocuments(e, db, args):
+	case !e.Writes() || e.Route == commands.OnSession:
 		return errs.OnceCommand(e.Name)
+	case DeletesDocuments(e, db, args):
+		return errs.OnceDocuments
 	case e.Route == commands.AsBlockingWrite && (e.Spec.Group != "stream" || groupWantsToWait(args)):
 		return errs.OnceBlocking
 	}

@@ -75,7 +75,7 @@ func abortPartial(s *session, t *transaction) (aborted bool) {
 // tokenGate keeps commands out of a transaction with a token if they may take several steps, or their replies cannot be replicated.
 func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	if router.DeletesDocuments(e, s.multi.db, args) {
-		return errs.OnceCommand(e.Name)
+		return errs.OnceDocuments
 	}
 	if e.Route == commands.OnSession && s.host.rules[e.Index].hooks.selects == nil || fsm.RepliesDiffer(e.Spec) {
 		return errs.OnceQueued(e.Name)
@@ -92,6 +92,9 @@ func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, 
 		return nil, nil, token{}, commandinfo.UnknownCommand(sent[by.Spec.Spread.Wraps:])
 	}
 	if e, text = s.finder.find(args); text != "" {
+		if _, found := s.node.Commands.Specs.Lookup(sent[tokenAt:]); found == command.Found && text == commandinfo.UnknownCommand(args) {
+			text += errs.OnceOrderHint
+		}
 		return nil, nil, token{}, text
 	}
 	if text = arityGate(s, e, args); text == "" {

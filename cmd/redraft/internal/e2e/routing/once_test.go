@@ -206,7 +206,7 @@ func testOnceRefusals(t *harness.T) {
 		{"t DECR n", "unknown command"}, {"t redraft-digest", "unknown command"}, {strings.Repeat("t", 257) + " INCR n", "256 bytes"},
 		{"t GET n", "cannot have a token"}, {"t EVAL_RO return 0", "cannot have a token"}, {"t EXEC", "cannot have a token"},
 		{"t CONFIG SET maxmemory 1", "cannot have a token"}, {"t RAFT ONCE u INCR n", "cannot have a token"},
-		{"t FT.DROPINDEX i DD", "cannot have a token"}, {"t BLPOP l 0", "cannot block"},
+		{"t FT.DROPINDEX i DD", "documents of an index cannot have a token"}, {"t BLPOP l 0", "cannot block"}, {"INCR n", "token must come"},
 		{"t XREADGROUP GROUP g c BLOCK 0 STREAMS s >", "cannot block"}, {"t RESTORE k 0 damaged", "payload"},
 		{"t XREADGROUP BLOCK 0 GROUP g c STREAMS s >", "cannot block"}, {"t XREADGROUP COUNT 1 GROUP g streams BLOCK 0 STREAMS s >", "cannot block"},
 	} {
@@ -225,6 +225,12 @@ func testOnceRefusals(t *harness.T) {
 	p.MustAll("ACL SETUSER app on nopass +@write ~n", "ACL SETUSER plain on nopass +incr ~*")
 	c.Run("AUTH plain x", "OK", "RAFT ONCE t INCR n", "NOPERM", "AUTH app x", "OK", "RAFT ONCE t INCR m", "NOPERM",
 		"RAFT ONCE t PUBLISH c m", "NOPERM")
+	for _, dry := range [][2]string{
+		{"app RAFT ONCE t down n", "OK"}, {"app RAFT ONCE t", "OK"}, {"app RAFT ONCE t INCR m", "'m' key"}, {"app RAFT ONCE t GET n", "'get'"},
+		{"app RAFT ONCE t NOTHING", "not found"}, {"app RAFT ONCE t INCR", "wrong number"}, {"plain RAFT ONCE t INCR n", "'raft|once'"},
+	} {
+		say("ACL DRYRUN "+dry[0], dry[1])
+	}
 	p.AwaitInfo("once_tokens", "0")
 	c.Run("RAFT ONCE t down n", "-1")
 	say("RAFT ONCE t down n", "TOKENUSED")
