@@ -44,6 +44,8 @@ for key in [name + str(i) for i in range(8)] * 2:
     else:
         assert client.pipeline().execute_command("RAFT", "ONCE", key).incr(key).execute()[1] == 1
 
+own = name + ":own"
+assert [once(client, own, "INCR", own, token=own) for _ in range(2)] == [1, 1]
 assert once(client, "", "PUBLISH", "channel", "message") == 0
 assert once(client, "", "EVAL", "return 7", 0) == 7
 
