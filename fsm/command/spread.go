@@ -68,11 +68,3 @@ const (
 	// JoinByCommand lets the command merge what the groups have found; see fsm.Machine.Merge.
 	JoinByCommand
 )
-
-// Wrapped returns the command within args that Wraps points to, or nil if there is none.
-func (s Spread) Wrapped(args [][]byte) [][]byte {
-	if s.Wraps == 0 || len(args) <= s.Wraps {
-		return nil
-	}
-	return args[s.Wraps:]
-}

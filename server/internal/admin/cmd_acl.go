@@ -226,7 +226,7 @@ func (ac *ACL) aclDryrun(caller session.Caller, args [][]byte, out reply.Sink) {
 			out.Text(ac.Node.Wording().DryRun(v, u.Name(), spec.FullName(), args))
 			return
 		}
-		args = spec.Spread.Wrapped(args)
+		args = wrapped(spec, args)
 	}
 	out.Status("OK")
 }

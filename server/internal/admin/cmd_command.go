@@ -107,6 +107,14 @@ func (ct *Catalog) commandDocs(_ session.Caller, args [][]byte, out reply.Sink) 
 	}
 }
 
+// wrapped returns the command that is given as arguments of another, as in RAFT ONCE. It returns nil if there is none.
+func wrapped(spec *command.Spec, args [][]byte) [][]byte {
+	if at := spec.Spread.Wraps; at > 0 && at < len(args) {
+		return args[at:]
+	}
+	return nil
+}
+
 func (ct *Catalog) commandGetkeys(caller session.Caller, args [][]byte, out reply.Sink) {
 	if len(args) == 3 && !ct.Node.Machine.Dialect().Server.BareGetKeys {
 		out.Error(errs.Arity(caller.Command().Name))
@@ -115,8 +123,8 @@ func (ct *Catalog) commandGetkeys(caller session.Caller, args [][]byte, out repl
 	withFlags := strings.EqualFold(string(args[1]), "getkeysandflags")
 	request := ct.Node.Renames().Translate(args[2:])
 	spec, found := ct.Node.Commands.Specs.Lookup(request)
-	if found == command.Found && spec.Spread.Wrapped(request) != nil {
-		request = ct.Node.Renames().Translate(spec.Spread.Wrapped(request))
+	if found == command.Found && wrapped(spec, request) != nil {
+		request = ct.Node.Renames().Translate(wrapped(spec, request))
 		spec, found = ct.Node.Commands.Specs.Lookup(request)
 	}
 	if found != command.Found {
