@@ -166,9 +166,12 @@ RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -cpu
 race: ## server, cluster, whole nodes and the tools under the race detector, without the longest tests
 	$(RACE_TEST) $$($(GO) list $(SLOW_FIRST) | grep -vE '$(RACE_REST)')
 
+# Under the race detector, this test keeps its limit on latency only on an idle machine. So test-timed runs it.
+RACE_TIMED := '^TestNeverReading$$'
+
 .PHONY: race-rest
 race-rest: ## the same for all other packages
-	$(RACE_TEST) $$($(GO) list $(SLOW_FIRST) | grep -E '$(RACE_REST)')
+	$(RACE_TEST) -skip $(RACE_TIMED) $$($(GO) list $(SLOW_FIRST) | grep -E '$(RACE_REST)')
 
 .PHONY: race-fsm
 race-fsm: ## the same for fsm alone
@@ -224,6 +227,7 @@ ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CL
 .PHONY: test-timed
 test-timed: references ## the tests with limits on wall time, one at a time; needs an idle machine
 	@.ci/timed-tests env $(ALL_TESTS) $(GO_TEST) -count 1 -parallel 1 -timeout 60m
+	$(RACE_TEST) -count 1 -run $(RACE_TIMED) $(E2E)/program
 
 .PHONY: test-long
 test-long: references ## all tests in their long forms, with nodes as processes, without limits on wall time
