@@ -10,8 +10,8 @@ import (
 
 // NewestLevel is the highest feature level that this version can apply. New clusters begin with it.
 //
-// Level 11 is final: versions with it are in use. A further change needs level 12.
-const NewestLevel = call.LevelOnce
+// Level 12 is not final: no release has it yet.
+const NewestLevel = call.LevelProduction
 
 // The levels that package server needs. fsm/internal/call/level.go says what each level changes.
 const (
@@ -24,6 +24,7 @@ const (
 	LevelRedis8     = call.LevelRedis8
 	LevelModules    = call.LevelModules
 	LevelOnce       = call.LevelOnce
+	LevelProduction = call.LevelProduction
 )
 
 const nameLevel = "redraft-level"

@@ -54,6 +54,9 @@ const (
 
 	// LevelOnce adds the change feed, and the tokens of RAFT ONCE.
 	LevelOnce = 11
+
+	// LevelProduction protects a cluster from copied disks, and from commands that would exhaust every node.
+	LevelProduction = 12
 )
 
 // HasRedis8 reports whether commands take the options that LevelRedis8 adds. Below that level such an option is an unknown word.

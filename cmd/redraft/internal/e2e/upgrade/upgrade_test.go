@@ -14,7 +14,7 @@ import (
 
 // lastOfLevel[n] is the last commit whose newest feature level is n.
 var lastOfLevel = [fsm.NewestLevel]string{"c8b68ba", "5f3b941", "f4f78e3", "4d8ce32", "a5cfb1f", "1fcac00", "f09e48a", "1774ecc", "1ea036e",
-	"2d07143", "190f60a"}
+	"2d07143", "190f60a", "469785a3"}
 
 // TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a spread one. No
 // data may be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version.
