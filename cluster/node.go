@@ -221,6 +221,9 @@ func (n *Node) portOptions() link.Options {
 		Log:       n.log,
 		Fatal:     n.fatal,
 		Network:   n.options.Network,
+
+		ListenNetwork:  n.options.ListenNetwork,
+		FallbackSecret: n.options.FallbackSecret,
 	}
 }
 

@@ -27,6 +27,8 @@ type Options struct {
 	// Listen is the address of the cluster port, and Advertise the one that other nodes connect to. If Advertise is empty, it is
 	// the address that was bound.
 	Listen, Advertise string
+	// ListenNetwork is "tcp4" or "tcp6" to restrict a wildcard address in Listen to one family. Empty means "tcp", which opens both.
+	ListenNetwork string
 	// Network has the cluster port, and makes all connections to other nodes. nil means TCP.
 	Network Network
 	// ClientAddr is this node's address for clients. The other nodes are told.
@@ -35,6 +37,8 @@ type Options struct {
 	SentinelPort int
 	// Secret is the key with which the nodes of a cluster authenticate each other.
 	Secret []byte
+	// FallbackSecret, if not empty, is accepted as well as Secret, and is used with nodes that reject Secret.
+	FallbackSecret []byte
 	// TLS returns the configurations for connections between nodes: those that this node accepts, and those that it makes. It is
 	// called for each connection, so the configurations may change. Both sides have to verify the other's certificate. Without
 	// TLS, or if it returns nil, connections are not encrypted. The nodes prove that they know Secret in any case.

@@ -25,6 +25,8 @@ func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err e
 		Log:     n.log,
 		Fatal:   n.fatal,
 		Network: n.options.Network,
+
+		FallbackSecret: n.options.FallbackSecret,
 	})
 	if err != nil {
 		return "", err

@@ -83,8 +83,8 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if _, err := io.ReadFull(conn, received[:]); err != nil {
 		return peer{}, err
 	}
-	secret := l.options.Secret
-	if !hmac.Equal(received[:], proof(secret, dialerLabel, first, second)) {
+	secret, proved := l.provedSecret(received[:], first, second)
+	if !proved {
 		return peer{}, &refusalError{reason: ErrSecret}
 	}
 	dialer := peer{node: theirs.node, purpose: theirs.purpose}
@@ -101,9 +101,18 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	return dialer, err
 }
 
+// provedSecret returns the secret with which a dialer has made its proof. It returns false if this Link does not accept that secret.
+func (l *Link) provedSecret(received, first, second []byte) ([]byte, bool) {
+	proves := func(secret []byte) bool { return hmac.Equal(received, proof(secret, dialerLabel, first, second)) }
+	if fallback := l.options.FallbackSecret; len(fallback) > 0 && proves(fallback) {
+		return fallback, true
+	}
+	return l.options.Secret, proves(l.options.Secret)
+}
+
 // clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's id, which must be
 // expected unless that is empty. The caller closes conn on an error.
-func (l *Link) clientHandshake(conn net.Conn, expected string, p purpose, group int) (id string, err error) {
+func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p purpose, group int) (id string, err error) {
 	ours := l.newHello(p, uint16(group))
 	l.nonces.Store(ours.nonce, false)
 	defer l.nonces.Delete(ours.nonce)
@@ -125,7 +134,6 @@ func (l *Link) clientHandshake(conn net.Conn, expected string, p purpose, group 
 	if err := l.checkListener(ours, theirs, expected); err != nil {
 		return "", err
 	}
-	secret := l.options.Secret
 	if _, err := conn.Write(proof(secret, dialerLabel, first, second)); err != nil {
 		return "", err
 	}

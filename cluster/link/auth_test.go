@@ -22,6 +22,9 @@ func TestSecretAndCluster(t *testing.T) {
 	secret := func(s string) func(*Options) {
 		return func(o *Options) { o.Secret = []byte(s) }
 	}
+	secrets := func(s, fallback string) func(*Options) {
+		return func(o *Options) { o.Secret, o.FallbackSecret = []byte(s), []byte(fallback) }
+	}
 	cluster := func(s string) func(*Options) {
 		return func(o *Options) { o.ClusterID = func() string { return s } }
 	}
@@ -36,6 +39,10 @@ func TestSecretAndCluster(t *testing.T) {
 		{"wrong secret", secret("s"), secret("t"), ErrSecret},
 		{"dialer without secret", secret(""), secret("t"), ErrSecret},
 		{"listener without secret", secret("s"), secret(""), ErrSecret},
+		{"dialer falls back", secrets("s", "t"), secret("t"), nil},
+		{"listener falls back", secret("t"), secrets("s", "t"), nil},
+		{"different fallbacks", secrets("s", "t"), secrets("s", "u"), nil},
+		{"wrong fallback", secrets("s", "t"), secrets("u", "v"), ErrSecret},
 		{"another cluster", cluster("x"), cluster("y"), ErrCluster},
 		{"dialer without cluster id", cluster(""), cluster("y"), nil},
 		{"listener without cluster id", cluster("x"), cluster(""), nil},

@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -34,6 +35,15 @@ func (l *Link) Identify(ctx context.Context, addr string) (id string, err error)
 // dial opens a connection to a node, authenticates the node, and returns the connection and the node's id. It gives up when ctx
 // ends or the Link is closed.
 func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) (net.Conn, string, error) {
+	conn, id, err := l.dialWith(ctx, l.options.Secret, to, purpose, group)
+	if errors.Is(err, ErrSecret) && len(l.options.FallbackSecret) > 0 {
+		return l.dialWith(ctx, l.options.FallbackSecret, to, purpose, group)
+	}
+	return conn, id, err
+}
+
+// dialWith makes one attempt of dial, with the given secret.
+func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose purpose, group int) (net.Conn, string, error) {
 	expected, addr, named := splitTo(to)
 	if !named {
 		expected = l.options.ExpectedID(addr)
@@ -57,7 +67,7 @@ func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) 
 	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is no named result
 	id := ""
 	if err = tlsHandshake(conn); err == nil {
-		if id, err = l.clientHandshake(conn, expected, purpose, group); err != nil {
+		if id, err = l.clientHandshake(conn, secret, expected, purpose, group); err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}
 	}

@@ -86,7 +86,7 @@ func Listen(o Options) (*Link, error) {
 	listener := o.listener
 	if listener == nil {
 		var err error
-		if listener, err = o.Network.Listen(context.Background(), "tcp", o.Listen); err != nil {
+		if listener, err = o.Network.Listen(context.Background(), o.ListenNetwork, o.Listen); err != nil {
 			return nil, err
 		}
 	}

@@ -21,6 +21,8 @@ const (
 type Options struct {
 	// Listen is the TCP address to listen on, host:port.
 	Listen string
+	// ListenNetwork is "tcp4" or "tcp6" to restrict a wildcard address in Listen to one family. Empty means "tcp", which opens both.
+	ListenNetwork string
 	// Advertise is the address at which other nodes reach this one. If empty, it is the address of the listener.
 	Advertise string
 	// NodeID is the id of this node, 1 to 255 bytes.
@@ -31,6 +33,8 @@ type Options struct {
 	// Secret is the cluster secret, with which nodes authenticate each other. An empty secret authenticates nobody: everyone
 	// knows it.
 	Secret []byte
+	// FallbackSecret, if not empty, is accepted as well as Secret. If a peer rejects Secret, the Link dials again with FallbackSecret.
+	FallbackSecret []byte
 	// Handle answers the requests of other nodes. from is the id of the authenticated peer. Each call runs on its own
 	// goroutine and owns body. ctx ends with the connection or the Link; Handle must then return, because Close waits for it.
 	// Of an error the peer gets the text, as an ErrRemote.
@@ -125,6 +129,9 @@ func (o *Options) setDefaults() error {
 	}
 	if o.timeouts == (timeouts{}) {
 		o.timeouts = defaultTimeouts()
+	}
+	if o.ListenNetwork == "" {
+		o.ListenNetwork = "tcp"
 	}
 	if o.Network == nil {
 		o.Network = &tcpNetwork{Dialer: net.Dialer{KeepAliveConfig: tcpKeepAlive()}}
