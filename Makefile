@@ -87,6 +87,9 @@ GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
 E2E       := ./cmd/redraft/internal/e2e
 
+# LAZY_GC lets the compiler and the linters trade memory for CPU time. Tests must not inherit it, because some of them measure memory.
+LAZY_GC := GOGC=400 GOMEMLIMIT=4GiB
+
 # GOTEST is go test with a line for each package as soon as that has ended.
 GOTEST := run ./cmd/internal/gotest -vet=off
 
@@ -98,13 +101,15 @@ SLOW_FIRST := $(E2E)/upgrade $(E2E)/spread ./fsm ./cluster ./server $(E2E)/routi
 test: ## the tests, as a user would run them
 	$(GO_SHARED) $(GOTEST) -p 3 -parallel 6 -timeout 15m $(SLOW_FIRST)
 
-# The sequences run side by side. The first needs most of the processors' time, and the second mostly waits. The third ends with work at a
-# low priority, which takes the time that the others leave.
-CHECK_SEQUENCES ?= 'test race' 'test-operations test-clients faults-short' 'test-interop test-portable nice:lint nice:darwin'
+# The sequences run side by side. The first needs most of the CPU time, and the next two mostly wait. The linters have a low priority, and
+# take the time that the others leave.
+CHECK_SEQUENCES ?= 'test race' 'test-operations faults-short' 'test-interop test-clients' nice:lint
 
+# CI compiles the program three times: as `make build` does, with the race detector, and as of the latest release. A further build tag,
+# system or commit costs minutes, and belongs in the nightly run.
 .PHONY: check
-check: ## what CI runs, side by side: test, race, lint, darwin, faults-short and test-{operations,clients,interop,portable}
-	$(GO_SHARED) build ./...
+check: ## what CI runs, side by side: test, race, lint, faults-short and test-{operations,clients,interop}
+	$(LAZY_GC) $(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
 
 # PORTABLE are the packages that have a fallback for other systems than Linux. The build tag portable selects it on Linux too.
@@ -119,21 +124,28 @@ darwin: ## build and vet for macOS on arm64
 	GOOS=darwin GOARCH=arm64 $(GO_SHARED) build -o /dev/null ./cmd/redraft
 	GOOS=darwin GOARCH=arm64 $(GO_SHARED) vet ./...
 
+# These packages import much of the program, which the tag portable would compile again. So lint names their portable files instead.
+PORTABLE_BY_FILE := ./cmd/redraft/ ./server/internal/info/
+portable-files = $(addprefix $(1),$(shell $(GO) list -tags portable -f '{{join .GoFiles " "}} {{join .TestGoFiles " "}}' $(1)))
+
 .PHONY: lint
 lint: ## gofmt, vet and the linters, also for tests and for files with build tags
 	@out=$$(gofmt -l cmd fsm server snapshot cluster); test -z "$$out" || { echo "gofmt: $$out"; exit 1; }
 	$(call lint-packages,operations,./...)
 	$(call lint-packages,poison,./fsm/arena)
 	$(call lint-packages,seededbug,./cluster ./server/mover)
-	$(call lint-packages,portable,$(PORTABLE))
+	$(call lint-packages,portable,$(filter-out $(PORTABLE_BY_FILE),$(PORTABLE)))
+	$(foreach dir,$(PORTABLE_BY_FILE),$(call lint-packages,,$(call portable-files,$(dir))))
 
-# lint-packages checks the packages $(2) with the build tag $(1). Error texts are Redis' own (ST1005). Tests may ignore the error of Close.
+# lint-packages checks the packages or files $(2) with the build tag $(1). Error texts are Redis' own (ST1005). Tests may ignore the error
+# of Close. The empty line separates the calls of a foreach.
 define lint-packages
-$(GO_SHARED) vet -tags $(1) $(2)
-$(GO_SHARED) run $(STATICCHECK) -tags $(1) -checks inherit,-ST1005 $(2)
-$(GO_SHARED) run $(ERRCHECK) -tags $(1) -ignoretests $(2)
-$(GO_SHARED) run $(ERRCHECK) -tags $(1) -ignore '^Close$$' $(2)
-CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
+$(LAZY_GC) $(GO_SHARED) vet -tags=$(1) $(2)
+$(LAZY_GC) $(GO_SHARED) run $(STATICCHECK) -tags=$(1) -checks inherit,-ST1005 $(2)
+$(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignoretests $(2)
+$(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignore '^Close$$' $(2)
+$(LAZY_GC) CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
+
 endef
 
 .PHONY: test-clients
@@ -187,13 +199,21 @@ faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) under faults, from number 
 	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
 	  -faults.kinds '$(FAULTS_KINDS)' -faults.old '$(abspath $(FAULTS_OLD))'
 
+# COMMIT_NUMBER is a shell expression that differs from commit to commit.
+COMMIT_NUMBER := $$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j))
+SHORT_FAULTS  := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults
+
 .PHONY: faults-short
-faults-short: ## five runs under faults and one with a spread cluster; which of them the commit says
-	@n=$$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j)) && set -x && \
-	  $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 5 -faults.for 12s \
-	  -faults.from $$((n % 8 * 5)) -faults.seed $$n && \
-	  $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults -faults.runs 1 -faults.for 20s \
-	  -faults.kinds spread-step,spread-reshape -faults.from $$((n % 6)) -faults.seed $$n
+faults-short: ## five runs under faults and one with a spread cluster; the commit decides which
+	@$(MAKE) --no-print-directory build BIN=.cache/faults/redraft
+	@n=$(COMMIT_NUMBER) program="$$PWD/.cache/faults/redraft" && set -x && \
+	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 5 -faults.for 12s -faults.from $$((n % 8 * 5)) && \
+	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 1 -faults.for 20s -faults.from $$((n % 6)) \
+	  -faults.kinds spread-kill,spread-cut,spread-reshape
+
+.PHONY: faults-steps
+faults-steps: ## six runs with faults at the steps of moves, which need a build with the tag seededbug
+	$(SHORT_FAULTS) -faults.seed $(COMMIT_NUMBER) -faults.runs 6 -faults.for 20s -faults.kinds spread-step,spread-reshape
 
 .PHONY: faults-spread
 faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default
@@ -216,10 +236,10 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: references ## what CI leaves out: limits on wall time, long forms, nodes as processes, more passes over fsm, faults-bugs, the chart, and fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, faults-bugs, the chart, fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
 	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' \
-	  'faults-bugs differential test-chart' fuzz || status=1; exit $$status
+	  'faults-bugs faults-steps differential test-chart test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1

@@ -171,7 +171,7 @@ func build(t *testing.T, kind Kind, bug string) string {
 		return bin
 	}
 	args := []string{"build", "-o", bin}
-	ldflags := "-X main.version=test"
+	ldflags := "-w -X main.version=test"
 	if tagged {
 		args = append(args, "-tags", "seededbug")
 		for _, name := range bugPackages() {

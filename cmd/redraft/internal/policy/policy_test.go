@@ -347,7 +347,7 @@ func testImports() map[string][]string {
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
-			"fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
+			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	const topics = "clients cluster feed interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"
 	for topic := range strings.FieldsSeq(topics) {

@@ -53,33 +53,6 @@ func buildFlags() (flags []string) {
 // variant returns an ending for the name of the program that tells its buildFlags.
 func variant() string { return strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "") }
 
-// OldProgram returns the path of the command redraft as of a commit. It skips the test if the repository does not have the commit.
-func (t *T) OldProgram(commit string) string {
-	t.Helper()
-	RequirePrograms(t, "git", "tar")
-	if exec.Command("git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		t.Skip("skipped: the repository does not have commit " + commit)
-	}
-	path, err := build("redraft-"+commit, func(path string) error {
-		if _, err := os.Stat(path); err == nil {
-			return nil
-		}
-		source := t.TempDir()
-		unpack := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, Repository, commit, source)
-		if out, err := unpack.CombinedOutput(); err != nil {
-			return fmt.Errorf("unpacking %s: %w\n%s", commit, err, out)
-		}
-		if err := goBuild(source, path+".new", "old"); err != nil {
-			return err
-		}
-		return os.Rename(path+".new", path)
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 // build returns the path of a program in .cache/e2e, which the tests of all packages share. They call update one at a time.
 func build(name string, update func(path string) error) (string, error) {
 	path, err := filepath.Abs(filepath.Join(Repository, ".cache", "e2e", name))

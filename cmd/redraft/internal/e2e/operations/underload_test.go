@@ -18,9 +18,6 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// lastWithoutOverview is the last commit whose nodes have no INFO overview, and forward no RAFT commands.
-const lastWithoutOverview = "aacb142"
-
 // TestOperationsUnderLoad follows the handbook while clients write: it replaces a node, spreads the cluster over six nodes, drains one,
 // and upgrades all. Each block runs once, and its work must be done when it ends. No acknowledged write may be lost.
 //
@@ -34,7 +31,7 @@ func testOperationsUnderLoad(t *harness.T) {
 		t.Skip("`make nightly` runs this test")
 	}
 	t.Run("this version", func(t *harness.T) { operateUnderLoad(t, t.Program()) })
-	t.Run("earlier version", func(t *harness.T) { operateUnderLoad(t, t.OldProgram(lastWithoutOverview)) })
+	t.Run("earlier version", func(t *harness.T) { operateUnderLoad(t, t.OldProgram(harness.Version01())) })
 }
 
 func operateUnderLoad(t *harness.T, firstProgram string) {

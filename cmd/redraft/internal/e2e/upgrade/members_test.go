@@ -4,16 +4,16 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/fsm"
 )
 
-// TestMembersWithPreviousLeader: that leader takes no forwarded changes. The follower says so, and `redraft member` goes to the leader.
+// TestMembersWithPreviousLeader: a leader of version 0.1 takes no forwarded changes. The follower says so, and `redraft member`
+// goes to the leader.
 func TestMembersWithPreviousLeader(t *testing.T) { harness.Processes(t, testMembersWithPreviousLeader) }
 
 func testMembersWithPreviousLeader(t *harness.T) {
 	harness.SkipIfShort(t)
 	old := t.NewNode("old", harness.AvoidElections()...)
-	old.Bin = t.OldProgram(lastOfLevel[fsm.LevelSizes])
+	old.Bin = t.OldProgram(harness.Version01())
 	old.Start().Ready()
 	p := t.NewNode("new", harness.AvoidElections("--join", old.Addr)...).Start().Ready()
 	harness.AwaitVoters(t, p, 2)

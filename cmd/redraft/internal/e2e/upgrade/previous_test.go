@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestPingWaitPreviousVersion: a node of version 0.1 needs the password for --safe-to-stop.
@@ -15,13 +14,13 @@ func testPingWaitPreviousVersion(t *harness.T) {
 	harness.SkipIfShort(t)
 	t.Setenv("REDISCLI_AUTH", "")
 	p := t.NewNode("node", "--requirepass", "right")
-	p.Bin = t.OldProgram(lastOfLevel[fsm.LevelGroups])
+	p.Bin = t.OldProgram(harness.Version01())
 	p.Start().Ready()
 	harness.ExpectNoWait(t, "--safe-to-stop --port "+p.Port(), "needs the password")
 	harness.ExpectNoWait(t, "--safe-to-stop --pass wrong --port "+p.Port(), "WRONGPASS")
 }
 
-// TestEmptiedNodeOfPreviousVersion: a leader of that version does not say where it is. An emptied node must find it all the same, if it has
+// TestEmptiedNodeOfPreviousVersion: a leader of version 0.1 does not say where it is. An emptied node must find it all the same, if it has
 // its old id, or the same cluster port as the leader.
 func TestEmptiedNodeOfPreviousVersion(t *testing.T) {
 	harness.Processes(t, testEmptiedNodeOfPreviousVersion)
@@ -29,7 +28,7 @@ func TestEmptiedNodeOfPreviousVersion(t *testing.T) {
 
 func testEmptiedNodeOfPreviousVersion(t *harness.T) {
 	harness.SkipIfShort(t)
-	old := t.OldProgram(lastOfLevel[fsm.LevelSizes])
+	old := t.OldProgram(harness.Version01())
 	first, withID, samePort := t.NewNode("first"), t.NewNode("id", "--node-id", "fixed"), t.NewNode("port")
 	samePort.Args = slices.Concat(first.Args, []string{"--bind", "127.0.0.2", "--dir", samePort.Dir()})
 	samePort.Addr = "127.0.0.2:" + first.Port()
@@ -49,7 +48,7 @@ func TestSafeToStopInUpgrade(t *testing.T) { harness.Processes(t, testSafeToStop
 
 func testSafeToStopInUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
-	old := t.OldProgram(lastOfLevel[fsm.LevelGroups])
+	old := t.OldProgram(harness.Version01())
 	c := &harness.SpreadCluster{T: t}
 	for _, name := range []string{"node1", "node2", "node3"} {
 		p := t.NewNode(name, harness.AvoidElections()...)

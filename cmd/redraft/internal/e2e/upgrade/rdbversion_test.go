@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
-	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestRDBVersionGivenButNotSet: a node whose own rdb-version 10 does not count says so, when the level is raised and after each start.
@@ -15,7 +14,7 @@ func testRDBVersionGivenButNotSet(t *harness.T) {
 	harness.SkipIfShort(t)
 	const advice = "CONFIG SET rdb-version 10"
 	first := t.NewNode("first", harness.AvoidElections("--rdb-version", "10")...)
-	first.Bin = t.OldProgram(lastOfLevel[fsm.LevelGroups])
+	first.Bin = t.OldProgram(harness.Version01())
 	first.Start().Ready()
 	second := t.NewNode("second", harness.AvoidElections("--join", first.Addr, "--rdb-version", "10")...).Start().Ready()
 	third := t.NewNode("third", harness.AvoidElections("--join", first.Addr)...).Start().Ready()

@@ -7,7 +7,6 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
-	"github.com/redraftdb/redraft/fsm"
 )
 
 // TestStatusInUpgrade: `redraft status` describes nodes of both versions, whichever of them it asks.
@@ -15,8 +14,14 @@ func TestStatusInUpgrade(t *testing.T) { harness.Processes(t, testStatusInUpgrad
 
 func testStatusInUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
+	for _, release := range []harness.Release{harness.Version01(), harness.LatestRelease()} {
+		t.Run("from "+release.Commit, func(t *harness.T) { statusInUpgrade(t, release) })
+	}
+}
+
+func statusInUpgrade(t *harness.T, release harness.Release) {
 	earlier := t.NewNode("earlier", harness.AvoidElections()...)
-	earlier.Bin = t.OldProgram(lastOfLevel[fsm.LevelSizes])
+	earlier.Bin = t.OldProgram(release)
 	earlier.Start().Ready().Must("SET", "key", "value")
 	present := t.NewNode("present", harness.AvoidElections("--join", earlier.Addr)...).Start().Ready()
 	expect := func(groups int) {

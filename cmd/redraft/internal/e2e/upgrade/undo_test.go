@@ -10,14 +10,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestUndoInUpgrade: under a leader of an earlier version, a follower can undo a flush. It cannot know that no write is missing after its
+// TestUndoInUpgrade: under a leader of version 0.1, a follower can undo a flush. It cannot know that no write is missing after its
 // last entry, so it refuses to export the present.
 func TestUndoInUpgrade(t *testing.T) { harness.Processes(t, testUndoInUpgrade) }
 
 func testUndoInUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
 	leader := t.NewNode("earlier", harness.AvoidElections()...)
-	leader.Bin = t.OldProgram("1ea036e") // does not tell its followers how far it has applied
+	leader.Bin = t.OldProgram(harness.Version01()) // does not tell its followers how far it has applied
 	leader.Start().Ready()
 	follower := t.NewNode("present", harness.AvoidElections("--join", leader.Addr)...).Start().Ready()
 	export := func(target string, status int, text string) string {

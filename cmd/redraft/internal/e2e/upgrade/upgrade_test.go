@@ -3,6 +3,7 @@ package upgrade
 import (
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -12,10 +13,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// lastOfLevel[n] is the last commit whose newest feature level is n.
-var lastOfLevel = [fsm.NewestLevel]string{"c8b68ba", "5f3b941", "f4f78e3", "4d8ce32", "a5cfb1f", "1fcac00", "f09e48a", "1774ecc", "1ea036e",
-	"2d07143", "190f60a", "469785a3"}
-
 // TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a spread one. No
 // data may be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version.
 // From then on, the old version must refuse to run.
@@ -23,15 +20,12 @@ func TestUpgrade(t *testing.T) { harness.Processes(t, testUpgrade) }
 
 func testUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
-	for level, commit := range lastOfLevel {
-		if commit == "" {
-			t.Fatalf("lastOfLevel lacks the last commit that does not support level %d", level+1)
-		}
-		t.Run(fmt.Sprint("from level ", level), func(t *harness.T) {
-			if level < len(lastOfLevel)-1 && !harness.Nightly() {
-				t.Skip("skipped without REDRAFT_NIGHTLY=1: it takes a minute, and is not the previous version")
-			}
-			old := t.OldProgram(commit)
+	if latest := harness.LatestRelease(); latest.Level < fsm.NewestLevel-1 {
+		t.Fatalf("harness.Releases lacks the release with feature level %d", fsm.NewestLevel-1)
+	}
+	for _, release := range harness.Releases() {
+		t.Run("from "+release.Commit, func(t *harness.T) {
+			old, level := t.OldProgram(release), release.Level
 			t.Run("one group", func(t *harness.T) {
 				t.Parallel()
 				upgrade(t, fmt.Sprint(level), old)
@@ -43,6 +37,22 @@ func testUpgrade(t *harness.T) {
 				})
 			}
 		})
+	}
+}
+
+// TestUpgradeWithoutCommit: without the git history, TestUpgrade is skipped, but it must fail in CI.
+func TestUpgradeWithoutCommit(t *testing.T) { harness.Processes(t, testUpgradeWithoutCommit) }
+
+func testUpgradeWithoutCommit(t *harness.T) {
+	harness.RequirePrograms(t, "git", "tar")
+	for ci, verdict := range map[string]string{"": "SKIP", "1": "FAIL"} {
+		cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^TestUpgrade$")
+		cmd.Env = append(cmd.Environ(), "REDRAFT_CI="+ci, "GIT_DIR="+t.TempDir())
+		out, _ := cmd.CombinedOutput()
+		commit := harness.LatestRelease().Commit
+		if err := harness.ContainsEach(string(out), commit+" is missing", verdict+": TestUpgrade/from_"+commit); err != nil {
+			t.Errorf("with REDRAFT_CI=%s: %v", ci, err)
+		}
 	}
 }
 

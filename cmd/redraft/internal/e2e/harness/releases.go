@@ -1,0 +1,71 @@
+package harness
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// A Release is an earlier version that users run. Tests build no other commits.
+type Release struct {
+	Commit string
+	Level  int // its newest feature level
+}
+
+// Releases returns all releases, the oldest first.
+func Releases() []Release {
+	return []Release{{"c8b68ba", 0}, Version01(), {"469785a3", fsm.LevelOnce}}
+}
+
+// Version01 returns version 0.1.0. Its nodes have no INFO overview, and forward no RAFT commands.
+func Version01() Release { return Release{"1fcac00", fsm.LevelGroups} }
+
+// LatestRelease returns the last of the [Releases].
+func LatestRelease() Release {
+	all := Releases()
+	return all[len(all)-1]
+}
+
+// OldProgram returns the path of the command redraft of a release. Only the nightly run builds releases before the latest; otherwise the
+// test is skipped. If the repository does not have the commit, the test is skipped too, but fails in CI.
+func (t *T) OldProgram(release Release) string {
+	t.Helper()
+	commit := release.Commit
+	if release != LatestRelease() && !Nightly() {
+		t.Skipf("skipped without REDRAFT_NIGHTLY=1: %s is not the latest release", commit)
+	}
+	requireCommit(t, commit)
+	path, err := build("redraft-"+commit, func(path string) error {
+		if _, err := os.Stat(path); err == nil {
+			return nil
+		}
+		source := t.TempDir()
+		unpack := exec.Command("sh", "-c", `git -C "$0" archive "$1" | tar -x -C "$2"`, Repository, commit, source)
+		if out, err := unpack.CombinedOutput(); err != nil {
+			return fmt.Errorf("unpacking %s: %w\n%s", commit, err, out)
+		}
+		if err := goBuild(source, path+".new", "old"); err != nil {
+			return err
+		}
+		return os.Rename(path+".new", path)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func requireCommit(t *T, commit string) {
+	t.Helper()
+	RequirePrograms(t, "git", "tar")
+	out, err := exec.Command("git", "cat-file", "-e", commit+"^{commit}").CombinedOutput()
+	if err == nil {
+		return
+	}
+	if os.Getenv("REDRAFT_CI") == "1" {
+		t.Fatalf("commit %s is missing, and CI must not skip this test; a shallow clone needs git fetch --unshallow\n%s", commit, out)
+	}
+	t.Skipf("skipped: commit %s is missing", commit)
+}
