@@ -20,6 +20,7 @@ import (
 //	fsm.New: func() *fsm.Machine
 //	fsm.Machine: type struct
 //	fsm.Machine.Used: pointer method func() int64
+//	fsm.Setting: comparable
 //
 // A line changes only if a program that uses the name may no longer compile. So it has no names of parameters and no values of
 // constants. An alias is described like the type that it stands for, so a type may move to another package if an alias stays behind.
@@ -108,6 +109,9 @@ func (a *api) addType(name string, t types.Type) {
 	default:
 		a.add(name, kind+" "+typeText(u))
 	}
+	if isComparableComposite(t) {
+		a.add(name, "comparable")
+	}
 	ofValue := types.NewMethodSet(t)
 	for m := range ofValue.Methods() {
 		if m.Obj().Exported() {
@@ -119,6 +123,16 @@ func (a *api) addType(name string, t types.Type) {
 			a.add(name+"."+m.Obj().Name(), "pointer method "+typeText(m.Type()))
 		}
 	}
+}
+
+// isComparableComposite reports whether t is a struct or an array that works with == and as the key of a map. One new field ends that,
+// even if it is unexported or nested. For all other types, the kind decides.
+func isComparableComposite(t types.Type) bool {
+	switch t.Underlying().(type) {
+	case *types.Struct, *types.Array:
+		return types.Comparable(t)
+	}
+	return false
 }
 
 // addFields adds the fields of s that can be selected from outer. s is the struct of outer, or is embedded in it.

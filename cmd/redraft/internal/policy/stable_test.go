@@ -3,6 +3,9 @@ package policy
 import (
 	"flag"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"go/types"
 	"path/filepath"
 	"slices"
@@ -45,8 +48,8 @@ func TestStableComparison(t *testing.T) {
 	}
 }
 
-// TestStableAPI: the exported names of all packages that other modules can import must stay, with their types. Some constants must
-// also keep their values.
+// TestStableAPI: the exported names of all packages that other modules can import must stay, with their types. Comparable types must
+// stay comparable, and constants must keep their values.
 func TestStableAPI(t *testing.T) {
 	a, err := loadAPI(repository)
 	if err != nil {
@@ -56,26 +59,59 @@ func TestStableAPI(t *testing.T) {
 	checkStable(t, "constants.txt", constantValues(a.constants), nil)
 }
 
-// constantValues describes the constants whose values are seen outside of a process. Their names or their types select them. The others
-// may change: they tune the program, or only tell cases apart in memory.
+// TestStableAPIFindsBreaks: the description of a package must lose a line exactly if a change can break a program that uses the package.
+func TestStableAPIFindsBreaks(t *testing.T) {
+	for _, c := range []struct {
+		before, after string
+		breaks        bool
+	}{
+		{"type T struct{ A int }", "type T struct{ A int; B *[]int }", false},
+		{"type T struct{ A int }", "type T struct{ A int; B []int }", true},
+		{"type T struct{ A int }", "type T struct{ A int; b func() }", true},
+		{"type T struct{ a []int }", "type T struct{ a int }", false},
+		{"type T struct{ a u }; type u int", "type T struct{ a u }; type u []int", true},
+		{"type T [2]u; type u int", "type T [2]u; type u []int", true},
+		{"type T = u; type u struct{}", "type T = u; type u struct{ m map[int]int }", true},
+		{"const Window = 120", "const Window = 2 * 60", false},
+		{"const Window = 120", "const Window = 3600", true},
+		{"const (A = iota; B)", "const (A = iota; B; C)", false},
+		{"const (A = iota; B)", "const (A = iota; C; B)", true},
+		{"func F(a int) {}", "func F(b int) {}", false},
+		{"func F(int) {}", "func F(int, ...int) {}", true},
+	} {
+		broken, _ := compareLists(describeSource(t, c.before), describeSource(t, c.after), nil)
+		if len(broken) > 0 != c.breaks {
+			t.Errorf("from %q to %q: the broken lines are %q", c.before, c.after, broken)
+		}
+	}
+}
+
+// describeSource returns the lines that TestStableAPI would list for a package with these declarations.
+func describeSource(t *testing.T, declarations string) []string {
+	t.Helper()
+	set := token.NewFileSet()
+	file, err := parser.ParseFile(set, "p.go", "package p; "+declarations, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pkg, err := new(types.Config).Check("p", set, []*ast.File{file}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a := &api{aliases: map[string]string{}}
+	a.addPackage(pkg)
+	return append(a.lines, constantValues(a.constants)...)
+}
+
+// constantValues describes the values of constants. A limit may rise, and only the version may change freely.
 func constantValues(constants []*types.Const) (lines []string) {
-	stored := []string{"cluster/archive.Kind", "cluster/entry.*", "cluster/storage.*", "cluster/storage/snapshots.Dir",
-		"cluster/storage/wal.ListFile", "fsm.Level*", "fsm.SourceStage", "fsm.Unblock*", "fsm/clustermap.Mode", "fsm/hll.*",
-		"fsm/keyspace.AuxFields", "fsm/ownership.*", "fsm/value/listpack.HeaderSize", "fsm/value/stream.ReadUnknown", "snapshot.Op",
-		"snapshot.Type", "snapshot.Version*", "snapshot/aof.*"}
-	applied := []string{"fsm/blocked.AwayMost", "fsm/geo.*", "fsm/lua.StepsPerSecond", "fsm/upload.Patience", "fsm/watch.Capacity"}
-	sent := []string{"cluster/join.Kind*", "cluster/join.ProtocolVersion", "cluster/join.UnknownKind", "cluster/transport.CommitSize",
-		"server/consistency.Kind", "server/forward.Outcome"}
-	shown := []string{"cluster/event.Kind", "cmd/redraft/backup.TimeLayout", "cmd/redraft/transfer.By*", "fsm.Param*", "fsm/acl.Default",
-		"fsm/command.Slots", "fsm/slots.Count", "server/config.ClusterPortOffset", "server/stats.Event*"}
 	limits := []string{"fsm.NewestLevel", "fsm/arena.Capacity", "fsm/blocked.KeysMost", "fsm/clustermap.MaxGroups",
 		"fsm/replication.MaxEntryBytes", "fsm/upload.Max*", "fsm/value.MaxDeadline", "fsm/value/listpack.MaxSize"}
-	fixed := slices.Concat(stored, applied, sent, shown)
 	for _, c := range constants {
 		switch name, value := qualify(c), c.Val().ExactString(); {
 		case matches(limits, name):
 			lines = append(lines, name+": at least "+value)
-		case matches(fixed, name) || slices.Contains(fixed, typeText(c.Type())):
+		case name != "server/node.Version":
 			lines = append(lines, name+": "+value)
 		}
 	}
