@@ -30,6 +30,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
+
+	_ "github.com/redraftdb/redraft/cluster/internal/stdlog" // raft-wal would take over the standard logger
 )
 
 // MaxSegment is the largest size of a segment in bytes.

@@ -332,10 +332,13 @@ func clusterImports() map[string][]string {
 		"cluster/fileutil":            nil,
 		"cluster/storage/damage":      nil,
 		"cluster/storage/boltfile":    {"cluster/fileutil", "cluster/storage/damage"},
-		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/storage/boltfile", "cluster/storage/damage"},
+		"cluster/storage/wal":         {"cluster/entry", "cluster/fileutil", "cluster/internal/stdlog", "cluster/storage/boltfile", "cluster/storage/damage"},
 		"cluster/storage/snapshots":   {"cluster/liblog", "cluster/fileutil", "cluster/storage/damage", "snapshot/meter"},
 		"cluster/storage":             {"cluster/entry", "cluster/liblog", "cluster/fileutil", "cluster/storage/*"},
 		"cluster/storage/storagetest": {"cluster/diskspace", "cluster/entry"},
+
+		"cluster/internal/stdlog":       {"cluster/internal/stdlog/saved"},
+		"cluster/internal/stdlog/saved": nil,
 	}
 }
 
@@ -364,6 +367,7 @@ func libraryUsers() map[string][]string {
 		"github.com/hashicorp/raft":           {"cluster", "cluster/*"},
 		"github.com/hashicorp/raft-wal":       {"cluster", "cluster/*"},
 		"github.com/hashicorp/raft-boltdb/v2": {"cluster", "cluster/*"},
+		"github.com/coreos/pkg":               {"cluster/internal/stdlog"},
 		"go.etcd.io/bbolt":                    {"cluster", "cluster/*"},
 		"github.com/prometheus/client_golang": {"cmd/redraft/metrics"},
 		"charm.land/bubbletea/v2":             {"cmd/redraft/top"},

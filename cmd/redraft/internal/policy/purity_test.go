@@ -127,12 +127,13 @@ func lastName(e ast.Expr) string {
 
 // TestNoHiddenState: importing a package must have no side effects, and package-level variables must not change.
 func TestNoHiddenState(t *testing.T) {
+	const undoesInit = "cluster/internal/stdlog" // its init function reverts the side effect of a library
 	for _, p := range listPackages(t) {
 		vars := map[string]bool{}
 		files := parsePackage(t, p)
 		for _, f := range files {
 			for _, d := range f.syntax.Decls {
-				if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
+				if fn, ok := d.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" && p.name() != undoesInit {
 					t.Errorf("%s: has an init function", f.at(fn))
 				}
 				if g, ok := d.(*ast.GenDecl); ok && g.Tok == token.VAR {
