@@ -22,6 +22,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
 // devNodesMost is the largest number of nodes that dev starts.
@@ -86,6 +87,9 @@ func (d *devCluster) run(nodeArgs []string) error {
 	if err != nil {
 		return err
 	}
+	if err := d.checkPorts(nodeArgs); err != nil {
+		return err
+	}
 	// The system stops a child (Pdeathsig) when the thread that started it exits, so this goroutine keeps its thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -97,8 +101,29 @@ func (d *devCluster) run(nodeArgs []string) error {
 		stopChildren(children)
 		return err
 	}
-	go d.announce(ctx, children[0].cmd.Args[1:], out)
+	go d.announce(ctx, children, out)
 	return superviseChildren(ctx, children, out)
+}
+
+// checkPorts returns an error if another process has the client port of a node. It is not enough that this node would fail to start: by
+// then, the others may have joined the cluster at its port.
+func (d *devCluster) checkPorts(nodeArgs []string) error {
+	line, err := cmdline.Parse(devFlags(0, d.port, d.tlsPort, d.sentinelPort, d.dir, nodeArgs), os.Getenv)
+	if err != nil {
+		return nil // the node prints this error, and ends dev
+	}
+	host := devHost(line.Node.Config.Get("bind"))
+	for i := range d.nodes {
+		addr := net.JoinHostPort(host, strconv.Itoa(d.port+i))
+		l, err := net.Listen("tcp", addr)
+		if errors.Is(err, syscall.EADDRINUSE) {
+			return fmt.Errorf("%s is in use, perhaps by another cluster; stop that process, or choose other ports with --port", addr)
+		}
+		if err == nil { // the node reports any other error
+			_ = l.Close()
+		}
+	}
+	return nil
 }
 
 // startNodes returns the nodes that it has started, ordered by their numbers, also after an error.
@@ -216,20 +241,20 @@ func superviseChildren(ctx context.Context, children []*child, out *prefixed) er
 			}
 		})
 	}
-	all := make(chan struct{})
 	go func() {
 		running.Wait()
-		close(all)
+		close(failed)
 	}()
 	select {
 	case <-ctx.Done():
 		stopChildren(children)
 		return nil
-	case c := <-failed:
+	case c, ok := <-failed:
+		if !ok {
+			return nil
+		}
 		stopChildren(children)
 		return fmt.Errorf("%s failed (%s), so all nodes were stopped", c.name, c.cmd.ProcessState)
-	case <-all:
-		return nil
 	}
 }
 

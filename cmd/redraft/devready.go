@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -29,16 +30,16 @@ type devClient struct {
 
 func newDevClient(c *config.Config) devClient { return devClient{c, devHost(c.Get("bind"))} }
 
-// announce waits until all nodes are ready, spreads the cluster if that is wanted, and prints a command to try. args are those of the
-// first node. It returns early if ctx ends.
-func (d *devCluster) announce(ctx context.Context, args []string, out *prefixed) {
-	line, err := cmdline.Parse(args, os.Getenv)
+// announce waits until all nodes are ready, spreads the cluster if that is wanted, and prints a command to try. It returns early if
+// ctx ends.
+func (d *devCluster) announce(ctx context.Context, children []*child, out *prefixed) {
+	line, err := cmdline.Parse(children[0].cmd.Args[1:], os.Getenv)
 	if err != nil {
 		return // the node prints this error, and ends dev
 	}
 	c := newDevClient(line.Node.Config)
-	for i := range d.nodes {
-		devAwait(ctx, func() bool { return c.isReady(ctx, d.port+i) })
+	for i, node := range children {
+		devAwait(ctx, func() bool { return c.isReady(ctx, d.port+i, node.cmd.Process.Pid) })
 	}
 	patience, cancel := context.WithTimeout(ctx, devQuietMost)
 	defer cancel()
@@ -68,7 +69,7 @@ func awaitChild(ctx context.Context, other *child, out *prefixed) bool {
 		case <-other.gone:
 			return true
 		default:
-			return c.isReady(patience, int(c.config.Int("port")))
+			return c.isReady(patience, int(c.config.Int("port")), other.cmd.Process.Pid)
 		}
 	})
 	return ctx.Err() == nil
@@ -90,10 +91,18 @@ func devHost(bind string) string {
 	return first
 }
 
-// isReady reports whether the node at a port can serve clients.
-func (c devClient) isReady(ctx context.Context, port int) bool {
-	_, err := c.do(ctx, port, "RAFT", "READY")
-	return err == nil
+// isReady reports whether the node at a port can serve clients, and is the process pid. Another cluster may have taken the port after
+// checkPorts.
+func (c devClient) isReady(ctx context.Context, port, pid int) bool {
+	if _, err := c.do(ctx, port, "RAFT", "READY"); err != nil {
+		return false
+	}
+	answer, err := c.do(ctx, port, "INFO", "server")
+	if _, refused := errors.AsType[client.Error](err); refused {
+		return true // dev lacks the password or the permission, so it has to rely on checkPorts
+	}
+	info, _ := answer.(string)
+	return strings.Contains(info, fmt.Sprintf("\nprocess_id:%d\r", pid))
 }
 
 // lacksVotes reports whether the cluster is known to have fewer voters than nodes. Until then, it would not survive the loss of its leader.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
@@ -139,7 +140,8 @@ func TestDevRefused(t *testing.T) { harness.Processes(t, testDevRefused) }
 
 func testDevRefused(t *harness.T) {
 	dev, nodes := newDev(t)
-	l, err := net.Listen("tcp", nodes[2].Addr)
+	port, _ := strconv.Atoi(nodes[2].Port())
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port+config.ClusterPortOffset))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,6 +162,25 @@ func testDevRefused(t *harness.T) {
 		if status != 1 || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%q: status %d\n%s", args, status, errs)
 		}
+	}
+}
+
+// TestDevOnForeignPort: if another cluster has one of its ports, `redraft dev` must start no node, because that could join the cluster.
+func TestDevOnForeignPort(t *testing.T) { harness.Processes(t, testDevOnForeignPort) }
+
+func testDevOnForeignPort(t *harness.T) {
+	for _, taken := range []int{0, 2} {
+		dev, nodes := newDev(t, "--spread")
+		other, _ := newDev(t, "--nodes", "1", "--port", nodes[taken].Port())
+		other.Start()
+		redistest.Eventually(t, "the other cluster", other.Logs("| ready"))
+		dev.Start()
+		status := dev.Wait()
+		said := dev.LogText()
+		if status != 1 || strings.Count(said, "\n") != 1 || !strings.Contains(said, nodes[taken].Addr+" is in use") {
+			t.Errorf("dev must only say that %s is in use, got status %d and\n%s", nodes[taken].Addr, status, said)
+		}
+		other.Stop()
 	}
 }
 
