@@ -65,12 +65,12 @@ func (l *Link) handshake(h *handshake) {
 	removeReadLimit(conn)
 	switch from.purpose {
 	case purposeRaft:
-		from.layer.deliver(conn)
+		from.layer.deliver(conn, from.Peer)
 		l.untrack(conn)
 	case purposeSession:
-		l.serveSession(conn, from.node)
+		l.serveSession(conn, from.ID)
 	default:
-		l.serve(conn, from.node)
+		l.serve(conn, from.Peer)
 	}
 }
 

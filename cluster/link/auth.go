@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -14,12 +15,12 @@ import (
 //
 //  1. dialer → listener: its hello, with a nonce
 //  2. listener → dialer: its hello, with a nonce of its own, or a refusal
-//  3. dialer → listener: its proof
-//  4. listener → dialer: its proof, or a refusal
+//  3. dialer → listener: its proof and its address
+//  4. listener → dialer: its proof and its address, or a refusal
 //
 // A proof is an HMAC-SHA256 with the cluster secret as its key, over a label for the role (dialer or listener) and all bytes of
-// messages 1 and 2. It is therefore valid for one connection, one direction, one purpose and group, and one pair of nodes.
-// Replayed on another connection, or reflected to its sender, it is invalid.
+// messages 1 and 2, and the sender's address. It is therefore valid for one connection, one direction, one purpose and group, and one
+// pair of nodes. Replayed on another connection, or reflected to its sender, it is invalid.
 //
 // Two rules protect the secret and the dialer:
 //
@@ -32,7 +33,7 @@ const (
 	listenerLabel = "redraft link 1: proof of the listener\x00"
 )
 
-// proof returns the proof for the role that label names. first and second are messages 1 and 2.
+// proof returns the proof for the role that label names. first is message 1, and second is message 2 with the sender's address.
 func proof(secret []byte, label string, first, second []byte) []byte {
 	mac := hmac.New(sha256.New, secret)
 	mac.Write([]byte(label))
@@ -43,7 +44,7 @@ func proof(secret []byte, label string, first, second []byte) []byte {
 
 // peer is the authenticated node at the other end of an incoming connection, and what the connection is for.
 type peer struct {
-	node    string
+	Peer
 	purpose purpose
 	layer   *streamLayer // of its group, for purposeRaft
 }
@@ -73,6 +74,9 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if differ(ours.cluster, theirs.cluster) {
 		return peer{}, &refusalError{reason: ErrCluster}
 	}
+	if theirs.hasMark(offerMark) {
+		copy(ours.nonce[:], agreeMark)
+	}
 	rest := ours.append(nil)
 	second := binary.BigEndian.AppendUint16([]byte{byte(codeOK)}, uint16(len(rest)))
 	second = append(second, rest...)
@@ -83,20 +87,26 @@ func (l *Link) authenticateDialer(conn net.Conn) (peer, error) {
 	if _, err := io.ReadFull(conn, received[:]); err != nil {
 		return peer{}, err
 	}
-	secret, proved := l.provedSecret(received[:], first, second)
+	theirAddr, err := readAddress(conn, &ours)
+	if err != nil {
+		return peer{}, err
+	}
+	secret, proved := l.provedSecret(received[:], first, slices.Concat(second, theirAddr))
 	if !proved {
 		return peer{}, &refusalError{reason: ErrSecret}
 	}
-	dialer := peer{node: theirs.node, purpose: theirs.purpose}
+	dialer := peer{Peer: Peer{ID: theirs.node, Addr: theirAddr.text()}, purpose: theirs.purpose}
 	if theirs.purpose == purposeRaft {
-		if dialer.layer = l.layer(int(theirs.group)); dialer.layer == nil {
+		dialer.layer = l.layer(int(theirs.group))
+		if dialer.layer == nil || !dialer.layer.admits(dialer.Peer, true) {
 			return peer{}, &refusalError{reason: ErrGroup}
 		}
 	}
-	if theirs.purpose == purposeSession && !l.admitsSession(theirs.node) {
+	if theirs.purpose == purposeSession && !l.admitsSession(dialer.Peer) {
 		return peer{}, &refusalError{reason: ErrGroup}
 	}
-	fourth := append([]byte{byte(codeOK)}, proof(secret, listenerLabel, first, second)...)
+	ourAddr := l.ownAddress(&ours)
+	fourth := slices.Concat([]byte{byte(codeOK)}, proof(secret, listenerLabel, first, slices.Concat(second, ourAddr)), ourAddr)
 	_, err = conn.Write(fourth)
 	return dialer, err
 }
@@ -110,44 +120,51 @@ func (l *Link) provedSecret(received, first, second []byte) ([]byte, bool) {
 	return l.options.Secret, proves(l.options.Secret)
 }
 
-// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener's id, which must be
+// clientHandshake authenticates this node to a listener, and the listener to this node. It returns the listener, whose id must be
 // expected unless that is empty. The caller closes conn on an error.
-func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p purpose, group int) (id string, err error) {
+func (l *Link) clientHandshake(conn net.Conn, secret []byte, expected string, p purpose, group int) (Peer, error) {
 	ours := l.newHello(p, uint16(group))
+	copy(ours.nonce[:], offerMark)
 	l.nonces.Store(ours.nonce, false)
 	defer l.nonces.Delete(ours.nonce)
 	first := ours.encode()
 	if _, err := conn.Write(first); err != nil {
-		return "", err
+		return Peer{}, err
 	}
 	if err := readCode(conn); err != nil {
-		return "", err
+		return Peer{}, err
 	}
 	header := []byte{byte(codeOK), 0, 0}
 	if _, err := io.ReadFull(conn, header[1:]); err != nil {
-		return "", err
+		return Peer{}, err
 	}
 	theirs, second, err := readHelloBody(conn, header, int(binary.BigEndian.Uint16(header[1:])))
 	if err != nil {
-		return "", err
+		return Peer{}, err
 	}
 	if err := l.checkListener(ours, theirs, expected); err != nil {
-		return "", err
+		return Peer{}, err
 	}
-	if _, err := conn.Write(proof(secret, dialerLabel, first, second)); err != nil {
-		return "", err
+	ourAddr := l.ownAddress(&theirs)
+	third := append(proof(secret, dialerLabel, first, slices.Concat(second, ourAddr)), ourAddr...)
+	if _, err := conn.Write(third); err != nil {
+		return Peer{}, err
 	}
 	if err := readCode(conn); err != nil {
-		return "", err
+		return Peer{}, err
 	}
 	var received [sha256.Size]byte
 	if _, err := io.ReadFull(conn, received[:]); err != nil {
-		return "", err
+		return Peer{}, err
 	}
-	if !hmac.Equal(received[:], proof(secret, listenerLabel, first, second)) {
-		return "", &refusalError{reason: ErrSecret, detail: "the peer could not prove that it knows it"}
+	theirAddr, err := readAddress(conn, &theirs)
+	if err != nil {
+		return Peer{}, err
 	}
-	return theirs.node, nil
+	if !hmac.Equal(received[:], proof(secret, listenerLabel, first, slices.Concat(second, theirAddr))) {
+		return Peer{}, &refusalError{reason: ErrSecret, detail: "the peer could not prove that it knows it"}
+	}
+	return Peer{ID: theirs.node, Addr: theirAddr.text()}, nil
 }
 
 // checkListener returns an error if the hello of the listener shows that it is the wrong node.

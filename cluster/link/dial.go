@@ -22,28 +22,34 @@ func splitTo(to string) (id, addr string, named bool) {
 
 // Identify returns the id of the node that listens at addr. It opens a connection of its own for that.
 func (l *Link) Identify(ctx context.Context, addr string) (id string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, l.options.timeouts.dial)
-	defer cancel()
-	conn, id, err := l.dial(ctx, To("", addr), purposeCalls, 0)
-	if err != nil {
-		return "", &Error{addr, ErrNotSent, err}
-	}
-	_ = conn.Close()
-	return id, nil
+	there, err := l.PeerAt(ctx, addr)
+	return there.ID, err
 }
 
-// dial opens a connection to a node, authenticates the node, and returns the connection and the node's id. It gives up when ctx
+// PeerAt is like Identify, but also returns the address that the node gives for itself.
+func (l *Link) PeerAt(ctx context.Context, addr string) (Peer, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.options.timeouts.dial)
+	defer cancel()
+	conn, there, err := l.dial(ctx, To("", addr), purposeCalls, 0)
+	if err != nil {
+		return Peer{}, &Error{addr, ErrNotSent, err}
+	}
+	_ = conn.Close()
+	return there, nil
+}
+
+// dial opens a connection to a node, authenticates the node, and returns the connection and the node. It gives up when ctx
 // ends or the Link is closed.
-func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) (net.Conn, string, error) {
-	conn, id, err := l.dialWith(ctx, l.options.Secret, to, purpose, group)
+func (l *Link) dial(ctx context.Context, to string, purpose purpose, group int) (net.Conn, Peer, error) {
+	conn, there, err := l.dialWith(ctx, l.options.Secret, to, purpose, group)
 	if errors.Is(err, ErrSecret) && len(l.options.FallbackSecret) > 0 {
 		return l.dialWith(ctx, l.options.FallbackSecret, to, purpose, group)
 	}
-	return conn, id, err
+	return conn, there, err
 }
 
 // dialWith makes one attempt of dial, with the given secret.
-func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose purpose, group int) (net.Conn, string, error) {
+func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose purpose, group int) (net.Conn, Peer, error) {
 	expected, addr, named := splitTo(to)
 	if !named {
 		expected = l.options.ExpectedID(addr)
@@ -56,7 +62,7 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 		if l.ctx.Err() != nil {
 			err = errClosed
 		}
-		return nil, "", err
+		return nil, Peer{}, err
 	}
 	conn = l.tlsClient(l.options.WrapConn(conn))
 	deadline := time.Now().Add(l.options.timeouts.handshake)
@@ -65,9 +71,9 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	}
 	_ = conn.SetDeadline(deadline)
 	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is no named result
-	id := ""
+	var there Peer
 	if err = tlsHandshake(conn); err == nil {
-		if id, err = l.clientHandshake(conn, secret, expected, purpose, group); err != nil {
+		if there, err = l.clientHandshake(conn, secret, expected, purpose, group); err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}
 	}
@@ -79,9 +85,9 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	}
 	if err != nil {
 		_ = conn.Close()
-		return nil, "", err
+		return nil, Peer{}, err
 	}
-	return conn, id, nil
+	return conn, there, nil
 }
 
 // target identifies one outgoing connection for calls.
@@ -175,9 +181,9 @@ func (c *connector) dial(attempt *dialAttempt) {
 	timeouts := c.link.options.timeouts
 	ctx, cancel := context.WithTimeout(c.link.ctx, timeouts.dial)
 	defer cancel()
-	conn, id, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
+	conn, there, err := c.link.dial(ctx, c.target.to, purposeCalls, 0)
 	if err == nil {
-		attempt.conn, err = c.link.newClientConn(c.target, id, conn)
+		attempt.conn, err = c.link.newClientConn(c.target, there.ID, conn)
 	}
 	attempt.err = err
 

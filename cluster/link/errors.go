@@ -68,6 +68,7 @@ var (
 	errClosed      = errors.New("this node's cluster link is closed")
 	errLost        = errors.New("the connection broke")
 	errPingTimeout = errors.New("the peer has stopped answering")
+	errNotAdmitted = errors.New("the peer does not count as a member of the group")
 	errTooLarge    = errors.New("the message is larger than the cluster link allows")
 	errBackoff     = errors.New("waiting before the next attempt, since the last one failed")
 )

@@ -41,9 +41,9 @@ type serverConn struct {
 }
 
 // serve answers the requests of an authenticated peer until the connection breaks.
-func (l *Link) serve(conn net.Conn, from string) {
-	s := &serverConn{link: l, from: from, created: time.Now(), conn: conn, slots: make(chan struct{}, maxInFlight)}
-	s.ctx, s.cancel = context.WithCancel(l.ctx)
+func (l *Link) serve(conn net.Conn, from Peer) {
+	s := &serverConn{link: l, from: from.ID, created: time.Now(), conn: conn, slots: make(chan struct{}, maxInFlight)}
+	s.ctx, s.cancel = context.WithCancel(context.WithValue(l.ctx, callerKey{}, from))
 	s.writer = newFrameWriter(conn, &s.active, s.fill)
 	tracked := l.track(s)
 	l.untrack(conn) // s closes it from now on
@@ -59,7 +59,7 @@ func (l *Link) serve(conn net.Conn, from string) {
 		s.fail()
 	}))
 	if err := s.read(&running); l.ctx.Err() == nil {
-		l.options.Log.Debug("cluster connection ended", "node", from, "reason", err)
+		l.options.Log.Debug("cluster connection ended", "node", from.ID, "reason", err)
 	}
 }
 

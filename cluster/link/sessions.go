@@ -33,8 +33,11 @@ func (c *dialedSession) Close() error {
 }
 
 // admitsSession reports whether an authenticated node may open a stream for a session.
-func (l *Link) admitsSession(from string) bool {
-	return l.options.HandleSession != nil && (l.options.AdmitSession == nil || l.options.AdmitSession(from))
+func (l *Link) admitsSession(from Peer) bool {
+	if root := l.layer(0); root != nil && !root.admits(from, true) {
+		return false
+	}
+	return l.options.HandleSession != nil && (l.options.AdmitSession == nil || l.options.AdmitSession(from.ID))
 }
 
 // serveSession passes an incoming stream to Options.HandleSession, and closes it afterwards.

@@ -18,6 +18,7 @@ const acceptBacklog = 16
 type streamLayer struct {
 	link     *Link
 	group    int
+	admits   func(p Peer, incoming bool) bool // see GuardedStreams
 	incoming chan net.Conn
 	done     chan struct{} // closed by Close
 
@@ -31,9 +32,17 @@ var _ raft.StreamLayer = (*streamLayer)(nil)
 // Streams opens the stream layer of a group. A node that dials a stream for a group without one is refused. Each group has one
 // stream layer at a time: opening another closes the first. After Link.Close, the new layer is closed already.
 func (l *Link) Streams(group int) raft.StreamLayer {
+	return l.GuardedStreams(group, func(Peer, bool) bool { return true })
+}
+
+// GuardedStreams is like Streams, but a stream carries data only while admits accepts its peer. admits is called before each write and
+// after each read, and must not wait. For an outgoing stream, the peer's address is the one that was dialed. The function of group 0
+// also decides who may open a session.
+func (l *Link) GuardedStreams(group int, admits func(p Peer, incoming bool) bool) raft.StreamLayer {
 	s := &streamLayer{
 		link:     l,
 		group:    group,
+		admits:   admits,
 		incoming: make(chan net.Conn, acceptBacklog),
 		done:     make(chan struct{}),
 		conns:    map[net.Conn]struct{}{},
@@ -84,11 +93,11 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		defer cancel()
 	}
 	_, addr, _ := splitTo(string(address))
-	conn, _, err := s.link.dial(ctx, string(address), purposeRaft, s.group)
+	conn, there, err := s.link.dial(ctx, string(address), purposeRaft, s.group)
 	if err != nil {
 		return nil, &Error{addr, ErrNotSent, err}
 	}
-	opened, ok := s.add(conn, true)
+	opened, ok := s.add(conn, Peer{ID: there.ID, Addr: addr}, true)
 	if !ok {
 		return nil, &Error{addr, ErrNotSent, errClosed}
 	}
@@ -121,8 +130,8 @@ func (s *streamLayer) Close() error {
 }
 
 // deliver gives an incoming stream to Accept.
-func (s *streamLayer) deliver(conn net.Conn) {
-	accepted, ok := s.add(conn, false)
+func (s *streamLayer) deliver(conn net.Conn, from Peer) {
+	accepted, ok := s.add(conn, from, false)
 	if !ok {
 		return
 	}
@@ -134,7 +143,7 @@ func (s *streamLayer) deliver(conn net.Conn) {
 }
 
 // add makes conn one of the streams that Close closes. If the layer is closed already, it closes conn and returns false.
-func (s *streamLayer) add(conn net.Conn, dialed bool) (net.Conn, bool) {
+func (s *streamLayer) add(conn net.Conn, peer Peer, dialed bool) (net.Conn, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -142,13 +151,14 @@ func (s *streamLayer) add(conn net.Conn, dialed bool) (net.Conn, bool) {
 		return nil, false
 	}
 	s.conns[conn] = struct{}{}
-	return &stream{Conn: conn, layer: s, dialed: dialed}, true
+	return &stream{Conn: conn, layer: s, peer: peer, dialed: dialed}, true
 }
 
 // stream is an open stream of a streamLayer.
 type stream struct {
 	net.Conn
 	layer  *streamLayer
+	peer   Peer
 	dialed bool // by this node, which sends requests on it; the other node only answers
 }
 
@@ -158,6 +168,9 @@ func (l *Link) StreamBytes() (received, sent int64) { return l.received.Load(), 
 
 func (c *stream) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
+	if !c.layer.admits(c.peer, !c.dialed) {
+		return 0, errNotAdmitted
+	}
 	if !c.dialed {
 		c.layer.link.received.Add(int64(n))
 	}
@@ -165,6 +178,9 @@ func (c *stream) Read(p []byte) (int, error) {
 }
 
 func (c *stream) Write(p []byte) (int, error) {
+	if !c.layer.admits(c.peer, !c.dialed) {
+		return 0, errNotAdmitted
+	}
 	n, err := c.Conn.Write(p)
 	if c.dialed {
 		c.layer.link.sent.Add(int64(n))

@@ -1,0 +1,73 @@
+package link
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"io"
+)
+
+// Peer is the authenticated process at the other end of a connection. Copies of a directory have the same ID, but different addresses.
+type Peer struct {
+	ID string
+	// Addr is its Options.Advertise. It is empty if the peer runs a version that does not send it.
+	Addr string
+}
+
+// callerKey is the key of the Peer in the context of Options.Handle.
+type callerKey struct{}
+
+// Caller returns the sender of a request. ctx comes from Options.Handle; for any other context the result is zero.
+func Caller(ctx context.Context) Peer {
+	caller, _ := ctx.Value(callerKey{}).(Peer)
+	return caller
+}
+
+// Earlier versions reject a hello with further fields. So a dialer offers to exchange addresses by beginning its nonce with a mark, and
+// the listener agrees in the same way. The other 24 bytes of a nonce are random. The proofs cover the marks and the addresses.
+const (
+	offerMark = "address?"
+	agreeMark = "address!"
+
+	maxAddress = 512
+)
+
+// hasMark reports whether the nonce begins with a mark.
+func (h *hello) hasMark(mark string) bool { return bytes.HasPrefix(h.nonce[:], []byte(mark)) }
+
+// addressField is an address as the handshake sends it: its length in two bytes, and its text. It is nil if no addresses are exchanged.
+type addressField []byte
+
+// ownAddress returns the field that this node sends. listener is the hello of the listener.
+func (l *Link) ownAddress(listener *hello) addressField {
+	if !listener.hasMark(agreeMark) {
+		return nil
+	}
+	return append(binary.BigEndian.AppendUint16(nil, uint16(len(l.address))), l.address...)
+}
+
+// readAddress reads the field that the peer sends. listener is the hello of the listener.
+func readAddress(r io.Reader, listener *hello) (addressField, error) {
+	if !listener.hasMark(agreeMark) {
+		return nil, nil
+	}
+	field := make([]byte, 2)
+	if _, err := io.ReadFull(r, field); err != nil {
+		return nil, err
+	}
+	size := binary.BigEndian.Uint16(field)
+	if size > maxAddress {
+		return nil, errProtocol
+	}
+	field = append(field, make([]byte, size)...)
+	_, err := io.ReadFull(r, field[2:])
+	return field, err
+}
+
+// text returns the address.
+func (f addressField) text() string {
+	if f == nil {
+		return ""
+	}
+	return string(f[2:])
+}
