@@ -222,6 +222,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	}()
 	term := advanceMachine(a.machine, index, a.group.logs.Term(index))
 	a.membershipIndex.Store(index)
+	a.group.members.setCommitted(members.Servers)
 	a.group.members.noteVote(index, members)
 	a.group.proposer.LogAdvanced(index)
 	a.group.proposer.Requests().Applied(nil, index, term, 0)
@@ -288,6 +289,7 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		}
 	}
 	if about != nil {
+		a.group.members.setCommitted(about.Configuration.Servers)
 		a.group.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
 	}
 	a.restored()

@@ -25,6 +25,8 @@ const (
 	bugLateSnapshot = "late-snapshot"
 	// bugCrashInstalling: after a crash during the installation of a snapshot, the old log is kept.
 	bugCrashInstalling = "crash-installing"
+	// bugCopiedMember: a copy of a directory gets the address of its member while the original runs, and both count.
+	bugCopiedMember = "copied-member"
 	// bugOwnClock: the only voter of a group begins at its own wall clock, and the timestamps of every leader lean towards its own.
 	bugOwnClock = "own-clock"
 )

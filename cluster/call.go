@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
@@ -70,6 +71,10 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		return nil, unknownKind(kind)
 	}
 	g, err := n.group(number)
+	fenced := err == nil && !g.recognizes(link.Caller(ctx))
+	if fenced && kind != callStatus && kind != callMember { // with these two, nodes find each other
+		err = errFenced
+	}
 	switch {
 	case kind == callReport:
 		return n.ownReport()
@@ -92,8 +97,12 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 	switch kind {
 	case callStatus:
-		g.leaderTime.hear(body)
-		return g.ownStatus(from).encode(), nil
+		if !fenced {
+			g.leaderTime.hear(body)
+		}
+		status := g.ownStatus(from)
+		status.isFenced = fenced
+		return status.encode(), nil
 	case callForward:
 		return g.handleForward(ctx, from, body), nil
 	case callRequest:
@@ -163,6 +172,9 @@ func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
 func (g *group) ping(at raft.ServerAddress) error {
 	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
-	_, err := g.call(ctx, string(at), callStatus, g.leaderTime.tell(g.leadership.Load(), g.progress.index()))
+	answer, err := g.call(ctx, string(at), callStatus, g.leaderTime.tell(g.leadership.Load(), g.progress.index()))
+	if status, _ := decodeStatus(answer); status.isFenced {
+		return errFenced
+	}
 	return err
 }

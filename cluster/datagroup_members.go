@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 
 	"github.com/redraftdb/redraft/cluster/join"
@@ -51,6 +50,8 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 // askIfRemoved asks the leader of a data group whether this node was removed. The members in this node's log may not be able to tell: the
 // log may be empty, or they may all have left the group since.
 func (g *group) askIfRemoved(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
 	addr, err := g.findLeader(ctx)
 	if err != nil {
 		return
@@ -68,8 +69,8 @@ func (g memberRequests) admit(ctx context.Context, request *join.Request) error 
 		}
 		return g.checkSettings(request)
 	}
-	if addr, ok := g.node.addressOf(request.ID); !ok || addr != request.Addr {
-		return fmt.Errorf("the leader does not know node %s as a member of the cluster at %s yet", request.Name(), request.Addr)
+	if err := g.checkRootAddress(request.ID, request.Addr); err != nil {
+		return err
 	}
 	if g.admits != nil {
 		if err := g.admits(request.ID); err != nil {

@@ -3,6 +3,8 @@ package cluster
 import (
 	"errors"
 	"fmt"
+
+	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // notLeader refuses something that only the leader can do. Nothing was done and nothing will be done.
@@ -61,6 +63,13 @@ var errNoGroup error = &noGroup{}
 // errIdentityMissing follows "directory PATH", like the errors of package datadir.
 var errIdentityMissing = errors.New("has a log, but its node.json is missing: put that file back, start with the --node-id that " +
 	"the node had and with --join, to fetch the data from the other nodes, or choose another --dir")
+
+// Errors about two processes with one node ID; see package fence.
+var (
+	errCopy     = errors.New("is a copy of the data directory of a running member") // follows "directory PATH"
+	errReplaced = errors.New("another process has taken this node's place")
+	errFenced   = fmt.Errorf("%w: one of the two nodes has an address that is not confirmed", link.ErrRemote)
+)
 
 // Reasons why a change of the membership is refused.
 var (

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -66,6 +67,12 @@ type group struct {
 	peers     *peers
 	positions *rollback.Detector
 
+	// Which process counts as each member.
+	gate        fence.Gate
+	incarnation *incarnation
+	claims      *claims
+	search      *memberSearch
+
 	// Writes and reads.
 	proposer *proposal.Proposer
 	applier  *applier
@@ -100,10 +107,13 @@ func newGroup(base groupBase) *group {
 	g.progress.stopped = g.ctx.Done()
 	g.ready, g.down = make(chan struct{}), make(chan struct{})
 	g.members = &membership{library: &g.library, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
-		rejoins: g.options.Discovery != nil}
+		gate: &g.gate, rejoins: g.options.Discovery != nil}
 	g.changes = &memberChanges{group: g}
 	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)
+	g.incarnation = &incarnation{group: g}
+	g.claims = newClaims(g)
+	g.search = &memberSearch{group: g}
 	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
 	g.clockMonitor = newClockMonitor(g)
 	g.positions = newDetector(g)
@@ -134,6 +144,10 @@ func (g *group) start() {
 	}
 	g.spawn(func() { g.election.run(g.ctx) })
 	g.spawn(registration{g}.run)
+	g.spawn(g.search.run)
+	if g.number == 0 {
+		g.spawn(func() { g.node.checkOwnAddress(g.ctx) })
+	}
 	if g.replacer != nil {
 		g.spawn(g.replacer.run)
 	}

@@ -16,17 +16,30 @@ const (
 )
 
 // housekeeping is what a group does regularly. It ends proposals that take too long, notices a disk that hangs, requests the status
-// of the other nodes, compares their clocks, and finds out whether this node is still a member. Without a leader, it looks for
-// members that have moved.
+// of the other nodes, compares their clocks, and finds out whether this node is still a member.
 type housekeeping struct {
 	group   *group
 	level   levelRaiser
-	search  memberSearch
 	outages outages
+	awake   awakeTime
+}
+
+// pauseAfter is the gap between two rounds of housekeeping from which on the process counts as having been paused.
+const pauseAfter = 10 * housekeepingInterval
+
+// awakeTime says since when the process has run without a pause. A write that spans a pause does not mean that the disk hangs.
+type awakeTime struct{ since, last time.Time }
+
+// tick is called in each round of housekeeping.
+func (a *awakeTime) tick(now time.Time) {
+	if now.Sub(a.last) >= pauseAfter {
+		a.since = now
+	}
+	a.last = now
 }
 
 func newHousekeeping(g *group) *housekeeping {
-	return &housekeeping{group: g, level: levelRaiser{group: g}, search: memberSearch{group: g}, outages: outages{group: g}}
+	return &housekeeping{group: g, level: levelRaiser{group: g}, outages: outages{group: g}}
 }
 
 // run returns when the group stops.
@@ -47,18 +60,19 @@ func (h *housekeeping) run() {
 		g.snapshotter.notifyIfDue()
 		g.members.save(g.spawnChild)
 		g.transport.CloseStuckPipelines()
+		g.claims.noteLeader()
 		adaptToRoundTrip(g)
 		if g.clockMonitor != nil {
 			g.clockMonitor.startIfDue(now)
 		}
-		if d := g.stores.hanging(); d > g.options.diskTimeout {
+		h.awake.tick(now)
+		if d := g.stores.hanging(); min(d, now.Sub(h.awake.since)) > g.options.diskTimeout {
 			g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
 				d.Round(time.Millisecond)))
 		}
 		if now.Sub(lastStatus) >= statusInterval-housekeepingInterval/2 { // a timer may fire early
 			lastStatus = now
 			g.peers.requestAll()
-			h.search.startIfNeeded()
 			h.outages.check(now)
 			h.level.check()
 			g.skipper.recheck()

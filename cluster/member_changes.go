@@ -107,9 +107,9 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 	})
 }
 
-// changeAddress changes the address of a member. The caller has made sure that the member can be reached there. If the membership has
-// another member at that address, that one has moved as well, and its address is changed first: the library wants all addresses to be
-// different.
+// changeAddress changes the address of a member, and fences the process at the old one. The caller has made sure that the member can
+// be reached there. If the membership has another member at that address, that one has moved as well, and its address is changed first:
+// the library wants all addresses to be different.
 func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) error {
 	g := c.group
 	c.mu.Lock()
@@ -126,15 +126,17 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 			return err
 		}
 	}
-	return c.setAddress(ctx, member, addr)
+	release := g.gate.Reserve(id, addr)
+	defer release()
+	return c.setAddress(context.WithoutCancel(ctx), member, addr) // the reservation must last until Raft has the new address
 }
 
 // displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
 func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
-	moved, free := &c.group.node.moved, placeholderAddr(s)
-	if c.group.number == 0 {
-		moved.found(raft.Server{ID: s.ID, Address: raft.ServerAddress(free)}, moved.address(string(s.ID), string(s.Address)))
-	}
+	g, free := c.group, placeholderAddr(s)
+	release := g.gate.Reserve(string(s.ID), g.address(s))
+	defer release()
+	g.gate.Accept(string(s.ID), free, g.address(s))
 	return c.setAddress(ctx, s, free)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -28,27 +29,50 @@ const reachTimeout = time.Second
 // means its request sends it again.
 type memberRequests struct{ *group }
 
+// memberRequest is the body of callMember. Earlier versions neither send nor read the claim.
+type memberRequest struct {
+	join.Request
+	Claim *fence.Claim `json:"claim,omitempty"`
+}
+
+// memberResponse is the answer to callMember. Its own fields answer a claim.
+type memberResponse struct {
+	join.Response
+	Verdict   fence.Verdict `json:"verdict,omitempty"`
+	Incumbent string        `json:"incumbent,omitempty"` // with fence.Duplicate: the address of the process that is the member
+	Leads     bool          `json:"leads,omitempty"`
+	HasLeader bool          `json:"has_leader,omitempty"`
+	Named     []string      `json:"named,omitempty"` // further addresses at which members may be
+}
+
+// isEarlierVersion reports whether the answer to a check comes from a version that ignores claims.
+func (r *memberResponse) isEarlierVersion() bool { return r.Verdict == "" }
+
 // handleCall answers callMember.
 func (g memberRequests) handleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
-	var request join.Request
+	var request memberRequest
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, err
 	}
 	if request.ID != from {
 		return nil, errors.New("a node can only ask for itself")
 	}
-	return json.Marshal(g.handle(ctx, &request))
+	return json.Marshal(g.handle(ctx, &request.Request, request.Claim))
 }
 
-// handle does what a request asks for if this node leads. Otherwise the response names the leader.
-func (g memberRequests) handle(ctx context.Context, request *join.Request) *join.Response {
-	response := &join.Response{ClusterID: g.node.ClusterID()}
+// handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
+func (g memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *memberResponse {
+	response := &memberResponse{Response: join.Response{ClusterID: g.node.ClusterID()}}
 	if why := g.incompatibility(request); why != "" {
 		response.Refused, response.Permanent = why, true
 		return response
 	}
 	if request.Kind == join.KindCheck {
-		g.checkAddress(ctx, request.ID, request.Addr)
+		if claim != nil {
+			g.search.answer(ctx, request.ID, *claim, response)
+		} else if link.Caller(ctx).Addr == "" {
+			g.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
+		}
 		response.Members = g.located()
 		index, term := g.lastEntry()
 		response.LastIndex, response.LastTerm = &index, term
@@ -66,17 +90,12 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 	switch request.Kind {
 	case join.KindJoin:
 		if err = g.admit(ctx, request); err == nil {
-			err = g.handleJoin(ctx, request, response)
+			err = g.handleJoin(ctx, request, &response.Response)
 		}
 	case join.KindRecover:
-		err = g.handleRecover(ctx, request, response)
+		err = g.handleRecover(ctx, request, &response.Response)
 	case join.KindAnnounce:
-		if err = g.checkReachable(ctx, request); err != nil {
-			break
-		}
-		if err = g.changes.changeAddress(ctx, request.ID, request.Addr); err == nil {
-			err = g.proposeItem(ctx, g.options.NodeItem(request.ID, request.Client))
-		}
+		err = g.handleAnnounce(ctx, request, claim, &response.Response)
 	case join.KindPromote:
 		response.Voter, err = g.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
 			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.raft.CommitIndex() &&
@@ -85,9 +104,12 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request) *join
 	case join.KindWithdraw:
 		err = g.handleWithdraw(ctx, request)
 	case join.KindRemoved:
-		err = g.handleRemoved(ctx, request, response)
+		err = g.handleRemoved(ctx, request, &response.Response)
 	default:
 		err = fmt.Errorf(join.UnknownKind+" %q", request.Kind)
+	}
+	if original, ok := errors.AsType[*originalRuns](err); ok {
+		response.Verdict, response.Incumbent = fence.Duplicate, original.addr
 	}
 	if err != nil {
 		response.Refused, response.Permanent = err.Error(), errors.As(err, new(unfitSettings))
@@ -240,11 +262,10 @@ func (g memberRequests) handleRecover(ctx context.Context, request *join.Request
 	if g.isRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
-	if err := g.checkReachable(ctx, request); err != nil {
-		return err
-	}
-	if err := g.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
-		return err
+	if string(member.Address) != request.Addr {
+		if err := g.handleMove(ctx, request, response); err != nil {
+			return err
+		}
 	}
 	g.logRecovery(request)
 	return nil

@@ -9,16 +9,20 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
 )
 
 // membership knows the members of a group, and whether this node is one of them. memberChanges changes them.
 type membership struct {
 	library *library // of the group, so that the members are known as soon as Raft runs
 	dir     *datadir.Dir
+	gate    *fence.Gate
 	number  int // of the group
 	self    raft.ServerID
 	log     *slog.Logger
 	rejoins bool // after a removal this node joins again by itself; see rejoin.go
+
+	committed atomic.Pointer[[]raft.Server] // the last membership that was applied or restored; nil before the first
 
 	wasMember atomic.Bool // this node was in a membership that was applied
 	hadVote   atomic.Bool // this node was a voter in a membership that was applied after it had joined
@@ -103,6 +107,24 @@ func (m *membership) applied(members raft.Configuration) {
 	if _, member := m.find(string(m.self)); !member && m.wasMember.Load() && !m.isHistory() {
 		m.markRemoved()
 	}
+}
+
+// setCommitted records a membership that has come out of the log or out of a snapshot.
+func (m *membership) setCommitted(servers []raft.Server) {
+	m.committed.Store(&servers)
+	for _, s := range servers {
+		m.gate.Committed(string(s.ID), string(s.Address))
+	}
+}
+
+// isCommitted reports whether the address of a member is known to be committed.
+func (m *membership) isCommitted(member raft.Server) bool {
+	servers := m.committed.Load()
+	if servers == nil {
+		return false
+	}
+	s, ok := findServer(*servers, member.ID)
+	return ok && s.Address == member.Address
 }
 
 // noteVote records whether the membership at index, which is being applied, gives this node the vote for which it has joined.

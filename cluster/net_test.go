@@ -17,6 +17,7 @@ type testNet struct {
 	mu           sync.Mutex
 	change       sync.Cond
 	disconnected map[string]bool          // by cluster address
+	separated    map[[2]string]bool       // by the cluster addresses of two nodes
 	heldBack     map[string]hold          // by cluster address
 	slow         map[string]time.Duration // by cluster address: how long 64 KiB take
 	conns        map[*testConn]struct{}
@@ -53,7 +54,7 @@ func isAppend(b []byte) bool {
 
 func newTestNet(network Network) *testNet {
 	n := &testNet{Network: network, disconnected: map[string]bool{}, heldBack: map[string]hold{}, slow: map[string]time.Duration{},
-		conns: map[*testConn]struct{}{}}
+		separated: map[[2]string]bool{}, conns: map[*testConn]struct{}{}}
 	n.change.L = &n.mu
 	return n
 }
@@ -87,7 +88,7 @@ func (n nodeNet) DialContext(ctx context.Context, network, addr string) (net.Con
 func (n *testNet) connected(to, from string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.disconnected[to] || n.disconnected[from] {
+	if n.disconnected[to] || n.disconnected[from] || n.separated[[2]string{to, from}] {
 		return fmt.Errorf("the test has disconnected %s or this node", to)
 	}
 	return nil
@@ -213,4 +214,19 @@ func (n *testNet) heal(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.disconnected, addr)
+}
+
+// separate prevents new connections between two nodes.
+func (n *testNet) separate(a, b string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.separated[[2]string{a, b}] = true
+	n.separated[[2]string{b, a}] = true
+}
+
+// reunite undoes all calls of separate.
+func (n *testNet) reunite() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	clear(n.separated)
 }

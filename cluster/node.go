@@ -33,7 +33,6 @@ type Node struct {
 	log             *slog.Logger
 	failed          sync.Once
 	joiner          *join.Client
-	moved           movedNodes
 	clocks          *memberClocks
 	undo            *undo.Store
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
@@ -121,6 +120,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	if data == nil {
+		if err := n.refuseCopy(ctx); err != nil {
+			return err
+		}
 		if err := n.ensureMembership(ctx); err != nil {
 			return err
 		}
@@ -281,7 +283,7 @@ func (n *Node) expectedID(addr string) string {
 		return id
 	}
 	for _, s := range g.members.all() {
-		if n.moved.address(string(s.ID), string(s.Address)) == addr {
+		if g.address(s) == addr {
 			return string(s.ID)
 		}
 	}

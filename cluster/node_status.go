@@ -19,6 +19,7 @@ type nodeStatus struct {
 	isLeader       bool
 	isReplica      bool     // Options.Replica
 	isStopping     bool     // Options.Stopping, or it has met a fatal error
+	isFenced       bool     // it does not recognize the caller, or is a newcomer itself; so the answer must not count
 	callerIsMember bool     // the node that asks is a member, as far as this node knows
 	leaderID       string   // the leader, as far as this node knows
 	clientAddr     string   // its address for clients
@@ -39,6 +40,7 @@ const (
 	statusCallerIsMember byte = 1 << 1
 	statusIsReplica      byte = 1 << 2
 	statusIsStopping     byte = 1 << 3
+	statusIsFenced       byte = 1 << 4
 
 	// statusFixedSize is the size of a status up to its strings: version, flags, and four numbers.
 	statusFixedSize = 2 + 4*8
@@ -55,6 +57,9 @@ func (s *nodeStatus) encode() []byte {
 	}
 	if s.isStopping {
 		flags |= statusIsStopping
+	}
+	if s.isFenced {
+		flags |= statusIsFenced
 	}
 	if s.callerIsMember {
 		flags |= statusCallerIsMember
@@ -98,6 +103,7 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 		isLeader:       b[1]&statusIsLeader != 0,
 		isReplica:      b[1]&statusIsReplica != 0,
 		isStopping:     b[1]&statusIsStopping != 0,
+		isFenced:       b[1]&statusIsFenced != 0,
 		callerIsMember: b[1]&statusCallerIsMember != 0,
 		term:           binary.BigEndian.Uint64(b[2:]),
 		lastIndex:      binary.BigEndian.Uint64(b[10:]),
@@ -134,6 +140,15 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 		}
 	}
 	return s, nil
+}
+
+// decodeMemberStatus is decodeStatus for an answer that is to count as that of a member.
+func decodeMemberStatus(b []byte) (nodeStatus, error) {
+	s, err := decodeStatus(b)
+	if s.isFenced {
+		return nodeStatus{}, errFenced
+	}
+	return s, err
 }
 
 // cutString removes a string, with its length in front of it, from the beginning of b.

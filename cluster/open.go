@@ -59,6 +59,9 @@ func (g *group) open() (err error) {
 	if err := g.checkState(config, g.dir.Identity()); err != nil {
 		return err
 	}
+	if err := g.incarnation.begin(); err != nil {
+		return err
+	}
 	g.openTransport(lines)
 	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true

@@ -58,7 +58,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load(), applied))
 	var s nodeStatus
 	if err == nil {
-		s, err = decodeStatus(b)
+		s, err = decodeMemberStatus(b)
 	}
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
 		p.setFailure(string(peer.ID), err)
@@ -177,6 +177,17 @@ func (p *peers) failure(id string) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.failed[id]
+}
+
+// rejecting returns the addresses of the members that did not recognize this node when it last asked them.
+func (p *peers) rejecting() []string {
+	var addrs []string
+	for _, member := range p.group.members.all() {
+		if errors.Is(p.failure(string(member.ID)), errFenced) {
+			addrs = append(addrs, p.group.address(member))
+		}
+	}
+	return addrs
 }
 
 // beginRequest reports whether requestAll may ask a member for its status. If so, endRequest has to follow.

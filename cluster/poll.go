@@ -139,7 +139,7 @@ func (n *Node) askStatus(ctx context.Context, number int, id string) (nodeStatus
 	if err != nil {
 		return nodeStatus{}, err
 	}
-	return decodeStatus(answer)
+	return decodeMemberStatus(answer)
 }
 
 // callNode makes a call to a group on the member of group 0 with an id, which may be this node.

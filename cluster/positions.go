@@ -21,12 +21,16 @@ func newDetector(g *group) *rollback.Detector {
 
 // State returns how far this node is.
 func (g positionsGroup) State() rollback.State {
-	return rollback.State{
+	state := rollback.State{
 		StoresCreated: g.dir.Identity().StoresCreated,
 		Last:          g.raft.LastIndex(),
 		Applied:       g.progress.index(),
 		Term:          g.raft.CurrentTerm(),
 	}
+	if !g.incarnation.isNewcomer() {
+		state.Addr = g.node.addr
+	}
+	return state
 }
 
 // Members returns the ids of the members.
@@ -40,6 +44,9 @@ func (g positionsGroup) Members() []string {
 
 // Exchange sends positions to another node and returns its answer.
 func (g positionsGroup) Exchange(ctx context.Context, addr string, positions []byte) ([]byte, error) {
+	if !g.gate.IsOpen() {
+		return nil, errFenced
+	}
 	answer, err := g.call(ctx, addr, callPositions, positions)
 	if isUnknownCall(err) {
 		return nil, rollback.ErrOldVersion

@@ -16,8 +16,8 @@ import (
 // registrationInterval is how often a node repeats its requests to the leader.
 const registrationInterval = 200 * time.Millisecond
 
-// registration makes the cluster know what has changed with the start of this node. It tells the leader this node's addresses, and
-// asks for the vote for which the node has joined.
+// registration makes the cluster know what has changed with the start of this node. It tells the leader this node's address for
+// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see incarnation.
 type registration struct{ *group }
 
 // run returns when all is done, or the group stops.
@@ -39,12 +39,15 @@ func (g registration) run() {
 // step takes the next step, and reports whether it was the last.
 func (g registration) step() bool {
 	n := g.node
+	if g.incarnation.isNewcomer() {
+		return false
+	}
 	id := g.dir.Identity()
-	if id.ClusterAddr != n.addr || id.ClientAddr != g.options.ClientAddr {
+	if id.ClientAddr != g.options.ClientAddr {
 		if !g.request(join.KindAnnounce) {
 			return false
 		}
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.ClusterAddr, id.ClientAddr = n.addr, g.options.ClientAddr })
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.ClientAddr = g.options.ClientAddr })
 	}
 	// node.json may record longer leases of before the start. It is lowered when they are over; see Node.saveLeaseDuration.
 	if own := g.options.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
@@ -71,14 +74,14 @@ func (g registration) step() bool {
 }
 
 // request makes a request to the leader, which may be this node itself, and reports whether it was granted. A node that
-// does not know the leader asks the other members: if its address has changed, the leader may not be able to reach it.
+// does not know the leader asks the other members.
 func (g registration) request(kind string) bool {
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
 	request := g.joiner.NewRequest(kind, g.progress.index())
 	if g.leadership.Load() != nil {
-		response := memberRequests(g).handle(ctx, request)
-		return g.granted(kind, response, nil)
+		response := memberRequests(g).handle(ctx, request, nil)
+		return g.granted(kind, &response.Response, nil)
 	}
 	var targets []string
 	if addr, id := g.leader(); addr != "" {

@@ -68,6 +68,7 @@ func (n *Node) forceNewCluster() error {
 		id.ClusterID, id.Loss, id.Members = datadir.RandomID(), nil, nil
 		id.Joining, id.Unused, id.ClusterAddr = false, true, n.addr
 		id.Confirmed, id.Removed = datadir.Position{}, false // they are about the old cluster
+		id.Place = datadir.Place{}
 		id.MarkNewStores()
 	})
 	if err != nil {

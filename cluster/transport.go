@@ -47,9 +47,8 @@ func (g *group) openTransport(lines hclog.Logger) {
 		BugInstallLate:     bug == bugLateSnapshot,
 		BugIgnoreChecksums: bug == bugDamagedLog,
 	})
-	confirmed := g.dir.Identity().Confirmed
 	g.transport = transport.New(transport.Options{
-		Streams:          g.node.link.Streams(g.number),
+		Streams:          g.node.link.GuardedStreams(g.number, g.admitsStream),
 		ID:               g.node.raftID(),
 		Addr:             raft.ServerAddress(g.node.addr),
 		HeartbeatTimeout: g.options.HeartbeatTimeout,
@@ -58,8 +57,10 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Storage:          g.committed,
 		Fill:             g.logs.Fill,
 		Voter:            g.voter,
-		ConfirmedTerm:    confirmed.Term,
-		ConfirmedIndex:   confirmed.Index,
+		Confirmed: func() (term, index uint64) {
+			entry := g.dir.Identity().Confirmed
+			return entry.Term, entry.Index
+		},
 		Locate: func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
 			return raft.ServerAddress(g.locate(raft.Server{ID: id, Address: target}))
 		},

@@ -23,6 +23,8 @@ type Identity struct {
 	// ClusterAddr and ClientAddr are the addresses of this node that the cluster knows.
 	ClusterAddr string `json:"cluster_addr,omitempty"`
 	ClientAddr  string `json:"client_addr,omitempty"`
+	// Place is what the directory knows about moves and copies of itself.
+	Place Place `json:"place,omitzero"`
 	// Bootstrapping says that the node has created a cluster, and has not written the first entry of its log yet.
 	Bootstrapping bool `json:"founding,omitempty"`
 	// Joining says that the node is joining, or has joined and does not have the vote yet that it wants.
@@ -44,7 +46,8 @@ type Identity struct {
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
 	// goes back, so that an old copy of the directory can be told from new stores.
 	StoresCreated int64 `json:"made,omitempty"`
-	// Confirmed is the committed entry with which the leader has last taken the node in or back, or zero. Package join says why it is kept.
+	// Confirmed is the committed entry with which the leader has last taken the node in or back, or has confirmed its new address.
+	// It may be zero. Package join says why it is kept.
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
 	SkipEntries []string `json:"skip_entries,omitempty"`

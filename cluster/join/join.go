@@ -102,6 +102,7 @@ func (c *Client) Join(ctx context.Context) error {
 				id.ClusterID = response.ClusterID
 				id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
 				id.MarkNewStores()
+				id.Place = datadir.Place{}
 				id.ClusterAddr = c.Addr()
 				id.ClientAddr = c.ClientAddr
 			})

@@ -74,8 +74,8 @@ type Response struct {
 	// Added says that the node was no member before it asked to join, so that KindWithdraw can undo that.
 	Added bool `json:"added,omitempty"`
 	// Term and Index are those of an entry that a majority without the asking node has acknowledged. Candidate is the address
-	// under which the leader stood for election in Term. They are set for join and recover. A leader of the previous version
-	// leaves them out.
+	// under which the leader stood for election in Term. They are set for join, recover and announce. A leader of an
+	// earlier version leaves them out.
 	Term      uint64 `json:"term,omitempty"`
 	Index     uint64 `json:"index,omitempty"`
 	Candidate string `json:"candidate,omitempty"`

@@ -63,6 +63,7 @@ func (c *Client) Recover(ctx context.Context) error {
 	}
 	err = c.Dir.Save(func(id *datadir.Identity) {
 		id.Loss, id.ClusterAddr = nil, c.Addr()
+		id.Place = datadir.Place{}
 		id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
 		id.MarkNewStores()
 	})

@@ -52,6 +52,8 @@ type State struct {
 	// StoresCreated is when its stores were created, in ns since the epoch. With new stores it may rightly be less far than
 	// before.
 	StoresCreated int64
+	// Addr is its cluster address, or empty until a leader has confirmed that.
+	Addr string
 }
 
 // position says how far a node was. The JSON is part of the protocol.
@@ -60,6 +62,7 @@ type position struct {
 	Applied       uint64 `json:"applied"`
 	Term          uint64 `json:"term"`
 	StoresCreated int64  `json:"made,omitempty"`
+	Addr          string `json:"addr,omitempty"`
 }
 
 // Detector has the newest known position of each node, and notices when this node has fallen behind its own. Its methods may be
@@ -130,7 +133,7 @@ func (d *Detector) encode() []byte {
 			list = append(list, known)
 		}
 	}
-	list = append(list, position{ID: d.id, Applied: own.Applied, Term: own.Term, StoresCreated: own.StoresCreated})
+	list = append(list, position{ID: d.id, Applied: own.Applied, Term: own.Term, StoresCreated: own.StoresCreated, Addr: own.Addr})
 	b, _ := json.Marshal(list) // cannot fail
 	return b
 }
@@ -160,8 +163,11 @@ func (d *Detector) add(from string, positions []byte) (bool, error) {
 // an empty string.
 func (d *Detector) lostSince(was position) string {
 	now := d.group.State()
+	elsewhere := was.Addr != "" && now.Addr != "" && was.Addr != now.Addr
 	switch {
 	case d.IgnoreLoss || was.StoresCreated < now.StoresCreated:
+		return ""
+	case was.StoresCreated > now.StoresCreated && elsewhere: // a later incarnation: this node keeps its data, and stops when it is told
 		return ""
 	case was.StoresCreated > now.StoresCreated:
 		return "a log that was begun later than the one it has"

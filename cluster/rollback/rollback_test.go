@@ -102,15 +102,30 @@ func TestExchangeWithOthers(t *testing.T) {
 // TestPositionsNeverDecrease: positions that arrive late or twice must not replace higher ones.
 func TestPositionsNeverDecrease(t *testing.T) {
 	d := New("b", nil)
-	for _, old := range []position{{"a", 10, 2, 1}, {"a", 7, 1, 1}, {"a", 10, 2, 1}, {"a", 12, 1, 1}} {
+	for _, old := range []position{{"a", 10, 2, 1, ""}, {"a", 7, 1, 1, ""}, {"a", 10, 2, 1, ""}, {"a", 12, 1, 1, ""}} {
 		d.merge([]position{old})
 	}
-	if got, want := d.known["a"], (position{"a", 12, 2, 1}); got != want {
+	if got, want := d.known["a"], (position{"a", 12, 2, 1, ""}); got != want {
 		t.Errorf("the known position is %+v, want %+v", got, want)
 	}
-	d.merge([]position{{"a", 3, 3, 2}}) // the node has new stores
-	d.merge([]position{{"a", 12, 2, 1}})
-	if got, want := d.known["a"], (position{"a", 3, 3, 2}); got != want {
+	d.merge([]position{{"a", 3, 3, 2, ""}}) // the node has new stores
+	d.merge([]position{{"a", 12, 2, 1, ""}})
+	if got, want := d.known["a"], (position{"a", 3, 3, 2, ""}); got != want {
 		t.Errorf("the known position is %+v, want %+v", got, want)
+	}
+}
+
+// TestLaterIncarnation: a fenced original must keep its data when it hears how far its successor is.
+func TestLaterIncarnation(t *testing.T) {
+	for addr, wantLoss := range map[string]bool{"old": false, "new": true, "": true} {
+		nodes := newTestNodes()
+		a := nodes["a"]
+		a.start(State{Last: 20, Applied: 20, Term: 2, StoresCreated: 2, Addr: "new"})
+		exchange(a, nodes["b"])
+		a.start(State{Last: 12, Applied: 10, Term: 2, StoresCreated: 1, Addr: addr})
+		exchange(a, nodes["b"])
+		if (a.lost != "") != wantLoss {
+			t.Errorf("at the address %q, Lost was called with %q", addr, a.lost)
+		}
 	}
 }

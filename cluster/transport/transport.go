@@ -76,7 +76,7 @@ var (
 	errClosed     = errors.New("the transport is closed")
 )
 
-// Options configure a Transport. All fields but Fatal and Fill are required.
+// Options configure a Transport. All fields but Confirmed, Fatal and Fill are required.
 type Options struct {
 	Streams          raft.StreamLayer
 	ID               raft.ServerID      // of this node
@@ -89,6 +89,8 @@ type Options struct {
 	Voter   *lease.Voter
 	// ConfirmedTerm and ConfirmedIndex are those of a committed entry that this node may lack, or 0. A candidate without it gets no vote.
 	ConfirmedTerm, ConfirmedIndex uint64
+	// Confirmed, if not nil, returns these two instead. It is for a node that may learn of a later entry while it runs.
+	Confirmed func() (term, index uint64)
 
 	// Fill returns an entry with its bytes, which raft's log may have left out. nil: it leaves nothing out.
 	Fill func(*raft.Log) (*raft.Log, error)

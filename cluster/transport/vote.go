@@ -51,7 +51,11 @@ func (t *Transport) lacksConfirmed(request any) bool {
 	case *raft.RequestPreVoteRequest:
 		term, index = request.LastLogTerm, request.LastLogIndex
 	}
-	return term < t.options.ConfirmedTerm || index < t.options.ConfirmedIndex
+	confirmedTerm, confirmedIndex := t.options.ConfirmedTerm, t.options.ConfirmedIndex
+	if t.options.Confirmed != nil {
+		confirmedTerm, confirmedIndex = t.options.Confirmed()
+	}
+	return term < confirmedTerm || index < confirmedIndex
 }
 
 // exchangeFirst exchanges positions with the node that wants a vote, and then handles its request.

@@ -22,6 +22,8 @@ func subcommands() []cli.Command {
 		member.DrainCommand(),
 		member.GatherCommand(),
 		recoverCommand(),
+		confirmMoveCommand(),
+		forkCommand(),
 
 		// Data.
 		backupCommand(),

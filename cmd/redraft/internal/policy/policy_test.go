@@ -131,7 +131,7 @@ func allowedImports() map[string][]string {
 // programImports is allowedImports for the programs.
 func programImports() map[string][]string {
 	return map[string][]string{
-		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
+		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
 		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "snapshot/meter"},
@@ -306,6 +306,7 @@ func clusterImports() map[string][]string {
 	return map[string][]string{
 		"cluster":                     {"cluster/*", "snapshot/meter"},
 		"cluster/internal/clocks":     nil,
+		"cluster/internal/fence":      nil,
 		"cluster/liblog":              nil,
 		"cluster/event":               nil,
 		"cluster/entry":               nil,

@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// This file says where the members of a group are, and which process counts as each of them. Package fence has the protocol.
+
+// address returns the cluster address of the current incarnation of a member.
+func (g *group) address(s raft.Server) string { return g.gate.Address(string(s.ID), string(s.Address)) }
+
+// addressOf returns the cluster address of a member of group 0. ok is false if none is known.
+func (n *Node) addressOf(id string) (addr string, ok bool) {
+	root, err := n.group(0)
+	if err != nil {
+		return "", false
+	}
+	if id == n.id {
+		return n.addr, true
+	}
+	s, ok := root.members.find(id)
+	s.Address = raft.ServerAddress(root.address(s))
+	return string(s.Address), ok && !isPlaceholder(s)
+}
+
+// locate returns the link address (link.To) at which to call a member.
+func (g *group) locate(s raft.Server) string { return link.To(string(s.ID), g.address(s)) }
+
+// located returns the members with the addresses at which this node has found them.
+func (g *group) located() []datadir.Member {
+	list := datadir.Members(g.members.all())
+	for i, m := range list {
+		if m.ID == g.node.id {
+			list[i].Addr = g.node.addr
+		} else {
+			list[i].Addr = g.gate.Address(m.ID, m.Addr)
+		}
+	}
+	return list
+}
+
+// recognizes reports whether this node takes part in the group, and knows no other incarnation of a peer. A peer of an earlier version
+// does not say which incarnation it is.
+func (g *group) recognizes(p link.Peer) bool {
+	switch {
+	case bug == bugCopiedMember:
+		return true
+	case !g.runs() || !g.gate.IsOpen():
+		return false
+	case p.Addr == "" || g.follows(p):
+		return true
+	}
+	if member, ok := g.members.find(p.ID); ok {
+		return g.address(member) == p.Addr
+	}
+	addr, known := g.node.addressOf(p.ID)
+	return !known || addr == p.Addr
+}
+
+// follows reports whether a peer is this node's leader. While this node catches up, its membership may have an old address for the leader.
+func (g *group) follows(p link.Peer) bool {
+	addr, id := g.leader()
+	return id == p.ID && addr == p.Addr
+}
+
+// admitsStream reports whether Raft may exchange messages with a peer. A peer that is not in the membership may be a new leader, or may
+// have joined a copy of the cluster. So this node listens to it only while it has no other leader.
+func (g *group) admitsStream(p link.Peer, incoming bool) bool {
+	if !g.recognizes(p) {
+		return false
+	}
+	if _, leader := g.leader(); !incoming || leader == "" || leader == p.ID {
+		return true
+	}
+	_, member := g.members.find(p.ID)
+	return member
+}

@@ -1,0 +1,128 @@
+package datadir
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// Place is what a directory knows about moves and copies of itself. Package cluster/internal/fence describes the protocol.
+type Place struct {
+	// Lock is the result of Dir.LockID when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
+	// directory.
+	Lock string `json:"lock,omitempty"`
+	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. The slice is never changed, only
+	// replaced.
+	Tried []string `json:"tried,omitempty"`
+	// CopyOf is the address at which another process with the node's ID was found running.
+	CopyOf string `json:"copy_of,omitempty"`
+}
+
+// anyLock is the Place.Lock that every directory matches.
+const anyLock = "any"
+
+// LockID identifies the lock file until the machine restarts. A copy of the directory has another LockID, even if the whole disk was
+// cloned. It is empty if the system does not identify its boots.
+func (d *Dir) LockID() string {
+	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
+	if err != nil {
+		return ""
+	}
+	var file syscall.Stat_t
+	if err := syscall.Fstat(int(d.lock.Fd()), &file); err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%s/%d/%d", strings.TrimSpace(string(boot)), file.Dev, file.Ino)
+}
+
+// Vacated returns the addresses at which this very directory has run. No process uses it there any longer, because this one holds its
+// lock. The result is nil if the directory may be a copy.
+func (d *Dir) Vacated() []string {
+	id := d.Identity()
+	same := id.Place.Lock != "" && id.Place.Lock == d.LockID()
+	if !same && id.Place.Lock != anyLock {
+		return nil
+	}
+	return append(slices.Clone(id.Place.Tried), id.ClusterAddr)
+}
+
+// ConfirmMove lets the stopped node in the directory at path ask for its member's place, even if it was refused as a copy or was replaced.
+// With force, the caller vouches that the original never runs again, and has acknowledged nothing that the directory lacks.
+func ConfirmMove(path string, force bool) error {
+	return editStopped(path, func(id *Identity) {
+		id.Place.CopyOf = ""
+		if len(id.Place.Tried) == 0 {
+			id.Place.Tried = []string{id.ClusterAddr}
+		}
+		if force {
+			id.Place.Lock = anyLock
+		}
+	})
+}
+
+// Fork makes the stopped node in the directory at path a member of a separate cluster, and returns the ID of that cluster. Directories of
+// one cluster that are forked with the same name belong together. Fork may be repeated, and has to be after an error or a crash.
+func Fork(path, name string) (clusterID string, err error) {
+	if name == "" {
+		return "", errors.New("a fork needs a name")
+	}
+	err = editStopped(path, func(id *Identity) {
+		clusterID = forkID(id.ClusterID, name)
+		if id.ClusterID != clusterID {
+			id.ClusterID = clusterID
+			id.Place = Place{Lock: anyLock, Tried: id.Place.Tried}
+		}
+	})
+	return clusterID, err
+}
+
+// forkID returns the ID of a fork. It replaces the first half of the cluster's ID, and depends only on the second half and the name. So
+// a second fork with the same name changes nothing.
+func forkID(clusterID, name string) string {
+	kept := clusterID[len(clusterID)/2:]
+	sum := sha256.Sum256([]byte(kept + "\x00" + name))
+	return hex.EncodeToString(sum[:10]) + kept
+}
+
+// editStopped changes the identities in the directory of a stopped member: first those of its data groups, and then its own.
+func editStopped(path string, change func(*Identity)) error {
+	if _, err := os.Stat(filepath.Join(path, identityFile)); err != nil { // Open would create the directory
+		return fmt.Errorf("%s is not the data directory of a node: %w", path, err)
+	}
+	log := slog.New(slog.DiscardHandler)
+	d, err := Open(Options{Path: path, Log: log})
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	clusterID := d.Identity().ClusterID
+	if clusterID == "" {
+		return fmt.Errorf("the node in %s has not joined a cluster", path)
+	}
+	numbers, err := d.Groups()
+	if err != nil {
+		return err
+	}
+	for _, number := range numbers {
+		if id, ok := d.peek(number); !ok || id.ClusterID != clusterID {
+			continue
+		}
+		group, err := openDir(Options{Path: d.groupPath(number), Log: log}, groupStores)
+		if err != nil {
+			return err
+		}
+		err = group.Save(change)
+		group.Close()
+		if err != nil {
+			return err
+		}
+	}
+	return d.Save(change)
+}

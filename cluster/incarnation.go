@@ -1,0 +1,245 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+// moveWarningAfter is how long a newcomer waits before it tells the operator why.
+const moveWarningAfter = 10 * time.Second
+
+// incarnation is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
+// process is the member. isNewcomer and claim may be called from any goroutine, and the other methods only from memberSearch.run.
+type incarnation struct {
+	group  *group
+	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
+}
+
+// isNewcomer reports whether no leader has confirmed this node's address yet.
+func (in *incarnation) isNewcomer() bool {
+	id := in.group.dir.Identity()
+	return id.ClusterAddr != in.group.node.addr || len(id.Place.Tried) > 0
+}
+
+// begin records where the directory runs. It is called before Raft starts.
+func (in *incarnation) begin() error {
+	g := in.group
+	if in.isNewcomer() {
+		return in.becomeNewcomer()
+	}
+	if lock := g.dir.LockID(); g.dir.Identity().Place.Lock != lock {
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
+	}
+	return nil
+}
+
+// becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its
+// old address, it would otherwise be taken for a fenced original.
+func (in *incarnation) becomeNewcomer() error {
+	g := in.group
+	g.gate.Close()
+	in.warnAt = time.Now().Add(moveWarningAfter)
+	return g.dir.Save(func(id *datadir.Identity) {
+		if !slices.Contains(id.Place.Tried, g.node.addr) {
+			id.Place.Tried = append(slices.Clone(id.Place.Tried), g.node.addr)
+		}
+	})
+}
+
+// claim returns what this node tells the others about itself.
+func (in *incarnation) claim() fence.Claim {
+	g := in.group
+	claim := fence.Claim{Addr: g.node.addr, Newcomer: in.isNewcomer()}
+	claim.Last.Index, claim.Last.Term = g.lastEntry()
+	if confirmed := fence.Position(g.dir.Identity().Confirmed); confirmed.After(claim.Last) {
+		claim.Last = confirmed
+	}
+	if claim.Newcomer {
+		claim.Vacated = g.dir.Vacated()
+	}
+	return claim
+}
+
+// advance takes the next step of a newcomer, with the answers of a search.
+func (in *incarnation) advance(found []finding) {
+	g := in.group
+	for _, f := range found {
+		if (f.Leads || f.isEarlierVersion()) && in.askLeader(f) {
+			return
+		}
+	}
+	if g.leadership.Load() != nil {
+		in.confirmAsLeader()
+		return
+	}
+	if i := slices.IndexFunc(found, func(f finding) bool { return f.HasLeader }); i >= 0 {
+		in.lookForOriginal(found[i].Members)
+	} else {
+		in.followVerdicts(found)
+	}
+	if !in.warnAt.IsZero() && time.Now().After(in.warnAt) {
+		in.warnAt = time.Time{}
+		g.log.Warn("this node has a new address, and waits for a leader"+event.Of(g.number)+" to confirm it: start the other voters, and "+
+			"name one with --join if they have moved too. If they are gone for good, see docs/moving.md", event.Membership.Attr(),
+			"old_address", g.dir.Identity().ClusterAddr)
+	}
+}
+
+// lookForOriginal stops a newcomer if its original answers where another node lists it. No leader can tell the newcomer that if the
+// original itself leads, because two processes with one ID do not talk to each other.
+func (in *incarnation) lookForOriginal(members []datadir.Member) {
+	n := in.group.node
+	for _, m := range members {
+		if m.ID == n.id && m.Addr != n.addr && n.hasTwinAt(in.group.ctx, m.Addr) {
+			in.stopAsCopy(m.Addr)
+		}
+	}
+}
+
+// followVerdicts stops a newcomer or opens its gate, as nodes without a leader have decided.
+func (in *incarnation) followVerdicts(found []finding) {
+	g := in.group
+	accepted := false
+	for _, f := range found {
+		if f.Verdict == fence.Duplicate {
+			in.stopAsCopy(f.Incumbent)
+			return
+		}
+		accepted = accepted || f.Verdict == fence.Accepted || f.isEarlierVersion()
+	}
+	if accepted {
+		g.gate.Open()
+	}
+}
+
+// askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
+func (in *incarnation) askLeader(leader finding) bool {
+	g := in.group
+	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	defer cancel()
+	var response memberResponse
+	err := g.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
+	switch {
+	case response.Verdict == fence.Duplicate:
+		in.stopAsCopy(response.Incumbent)
+	case !(registration{g}).granted(join.KindAnnounce, &response.Response, err):
+		return false
+	case g.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
+		g.fatal(g.discardState("the directory is an old copy, from when this node was the only voter", 0))
+	default:
+		in.confirmed(&response.Response)
+	}
+	return true
+}
+
+// confirmAsLeader confirms the address of a newcomer that has been elected.
+func (in *incarnation) confirmAsLeader() {
+	g := in.group
+	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	defer cancel()
+	var response join.Response
+	err := memberRequests{g}.handleMove(ctx, g.joiner.NewRequest(join.KindAnnounce, 0), &response)
+	if (registration{g}).granted(join.KindAnnounce, &response, err) {
+		in.confirmed(&response)
+	}
+}
+
+// confirmed records the leader's confirmation, and opens the gate.
+func (in *incarnation) confirmed(leader *join.Response) {
+	g := in.group
+	err := g.dir.Save(func(id *datadir.Identity) {
+		id.ClusterAddr, id.ClientAddr = g.node.addr, g.options.ClientAddr
+		id.Place = datadir.Place{Lock: g.dir.LockID()}
+		if leader.Index != 0 { // a leader of an earlier version names no entry
+			id.Confirmed = datadir.Position{Term: leader.Term, Index: leader.Index}
+			id.MarkNewStores() // this log may rightly be shorter than the original's; see package rollback
+		}
+	})
+	if err != nil {
+		g.fatal(fmt.Errorf("recording the new address: %w", err))
+		return
+	}
+	g.gate.Open()
+}
+
+// stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the
+// original, which will stop.
+func (in *incarnation) stopAsCopy(original string) {
+	if g := in.group; g.number == 0 {
+		g.fatal(g.node.markAsCopy(original))
+	}
+}
+
+// stopIfReplaced stops this node if a member says that another process has its place. It believes only the members that it recognizes,
+// because the nodes of a copied cluster would say the same.
+//
+// Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
+func (in *incarnation) stopIfReplaced(found []finding) {
+	g := in.group
+	i := slices.IndexFunc(found, func(f finding) bool {
+		member, ok := g.members.find(f.id)
+		return f.Verdict == fence.Duplicate && ok && g.address(member) == f.addr
+	})
+	if i < 0 {
+		return
+	}
+	if g.number == 0 {
+		g.fatal(fmt.Errorf("%w: the cluster knows node %s at %s, so one of the two data directories is a copy. The data in %s is kept; "+
+			"docs/moving.md says what you can do with it", errReplaced, g.node.id, found[i].Incumbent, g.dir.Path()))
+		return
+	}
+	if err := in.becomeNewcomer(); err != nil {
+		g.fatal(err)
+	}
+}
+
+// refuseCopy returns an error if this node starts at a new address, and its original answers at the old one or has done so before. The
+// second case keeps a copy that is restarted automatically from taking over when the original is down for a moment.
+func (n *Node) refuseCopy(ctx context.Context) error {
+	id := n.dir.Identity()
+	switch {
+	case id.ClusterID == "" || id.ClusterAddr == "" || id.ClusterAddr == n.addr:
+		return nil
+	case id.Place.CopyOf != "":
+		return n.copyError(id.Place.CopyOf)
+	case n.hasTwinAt(ctx, id.ClusterAddr):
+		return n.markAsCopy(id.ClusterAddr)
+	}
+	return nil
+}
+
+// checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
+// cloned together with its configuration.
+func (n *Node) checkOwnAddress(ctx context.Context) {
+	if n.addr != n.options.Listen && n.hasTwinAt(ctx, n.addr) {
+		n.fatal(n.copyError(n.addr))
+	}
+}
+
+// hasTwinAt reports whether another process with this node's ID answers at a cluster address.
+func (n *Node) hasTwinAt(ctx context.Context, addr string) bool {
+	_, err := n.peerAt(ctx, addr)
+	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && bug != bugCopiedMember
+}
+
+// markAsCopy records that this node's original runs at an address, and returns the error with which this node has to stop.
+func (n *Node) markAsCopy(original string) error {
+	n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Place.CopyOf = original })
+	return n.copyError(original)
+}
+
+func (n *Node) copyError(original string) error {
+	return fmt.Errorf("directory %s %w: node %s was found running at %s. To add a node, start with an empty directory. To make a separate "+
+		"cluster from copies, run `redraft fork`. To move the member here, stop the original and run `redraft confirm-move`",
+		n.dir.Path(), errCopy, n.id, original)
+}

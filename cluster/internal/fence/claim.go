@@ -1,0 +1,133 @@
+package fence
+
+import "slices"
+
+// Claim is what a process says about itself to count as a member. The JSON is part of the protocol.
+type Claim struct {
+	// Addr is its cluster address.
+	Addr string `json:"addr"`
+	// Last is the newest entry that it has, or that a leader has confirmed to it.
+	Last Position `json:"last"`
+	// Newcomer says that no leader has confirmed Addr yet.
+	Newcomer bool `json:"newcomer,omitempty"`
+	// Vacated lists addresses at which the newcomer's own directory has run, so that no original can be running there. It is empty if
+	// the directory may be a copy.
+	Vacated []string `json:"vacated,omitempty"`
+}
+
+// Position names an entry of the log.
+type Position struct {
+	Term  uint64 `json:"term"`
+	Index uint64 `json:"index"`
+}
+
+// After reports whether a log that ends at p is more up to date than one that ends at q, as Raft defines that.
+func (p Position) After(q Position) bool {
+	return p.Term > q.Term || p.Term == q.Term && p.Index > q.Index
+}
+
+// Verdict is the answer to a Claim. The strings are part of the protocol.
+type Verdict string
+
+// The verdicts.
+const (
+	Undecided Verdict = "undecided" // the claimant does not count for now
+	Accepted  Verdict = "accepted"  // the claimant counts as the member
+	Duplicate Verdict = "duplicate" // another process is the member, and the claimant has to stop
+)
+
+// Incumbent says what answers at the address of a member's current incarnation, if a claimant has another address.
+type Incumbent int
+
+// The states of an incumbent.
+const (
+	Silent    Incumbent = iota // no process with the member's ID answers
+	Alias                      // the address leads to the claimant itself
+	Running                    // another process with the ID answers
+	Following                  // the same, and that process has a leader or is the leader
+)
+
+// Case is what a node knows when it judges a Claim.
+type Case struct {
+	Claim Claim
+
+	// Listed is the member's address in the newest membership. It is empty if another member has taken that address.
+	Listed string
+	// Committed says that the entry with Listed is known to be committed.
+	Committed bool
+	// Current is the result of Gate.Address, and Incumbent is what answers there.
+	Current   string
+	Incumbent Incumbent
+
+	// Last is the last entry in the log of this node, and Applied is the last index that it has applied.
+	Last    Position
+	Applied uint64
+	// HasLeader says that this node has heard from a leader so recently that at most an election is under way.
+	HasLeader bool
+	// LeaderReported says that another node has a leader.
+	LeaderReported bool
+	// Voters is the number of voters, and Newcomers is how many of them are known to be newcomers.
+	Voters, Newcomers int
+}
+
+// Decide returns the verdict.
+func (c *Case) Decide() Verdict {
+	if c.Claim.Newcomer {
+		return c.decideNewcomer()
+	}
+	return c.decideConfirmed()
+}
+
+// decideNewcomer judges a process whose address no leader has confirmed.
+func (c *Case) decideNewcomer() Verdict {
+	acceptedBefore := c.Claim.Addr == c.Current && (c.Current != c.Listed || c.Committed)
+	switch {
+	case c.HasLeader || c.LeaderReported: // only the leader can fence the original
+		return Undecided
+	case c.incumbentRuns():
+		return Duplicate
+	case acceptedBefore || c.hasNoOriginal():
+		return Accepted
+	case 2*c.Newcomers >= c.Voters: // the other voters could never confirm the move
+		return Accepted
+	}
+	return Undecided
+}
+
+// hasNoOriginal reports whether the newcomer is known to be the only process that can count as the member.
+func (c *Case) hasNoOriginal() bool {
+	if c.Incumbent == Alias || slices.Contains(c.Claim.Vacated, c.Listed) {
+		return true
+	}
+	listedIsOutdated := c.Listed == "" || c.isBehind()
+	return len(c.Claim.Vacated) > 0 && listedIsOutdated
+}
+
+// decideConfirmed judges a process whose address a leader has confirmed at some time. That leader may belong to a copy of the cluster.
+func (c *Case) decideConfirmed() Verdict {
+	if c.Claim.Addr == c.Current || c.Incumbent == Alias {
+		return Accepted
+	}
+	listedElsewhere := c.Listed != "" && c.Listed != c.Claim.Addr
+	switch {
+	case listedElsewhere && c.Committed && c.Last.After(c.Claim.Last): // an older incarnation
+		return Duplicate
+	case listedElsewhere && c.HasLeader && c.Incumbent == Following: // a member of a copied cluster
+		return Duplicate
+	case c.incumbentRuns():
+		return Undecided
+	case !listedElsewhere:
+		return Accepted
+	case !c.HasLeader && c.isBehind(): // this node has missed the move
+		return Accepted
+	}
+	return Undecided
+}
+
+func (c *Case) incumbentRuns() bool { return c.Incumbent == Running || c.Incumbent == Following }
+
+// isBehind reports whether the claimant's log can be a continuation of what this node has applied. A copied cluster may have reached a
+// later term with fewer entries.
+func (c *Case) isBehind() bool {
+	return c.Claim.Last.After(c.Last) && c.Claim.Last.Index > c.Applied
+}

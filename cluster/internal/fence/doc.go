@@ -1,0 +1,45 @@
+// Package fence makes sure that at most one process counts as a member of a group, even if the member's directory was copied.
+//
+// A copy has the ID of the member, but lacks what the original has acknowledged since. If both count, writes are lost:
+//
+//	Leader L and follower F have a write, and the third node does not. L crashes. A copy of F and the third node elect a leader
+//	that lacks the write.
+//
+// Nothing in a directory tells a copy from a node that has really moved, and silence proves nothing, because the original may be paused
+// or cut off. So every start at a new address is treated as if the original could still be running.
+//
+// # Incarnations
+//
+// An incarnation is a member at one cluster address. It begins with the entry that writes this address to the membership, so the log
+// orders the incarnations of a member. Both ends of a connection name their addresses in the handshake. A Gate lets the messages of a
+// group pass only to and from the current incarnation of each member. A restart at the same address does not change this
+// incarnation, unlike the random one with which package proposal tells the starts of a process apart.
+//
+// # A move
+//
+//  1. A node whose directory records another address is a newcomer. It closes its Gate, so it neither votes nor acknowledges anything.
+//  2. It asks the leader for the address. If the original answers, the leader refuses, and the newcomer stops.
+//  3. The leader cuts the original off (Gate.Reserve), and only then appends the entry with the new address.
+//  4. It commits that entry and one more, and names the second in its answer. Neither process has acknowledged them.
+//  5. The newcomer records that entry, and opens its Gate. It acknowledges later entries only after it has caught up, and it never
+//     votes for a candidate that lacks the entry.
+//
+// Let M be the majority of step 4. It has every entry that the original has helped to commit, by the argument in package join. Every
+// other majority includes a node of M, which refuses candidates that lack the new address. The original never receives that entry, so it
+// cannot be elected. A candidate that has the entry asks only the newcomer, so the original's votes and acknowledgements no longer count.
+//
+// Each group takes these steps by itself, because a majority of group 0 says nothing about the log of a data group. A data group accepts
+// only the address that the node has in group 0.
+//
+// # Without a leader
+//
+// A node that has no leader presents a Claim to every node that it can find, and a leader presents one to the members that reject it.
+// The receiver answers with a Verdict (see Case.Decide). That is how
+//
+//   - newcomers are accepted if the other voters cannot elect a leader without them,
+//   - a node that has missed a move learns of it, and
+//   - a fenced original, or a member of a copied cluster, learns that it has to stop.
+//
+// A newcomer that was accepted like this opens its Gate, and takes steps 2 to 5 once there is a leader. If it is one of many that have
+// moved, nothing proves that their originals have stopped. docs/moving.md describes that limit for operators.
+package fence

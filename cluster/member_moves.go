@@ -1,0 +1,93 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// This file has the leader's part when a member has a new address: steps 2 to 4 in package fence.
+
+// originalRuns refuses a new address for a member, because the member answers at the address that it has.
+type originalRuns struct{ id, addr string }
+
+// Error says that the asking node is a copy.
+func (e *originalRuns) Error() string {
+	return fmt.Sprintf("node id %s: %v: %s; this data directory is a copy", e.id, errMemberRunning, e.addr)
+}
+
+// Unwrap returns errMemberRunning.
+func (e *originalRuns) Unwrap() error { return errMemberRunning }
+
+// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another incarnation, because any other node
+// already votes and acknowledges entries. A node of an earlier version does not say which it is.
+func (g memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
+	caller := link.Caller(ctx)
+	member, ok := g.members.find(request.ID)
+	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
+	if ok && !mayMove && !isPlaceholder(member) && g.address(member) != request.Addr {
+		return errFenced
+	}
+	return g.handleMove(ctx, request, response)
+}
+
+// handleMove gives a member the address in a request, and sets the confirmed entry in response.
+func (g memberRequests) handleMove(ctx context.Context, request *join.Request, response *join.Response) error {
+	if err := g.checkRootAddress(request.ID, request.Addr); err != nil {
+		return err
+	}
+	if err := g.checkReachable(ctx, request); err != nil {
+		return err
+	}
+	if err := g.checkOriginal(ctx, request); err != nil {
+		return err
+	}
+	if err := g.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
+		return err
+	}
+	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {
+		return err
+	}
+	if member, _ := g.members.find(request.ID); string(member.Address) != request.Addr {
+		return errors.New("another copy of the node has taken its place meanwhile")
+	}
+	return nil
+}
+
+// checkOriginal returns an error unless the member of a request may be fenced. It must be silent, and the group must be able to commit
+// without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
+func (g memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
+	member, ok := g.members.find(request.ID)
+	if !ok {
+		return errMemberUnknown
+	}
+	if request.ID == g.node.id || g.address(member) == request.Addr {
+		return nil
+	}
+	if incumbent := g.probeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
+		if g.number != 0 { // group 0 has fenced it, so it is about to stop
+			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, g.address(member))
+		}
+		g.log.Warn("a copy of the data directory of "+g.names.of(member)+" was started, and is refused", event.Membership.Attr(),
+			"copy", request.Name())
+		return &originalRuns{id: request.ID, addr: g.address(member)}
+	}
+	_, err := g.proposer.Propose(ctx, nil, nil)
+	return err
+}
+
+// checkRootAddress returns an error if this is a data group, and group 0 does not have the node with an ID at an address.
+func (g *group) checkRootAddress(id, addr string) error {
+	if g.number == 0 {
+		return nil
+	}
+	if known, ok := g.node.addressOf(id); !ok || known != addr {
+		return fmt.Errorf("the leader does not know node %s as a member of the cluster at %s yet", id, addr)
+	}
+	return nil
+}

@@ -1,0 +1,220 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/periodic"
+)
+
+// Nodes may come back with new addresses, even all at once. This file lets them find each other:
+//
+//  1. A newcomer, or a node without a leader, asks at every address that it knows which node listens there: the addresses in the
+//     membership, those that other nodes name, and the one that Options.Join finds.
+//  2. It sends each node that it finds a join.KindCheck with its fence.Claim.
+//  3. The receiver judges the claim (claims.go), and answers with its verdict and with the addresses that it knows.
+//  4. The sender acts on the verdicts (incarnation.go).
+
+const (
+	// searchTimeout limits a search, and maxNamed how many addresses it remembers that other nodes have named.
+	searchTimeout = 5 * time.Second
+	maxNamed      = 100
+)
+
+// memberSearch presents this node's claim to the other members of a group.
+type memberSearch struct {
+	group *group
+
+	mu    sync.Mutex
+	named []string // addresses that other nodes have named, the oldest first
+}
+
+// finding is the answer of a node that a search has found.
+type finding struct {
+	id, addr string
+	memberResponse
+}
+
+// run searches whenever that is needed, until the group stops.
+func (s *memberSearch) run() {
+	g := s.group
+	for leaderless := 0; ; leaderless++ {
+		if _, leader := g.leader(); leader != "" {
+			leaderless = 0
+		}
+		pause := periodic.UntilNextRun(statusInterval)
+		switch {
+		case g.incarnation.isNewcomer():
+			g.incarnation.advance(s.search())
+			pause = registrationInterval
+		case leaderless >= 2: // an election alone needs no search
+			g.incarnation.stopIfReplaced(s.search())
+		case g.leadership.Load() != nil:
+			g.incarnation.stopIfReplaced(s.askAll(g.ctx, g.peers.rejecting()))
+		}
+		if leaderless >= 2 && g.number != 0 {
+			g.askIfRemoved(g.ctx)
+		}
+		if !pauseUnlessDone(g.ctx, pause) {
+			return
+		}
+	}
+}
+
+// search asks at all addresses that are known, and then at those that the answers name.
+func (s *memberSearch) search() []finding {
+	g := s.group
+	ctx, cancel := context.WithTimeout(g.ctx, searchTimeout)
+	defer cancel()
+	contact := make(chan string, 1)
+	g.spawnChild(panics.Reply(contact, "", func() string { return s.findContact(ctx) }))
+
+	var found []finding
+	asked := map[string]bool{g.node.addr: true}
+	askOthers := func() {
+		next := slices.DeleteFunc(s.known(), func(addr string) bool { return asked[addr] })
+		for _, addr := range next {
+			asked[addr] = true
+		}
+		found = append(found, s.askAll(ctx, next)...)
+	}
+	askOthers()
+	if slices.ContainsFunc(found, func(f finding) bool { return f.Leads }) {
+		cancel()
+	}
+	s.remember(<-contact)
+	askOthers()
+	g.claims.setLeaderReported(slices.ContainsFunc(found, func(f finding) bool { return f.HasLeader }))
+	return found
+}
+
+// findContact returns the address that Options.Join finds, or "".
+func (s *memberSearch) findContact(ctx context.Context) string {
+	g := s.group
+	if g.number != 0 || g.joiner.Find == nil {
+		return ""
+	}
+	addr, err := g.joiner.Find(ctx)
+	if err != nil {
+		return ""
+	}
+	return addr
+}
+
+// known returns the addresses at which members may be, each once.
+func (s *memberSearch) known() []string {
+	g := s.group
+	addrs := s.heard()
+	var ids []string
+	if g.memberIDs != nil {
+		ids = slices.Clone(g.memberIDs())
+	}
+	for _, m := range slices.Concat(g.located(), datadir.Members(g.members.all())) {
+		addrs = append(addrs, m.Addr)
+		ids = append(ids, m.ID)
+	}
+	for _, id := range ids {
+		if addr, ok := g.node.addressOf(id); ok {
+			addrs = append(addrs, addr)
+		}
+	}
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
+}
+
+// heard returns the addresses that other nodes have named.
+func (s *memberSearch) heard() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.named)
+}
+
+// remember adds an address to those that the next search asks.
+func (s *memberSearch) remember(addr string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if addr != "" && !slices.Contains(s.named, addr) {
+		s.named = append(s.named, addr)
+		s.named = s.named[max(0, len(s.named)-maxNamed):]
+	}
+}
+
+// askAll asks at several addresses at once, and returns the answers.
+func (s *memberSearch) askAll(ctx context.Context, addrs []string) []finding {
+	answers := make(chan *finding)
+	for _, addr := range addrs {
+		s.group.spawnChild(panics.Reply(answers, nil, func() *finding { return s.ask(ctx, addr) }))
+	}
+	var found []finding
+	for range addrs {
+		if f := <-answers; f != nil {
+			found = append(found, *f)
+		}
+	}
+	return found
+}
+
+// ask presents this node's claim to the node at an address. It returns nil if no node of the group answers.
+func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
+	g := s.group
+	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	defer cancel()
+	there, err := g.node.peerAt(ctx, addr)
+	if err != nil {
+		return nil
+	}
+	f := &finding{id: there.ID, addr: addr}
+	if err := g.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.memberResponse); err != nil {
+		return nil
+	}
+	for _, named := range f.Named {
+		s.remember(named)
+	}
+	for _, m := range f.Members {
+		s.remember(m.Addr)
+		if m.ID == f.id && f.isEarlierVersion() {
+			g.claims.judgeEarlierVersion(ctx, m.ID, m.Addr)
+		}
+	}
+	return f
+}
+
+// sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
+func (g *group) sendClaim(ctx context.Context, to, kind string, response *memberResponse) error {
+	claim := g.incarnation.claim()
+	body, err := json.Marshal(&memberRequest{Request: *g.joiner.NewRequest(kind, g.progress.index()), Claim: &claim})
+	if err != nil {
+		return err
+	}
+	answer, err := g.call(ctx, to, callMember, body)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(answer, response); err != nil {
+		return err
+	}
+	return response.Err()
+}
+
+// answer takes step 3.
+func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *memberResponse) {
+	g := s.group
+	response.Verdict = g.claims.judge(ctx, id, claim)
+	if member, ok := g.members.find(id); ok && response.Verdict == fence.Duplicate {
+		response.Incumbent = g.address(member)
+	}
+	_, leader := g.leader()
+	response.HasLeader, response.Leads = leader != "", g.leadership.Load() != nil
+	if leader == "" {
+		s.remember(claim.Addr)
+		response.Named = s.heard()
+	}
+}

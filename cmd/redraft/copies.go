@@ -1,0 +1,70 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+)
+
+// This file has the subcommands that say what a copied data directory is meant to be.
+
+var errNoDirectory = errors.New("name the node's data directory with --dir")
+
+func forkCommand() cli.Command {
+	return cli.Command{
+		Name: "fork", Usage: "--dir DIR NAME", MaxArgs: 1,
+		Summary: "turn copies of a cluster's data directories into a separate cluster",
+		Details: "Run it on each copy before you start the nodes, with the same NAME for all of them. It cannot be undone, so never run it on " +
+			"an original. Running it again with the same NAME changes nothing. docs/moving.md describes the steps.",
+		Define: defineFork,
+	}
+}
+
+func defineFork(flags *pflag.FlagSet) cli.Run {
+	dir := flags.String("dir", "", "the copied data `directory`")
+	return func(args []string) error {
+		if *dir == "" {
+			return errNoDirectory
+		}
+		if len(args) == 0 {
+			return errors.New("give the fork a name, such as staging")
+		}
+		id, err := datadir.Fork(*dir, args[0])
+		if err != nil {
+			return err
+		}
+		fmt.Printf("%s now belongs to cluster %s. Fork the other copies with the same name, and start each with --join and the address "+
+			"of another copy.\n", *dir, id)
+		return nil
+	}
+}
+
+func confirmMoveCommand() cli.Command {
+	return cli.Command{
+		Name: "confirm-move", Usage: "--dir DIR [--force]",
+		Summary: "let a copied data directory take the place of its original",
+		Details: "A node that was refused as a copy, or whose place another process has taken, does not take part again until you run this " +
+			"command. Stop the other process first. docs/moving.md describes the steps.",
+		Define: defineConfirmMove,
+	}
+}
+
+func defineConfirmMove(flags *pflag.FlagSet) cli.Run {
+	dir := flags.String("dir", "", "the data `directory` of the stopped node")
+	force := flags.Bool("force", false, "let the node vote before a leader has confirmed its address; this can lose acknowledged writes "+
+		"if the original has run since the copy was made, or runs again")
+	return func([]string) error {
+		if *dir == "" {
+			return errNoDirectory
+		}
+		if err := datadir.ConfirmMove(*dir, *force); err != nil {
+			return err
+		}
+		fmt.Printf("The node in %s may take its member's place. Start it now.\n", *dir)
+		return nil
+	}
+}
