@@ -34,6 +34,7 @@ func bugs() []bug {
 		{"damaged-log", "damage", 20 * time.Second},
 		{"damaged-snapshot", "damage", 20 * time.Second},
 		{"emptied-voter", "damage", 40 * time.Second},
+		{"copied-member", "clone", 20 * time.Second},
 		{"full-disks", "full", 20 * time.Second},
 		{"own-clock", "spread-wrong-clocks", 15 * time.Second},
 		{"last-keys", "spread-step", 10 * time.Second},

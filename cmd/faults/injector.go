@@ -29,6 +29,8 @@ type injector struct {
 
 	lateSnapshots int // how often delaySnapshot has got a commit that depends on the node with the late snapshot
 
+	cloned cloneCounts
+
 	violations error // what nodes did wrong in the meantime; it ends the run
 }
 

@@ -54,6 +54,8 @@ func Kinds() []Kind {
 		{Name: "large", bulk: true, inject: oneOf((*injector).killSome, (*injector).killAll, (*injector).pauseSome, (*injector).isolate,
 			(*injector).flap, (*injector).transfer)},
 		{Name: "late-snapshot", inject: (*injector).delaySnapshot, tcp: true, lateSnapshot: true, snapshots: []string{onRequest}},
+		{Name: "clone", inject: cloneOne},
+		{Name: "clone-all", inject: cloneAll},
 	}
 }
 
@@ -87,6 +89,8 @@ func SpreadKinds() []Kind {
 		{Name: "impatient", inject: (*injector).abandonWrites, impatient: true},
 		{Name: "rolling-replace", inject: (*injector).replaceInTurn, rolling: true, snapshots: often},
 		{Name: "large", inject: (*injector).mixSpread, bulk: true},
+		{Name: "clone", inject: cloneOne},
+		{Name: "clone-all", inject: cloneAll},
 	}
 	for at := range kinds {
 		kinds[at].Name, kinds[at].spread = "spread-"+kinds[at].Name, true

@@ -3,6 +3,7 @@ package faults
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -26,7 +27,7 @@ func (r *Run) Keep(dir, command string) (string, error) {
 	logs := map[string]string{}
 	for _, n := range r.cluster.nodes {
 		n.Dump()
-		logs[n.ID] = n.Log
+		maps.Copy(logs, n.Logs())
 		failed = errors.Join(failed, n.Save(dir))
 	}
 	if r.history == nil {

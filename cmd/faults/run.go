@@ -149,6 +149,9 @@ func (r *Run) Verdict() string {
 	if r.Kind.bulk {
 		verdict = fmt.Sprintf("%d large writes; %s", r.bulk.acknowledged(), verdict)
 	}
+	if r.injector.cloned != (cloneCounts{}) {
+		verdict = fmt.Sprintf("%v; %s", r.injector.cloned, verdict)
+	}
 	if r.Kind.rolling {
 		verdict = fmt.Sprintf("%d replacements; %s", r.injector.replaced, verdict)
 	}
