@@ -15,8 +15,8 @@ const (
 	// leaderlessTimeouts is for how many election timeouts a node must have had no leader before it accepts a new address by itself.
 	// An ordinary election is over by then.
 	leaderlessTimeouts = 4
-	// newcomerMemory is how long a member counts as a newcomer after it has said so.
-	newcomerMemory = 2 * searchTimeout
+	// claimMemory is how long the claim of a possible copy counts.
+	claimMemory = 2 * searchTimeout
 )
 
 // claims judges the processes that claim to be members of a group. It gathers the facts, and package fence decides.
@@ -26,11 +26,11 @@ type claims struct {
 	mu             sync.Mutex
 	leaderSeen     time.Time            // when this node last had a leader; at first, when it started
 	leaderReported bool                 // in the last search, another node had a leader
-	newcomers      map[string]time.Time // by ID: when a member last said that it is a newcomer
+	copies         map[string]time.Time // by ID: when a possible copy of a member last made a claim
 }
 
 func newClaims(g *group) *claims {
-	return &claims{group: g, newcomers: map[string]time.Time{}}
+	return &claims{group: g, copies: map[string]time.Time{}}
 }
 
 // noteLeader records whether this node has a leader now. Housekeeping calls it regularly.
@@ -43,8 +43,8 @@ func (c *claims) noteLeader() {
 	}
 }
 
-// hasLeader reports whether this node has a leader, or may just be electing the next one.
-func (c *claims) hasLeader() bool {
+// hadLeaderRecently reports whether this node has a leader, or may just be electing the next one.
+func (c *claims) hadLeaderRecently() bool {
 	c.noteLeader()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,8 +65,8 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 	if !ok || id == g.node.id || claim.Newcomer && g.checkRootAddress(id, claim.Addr) != nil {
 		return fence.Undecided
 	}
-	c.noteNewcomer(id, claim.Newcomer)
-	if claim.Newcomer && c.hasLeader() { // saves the wait for the incumbent
+	c.noteClaim(id, claim)
+	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
 		return fence.Undecided
 	}
 	current, incumbent := g.address(member), fence.Silent
@@ -100,32 +100,33 @@ func (c *claims) judgeEarlierVersion(ctx context.Context, id, addr string) {
 	c.judge(ctx, id, fence.Claim{Addr: addr, Newcomer: true, Vacated: []string{string(member.Address)}})
 }
 
-func (c *claims) noteNewcomer(id string, newcomer bool) {
+// noteClaim records whether the process that claims to be a member may be a copy.
+func (c *claims) noteClaim(id string, claim fence.Claim) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if newcomer {
-		c.newcomers[id] = time.Now()
+	if claim.MayBeCopy() {
+		c.copies[id] = time.Now()
 	} else {
-		delete(c.newcomers, id)
+		delete(c.copies, id)
 	}
 }
 
 // facts returns what this node knows about a member and about itself.
 func (c *claims) facts(member raft.Server) fence.Case {
 	g := c.group
-	facts := fence.Case{Current: g.address(member), Applied: g.progress.index(), HasLeader: c.hasLeader()}
+	facts := fence.Case{Current: g.address(member), Applied: g.progress.index(), HasLeader: c.hadLeaderRecently()}
 	facts.Last.Index, facts.Last.Term = g.lastEntry()
 	if !isPlaceholder(member) {
 		facts.Listed, facts.Committed = string(member.Address), g.members.isCommitted(member)
 	}
-	c.noteNewcomer(g.node.id, g.incarnation.isNewcomer())
+	c.noteClaim(g.node.id, g.incarnation.claim())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	facts.LeaderReported = c.leaderReported
 	for _, voter := range g.members.voters() {
 		facts.Voters++
-		if at, ok := c.newcomers[string(voter.ID)]; ok && time.Since(at) < newcomerMemory {
-			facts.Newcomers++
+		if at, ok := c.copies[string(voter.ID)]; ok && time.Since(at) < claimMemory {
+			facts.Copies++
 		}
 	}
 	return facts

@@ -68,13 +68,13 @@ func (c *testCluster) sibling() *testCluster {
 }
 
 // mustRefuse checks that a copy does not start.
-func (c *testCluster) mustRefuse(o Options) {
+func (c *testCluster) mustRefuse(o Options, want error) {
 	c.t.Helper()
 	n, err := openTestNode(c.t, c.net, o)
 	if err == nil {
 		n.kill()
 	}
-	if !errors.Is(err, errCopy) {
+	if !errors.Is(err, want) {
 		c.t.Fatalf("the copy started with the error %v, want it to be refused", err)
 	}
 }
@@ -126,14 +126,15 @@ func TestCopyIsRefused(t *testing.T) {
 		original := c.followers()[0]
 		near, far := c.copyOf(original), c.copyOf(original)
 		c.put("a=1")
-		c.mustRefuse(near)
+		c.mustRefuse(near, errCopy)
 		c.net.separate(far.Listen, original.Addr())
 		c.start(far).mustStop(errCopy)
 		c.expect("a", "1")
 
 		original.kill()
-		c.mustRefuse(near)
-		c.mustRefuse(far)
+		c.mustRefuse(near, errCopy)
+		far.Listen = original.Addr() // a container gets the address that has become free
+		c.mustRefuse(far, errCopy)
 		changesAddresses(t)
 		check(t, datadir.ConfirmMove(near.Dir, false))
 		c.start(near)
@@ -151,6 +152,9 @@ func TestCopyAnnouncesSameAddress(t *testing.T) {
 		c.put("a=1")
 		c.start(o).mustStop(errCopy)
 		c.expect("a", "1")
+		original.kill()
+		o.Advertise = ""
+		c.mustRefuse(o, errCopy)
 	})
 }
 
@@ -175,8 +179,7 @@ func TestOriginalIsFenced(t *testing.T) {
 		}
 		original.mustStop(errReplaced)
 		c.restart(third, nil)
-		c.restart(original, func(o *Options) { o.ClientAddr = "other:6379" })
-		original.mustStop(errReplaced)
+		c.mustRefuse(original.options, errReplaced)
 
 		check(t, datadir.ConfirmMove(original.options.Dir, false))
 		c.restart(original, nil)
@@ -199,6 +202,12 @@ func TestCopyElectsNobody(t *testing.T) {
 		c.restart(third, nil)
 		successor := c.start(o)
 		expectNoLeader(t, 0, third, successor)
+		if third.dir.LockID() != "" { // a container that restarts with another address is not a second copy
+			third.kill()
+			c.restart(third, func(o *Options) { o.Listen = t.FreeAddr() })
+			third.groups()[0].search.remember(successor.Addr())
+			expectNoLeader(t, 0, third, successor)
+		}
 
 		c.restart(leader, nil)
 		successor.awaitConfirmed(0)
@@ -363,7 +372,7 @@ func TestFork(t *testing.T) {
 			t.Errorf("forking a running node returned %v", err)
 		}
 		for i, o := range copies {
-			c.mustRefuse(o)
+			c.mustRefuse(o, errCopy)
 			for range i + 1 {
 				_, err := datadir.Fork(o.Dir, "test")
 				check(t, err)

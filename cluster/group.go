@@ -145,9 +145,6 @@ func (g *group) start() {
 	g.spawn(func() { g.election.run(g.ctx) })
 	g.spawn(registration{g}.run)
 	g.spawn(g.search.run)
-	if g.number == 0 {
-		g.spawn(func() { g.node.checkOwnAddress(g.ctx) })
-	}
 	if g.replacer != nil {
 		g.spawn(g.replacer.run)
 	}
@@ -158,14 +155,13 @@ func (g *group) start() {
 //
 // A node that lacks the entry with which it has joined begins no leadership: Raft steps down at once (notifyingLog.StoreLogs).
 func (g *group) watchLeadership() {
-	confirmed := g.dir.Identity().Confirmed.Index
 	for {
 		select {
 		case leads := <-g.leadershipNotices:
 			if old := g.leadership.Swap(nil); old != nil {
 				old.End()
 			}
-			if leads && g.raft.LastIndex() >= confirmed {
+			if leads && g.raft.LastIndex() >= g.dir.Identity().Confirmed.Index {
 				g.space.admission.Reset() // of an earlier leadership
 				g.leadership.Store(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -66,6 +65,7 @@ func (in *incarnation) claim() fence.Claim {
 	}
 	if claim.Newcomer {
 		claim.Vacated = g.dir.Vacated()
+		claim.Accepted = g.dir.Identity().Place.AcceptedAt == claim.Addr
 	}
 	return claim
 }
@@ -100,7 +100,7 @@ func (in *incarnation) advance(found []finding) {
 func (in *incarnation) lookForOriginal(members []datadir.Member) {
 	n := in.group.node
 	for _, m := range members {
-		if m.ID == n.id && m.Addr != n.addr && n.hasTwinAt(in.group.ctx, m.Addr) {
+		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(in.group.ctx, m.Addr) {
 			in.stopAsCopy(m.Addr)
 		}
 	}
@@ -117,7 +117,8 @@ func (in *incarnation) followVerdicts(found []finding) {
 		}
 		accepted = accepted || f.Verdict == fence.Accepted || f.isEarlierVersion()
 	}
-	if accepted {
+	if accepted && !g.gate.IsOpen() {
+		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place.AcceptedAt = g.node.addr })
 		g.gate.Open()
 	}
 }
@@ -176,70 +177,38 @@ func (in *incarnation) confirmed(leader *join.Response) {
 // original, which will stop.
 func (in *incarnation) stopAsCopy(original string) {
 	if g := in.group; g.number == 0 {
-		g.fatal(g.node.markAsCopy(original))
+		g.fatal(g.node.markRejected(datadir.Place{CopyOf: original}))
 	}
 }
 
-// stopIfReplaced stops this node if a member says that another process has its place. It believes only the members that it recognizes,
-// because the nodes of a copied cluster would say the same.
+// giveWay acts on the verdicts about an address that was confirmed once. It believes only the members that it recognizes, because the
+// nodes of a copied cluster would reject this node too.
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
-func (in *incarnation) stopIfReplaced(found []finding) {
+func (in *incarnation) giveWay(found []finding) {
 	g := in.group
-	i := slices.IndexFunc(found, func(f finding) bool {
+	for _, f := range found {
 		member, ok := g.members.find(f.id)
-		return f.Verdict == fence.Duplicate && ok && g.address(member) == f.addr
-	})
-	if i < 0 {
-		return
+		if !ok || g.address(member) != f.addr {
+			continue
+		}
+		switch {
+		case f.Verdict == fence.Duplicate && g.number == 0:
+			g.fatal(g.node.markRejected(datadir.Place{ReplacedBy: f.Incumbent}))
+			return
+		case f.Verdict == fence.Duplicate || f.Verdict == fence.Displaced:
+			if err := in.becomeNewcomer(); err != nil {
+				g.fatal(err)
+			}
+		}
 	}
-	if g.number == 0 {
-		g.fatal(fmt.Errorf("%w: the cluster knows node %s at %s, so one of the two data directories is a copy. The data in %s is kept; "+
-			"docs/moving.md says what you can do with it", errReplaced, g.node.id, found[i].Incumbent, g.dir.Path()))
-		return
-	}
-	if err := in.becomeNewcomer(); err != nil {
-		g.fatal(err)
-	}
-}
-
-// refuseCopy returns an error if this node starts at a new address, and its original answers at the old one or has done so before. The
-// second case keeps a copy that is restarted automatically from taking over when the original is down for a moment.
-func (n *Node) refuseCopy(ctx context.Context) error {
-	id := n.dir.Identity()
-	switch {
-	case id.ClusterID == "" || id.ClusterAddr == "" || id.ClusterAddr == n.addr:
-		return nil
-	case id.Place.CopyOf != "":
-		return n.copyError(id.Place.CopyOf)
-	case n.hasTwinAt(ctx, id.ClusterAddr):
-		return n.markAsCopy(id.ClusterAddr)
-	}
-	return nil
 }
 
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
 // cloned together with its configuration.
-func (n *Node) checkOwnAddress(ctx context.Context) {
-	if n.addr != n.options.Listen && n.hasTwinAt(ctx, n.addr) {
-		n.fatal(n.copyError(n.addr))
+func (in *incarnation) checkOwnAddress() {
+	g, n := in.group, in.group.node
+	if g.number == 0 && n.addr != n.options.Listen && n.hasOriginalAt(g.ctx, n.addr) {
+		in.stopAsCopy(n.addr)
 	}
-}
-
-// hasTwinAt reports whether another process with this node's ID answers at a cluster address.
-func (n *Node) hasTwinAt(ctx context.Context, addr string) bool {
-	_, err := n.peerAt(ctx, addr)
-	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && bug != bugCopiedMember
-}
-
-// markAsCopy records that this node's original runs at an address, and returns the error with which this node has to stop.
-func (n *Node) markAsCopy(original string) error {
-	n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Place.CopyOf = original })
-	return n.copyError(original)
-}
-
-func (n *Node) copyError(original string) error {
-	return fmt.Errorf("directory %s %w: node %s was found running at %s. To add a node, start with an empty directory. To make a separate "+
-		"cluster from copies, run `redraft fork`. To move the member here, stop the original and run `redraft confirm-move`",
-		n.dir.Path(), errCopy, n.id, original)
 }

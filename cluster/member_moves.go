@@ -30,7 +30,7 @@ func (g memberRequests) handleAnnounce(ctx context.Context, request *join.Reques
 	caller := link.Caller(ctx)
 	member, ok := g.members.find(request.ID)
 	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
-	if ok && !mayMove && !isPlaceholder(member) && g.address(member) != request.Addr {
+	if ok && !mayMove && g.address(member) != request.Addr {
 		return errFenced
 	}
 	return g.handleMove(ctx, request, response)

@@ -229,7 +229,7 @@ func (g memberRequests) hasNewestMembership(request *join.Request) bool {
 }
 
 // confirmMajority proposes an entry with an item, or with none if item is nil. When a majority has the entry on disk, it sets
-// Term, Index and Candidate of response. The node that asks does not run Raft, so it is not in that majority.
+// Term, Index and Candidate of response. A node that does not run Raft, or whose gate is closed, is not in that majority.
 func (g memberRequests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
 	var items [][]byte
 	if item != nil {

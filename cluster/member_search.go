@@ -46,6 +46,7 @@ type finding struct {
 // run searches whenever that is needed, until the group stops.
 func (s *memberSearch) run() {
 	g := s.group
+	g.incarnation.checkOwnAddress()
 	for leaderless := 0; ; leaderless++ {
 		if _, leader := g.leader(); leader != "" {
 			leaderless = 0
@@ -56,9 +57,10 @@ func (s *memberSearch) run() {
 			g.incarnation.advance(s.search())
 			pause = registrationInterval
 		case leaderless >= 2: // an election alone needs no search
-			g.incarnation.stopIfReplaced(s.search())
+			g.incarnation.checkOwnAddress()
+			g.incarnation.giveWay(s.search())
 		case g.leadership.Load() != nil:
-			g.incarnation.stopIfReplaced(s.askAll(g.ctx, g.peers.rejecting()))
+			g.incarnation.giveWay(s.askAll(g.ctx, g.peers.rejecting()))
 		}
 		if leaderless >= 2 && g.number != 0 {
 			g.askIfRemoved(g.ctx)
@@ -204,7 +206,7 @@ func (g *group) sendClaim(ctx context.Context, to, kind string, response *member
 	return response.Err()
 }
 
-// answer takes step 3.
+// answer judges the claim of the node with an ID, and adds the verdict and what this node knows to response.
 func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *memberResponse) {
 	g := s.group
 	response.Verdict = g.claims.judge(ctx, id, claim)

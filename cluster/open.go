@@ -135,7 +135,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	logs := notifyingLog{Log: g.logs, transport: g.transport, confirmed: g.dir.Identity().Confirmed}
+	logs := notifyingLog{Log: g.logs, transport: g.transport, dir: g.dir}
 	start := func() (*raft.Raft, error) {
 		fatal := g.node.fatal
 		return raft.NewRaft(config, g.applier,

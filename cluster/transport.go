@@ -18,7 +18,7 @@ import (
 type notifyingLog struct {
 	*storage.Log
 	transport *transport.Transport
-	confirmed datadir.Position
+	dir       *datadir.Dir // has the confirmed entry
 }
 
 // GetLog implements raft.LogStore. The transport and the applier fill the stubs that it returns.
@@ -29,7 +29,8 @@ var errLacksConfirmed = errors.New("a node cannot lead before it has the entry w
 // StoreLogs implements raft.LogStore. It refuses an entry that contradicts the confirmed one; see step 6 of package join. If this node has
 // elected itself in an old membership, that is the first entry of its term, and the error makes it a follower again.
 func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
-	if len(entries) > 0 && entries[0].Index <= l.confirmed.Index && entries[0].Term > l.confirmed.Term {
+	confirmed := l.dir.Identity().Confirmed
+	if len(entries) > 0 && entries[0].Index <= confirmed.Index && entries[0].Term > confirmed.Term {
 		return errLacksConfirmed
 	}
 	defer l.transport.EntriesAppended()

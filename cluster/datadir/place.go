@@ -18,18 +18,22 @@ type Place struct {
 	// Lock is the result of Dir.LockID when the node last ran at Identity.ClusterAddr, or "any" if an operator has vouched for the
 	// directory.
 	Lock string `json:"lock,omitempty"`
-	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. The slice is never changed, only
-	// replaced.
+	// Tried lists the addresses at which the node has started since, and which no leader has confirmed. While it is not empty, the node has
+	// to ask for its place at any address. The slice is never changed, only replaced.
 	Tried []string `json:"tried,omitempty"`
+	// AcceptedAt is the address in Tried at which a node without a leader has accepted this one.
+	AcceptedAt string `json:"accepted_at,omitempty"`
 	// CopyOf is the address at which another process with the node's ID was found running.
 	CopyOf string `json:"copy_of,omitempty"`
+	// ReplacedBy is the address of the process that has taken the node's place.
+	ReplacedBy string `json:"replaced_by,omitempty"`
 }
 
 // anyLock is the Place.Lock that every directory matches.
 const anyLock = "any"
 
-// LockID identifies the lock file until the machine restarts. A copy of the directory has another LockID, even if the whole disk was
-// cloned. It is empty if the system does not identify its boots.
+// LockID identifies the lock file until the machine restarts. A copy of the directory has another LockID, unless it is a clone of the
+// disk that has taken over the device number. It is empty if the system does not identify its boots.
 func (d *Dir) LockID() string {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -57,7 +61,7 @@ func (d *Dir) Vacated() []string {
 // With force, the caller vouches that the original never runs again, and has acknowledged nothing that the directory lacks.
 func ConfirmMove(path string, force bool) error {
 	return editStopped(path, func(id *Identity) {
-		id.Place.CopyOf = ""
+		id.Place = Place{Tried: id.Place.Tried} // the other process may have run since, so nothing vouches for this directory
 		if len(id.Place.Tried) == 0 {
 			id.Place.Tried = []string{id.ClusterAddr}
 		}

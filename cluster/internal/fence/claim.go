@@ -13,7 +13,12 @@ type Claim struct {
 	// Vacated lists addresses at which the newcomer's own directory has run, so that no original can be running there. It is empty if
 	// the directory may be a copy.
 	Vacated []string `json:"vacated,omitempty"`
+	// Accepted says that a node without a leader has accepted the newcomer. That node forgets this when it restarts.
+	Accepted bool `json:"accepted,omitempty"`
 }
+
+// MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
+func (c *Claim) MayBeCopy() bool { return c.Newcomer && len(c.Vacated) == 0 }
 
 // Position names an entry of the log.
 type Position struct {
@@ -33,6 +38,7 @@ type Verdict string
 const (
 	Undecided Verdict = "undecided" // the claimant does not count for now
 	Accepted  Verdict = "accepted"  // the claimant counts as the member
+	Displaced Verdict = "displaced" // another member has had its address, so the claimant has to become a newcomer
 	Duplicate Verdict = "duplicate" // another process is the member, and the claimant has to stop
 )
 
@@ -66,8 +72,8 @@ type Case struct {
 	HasLeader bool
 	// LeaderReported says that another node has a leader.
 	LeaderReported bool
-	// Voters is the number of voters, and Newcomers is how many of them are known to be newcomers.
-	Voters, Newcomers int
+	// Voters is the number of voters, and Copies is how many of them have made a claim for which MayBeCopy is true.
+	Voters, Copies int
 }
 
 // Decide returns the verdict.
@@ -80,15 +86,15 @@ func (c *Case) Decide() Verdict {
 
 // decideNewcomer judges a process whose address no leader has confirmed.
 func (c *Case) decideNewcomer() Verdict {
-	acceptedBefore := c.Claim.Addr == c.Current && (c.Current != c.Listed || c.Committed)
+	isCurrent := c.Claim.Addr == c.Current && (c.Current != c.Listed || c.Committed)
 	switch {
 	case c.HasLeader || c.LeaderReported: // only the leader can fence the original
 		return Undecided
 	case c.incumbentRuns():
 		return Duplicate
-	case acceptedBefore || c.hasNoOriginal():
+	case isCurrent || c.Claim.Accepted || c.hasNoOriginal():
 		return Accepted
-	case 2*c.Newcomers >= c.Voters: // the other voters could never confirm the move
+	case 2*c.Copies >= c.Voters: // the other voters could never confirm the move
 		return Accepted
 	}
 	return Undecided
@@ -99,7 +105,7 @@ func (c *Case) hasNoOriginal() bool {
 	if c.Incumbent == Alias || slices.Contains(c.Claim.Vacated, c.Listed) {
 		return true
 	}
-	listedIsOutdated := c.Listed == "" || c.isBehind()
+	listedIsOutdated := c.Listed == "" || c.claimantIsAhead()
 	return len(c.Claim.Vacated) > 0 && listedIsOutdated
 }
 
@@ -116,9 +122,11 @@ func (c *Case) decideConfirmed() Verdict {
 		return Duplicate
 	case c.incumbentRuns():
 		return Undecided
+	case c.Listed == "" && !c.claimantIsAhead(): // the membership no longer says which incarnation was the last
+		return Displaced
 	case !listedElsewhere:
 		return Accepted
-	case !c.HasLeader && c.isBehind(): // this node has missed the move
+	case !c.HasLeader && c.claimantIsAhead(): // this node has missed the move
 		return Accepted
 	}
 	return Undecided
@@ -126,8 +134,8 @@ func (c *Case) decideConfirmed() Verdict {
 
 func (c *Case) incumbentRuns() bool { return c.Incumbent == Running || c.Incumbent == Following }
 
-// isBehind reports whether the claimant's log can be a continuation of what this node has applied. A copied cluster may have reached a
-// later term with fewer entries.
-func (c *Case) isBehind() bool {
+// claimantIsAhead reports whether the claimant's log can be a continuation of what this node has applied. A copied cluster may have
+// reached a later term with fewer entries.
+func (c *Case) claimantIsAhead() bool {
 	return c.Claim.Last.After(c.Last) && c.Claim.Last.Index > c.Applied
 }

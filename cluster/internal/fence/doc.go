@@ -12,8 +12,9 @@
 //
 // An incarnation is a member at one cluster address. It begins with the entry that writes this address to the membership, so the log
 // orders the incarnations of a member. Both ends of a connection name their addresses in the handshake. A Gate lets the messages of a
-// group pass only to and from the current incarnation of each member. A restart at the same address does not change this
-// incarnation, unlike the random one with which package proposal tells the starts of a process apart.
+// group pass only to and from the current incarnation of each member.
+//
+// A restart at the same address continues the incarnation. (Package proposal uses the word for something else: one start of a process.)
 //
 // # A move
 //
@@ -40,6 +41,7 @@
 //   - a node that has missed a move learns of it, and
 //   - a fenced original, or a member of a copied cluster, learns that it has to stop.
 //
-// A newcomer that was accepted like this opens its Gate, and takes steps 2 to 5 once there is a leader. If it is one of many that have
-// moved, nothing proves that their originals have stopped. docs/moving.md describes that limit for operators.
+// A newcomer that was accepted like this opens its Gate, and takes steps 2 to 5 once there is a leader. It may then be part of M, so the proof
+// above does not apply. That is safe if it has no original. If it is one of many possible copies, nothing proves that their originals have
+// stopped; docs/moving.md describes that limit.
 package fence

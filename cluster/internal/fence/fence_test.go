@@ -10,7 +10,7 @@ func TestDecide(t *testing.T) {
 	ends := func(p Position) func(*Case) { return func(c *Case) { c.Claim.Last = p } }
 	led := func(c *Case) { c.HasLeader = true }
 	reported := func(c *Case) { c.LeaderReported = true }
-	many := func(c *Case) { c.Newcomers = 2 }
+	many := func(c *Case) { c.Copies = 2 }
 	listed := func(c *Case) { c.Listed, c.Current = "new", "new" }
 	displaced := func(c *Case) { c.Listed = "" }
 	uncommitted := func(c *Case) { c.Committed = false }
@@ -26,6 +26,7 @@ func TestDecide(t *testing.T) {
 		{"a fenced original that moves", facts{newcomer, vacated("older")}, Undecided},
 		{"a second move that was missed", facts{newcomer, vacated("between"), ends(newer)}, Accepted},
 		{"most have moved", facts{newcomer, many}, Accepted},
+		{"accepted before a restart", facts{newcomer, func(c *Case) { c.Claim.Accepted = true }}, Accepted},
 		{"most are copies", facts{newcomer, many, incumbent(Running)}, Duplicate},
 		{"no recruiting from a leader", facts{newcomer, many, led}, Undecided},
 		{"nor from another node's leader", facts{newcomer, many, reported}, Undecided},
@@ -34,7 +35,8 @@ func TestDecide(t *testing.T) {
 
 		{"the member", facts{listed, led}, Accepted},
 		{"another name of the member", facts{incumbent(Alias), led}, Accepted},
-		{"a displaced member", facts{displaced, led}, Accepted},
+		{"a displaced member", facts{displaced, led}, Displaced},
+		{"it has got its address back since", facts{displaced, led, ends(newer)}, Accepted},
 		{"a fenced original", facts{}, Duplicate},
 		{"the fence may be undone", facts{uncommitted}, Undecided},
 		{"a missed move", facts{ends(newer)}, Accepted},
@@ -44,7 +46,7 @@ func TestDecide(t *testing.T) {
 		{"a copied cluster that lacks applied entries", facts{ends(Position{Term: 9, Index: 8})}, Undecided},
 	} {
 		c := Case{Claim: Claim{Addr: "new", Last: older}, Listed: "old", Current: "old", Committed: true,
-			Last: Position{Term: 2, Index: 10}, Applied: 10, Voters: 3, Newcomers: 1}
+			Last: Position{Term: 2, Index: 10}, Applied: 10, Voters: 3, Copies: 1}
 		for _, set := range test.facts {
 			set(&c)
 		}
