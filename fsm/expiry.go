@@ -10,12 +10,18 @@ import (
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
 
-// expire drops old uploads and tokens, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
+// expire drops old uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
 // have expired. It also lets blocking commands try again whose time has come, and expires the records of idempotent producers.
+//
+// The copies of a group do not call it at the same entries: a copy that has loaded a snapshot finds deadlines of paused slots due that the
+// others have parked already. So expire must change nothing before the time that nextDue reports for it. Tokens break this rule because of
+// tokenSlack, so from call.LevelProduction on, Apply removes them at every entry instead.
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)
-	m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
+	if m.state.Level < call.LevelProduction {
+		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
+	}
 	for c := m.state.Blocked.Expired(now); c != nil; c = m.state.Blocked.Expired(now) {
 		if w := m.waiters.byOrigin[c.Origin]; w != nil {
 			w.TimedOut = w.timeout

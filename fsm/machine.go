@@ -217,6 +217,9 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
 	}
+	if m.state.Level >= call.LevelProduction {
+		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
+	}
 	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
 		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
 	}
@@ -266,6 +269,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.refusals = refusals{}
 	}
 	m.pipeline, m.flushed.sink = pipeline{}, nil
+	m.growth, m.shortage = growth{}, noShortage // a restored machine begins the next entry without them
 	m.feed.EndEntry(&m.state.feed, m.state.parameters.feed)
 	switchFeed(m.state)
 	m.writer.end()

@@ -196,3 +196,12 @@ func (m *Machine) release(v *view) {
 	v.uploads.Release()
 	m.mu.Unlock()
 }
+
+// releaseLocked releases a view that was taken and read without giving up the machine's write lock.
+func (v *view) releaseLocked() {
+	for _, db := range v.databases {
+		for db.Release(releaseAtOnce) {
+		}
+	}
+	v.uploads.Release()
+}

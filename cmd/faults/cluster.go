@@ -364,29 +364,6 @@ func (c *cluster) awaitVoters() error {
 	})
 }
 
-// agree compares the data of the nodes: all of them compute a digest at the same entry.
-func (c *cluster) agree() error {
-	answer, err := c.askLeader("a digest", "RAFT", "DIGEST")
-	if err != nil {
-		return err
-	}
-	pair, _ := answer.([]any)
-	if len(pair) < 2 { // the digests of data groups may follow
-		return fmt.Errorf("RAFT DIGEST: %v", answer)
-	}
-	index, digest := fmt.Sprint(pair[0]), pair[1]
-	for _, n := range c.nodes {
-		err := await(n.ID+" has not come to entry "+index, func() error { return hasDigest(n, index) })
-		if err != nil {
-			return err
-		}
-		if got, err := n.Status("digest"); err != nil || got != digest {
-			return fmt.Errorf("%s has digest %s at entry %s, and %s has %s (%v)", n.ID, got, index, c.nodes[0].ID, digest, err)
-		}
-	}
-	return nil
-}
-
 // hasDigest returns nil if a node has computed its digest at the entry with an index.
 func hasDigest(n *node.Node, index string) error {
 	at, err := n.Status("digest_index")

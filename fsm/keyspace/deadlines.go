@@ -78,7 +78,7 @@ func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int 
 func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.recordAt(d.cell)} }
 
 // NextDeadline returns the earliest deadline of a key, or of a field of a hash, that is later than a time; 0 if there is
-// none. A deadline in a paused slot counts until Expire or ExpireFields has passed over it.
+// none. A deadline in a paused slot counts until Expire or ExpireFields has passed over it, and again after a restore.
 func (db *Database) NextDeadline(after int64) int64 {
 	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
 	if a == 0 || b != 0 && b < a {

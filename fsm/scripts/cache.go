@@ -181,7 +181,8 @@ func (c *Cache) Decode(field string) error {
 		return errors.New("it comes twice")
 	}
 	if field[0]|smallLetter == evaluatedMark {
-		c.AddEvaluated(s, false)
+		c.evaluated.add(s) // AddEvaluated could evict scripts that the other nodes keep, because its limit depends on the script
+		c.index(s, false)
 	} else if !c.AddLoaded(s, false) {
 		return errField
 	}

@@ -56,6 +56,7 @@ const (
 	LevelOnce = 11
 
 	// LevelProduction protects a cluster from copied disks, and from commands that would exhaust every node.
+	//   - Every entry removes expired tokens, whether or not anything else is due (fsm/expiry.go).
 	LevelProduction = 12
 )
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/session"
@@ -161,6 +162,7 @@ func raftFields() []field {
 		{"raft_feature_level", func(v *view) string { level, _ := v.reporter.Node.Machine.FeatureLevels(); return decimalOf(level) }},
 		{"raft_digest_index", func(v *view) string { index, _ := v.reporter.Node.Machine.Digest(); return decimalOf(index) }},
 		{"raft_digest", func(v *view) string { _, hex := v.reporter.Node.Machine.Digest(); return hex }},
+		{"raft_state_digest", func(v *view) string { _, hex := fsm.StateDigest(v.reporter.Node.Machine); return hex }},
 		{"raft_wait_reason", func(v *view) string { return v.reporter.Node.Start.WaitReason() }},
 	}
 }
@@ -170,6 +172,9 @@ func digestLines(v *view, line func(name, value string)) {
 	for _, g := range v.reporter.Groups.HostedGroups() {
 		if index, hex := g.Machine.Digest(); g.Number != core.RootGroup && index != 0 {
 			line("raft_digest_group"+decimalOf(g.Number), "index="+decimalOf(index)+",digest="+hex)
+		}
+		if index, hex := fsm.StateDigest(g.Machine); g.Number != core.RootGroup && hex != "" {
+			line("raft_state_digest_group"+decimalOf(g.Number), "index="+decimalOf(index)+",digest="+hex)
 		}
 	}
 }

@@ -115,26 +115,3 @@ func Leader(t *T, nodes []*Node) int {
 	})
 	return at
 }
-
-// Agree checks that all nodes have the same data. It makes all of them calculate a digest at the same entry.
-func Agree(t *T, nodes []*Node) {
-	t.Helper()
-	lead := Leader(t, nodes)
-	answer, ok := nodes[lead].Must("RAFT", "DIGEST").([]any)
-	if !ok || len(answer) != 2 {
-		t.Fatalf("RAFT DIGEST returned %v", answer)
-	}
-	index, digest := fmt.Sprint(answer[0]), answer[1]
-	for _, p := range nodes {
-		redistest.Eventually(t, p.Name+" to calculate the digest at entry "+index, func() error {
-			at, err := p.Status("digest_index")
-			if err == nil && at != index {
-				err = errors.New("the last digest is of entry " + at)
-			}
-			return err
-		})
-		if got, err := p.Status("digest"); err != nil || got != digest {
-			t.Errorf("%s has digest %s at entry %s, and %s has %s", p.Name, got, index, nodes[lead].Name, digest)
-		}
-	}
-}

@@ -143,6 +143,7 @@ func testSpreadRestarts(t *harness.T) {
 	}
 	expectEven(c, 3)
 	c.Verify(p, spreadKeys)
+	harness.Agree(t, c.Nodes)
 }
 
 // TestSpreadGrows: with cluster-auto-balance, new nodes get slots, and each node is in three groups.

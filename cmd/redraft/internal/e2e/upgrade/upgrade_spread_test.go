@@ -51,7 +51,7 @@ func upgradeSpread(t *harness.T, level int, old string) {
 		}
 		expiring.verify(c.Nodes[0])
 		expiring.verify(c.Nodes[3])
-		agreeInGroups(c)
+		harness.Agree(c.T, c.Nodes)
 	}
 	moveSome(c, c.Nodes[2], c.Nodes[3]) // while the level rises, or soon after
 	expectLevel(c, fsm.NewestLevel)
@@ -64,7 +64,7 @@ func upgradeSpread(t *harness.T, level int, old string) {
 		expiring.verify(p)
 		w.Verify(t, p)
 	}
-	agreeInGroups(c)
+	harness.Agree(c.T, c.Nodes)
 }
 
 // countThroughAll increments a new counter in each group through each node. So each node forwards or relays writes to each other one, and
@@ -145,36 +145,6 @@ func (e expiringKeys) verify(p *harness.Node) {
 	e.c.T.Helper()
 	e.c.EachKey(p, expiringCount, func(key, _ string) ([]string, any) { return []string{"PEXPIRETIME", key}, e.at })
 	e.c.EachKey(p, expiringCount, func(key, _ string) ([]string, any) { return []string{"EXISTS", "gone:" + key}, int64(0) })
-}
-
-// agreeInGroups checks that the members of each group have the same digest at the same entry.
-func agreeInGroups(c *harness.SpreadCluster) {
-	c.T.Helper()
-	var recorded []any
-	redistest.Eventually(c.T, "digests", func() error {
-		answer, err := c.Nodes[0].Ask("RAFT", "DIGEST")
-		recorded, _ = answer.([]any)
-		return err
-	})
-	groups := c.Groups()
-	if len(recorded) != 1+len(groups) {
-		c.T.Fatalf("RAFT DIGEST returned %v for %d groups", recorded, len(groups))
-	}
-	for _, p := range c.Nodes {
-		want := []string{fmt.Sprintf("raft_digest_index:%d\r\n", recorded[0]), fmt.Sprintf("raft_digest:%s\r\n", recorded[1])}
-		for i, g := range groups[1:] {
-			if slices.Contains(g.Members, p.Addr) {
-				want = append(want, fmt.Sprintf("raft_digest_group%d:index=%d,digest=%s\r\n", recorded[2+i].([]any)...))
-			}
-		}
-		redistest.Eventually(c.T, p.Name+" to have the digests of the others", func() error {
-			info := harness.AsText(p.Must("INFO", "raft"))
-			if slices.ContainsFunc(want, func(line string) bool { return !strings.Contains(info, line) }) {
-				return fmt.Errorf("want %q in\n%s", want, info)
-			}
-			return nil
-		})
-	}
 }
 
 // expectLevel waits until every copy of every group has a feature level. A level never falls, so the test fails if one is higher.
