@@ -38,8 +38,13 @@ func onceCommands() []*command.Spec {
 // A Token identifies a write of RAFT ONCE by the client's token, the user and the commands.
 type Token once.Token
 
-// NewToken returns the Token for a client's token and its user. Add must follow.
-func NewToken(name []byte, user string) Token { return Token(once.NewToken(name, user)) }
+// NewTokenFor returns the Token for a client's token, and the name and the acl.User.Identity of its user. Add must follow.
+func NewTokenFor(name []byte, user string, identity uint64) Token {
+	return Token(once.NewToken(name, user, identity))
+}
+
+// NewToken is NewTokenFor for a user with the identity 0, such as the default user.
+func NewToken(name []byte, user string) Token { return NewTokenFor(name, user, 0) }
 
 // ParseToken returns the Token whose bytes are b. ok is false if they are invalid.
 func ParseToken(b []byte) (_ Token, ok bool) {

@@ -2,9 +2,12 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/zeebo/xxh3"
 
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/ownership"
@@ -180,6 +183,32 @@ func TestOnceMoves(t *testing.T) {
 	end.Items, end.Digest = sender.Receipt().Items, sender.Receipt().Digest
 	c.step(ownership.Taken, Take(v.Attempt, end))
 	count(c, 1, 3002)
+}
+
+// A user's tokens stay valid when the level rises, and in other groups. Only deleting the user ends that.
+func TestOnceUserIdentity(t *testing.T) {
+	t.Parallel()
+	tokenIn := func(l partsLog) Token {
+		l.restart()
+		return NewTokenFor([]byte("t"), "u", l.m.Access().Users.Named("u").Identity())
+	}
+	l := partsLog{logAtLevel(t, LevelOnce)}
+	l.expect("OK", SetUser("u", nil))
+	token := tokenIn(l)
+	if binary.LittleEndian.Uint64(token[20:]) != xxh3.HashString("u") {
+		t.Error("earlier versions make another token")
+	}
+	for range 2 {
+		l.expect("OK", SetLevel(LevelProduction), SetUser("u", []string{"reset"}), ReplaceUsers(l.m.Access().Users))
+		if tokenIn(l) != token || tokenIn(newDataLog(l, 1)) != token {
+			t.Error("the token of a user has changed")
+		}
+		l.apply(nil, DeleteUsers("u"), SetUser("u", nil))
+		if tokenIn(l) == token {
+			t.Error("a new user has the token of a deleted user")
+		}
+		token = tokenIn(l)
+	}
 }
 
 // BenchmarkOnce applies SETs with new tokens and without, in entries of 32.

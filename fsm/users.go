@@ -108,7 +108,7 @@ func setUserCommand(ctx *commandContext) {
 		return
 	}
 	if u == nil {
-		u = acl.NewUser(name, ctx.Random.Uint64(), channels)
+		u = identified(ctx.state, acl.NewUser(name, ctx.Random.Uint64(), channels))
 	}
 	u, err := u.Change(words, channels)
 	if err != nil {
@@ -117,6 +117,20 @@ func setUserCommand(ctx *commandContext) {
 	}
 	ctx.setUsers(ctx.state.users.With(u))
 	ctx.Out.Status("OK")
+}
+
+// identified returns u with its identity: that of the user whom it replaces, or else its first generation.
+//
+// Users that were created below call.LevelProduction keep the identity 0. So a retry has the same token as its first attempt, even if the
+// level has risen in between.
+func identified(st *state, u *acl.User) *acl.User {
+	if st.Level < call.LevelProduction {
+		return u
+	}
+	if earlier := st.users.Named(u.Name()); earlier != nil {
+		return u.WithIdentity(earlier.Identity())
+	}
+	return u.WithIdentity(u.Generation())
 }
 
 func deleteUserCommand(ctx *commandContext) {
@@ -174,20 +188,34 @@ func usersCommand(ctx *commandContext) {
 		ctx.Out.Error(errUnknownRule)
 		return
 	}
+	for _, u := range users.All() {
+		users.Add(identified(ctx.state, u))
+	}
 	ctx.setUsers(users)
 	ctx.Out.Status("OK")
 }
 
+// identityMark precedes the identity of a stored user. It cannot be the length of the first word, because no word is empty.
+const identityMark = 0
+
 // appendUser appends a user in the format of a snapshot: its generation, which distinguishes it from earlier users with the same
-// name, and its words.
+// name, its identity unless that is 0, and its words.
 func appendUser(dst []byte, u *acl.User) []byte {
-	return acl.AppendWords(binary.AppendUvarint(dst, u.Generation()), u.Words())
+	dst = binary.AppendUvarint(dst, u.Generation())
+	if u.Identity() != 0 {
+		dst = binary.AppendUvarint(append(dst, identityMark), u.Identity())
+	}
+	return acl.AppendWords(dst, u.Words())
 }
 
 // readUser adds a user that appendUser has written, to a list that nobody else has yet.
 func readUser(users *acl.Users, name string, b []byte) error {
 	r := wire.NewReader(b)
-	generation := r.Uvarint()
+	generation, identity := r.Uvarint(), uint64(0)
+	if r.Len() > 0 && b[len(b)-r.Len()] == identityMark {
+		r.Byte()
+		identity = r.Uvarint()
+	}
 	if r.Failed() {
 		return fmt.Errorf("user %.64q: its number is missing", name)
 	}
@@ -195,7 +223,7 @@ func readUser(users *acl.Users, name string, b []byte) error {
 	if err != nil {
 		return fmt.Errorf("user %.64q: %w", name, err)
 	}
-	users.Add(u)
+	users.Add(u.WithIdentity(identity))
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 type User struct {
 	name       string
 	generation uint64
+	identity   uint64
 	enabled    bool
 	nopass     bool     // every password is accepted
 	sanitize   sanitize // stored and shown, but without effect: payloads are always checked
@@ -56,6 +57,17 @@ func (u *User) Name() string { return u.name }
 
 // Generation distinguishes users that had the same name one after the other.
 func (u *User) Generation() uint64 { return u.generation }
+
+// Identity distinguishes a user from deleted users with the same name. Unlike Generation, it always survives an ACL LOAD of a file that
+// has the user. It is 0 unless WithIdentity has set it.
+func (u *User) Identity() uint64 { return u.identity }
+
+// WithIdentity returns a copy of the user with another identity.
+func (u *User) WithIdentity(identity uint64) *User {
+	next := *u
+	next.identity = identity
+	return &next
+}
 
 // NeedsNoAuth reports whether connections may use this user without authenticating. That matters only for the
 // default user.

@@ -13,7 +13,7 @@ import (
 )
 
 func testToken(name, key int) *Token {
-	t, k := NewToken(fmt.Append(nil, name), "default"), fmt.Append(nil, key)
+	t, k := NewToken(fmt.Append(nil, name), "default", 0), fmt.Append(nil, key)
 	t.AddCommand(0, "incr", [][]byte{k})
 	t.AddKey(k)
 	return &t

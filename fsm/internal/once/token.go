@@ -11,8 +11,8 @@ import (
 // A Token identifies a write that is applied at most once. Its numbers are little-endian:
 //
 //	16 bytes   a hash of the client's token
-//	4 bytes    a hash of the user's name. It is apart, so that no choice of arguments gets the reply of another user
-//	8 bytes    a hash of the user's name and the commands
+//	4 bytes    a hash of the user's name and identity. It is apart, so that no choice of arguments gets the reply of another user
+//	8 bytes    a hash of the user and the commands
 //	2 bytes    the slot, or NoSlot
 //
 // A repetition may come through a node of another version, so the hashes never change.
@@ -28,9 +28,9 @@ const (
 // NoSlot is the slot of a Token whose commands name no key of database 0. Such a token stays in group 0.
 const NoSlot = command.Slots
 
-// NewToken returns a Token without commands.
-func NewToken(name []byte, user string) (t Token) {
-	id, ofUser := xxh3.Hash128(name), xxh3.HashString(user)
+// NewToken returns a Token without commands. identity is acl.User.Identity.
+func NewToken(name []byte, user string, identity uint64) (t Token) {
+	id, ofUser := xxh3.Hash128(name), xxh3.HashStringSeed(user, identity)
 	binary.LittleEndian.PutUint64(t[:], id.Lo)
 	binary.LittleEndian.PutUint64(t[8:], id.Hi)
 	binary.LittleEndian.PutUint32(t[userAt:], uint32(ofUser))

@@ -73,8 +73,8 @@ func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
 }
 
 // UseToken makes a write or a transaction of a user apply at most once for a client's token. by is the command whose Task is Recall.
-func (c *Call) UseToken(by *commands.Info, name []byte, user string) {
-	t := fsm.NewToken(name, user)
+func (c *Call) UseToken(by *commands.Info, name []byte, of *Rights) {
+	t := fsm.NewTokenFor(name, of.User, of.identity())
 	for i := range c.Queue {
 		t.Add(c.Queue[i].Spec, c.Queue[i].DB, c.Queue[i].Args)
 	}

@@ -28,6 +28,14 @@ func (r *Rights) userIn(a *fsm.Access) *acl.User {
 	return nil
 }
 
+// identity returns the acl.User.Identity of the client's user. For a deleted user it returns a number that no other user of that name has.
+func (r *Rights) identity() uint64 {
+	if r.Rules == nil {
+		return r.Generation
+	}
+	return r.Rules.Identity()
+}
+
 // index returns the index of the entry up to which this node knew all changes of users when it authorized the last command.
 func (r *Rights) index() uint64 {
 	if r.Access == nil {

@@ -35,7 +35,7 @@ type token struct {
 // giveTo gives the token to a call of a session, if there is one.
 func (t token) giveTo(s *session, call *router.Call) {
 	if t.by != nil {
-		call.UseToken(t.by, t.name, s.client.Rights.User)
+		call.UseToken(t.by, t.name, &s.client.Rights)
 	}
 }
 
