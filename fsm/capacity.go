@@ -47,7 +47,10 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (allowsCall).
 //  3. An upload needs room for its copy (runUpload).
+//
+// Nor can the leader know the length of the reply that a token keeps; see tokenRefusal.
 type growth struct {
+	tokens    int64  // the limit for TokenBytes; 0 for none
 	limit     int64  // bytes; 0 for none
 	refusal   string // the error of the leader's shortage of memory; empty for Redis' text
 	size      int64  // of the data when the command began, and of what it has added
@@ -58,6 +61,9 @@ type growth struct {
 func (m *Machine) NeedsLimit(item []byte) bool {
 	name := logitem.Name(item)
 	if string(name) == nameOnce {
+		if m.HasLevel(call.LevelProduction) {
+			return true
+		}
 		name = logitem.Name(unwrapOnce(item))
 	}
 	spec, found := m.table.Lookup([][]byte{name})
@@ -67,8 +73,18 @@ func (m *Machine) NeedsLimit(item []byte) bool {
 // Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes, as Used counts them. refusal,
 // unless it is empty, replaces the error of scripts that AdmitShort has wrapped.
 func Limited(item []byte, limit int64, refusal string) []byte {
-	b := append(make([]byte, 0, len(limitedHead)+len(refusal)+len(item)+3*binary.MaxVarintLen64), limitedHead...)
-	b = binary.BigEndian.AppendUint64(append(b, 8), uint64(limit))
+	return LimitedWithTokens(item, limit, 0, refusal)
+}
+
+// LimitedWithTokens is Limited with a second limit: a new token of RAFT ONCE gets OOM if TokenBytes exceeds tokenLimit. 0 means no such
+// limit. Any other value needs LevelProduction.
+func LimitedWithTokens(item []byte, limit, tokenLimit int64, refusal string) []byte {
+	limits := binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(limit))
+	if tokenLimit != 0 {
+		limits = binary.BigEndian.AppendUint64(limits, uint64(tokenLimit))
+	}
+	b := append(make([]byte, 0, len(limitedHead)+len(refusal)+len(item)+4*binary.MaxVarintLen64), limitedHead...)
+	b = wire.AppendBytes(b, limits)
 	return wire.AppendBytes(wire.AppendBytes(b, refusal), item)
 }
 
@@ -80,10 +96,30 @@ func unwrapGrowth(item []byte) ([]byte, growth) {
 	}
 	r := wire.NewReader(rest)
 	limit, refusal, inner := r.Bytes(), r.Bytes(), r.Bytes()
-	if !r.Done() || len(limit) != 8 {
+	if !r.Done() || len(limit) != 8 && len(limit) != 16 {
 		return item, growth{} // Apply reports that it cannot run it
 	}
-	return inner, growth{limit: int64(binary.BigEndian.Uint64(limit)), refusal: string(refusal)}
+	g := growth{limit: int64(binary.BigEndian.Uint64(limit)), refusal: string(refusal)}
+	if len(limit) == 16 {
+		g.tokens = int64(binary.BigEndian.Uint64(limit[8:]))
+	}
+	return inner, g
+}
+
+// tokenRefusal returns the error for a new token if there is no room for more, or "". A command that has run must keep its reply, so the
+// check comes first, and one reply may exceed the limits.
+func (g *growth) tokenRefusal(st *state) string {
+	if st.Level < call.LevelProduction {
+		return ""
+	}
+	if size := st.tokens.Bytes(); g.tokens != 0 && size > g.tokens {
+		return fmt.Sprintf("%s Reason: the tokens of RAFT ONCE take %d bytes of memory, and there is room for %d", errOOM, size, g.tokens)
+	}
+	g.measure(st)
+	if g.limit != 0 && g.size > g.limit {
+		return g.text()
+	}
+	return ""
 }
 
 // measure sets size. No handler may be in the middle of a change.

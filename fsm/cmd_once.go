@@ -160,6 +160,11 @@ func onceCommand(ctx *commandContext) {
 	if m.recall(token, ctx.Out, &ctx.Meter) {
 		return
 	}
+	refusal := m.growth.tokenRefusal(st)
+	if refusal != "" {
+		ctx.Out.Error(refusal)
+		return
+	}
 	run, item := &m.firstRun, ctx.Args[3]
 	if run.ctx == nil {
 		run.ctx = newContext(m)
@@ -212,6 +217,9 @@ func (m *Machine) recall(t *once.Token, out reply.Sink, meter *call.Meter) (answ
 	}
 	return true
 }
+
+// TokenBytes returns how many bytes of Machine.Used are tokens and their replies. It takes no lock.
+func TokenBytes(m *Machine) int64 { return m.tokenBytes.Load() }
 
 // tokensExpired returns the time up to which tokens have expired, in ms since the epoch.
 func tokensExpired(st *state) int64 { return st.Clock - st.parameters.onceKeep }

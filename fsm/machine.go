@@ -98,6 +98,7 @@ type Machine struct {
 	clusterMap atomic.Pointer[clustermap.Map]
 	ownership  atomic.Pointer[Ownership]
 	used       atomic.Int64 // bytes; see Used
+	tokenBytes atomic.Int64 // see TokenBytes
 	uploaded   atomic.Int64 // see UploadedBytes
 	room       atomic.Int64 // bytes; see Room
 	spare      atomic.Int64 // bytes; see SetSpareMemory

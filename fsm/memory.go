@@ -29,6 +29,7 @@ func (m *Machine) measure() {
 	}
 	m.room.Store(room)
 	m.used.Store(m.state.memory().Used())
+	m.tokenBytes.Store(m.state.tokens.Bytes())
 	m.uploaded.Store(m.state.uploads.Bytes())
 	m.untidy.Store(untidy)
 }

@@ -110,6 +110,29 @@ func TestOnceLeavesTokenUnused(t *testing.T) {
 	}
 }
 
+// Beyond either limit of the leader, a new token is refused before anything runs. Retries still get their replies.
+func TestOnceLimits(t *testing.T) {
+	t.Parallel()
+	for _, limits := range [][2]int64{{15_000, 0}, {1 << 30, 5000}} {
+		l := newPartsLog(t)
+		limited := func(it []byte) []byte { return LimitedWithTokens(it, limits[0], limits[1], "") }
+		l.says("OK", "SET page "+strings.Repeat("x", 10_000))
+		first, next := l.withToken("first", nil, "GETEX page"), l.withToken("next", nil, "INCR n")
+		l.expect("xxx", limited(first), limited(first))
+		parts, last := inParts("id", l.withToken("next", nil, "SET n "+strings.Repeat("1", 2000)))
+		l.expect("OK", parts...)
+		l.expect("-OOM", limited(last), limited(next), limited(l.withToken("next", nil, "INCR n", "GET page")))
+		l.hasTokens(1)
+		l.expect(":1", next)
+		if !l.m.NeedsLimit(first) {
+			t.Error("a command with a token gets no limit")
+		}
+	}
+	old := partsLog{logAtLevel(t, LevelOnce)}
+	old.says(":1", "INCR n")
+	old.expect(":2", Limited(old.withToken("t", nil, "INCR n", "GET n"), 1, ""))
+}
+
 func TestOnceLifetime(t *testing.T) {
 	t.Parallel()
 	l := newPartsLog(t)

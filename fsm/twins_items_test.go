@@ -129,7 +129,7 @@ func (w *twinItems) entry(m *Machine) (items [][]byte) {
 	}
 	for i, it := range items {
 		if m.NeedsLimit(it) {
-			items[i] = Limited(it, m.state.dataBytes()+1<<w.rnd.IntN(40), "")
+			items[i] = LimitedWithTokens(it, m.state.dataBytes()+1<<w.rnd.IntN(40), 1<<w.rnd.IntN(60), "")
 		}
 	}
 	return items

@@ -58,6 +58,7 @@ const (
 	// LevelProduction protects a cluster from copied disks, and from commands that would exhaust every node.
 	//   - Every entry removes expired tokens, whether or not anything else is due (fsm/expiry.go).
 	//   - A new user gets an identity, so that it does not inherit the tokens of a deleted user with the same name (acl.User.Identity).
+	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (fsm/capacity.go).
 	LevelProduction = 12
 )
 

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -75,6 +76,22 @@ func (c *Capacity) growthLimit() int64 {
 			return max(limit, used)/32*33 + 1<<20
 		}
 	}
+}
+
+// tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. They may
+// use the room below maxmemory, and a margin, because a cache that evicts keys never has room. The groups of a node divide both, since
+// they admit writes at the same time.
+func (c *Capacity) tokenLimit() int64 {
+	g := c.copy
+	limit := g.Machine.MaxMemory()
+	if limit == 0 || !g.Machine.HasLevel(fsm.LevelProduction) {
+		return 0
+	}
+	tokens := fsm.TokenBytes(g.Machine) // before the room, so that tokens that are added meanwhile do not raise the limit
+	limit = min(limit, math.MaxInt64/2) // so that the sum cannot overflow
+	_, free := g.memoryLeft(limit)
+	groups := int64(max(1, len(g.set.dataCopies())))
+	return tokens + (max(0, free)+limit/16)/groups + 1<<20
 }
 
 // DataLimit returns how large this node's copy of a group may get, in bytes as Machine.Used counts them; 0 if that is unknown.

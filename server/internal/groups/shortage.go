@@ -51,7 +51,8 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 	case !slices.ContainsFunc(items, g.Machine.NeedsLimit):
 		return items, nil
 	}
-	taken, limit := make([][]byte, 0, len(items)), g.Capacity.growthLimit()
+	taken = make([][]byte, 0, len(items))
+	limit, tokenLimit := g.Capacity.growthLimit(), g.Capacity.tokenLimit()
 	spare := g.node.Settings.MaxItem // the wrappers must not make the proposal too large
 	for _, item := range items {
 		spare -= len(item)
@@ -68,7 +69,7 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 			continue
 		}
 		if g.Machine.NeedsLimit(items[i]) {
-			limited := fsm.Limited(item, limit, text)
+			limited := fsm.LimitedWithTokens(item, limit, tokenLimit, text)
 			if spare -= len(limited) - len(items[i]); spare >= 0 {
 				item = limited
 			}
