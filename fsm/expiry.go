@@ -10,12 +10,25 @@ import (
 // expirePerEntry is the maximum number of expired keys and fields that one entry deletes. The next entry continues.
 const expirePerEntry = 1000
 
+// expireBeforeItems removes what has expired by the time of the entry that is being applied.
+func expireBeforeItems(m *Machine) {
+	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
+		m.drop(c)
+	}
+	if m.state.Level >= call.LevelProduction {
+		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
+	}
+	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
+		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
+	}
+}
+
 // expire drops old uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
 // have expired. It also lets blocking commands try again whose time has come, and expires the records of idempotent producers.
 //
 // The copies of a group do not call it at the same entries: a copy that has loaded a snapshot finds deadlines of paused slots due that the
 // others have parked already. So expire must change nothing before the time that nextDue reports for it. Tokens break this rule because of
-// tokenSlack, so from call.LevelProduction on, Apply removes them at every entry instead.
+// tokenSlack, so from call.LevelProduction on, every entry removes them instead.
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)

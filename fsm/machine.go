@@ -215,15 +215,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.applying.Store(true)
 	m.state.begin(index, stamp, seed)
 	m.feed.BeginEntry(&m.state.State, &m.state.feed, m.state.parameters.feed)
-	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
-		m.drop(c)
-	}
-	if m.state.Level >= call.LevelProduction {
-		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
-	}
-	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
-		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
-	}
+	expireBeforeItems(m)
 	if m.state.sweeping {
 		m.sweep()
 	}
