@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,6 +22,9 @@ const (
 	roundPause   = 200 * time.Millisecond  // lets followers catch up between the rounds
 )
 
+// errPreviousRemoved is the reply of version 0.1 to RAFT READY at a node that is no longer a member.
+const errPreviousRemoved = client.Error("CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied")
+
 // groupReport is an element of the reply to RAFT GROUPS. Nodes are named by their addresses for clients.
 type groupReport struct {
 	leader          string
@@ -34,7 +38,11 @@ func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	if err := p.server.Login(c); err != nil {
 		return err
 	}
-	if _, err := c.Do("RAFT", "READY"); err != nil { // an old cluster map may lack groups
+	_, err := c.Do("RAFT", "READY")
+	if errors.Is(err, errPreviousRemoved) {
+		return nil // as RAFT SAFETOSTOP would answer
+	}
+	if err != nil { // an old cluster map may lack groups
 		return err
 	}
 	self, err := ownAddress(c)

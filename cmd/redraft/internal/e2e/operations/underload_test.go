@@ -80,6 +80,7 @@ func startLoadedCluster(t *harness.T, program string) *loadedCluster {
 	pageSteps(t, "docs/tutorial.md", "1.")[0].runOn(t, c.hosts)
 	for _, h := range c.hosts[:3] {
 		h.must("install " + program + " /usr/local/bin/redraft")
+		h.must("sed -i /^redis-version/d /usr/local/share/redraft/redraft.conf") // version 0.1 does not know it
 	}
 	for _, s := range pageSteps(t, "docs/tutorial.md", "2.", "3.") {
 		s.runOn(t, c.hosts[:3])
