@@ -31,7 +31,8 @@ func (h *scripting) allowed(spec *command.Spec, args [][]byte, most int64) (v ac
 func (h *scripting) checkScript(spec *command.Spec, args [][]byte, left *acl.Budget) (v acl.Decision, problem string) {
 	st := h.ctx.state
 	script := acl.Script{User: h.ctx.user, Place: acl.Place{DB: h.db, Databases: st.parameters.databases},
-		Wording: acl.Wording{NamesUser: h.ctx.Dialect().ACL.DenialsNameUser}, Inexact: st.Level < call.LevelSafeguards}
+		Wording: acl.Wording{NamesUser: h.ctx.Dialect().ACL.DenialsNameUser}, Inexact: st.Level < call.LevelSafeguards,
+		IgnoresFilters: h.ctx.Writing && st.Level < call.LevelProduction}
 	return script.Check(st.users, spec, args, left)
 }
 

@@ -89,7 +89,8 @@ type invocation struct {
 	found  bool
 	budget Budget
 
-	inexact bool // see CheckScriptInexact
+	inexact        bool // see CheckScriptInexact
+	ignoresFilters bool // see Script.IgnoresFilters
 }
 
 // refs returns the keys of the invocation. There are none if the arguments are invalid, since the command then
@@ -101,9 +102,22 @@ func (a *invocation) refs() []command.KeyRef {
 		a.keys, _ = a.spec.AppendInexactKeyRefs(a.room[:0], a.args)
 	default:
 		a.keys, _ = a.spec.AppendKeyRefs(a.room[:0], a.args)
+		a.markFiltered()
 	}
 	a.found = true
 	return a.keys
+}
+
+// markFiltered adds the flag Access to the keys whose values the invocation filters.
+func (a *invocation) markFiltered() {
+	if len(a.keys) == 0 || a.spec.Keys[0].Filters == nil || a.ignoresFilters {
+		return
+	}
+	for i, ref := range a.keys {
+		if a.spec.Keys[0].Filters(a.args, ref.Index) {
+			a.keys[i].Flags |= command.Access
+		}
+	}
 }
 
 func (s *selector) check(a *invocation) Decision {
@@ -235,6 +249,8 @@ type Script struct {
 	Place   Place
 	Wording Wording
 	Inexact bool // see Users.CheckScriptInexact
+	// IgnoresFilters turns off command.KeySpec.Filters, for entries below feature level 12.
+	IgnoresFilters bool
 }
 
 // Check is Users.CheckScript for any database and wording.
@@ -246,7 +262,7 @@ func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget)
 	if u.unrestricted && spec.DynamicKeysOption(args) == "" { // saves the allocation below
 		return v, ""
 	}
-	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, budget: *left}
+	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters, budget: *left}
 	defer func() { *left = a.budget }()
 	if v = u.check(a); v.Reason != Allowed {
 		return v, s.Wording.inScript(v.Reason, s.User, spec.FullName())

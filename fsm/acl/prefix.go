@@ -24,6 +24,32 @@ func (u *User) AllowsPrefixes(spec *command.Spec, args [][]byte, prefixes []stri
 	return false
 }
 
+// KeepsReads reports whether a command without keys may still read everything in database 0 that it could for an earlier version of the
+// user. Like KeepsChannels, it compares only the patterns themselves.
+func (u *User) KeepsReads(earlier *User, spec *command.Spec, args [][]byte) bool {
+	a := &invocation{spec: spec, args: args, place: firstDatabase(), budget: Unlimited}
+	for i := range earlier.selectors {
+		old := &earlier.selectors[i]
+		replaces := func(s selector) bool { return s.check(a).Reason == Allowed && s.readsAllOf(old) }
+		if old.check(a).Reason == Allowed && !slices.ContainsFunc(u.selectors, replaces) {
+			return false
+		}
+	}
+	return true
+}
+
+// readsAllOf reports whether s has read access to every pattern that other may read.
+func (s *selector) readsAllOf(other *selector) bool {
+	readable := map[string]bool{"*": s.allKeys}
+	for _, p := range s.keys {
+		if p.read {
+			readable[p.text] = true
+		}
+	}
+	lost := func(p pattern) bool { return p.read && !readable[p.text] }
+	return readable["*"] || !other.allKeys && !slices.ContainsFunc(other.keys, lost)
+}
+
 // allowsPrefix looks for a pattern that matches the prefix and ends with a star. That also matches every longer key.
 func (s *selector) allowsPrefix(prefix string, use command.KeyFlags, left *Budget) bool {
 	read, write := keyAccess(use)

@@ -66,6 +66,9 @@ type KeySpec struct {
 	Notes string
 	Begin BeginSearch
 	Find  FindKeys
+	// Filters, if not nil, reports whether an invocation applies a filter to the value of the key args[key]. The outcome reveals the value,
+	// so users need the permission to read it, even without the flag Access. Only a command's first KeySpec may have the function.
+	Filters func(args [][]byte, key int) bool
 
 	// locate finds the keys if Begin and Find do not describe them exactly; otherwise it is nil. ok is false if
 	// the invocation has no such key, and first is 0 if the invocation is invalid. locate may rely on the arity.

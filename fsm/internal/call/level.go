@@ -59,6 +59,7 @@ const (
 	//   - Every entry removes expired tokens, whether or not anything else is due (fsm/expiry.go).
 	//   - A new user gets an identity, so that it does not inherit the tokens of a deleted user with the same name (acl.User.Identity).
 	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (fsm/capacity.go).
+	//   - A JSON path with a filter needs read access in scripts too.
 	LevelProduction = 12
 )
 

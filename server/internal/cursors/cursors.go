@@ -35,18 +35,19 @@ type Owner struct {
 
 type cursor struct {
 	result
-	owner    Owner
-	protocol int
-	count    int // rows of a page
-	bytes    int
-	idle     time.Duration
-	expiry   *time.Timer
+	owner     Owner
+	permitted func() bool
+	protocol  int
+	count     int // rows of a page
+	bytes     int
+	idle      time.Duration
+	expiry    *time.Timer
 }
 
 // Open answers with the first count rows of a reply to FT.AGGREGATE, and keeps the reply if it has more. The cursor ends if nobody reads it
-// for idleMS.
-func (s *Store) Open(owner Owner, reply []byte, count int, idleMS int64, out *output.Buffer) {
-	c := &cursor{result: parseResult(reply), owner: owner, protocol: out.Protocol(), count: count, bytes: cap(reply),
+// for idleMS. Each Read calls permitted, which reports whether the owner may still see the rows.
+func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int, idleMS int64, out *output.Buffer) {
+	c := &cursor{result: parseResult(reply), owner: owner, permitted: permitted, protocol: out.Protocol(), count: count, bytes: cap(reply),
 		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
 	first, id := c.cut(count), int64(0)
 	if c.left > 0 {
@@ -93,6 +94,9 @@ func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, n
 	switch {
 	case c == nil || c.owner != owner:
 		return page, 0, errs.CursorNotFound(id)
+	case !c.permitted():
+		s.remove(id)
+		return page, 0, errs.CursorRights
 	case c.protocol != protocol:
 		return page, 0, errs.CursorProtocol
 	case count > 0:

@@ -16,7 +16,7 @@ func encode(words string) []byte { return []byte(strings.ReplaceAll(words+" ", "
 // open returns the first page of a reply, with one row, and the cursor.
 func open(s *Store, protocol int, reply string) (page string, id int64) {
 	out := output.New(protocol, nil)
-	s.Open(Owner{}, encode(reply), 1, 1000, out)
+	s.Open(Owner{}, func() bool { return true }, encode(reply), 1, 1000, out)
 	if elements := output.ElementsOf(out.Buf); len(elements) == 2 {
 		return string(elements[0]), output.IntegerIn(elements[1])
 	}

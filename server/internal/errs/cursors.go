@@ -7,6 +7,7 @@ const (
 	CursorID       = "Bad cursor ID"
 	NoCursor       = "Cursor does not exist"
 	CursorProtocol = "ERR The cursor was opened with another version of the protocol"
+	CursorRights   = "NOPERM The user has lost permissions since the cursor was opened"
 	CursorsFull    = "ERR This node has no room for the cursor: it keeps 10,000 of them, with 256 MB of rows"
 )
 

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"bytes"
+
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/cursors"
@@ -51,11 +53,23 @@ func answerFromIndex(c *Client, call *Call, reply []byte, out *output.Buffer) {
 	if option := call.IndexHooks.Cursor; option != nil {
 		if count, idleMS, ok := option(call.Args); ok {
 			store, owner := Cursors(c)
-			store.Open(owner, reply, count, idleMS, out)
+			store.Open(owner, stillPermitted(c, call), reply, count, idleMS, out)
 			return
 		}
 	}
 	out.MoveRaw(reply)
+}
+
+// stillPermitted returns a function that reports whether the client's user has kept the rights with which it ran a query. It does not look
+// at the index, whose name may stand for other keys by then.
+func stillPermitted(c *Client, call *Call) func() bool {
+	node, rights, spec := c.node, c.Rights, call.Spec
+	args := [][]byte{[]byte(spec.Name), bytes.Clone(call.Args[1])} // a rule may name the first argument
+	rights.Access = nil                                            // a cursor must not keep all other users in memory
+	return func() bool {
+		now := rights.userIn(node.Access())
+		return now != nil && (now == rights.Rules || now.KeepsReads(rights.Rules, spec, args))
+	}
 }
 
 // failOrWait answers a call with an error. If that says that an index is not ready, it leaves the call for the next round instead.

@@ -10,7 +10,7 @@ import (
 )
 
 func arrayCommands() []*command.Spec {
-	inserts, asIs := command.OneKey(command.RW|command.Insert), call.Replicator(call.AsIs)
+	inserts, asIs := withPath(command.OneKey(command.RW|command.Insert)), call.Replicator(call.AsIs)
 	arrlen := query{accepts: is(document.Array), compute: length, answer: answerExpanded,
 		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errNoArray}
 	return []*command.Spec{
@@ -24,12 +24,12 @@ func arrayCommands() []*command.Spec {
 			Replicate: call.Replicator(asPlainPop)},
 		{Name: "json.arrtrim", Usage: "key path start stop", Since: "8.0.0", Complexity: "O(N) for N removed elements", Flags: command.Write,
 			Summary: "Keep only a range of the arrays at a path",
-			Keys:    command.OneKey(command.RW | command.Delete), Handler: handler(arrtrimCommand), Replicate: asIs},
+			Keys:    withPath(command.OneKey(command.RW | command.Delete)), Handler: handler(arrtrimCommand), Replicate: asIs},
 		{Name: "json.arrindex", Usage: "key path value [start [stop]]", Since: "8.0.0", Complexity: perByte, Flags: command.ReadOnly,
 			Summary: "Find a value in the arrays at a path",
 			Keys:    command.OneKey(command.RO | command.Access), Handler: handler(arrindexCommand)},
 		{Name: "json.arrlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
-			Summary: "Return the lengths of the arrays at a path", Keys: command.OneKey(command.RO), Handler: handler(arrlen.run)},
+			Summary: "Return the lengths of the arrays at a path", Keys: withPath(command.OneKey(command.RO)), Handler: handler(arrlen.run)},
 	}
 }
 

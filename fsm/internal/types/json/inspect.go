@@ -8,7 +8,7 @@ import (
 )
 
 func inspectCommands() []*command.Spec {
-	key, contents := command.OneKey(command.RO), command.OneKey(command.RO|command.Access)
+	key, contents := withPath(command.OneKey(command.RO)), command.OneKey(command.RO|command.Access)
 	objlen := query{accepts: is(document.Object), compute: length, answer: answerExpanded,
 		noKey: errNoObject, legacyWrongKind: errExpectedObject}
 	objkeys := query{accepts: is(document.Object), compute: names, answer: answerExpanded, noKey: errNoKey, legacyWrongKind: errNoObject}
@@ -25,7 +25,7 @@ func inspectCommands() []*command.Spec {
 		{Name: "json.debug", Since: "8.0.0", Summary: "Inspect documents", Sub: []*command.Spec{
 			{Name: "memory", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
 				Summary: "Estimate the memory of the values at a path, in bytes",
-				Keys:    command.KeyAt(2, command.RO), Handler: handler(memoryCommand)},
+				Keys:    withPath(command.KeyAt(2, command.RO)), Handler: handler(memoryCommand)},
 			command.HelpSub("8.0.0", call.Handler(call.Help)),
 		}},
 	}

@@ -24,9 +24,10 @@ func scalarCommands() []*command.Spec {
 			Summary: "Negate the booleans at a path", Keys: key, Handler: handler(toggleCommand), Replicate: asIs},
 		{Name: "json.strappend", Usage: "key [path] value", Since: "8.0.0", Complexity: perByte, Flags: stores,
 			Summary: "Append to the strings at a path",
-			Keys:    command.OneKey(command.RW | command.Insert), Handler: handler(strappendCommand), Replicate: asIs},
+			Keys:    withPathBefore(1, command.OneKey(command.RW|command.Insert)), Handler: handler(strappendCommand), Replicate: asIs},
 		{Name: "json.strlen", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.ReadOnly,
-			Summary: "Return the lengths of the strings at a path, in bytes", Keys: command.OneKey(command.RO), Handler: handler(strlen.run)},
+			Summary: "Return the lengths of the strings at a path, in bytes",
+			Keys:    withPath(command.OneKey(command.RO)), Handler: handler(strlen.run)},
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 func setCommands() []*command.Spec {
-	key, asIs := command.OneKey(command.RW|command.Update), call.Replicator(call.AsIs)
+	key, asIs := withPath(command.OneKey(command.RW|command.Update)), call.Replicator(call.AsIs)
 	return []*command.Spec{
 		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused. FPHA rounds only the numbers that it sets.",
@@ -22,7 +22,7 @@ func setCommands() []*command.Spec {
 		{Name: "json.mset", Usage: "key path value [key path value ...]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set values in several documents",
 			Spread:  command.Spread{Scope: command.ScopeEachSlot, Join: command.JoinOK, Divide: divideMSet},
-			Keys:    command.KeyRange(1, -1, 3, command.RW|command.Update), Handler: handler(msetCommand), Replicate: asIs},
+			Keys:    withPath(command.KeyRange(1, -1, 3, command.RW|command.Update)), Handler: handler(msetCommand), Replicate: asIs},
 	}
 }
 

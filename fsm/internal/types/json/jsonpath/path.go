@@ -46,6 +46,24 @@ func IsLegacy(text []byte) bool {
 // IsRoot reports whether a path is "$" or ".".
 func IsRoot(text []byte) bool { return string(text) == "$" || string(text) == "." }
 
+// HasFilter reports whether a path has a filter, without compiling it. For an invalid path the result has no meaning.
+func HasFilter(text []byte) bool {
+	var quote byte // of the string that is being read
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case quote == 0 && c == '?':
+			return true
+		case quote == 0 && (c == '"' || c == '\''):
+			quote = c
+		case c == quote:
+			quote = 0
+		case c == '\\':
+			i++
+		}
+	}
+	return false
+}
+
 // Parse compiles a path. It does not keep text. The text of an error is a reply.
 func Parse(text []byte, m module.Meter) (*Path, error) {
 	m.Spend(workByte * int64(len(text)))
