@@ -34,6 +34,8 @@ const (
 	errReadOnlyScript = "ERR Write commands are not allowed from read-only scripts."
 	errTooMuchWork    = "ERR the command needs more work than max-command-work allows, and has changed nothing"
 	errScriptLate     = "Script stopped: it has read an old state for longer than lua-max-steps allows"
+	errReadWaited     = "ERR too many long reads: this one did not get its turn within request-timeout"
+	errReadDisplaced  = "ERR too many long reads: this one was stopped to let others run"
 	errReadStopped    = "ERR the read was stopped, because it was killed or its client has left"
 	errScriptsFull    = "ERR the script cache is full: SCRIPT FLUSH empties it"
 	errNodes          = "ERR this is for a node to answer"

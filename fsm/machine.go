@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/capture"
+	"github.com/redraftdb/redraft/fsm/internal/turns"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/lua"
@@ -35,8 +36,7 @@ type Machine struct {
 	capacity int64          // of each database's arena, in bytes; tests lower it
 
 	mu         sync.RWMutex
-	large      sync.Mutex   // the turn of large reads (reading.go); locked before mu
-	slowReads  atomic.Int32 // large reads that have passed on their turn
+	large      *turns.Queue // the places of large reads (reading.go); taken before mu
 	viewing    sync.RWMutex // each readView holds a read lock, so that Unload can wait for them
 	follows    sync.Mutex   // serializes Follow; locked before mu
 	freezing   sync.Mutex   // serializes the readers that take a view; locked after mu
@@ -133,7 +133,7 @@ func New() *Machine {
 	if err != nil {
 		panic(err) // a command is declared wrongly; every test finds it
 	}
-	m := &Machine{table: table, capacity: databaseCapacity, state: newState()}
+	m := &Machine{table: table, capacity: databaseCapacity, state: newState(), large: turns.New()}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
 	m.inner.Access.Nested = true
 	m.readers.New = func() any { return newContext(m) }

@@ -25,7 +25,7 @@ func TestPanicLeavesNothingLocked(t *testing.T) {
 			read(m, Call{Spec: mustFind(l, "XREAD"), Args: bytes.Fields([]byte("XREAD BLOCK 0 STREAMS k 0"))})
 		}()
 		m.state.Databases = databases
-		if !m.large.TryLock() || !m.follows.TryLock() || !m.mu.TryLock() {
+		if withTurn, _ := m.large.Running(); withTurn > 0 || !m.follows.TryLock() || !m.mu.TryLock() {
 			t.Fatalf("%s has left the machine locked", name)
 		}
 		m.mu.Unlock()

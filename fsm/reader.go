@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/redraftdb/redraft/fsm/keyspace"
+import (
+	"github.com/redraftdb/redraft/fsm/internal/turns"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
 
 // A reader runs commands that only read on one state: first under the read lock, and on a view of that state if they take long.
 // reading.go has the rules.
@@ -9,32 +12,30 @@ type reader struct {
 	view     *readView       // nil while the read lock is held
 	pending  []Call          // the running command, and those that must see the same state
 	together bool            // all commands must see the same state
-	hasTurn  bool            // Machine.large is locked
-	slow     bool            // the reader counts in Machine.slowReads instead
+	place    turns.Place     // among the large reads
+	failure  string          // the error of all pending commands, if the reader got no place or has lost it
 	unloaded bool            // Unload has stopped the running command
 }
 
 // newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
 // locked and the node can still be closed.
 func (m *Machine) newReader(large bool) *reader {
+	ctx := m.readers.Get().(*commandContext)
+	ctx.reader = reader{ctx: ctx}
 	if large {
-		m.large.Lock()
+		ctx.reader.awaitTurn(m.large)
 	}
 	m.mu.RLock()
-	ctx := m.readers.Get().(*commandContext)
 	ctx.setState(m.state)
-	ctx.Budget, ctx.retries, ctx.reader = readAtOnce, true, reader{ctx: ctx, hasTurn: large}
+	ctx.Budget, ctx.retries = readAtOnce, true
 	return &ctx.reader
 }
 
 // close releases the locks and the view.
 func (r *reader) close() {
 	m := r.ctx.machine
-	if r.hasTurn {
-		defer m.large.Unlock()
-	} else if r.slow {
-		defer m.slowReads.Add(-1)
-	}
+	place := r.place // r may be reused before the function returns
+	defer place.Release()
 	if r.view == nil {
 		m.mu.RUnlock()
 		r.pending = nil
@@ -64,7 +65,7 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 		}
 		if r.pending = calls[i : i+1]; r.together {
 			r.pending = calls[i:]
-		} else if r.hasTurn {
+		} else if r.place.Held() {
 			r.becomeLarge()
 		}
 		ended := r.run(c, elapsed, stamp, itemSeed(seed, i))
@@ -88,6 +89,10 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 
 // run runs one command. It returns false if the command must start again as a large one, or after Unload.
 func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64) bool {
+	if r.failure != "" {
+		c.Out.Error(r.failure)
+		return true
+	}
 	ctx, timing := r.ctx, &r.ctx.machine.timing
 	ctx.begin(ctx.state, c, seed)
 	ctx.Writing, ctx.Elapsed, ctx.Access.Nested = false, elapsed, r.together
@@ -117,21 +122,27 @@ func (r *reader) becomeLarge() {
 	if r.unlock(); r.view == nil {
 		return
 	}
-	if !r.hasTurn && !r.slow {
-		ctx.machine.large.Lock()
-		r.hasTurn = true
+	if !r.place.Held() {
+		r.awaitTurn(ctx.machine.large)
 	}
 	ctx.Budget = r.view.work
 	ctx.Supervise(r)
 }
 
-// passTurn lets the next large read begin beside this one, unless too many have done that.
+// awaitTurn gets a place, or sets failure. The caller does not hold the lock. The error is not TRYAGAIN, which would promise that the later
+// writes of a pipeline are not applied.
+func (r *reader) awaitTurn(q *turns.Queue) {
+	r.place = q.Wait()
+	if !r.place.Held() {
+		r.failure = errReadWaited
+	}
+}
+
+// passTurn lets the next large read begin, if package turns allows it. If that sets failure, the caller must stop the running command.
 func (r *reader) passTurn() {
-	m := r.ctx.machine
-	if r.hasTurn && m.slowReads.Load() < mostSlowReads { // only the reader with the turn raises the count
-		m.slowReads.Add(1)
-		r.hasTurn, r.slow = false, true
-		m.large.Unlock()
+	displaced := r.place.Yield()
+	if displaced {
+		r.failure = errReadDisplaced
 	}
 }
 
@@ -139,6 +150,9 @@ func (r *reader) passTurn() {
 func (r *reader) Unwanted(spent, next int64) bool {
 	if spent+next > turnWork {
 		r.passTurn()
+	}
+	if r.failure != "" {
+		return true
 	}
 	c := &r.pending[0]
 	return c.Interrupted != nil && c.Interrupted() || c.Gone != nil && c.Gone(spent > r.view.state.readWork()) || r.endsForUnload()

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"time"
+
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/lua"
 	"github.com/redraftdb/redraft/fsm/reply"
@@ -14,10 +16,10 @@ import (
 //     (readView), without the lock. Large commands take turns, which bounds the processors and the memory that they take.
 //  3. A transaction takes its view when it reaches readAtOnce, and a script when an entry has waited for it for the time scriptPatience.
 //     They still hold the lock then, so the view has the state that they have seen so far.
-//  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once.
+//  4. A slow read passes on its turn and runs beside the next: a command after the work turnWork, and a script at once. Package turns
+//     says what happens when there are too many.
 const (
 	turnWork       = 5_000_000 // units, about 100 ms
-	mostSlowReads  = 4         // a further one keeps its turn
 	readAtOnce     = 1_000_000 // units, about 20 ms
 	scriptPatience = 2_000_000 // ns
 )
@@ -92,6 +94,12 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return b.done
 }
 
+// SetReadTimeout limits how long a large read waits for its turn; then it gets an error. after returns a channel that receives when a
+// fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
+	m.large.After = after
+}
+
 // A readBatch contains the commands of one call of Read, and its progress.
 type readBatch struct {
 	calls    []Call
@@ -121,13 +129,15 @@ func (m *Machine) readSome(b *readBatch, large bool) {
 
 // overdue lets entries pass a script that reads, and reports whether it has gone on for too long since the first of them: for the time
 // that lua-max-steps stands for, and at least a second. Otherwise an endless script would keep old data in memory, and the node busy.
-// It is also true after Unload. overdue may use the node's clock, because it is false for scripts that are part of an entry.
+// It is also true after Unload, and if the script has lost its place.
+// overdue may use the node's clock, because it is false for scripts that are part of an entry.
 func (h *scripting) overdue() bool {
 	m, r := h.ctx.machine, &h.ctx.reader
 	if h.ctx.Writing {
 		return false
 	}
-	if r.passTurn(); r.endsForUnload() {
+	r.passTurn()
+	if r.failure != "" || r.endsForUnload() {
 		return true
 	}
 	if m.timing.now == nil || h.waited == 0 && m.entryWaits.Load() == 0 && m.Clock() == h.ctx.Now {
@@ -150,5 +160,5 @@ func (h *scripting) Reason() string {
 	if h.late {
 		return errScriptLate
 	}
-	return ""
+	return h.ctx.reader.failure
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
+	"github.com/redraftdb/redraft/fsm/internal/turns"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/fsm/watch"
@@ -221,8 +222,7 @@ func TestSlowReadsRunSideBySide(t *testing.T) {
 		l.m.used.Store(0) // the size of the data adds nothing to the budget
 		begun++
 		l.readWith(calls, func(bool) bool {
-			if !passed && l.m.large.TryLock() {
-				l.m.large.Unlock()
+			if withTurn, _ := l.m.large.Running(); !passed && withTurn == 0 {
 				passed = true
 				read()
 			}
@@ -232,8 +232,9 @@ func TestSlowReadsRunSideBySide(t *testing.T) {
 			t.Errorf("%s: %.200s", calls[0].Args[0], text)
 		}
 	}
-	if read(); begun != mostSlowReads+1 || l.m.slowReads.Load() != 0 {
-		t.Errorf("%d reads ran at once, and %d still count", begun, l.m.slowReads.Load())
+	read()
+	if _, slow := l.m.large.Running(); begun != turns.MostSlow+1 || slow != 0 {
+		t.Errorf("%d reads ran at once, and %d still count", begun, slow)
 	}
 }
 

@@ -74,7 +74,14 @@ func (m *Machine) Follow(t *Tail, elapsed int64, seed uint64) (timeout int64, wa
 	var again bool
 	locked(&m.follows, func() { again = m.follow(t, elapsed, seed, false) })
 	if again && !m.answerOnView(t, elapsed, seed) {
-		locked(&m.large, func() { m.follow(t, elapsed, seed, true) })
+		place := m.large.Wait()
+		defer place.Release()
+		if !place.Held() {
+			t.reader = nil
+			t.Call.Out.Error(errReadWaited)
+			return 0, false
+		}
+		m.follow(t, elapsed, seed, true)
 	}
 	if t.reader == nil {
 		return 0, false
@@ -93,7 +100,7 @@ func (m *Machine) answerOnView(t *Tail, elapsed int64, seed uint64) (answered bo
 	return t.reader == nil
 }
 
-// follow is Follow for a caller that has locked Machine.follows, or Machine.large if large is set. It returns true if the command
+// follow is Follow for a caller that has locked Machine.follows, or has the turn if large is set. It returns true if the command
 // was not answered, because it turned out to be a large one and large is not set.
 func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again bool) {
 	m.mu.Lock()

@@ -240,7 +240,7 @@ func TestLargeTailTakesItsTurn(t *testing.T) {
 		words = append(words, "0")
 	}
 	var out reply.Recorder
-	l.m.large.Lock()
+	place := l.m.large.Wait()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -252,7 +252,7 @@ func TestLargeTailTakesItsTurn(t *testing.T) {
 	case <-time.After(500 * time.Millisecond):
 	}
 	l.ask("SET", "a", "1")
-	l.m.large.Unlock()
+	place.Release()
 	<-done
 	if !strings.HasPrefix(out.String(), "*100\n") {
 		t.Errorf("got %.200q, want a reply for 100 streams", out.String())

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -72,7 +73,7 @@ func (ctx *commandContext) recoverStopped() {
 	case why == call.OverBudget && !ctx.retries:
 		ctx.Out.Error(ctx.overBudget())
 	case why == call.Unwanted && !ctx.state.view.reader.unloaded:
-		ctx.Out.Error(errReadStopped)
+		ctx.Out.Error(cmp.Or(ctx.state.view.reader.failure, errReadStopped))
 	default:
 		ctx.again = true
 	}

@@ -99,6 +99,7 @@ func allowedImports() map[string][]string {
 		"fsm/wire":            nil,
 		"fsm/logitem":         {"fsm/wire"},
 		"fsm/blocked":         {"fsm/logitem", "fsm/wire"},
+		"fsm/internal/turns":  nil,
 		"fsm/internal/once":   {"fsm/command", "fsm/reply", "fsm/slots", "fsm/table", "fsm/wire"},
 		"fsm/upload":          {"fsm/wire"},
 		"fsm/watch":           {"fsm/wire"},

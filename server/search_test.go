@@ -1,0 +1,56 @@
+package server
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// TestCursorFollowsRights: a user can read a cursor only while it may still run the query.
+func TestCursorFollowsRights(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		const create = "acl setuser u reset on nopass +@all ~doc:*"
+		n := start(t)
+		admin := n.dial()
+		admin.expect("ft.create i prefix 1 doc: schema t text", "+OK")
+		admin.expect("hset doc:1 t secret", ":1")
+		admin.expect("hset doc:2 t secret", ":1")
+		asUser := func(line string) string {
+			c := n.dial()
+			c.expect("auth u x", "+OK")
+			return c.do(line)
+		}
+		for changes, want := range map[string]string{
+			"acl setuser u ~more:* -set >x":    "secret",
+			"acl setuser u resetkeys %R~*":     "secret",
+			"acl setuser u resetkeys ~other:*": "NOPERM",
+			"acl setuser u resetkeys %W~doc:*": "NOPERM",
+			"acl setuser u -ft.aggregate":      "NOPERM",
+			"acl deluser u;" + create:          "Cursor not found",
+		} {
+			admin.expect(create, "+OK")
+			numbers := regexp.MustCompile(`\d+`).FindAllString(asUser("ft.aggregate i * load 1 t withcursor count 1"), -1)
+			for line := range strings.SplitSeq(changes, ";") {
+				admin.do(line)
+			}
+			if got := asUser("ft.cursor read i " + numbers[len(numbers)-1]); !strings.Contains(got, want) {
+				t.Errorf("after %s: got %s, want %s", changes, got, want)
+			}
+		}
+	})
+}
+
+// TestEndlessReadsLeaveRoom: of six reads that never end, one gets an error instead of waiting forever. It runs in real time, because
+// simulated time stands still while a goroutine is busy.
+func TestEndlessReadsLeaveRoom(t *testing.T) {
+	t.Parallel()
+	n := start(t)
+	admin := n.dial()
+	admin.expect("json.set d $ "+strings.Repeat("[", 100)+strings.Repeat("]", 100), "+OK")
+	admin.expect("config set request-timeout 200", "+OK")
+	for range 6 {
+		n.dial().send("json.get d $" + strings.Repeat("..*", 10) + ".none")
+	}
+	admin.repeatUntil("info errorstats", "errorstat_ERR")
+}
