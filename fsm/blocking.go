@@ -336,7 +336,7 @@ func (m *Machine) deleteIfExpired(key blocked.Key) {
 		st.Level >= call.LevelMigration && !st.onlySourceMayWrite() {
 		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)
-		m.worked += st.indexes.Update(st.Databases[0])
+		m.worked += st.updateIndexes(unlimitedRoom)
 		endSentItem(m)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/arena"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search"
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/wire"
@@ -47,6 +48,7 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (allowsCall).
 //  3. An upload needs room for its copy (runUpload).
+//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.Context.NeedRoom).
 //
 // Nor can the leader know the length of the reply that a token keeps; see tokenRefusal.
 type growth struct {
@@ -67,7 +69,14 @@ func (m *Machine) NeedsLimit(item []byte) bool {
 		name = logitem.Name(unwrapOnce(item))
 	}
 	spec, found := m.table.Lookup([][]byte{name})
-	return found == command.Found && (spec.Is(command.Amplifies) || hooksOf(spec).carriesShortage) && m.HasLevel(call.LevelSizes)
+	switch {
+	case found != command.Found:
+		return false
+	case spec.Is(command.Amplifies) || hooksOf(spec).carriesShortage:
+		return m.HasLevel(call.LevelSizes)
+	}
+	needsRoom := spec.InModule() && spec.IsWrite() || m.indexed.Load() && search.WritesDocuments(spec)
+	return needsRoom && m.HasLevel(call.LevelProduction)
 }
 
 // Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes, as Used counts them. refusal,
@@ -132,6 +141,9 @@ func (g *growth) measure(st *state) {
 // dataBytes returns the size of the data. Between two commands it is the same on all nodes.
 func (st *state) dataBytes() int64 {
 	size := st.uploads.Bytes() + st.indexes.Bytes() + st.tokens.Bytes()
+	if st.Level >= call.LevelProduction {
+		size += st.indexes.DefinitionBytes()
+	}
 	for _, db := range st.Databases {
 		if db.Stored() > 0 {
 			size += db.DataBytes()
@@ -144,6 +156,27 @@ func (st *state) dataBytes() int64 {
 func (g *growth) add(bytes int64) bool {
 	g.size += bytes
 	return g.limit == 0 || g.size <= g.limit
+}
+
+// unlimitedRoom is the room without a limit. A size can be added to it without overflow.
+const unlimitedRoom = 1 << 61
+
+// room returns by how many bytes the data may grow under rule 4. It may be negative. A command of another server must not be left out, so it
+// has no limit.
+func (g *growth) room(st *state) int64 {
+	if g.limit == 0 || st.Level < call.LevelProduction || st.Foreign {
+		return unlimitedRoom
+	}
+	return min(g.limit-st.dataBytes(), unlimitedRoom)
+}
+
+// fits reports whether there is room for bytes.
+func (g *growth) fits(st *state, bytes int64) bool {
+	if bytes <= g.room(st) {
+		return true
+	}
+	g.size = st.dataBytes() + bytes
+	return false
 }
 
 // allowsCall reports whether a script may call a command that needs memory. It checks the first call, and then one in 64 KiB.
@@ -160,7 +193,7 @@ func (g *growth) allowsCall(st *state, args [][]byte) bool {
 	return true
 }
 
-// text returns the error after add or allowsCall has returned false.
+// text returns the error after add, fits or allowsCall has returned false.
 func (g *growth) text() string {
 	return fmt.Sprintf("%s Reason: the data would take at least %d bytes of memory, and the nodes have room for %d", errOOM, g.size, g.limit)
 }

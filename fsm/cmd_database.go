@@ -149,7 +149,7 @@ func swapdbCommand(ctx *commandContext) {
 	}
 	ctx.spendAwaited()
 	ctx.machine.swapDatabases(int(a), int(b))
-	ctx.Overspend(ctx.state.advanceIndexes())
+	ctx.beginBuilding()
 	if dbs := ctx.state.Databases; a != b {
 		noteFlush(ctx, Flush{Command: fmt.Sprintf("SWAPDB %d %d", a, b), Keys: uint64(dbs[a].Len() + dbs[b].Len())})
 	}

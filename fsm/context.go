@@ -72,7 +72,7 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 // finish updates what follows from the keys that a command has changed: their sizes, and the search indexes.
 func (ctx *commandContext) finish() {
 	if ctx.UpdateSizes(); ctx.Writing && ctx.state.indexes.Outdated() {
-		ctx.Overspend(ctx.state.indexes.Update(ctx.state.Databases[0]))
+		ctx.updateIndexes()
 	}
 }
 

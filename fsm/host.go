@@ -52,6 +52,9 @@ func (h host) OnlySourceMayWrite() bool { return h.ctx.state.onlySourceMayWrite(
 // Grow implements call.Limiter.
 func (h host) Grow(bytes int64) bool { return h.ctx.machine.growth.add(bytes) }
 
+// Fits implements call.Limiter.
+func (h host) Fits(bytes int64) bool { return h.ctx.machine.growth.fits(h.ctx.state, bytes) }
+
 // Follow implements call.Host.
 func (h host) Follow(r call.Reader) bool {
 	if h.ctx.tail == nil {

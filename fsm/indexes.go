@@ -27,7 +27,7 @@ const (
 func indexCommands() []*command.Spec {
 	return []*command.Spec{
 		{Name: nameBuildIndexes, Group: "server", Level: call.LevelModules, Summary: "Index some of the keys that search indexes lack",
-			Flags: command.Write | command.Internal, Handler: handler(buildIndexesCommand)},
+			Flags: command.Write | command.Internal | command.Amplifies, Handler: handler(buildIndexesCommand)},
 		{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
 			Flags: command.Write | command.Internal | command.AllGroups, Handler: handler(dropIndexesCommand)},
 	}
@@ -36,11 +36,15 @@ func indexCommands() []*command.Spec {
 // BuildsIndexes reports whether a search index is incomplete. The leader must then propose BuildIndexes. It does not lock the machine.
 func (m *Machine) BuildsIndexes() bool { return m.building.Load() }
 
-// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK.
+// BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (Limited).
 func BuildIndexes() []byte { return item(nameBuildIndexes) }
 
 func buildIndexesCommand(ctx *commandContext) {
-	ctx.Overspend(ctx.state.advanceIndexes())
+	stalled := ctx.advanceIndexes(ctx.machine.growth.room(ctx.state))
+	if stalled {
+		ctx.Out.Error(errOOM)
+		return
+	}
 	ctx.Out.Status("OK")
 }
 
@@ -75,24 +79,52 @@ func (st *state) loadIndexes() error {
 	return nil
 }
 
-// advanceIndexes indexes the keys that have changed, and a few of those that new indexes lack. It returns its work.
-func (st *state) advanceIndexes() int64 {
-	if len(st.indexes.All()) == 0 {
-		return 0
+// indexLimits returns the limits of the feature level, for indexes that may grow by room bytes.
+func (st *state) indexLimits(room int64) catalog.Limits {
+	if st.Level < call.LevelProduction {
+		return catalog.Limits{Room: unlimitedRoom}
 	}
-	return st.indexes.Update(st.Databases[0]) + st.indexes.Build(st.Databases[0])
+	return catalog.Limits{Room: room, CountsOverhead: true}
 }
 
-// affordIndexing stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
-func (ctx *commandContext) affordIndexing() {
-	if !ctx.Writing || ctx.DBNumber != 0 || !ctx.Spec.IsWrite() || ctx.Spec.Is(command.Internal) || ctx.Spec.LastKey() > 0 {
-		return
+// updateIndexes indexes the keys that have changed, and returns its work.
+func (st *state) updateIndexes(room int64) int64 {
+	return st.indexes.Update(st.Databases[0], st.indexLimits(room))
+}
+
+// updateIndexes indexes the keys that the command has changed.
+func (ctx *commandContext) updateIndexes() {
+	const slack = 1 << 20 // bytes; a small error in the estimate of affordIndexing must not make an index incomplete
+	ctx.Overspend(ctx.state.updateIndexes(ctx.machine.growth.room(ctx.state) + slack))
+}
+
+// advanceIndexes indexes the keys that have changed, and a few of those that incomplete indexes lack. It reports whether one of the latter
+// needs more than room bytes.
+func (ctx *commandContext) advanceIndexes(room int64) (stalled bool) {
+	st := ctx.state
+	if len(st.indexes.All()) == 0 {
+		return false
 	}
-	var work int64
-	ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) {
-		work += ctx.state.indexes.Estimate(key)
-		ctx.Afford(work)
-	})
+	ctx.updateIndexes()
+	work, stalled := st.indexes.Build(st.Databases[0], st.indexLimits(room))
+	ctx.Overspend(work)
+	return stalled
+}
+
+// beginBuilding takes the first step of a build. The item may have no limit, so large keys are left to BuildIndexes.
+func (ctx *commandContext) beginBuilding() {
+	const most = 4 << 20 // bytes
+	ctx.advanceIndexes(min(most, ctx.machine.growth.room(ctx.state)))
+}
+
+// affordIndexing stops a write if updating the indexes would probably pass the limit of work or memory.
+func (ctx *commandContext) affordIndexing() {
+	if ctx.Writing && ctx.DBNumber == 0 && ctx.Spec.IsWrite() && !ctx.Spec.Is(command.Internal) {
+		search.AffordWork(&ctx.Context)
+		if search.WritesDocuments(ctx.Spec) {
+			search.AffordMemory(&ctx.Context, ctx.machine.growth.room(ctx.state))
+		}
+	}
 }
 
 // deletionsPerEntry lowers a limit on the keys that an entry deletes by itself, if these must also be removed from indexes.
@@ -133,8 +165,11 @@ func (h host) Indexes() *catalog.Catalog { return &h.ctx.state.indexes }
 // IndexesRedefined implements search.Host. An index over a few keys is complete before the next command.
 func (h host) IndexesRedefined() {
 	h.ctx.state.sharedChanged()
-	h.ctx.Overspend(h.ctx.state.advanceIndexes())
+	h.ctx.beginBuilding()
 }
+
+// UpdateIndexes implements search.Host.
+func (h host) UpdateIndexes() { h.ctx.updateIndexes() }
 
 // Ownership implements search.Host.
 func (h host) Ownership() *Ownership { return h.ctx.state.ownership }

@@ -103,6 +103,7 @@ type Machine struct {
 	room       atomic.Int64 // bytes; see Room
 	spare      atomic.Int64 // bytes; see SetSpareMemory
 	building   atomic.Bool  // see BuildsIndexes
+	indexed    atomic.Bool  // there are search indexes
 	untidy     atomic.Bool  // there is work for Tidy
 	unloads    atomic.Int64 // counts when the keys are dropped, and when they are back; see Unload
 
@@ -214,12 +215,13 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.index.Store(index)
 	m.applying.Store(true)
 	m.state.begin(index, stamp, seed)
+	m.state.indexes.BeginEntry()
 	m.feed.BeginEntry(&m.state.State, &m.state.feed, m.state.parameters.feed)
 	expireBeforeItems(m)
 	if m.state.sweeping {
 		m.sweep()
 	}
-	m.worked, m.watchers.Budget = m.state.indexes.Update(m.state.Databases[0]), watchesPerEntry
+	m.worked, m.watchers.Budget = m.state.updateIndexes(unlimitedRoom), watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
 	m.timing.stale, m.flushed = true, flushNote{}
@@ -414,6 +416,7 @@ func (m *Machine) publish() {
 	m.clock.Store(m.state.Clock)
 	m.due.Store(m.state.nextDue())
 	m.building.Store(m.state.indexes.Building())
+	m.indexed.Store(len(m.state.indexes.All()) > 0)
 	m.level.Store(m.state.Level)
 	if p := m.skipped.Load(); p == nil || !slices.Equal(*p, m.state.skipped) {
 		skipped := m.state.skipped

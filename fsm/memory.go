@@ -14,6 +14,7 @@ func (st *state) memory() MemoryUse {
 		return st.unloaded.memory
 	}
 	u := MemoryUse{Data: st.uploads.Bytes() + st.indexes.Bytes() + st.tokens.Bytes(), Tokens: int64(st.tokens.Len()), TokenBytes: st.tokens.Bytes()}
+	u.Data += st.indexes.DefinitionBytes()
 	for _, db := range st.Databases {
 		u.Add(db.MemoryUse())
 	}

@@ -65,7 +65,7 @@ func (m *Machine) Stats() Stats {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}
 	s.Memory.Pending += m.backlogOfSenders() // not part of Used: evicting other keys would not free it
-	s.Indexes = IndexStats{len(st.indexes.All()), st.indexes.Building(), st.indexes.Bytes()}
+	s.Indexes = IndexStats{len(st.indexes.All()), st.indexes.Building(), st.indexes.Bytes() + st.indexes.DefinitionBytes()}
 	s.Databases = st.databaseStats()
 	for _, db := range st.Databases {
 		a := db.Memory().Arena.Stats()

@@ -47,4 +47,6 @@ type Host interface {
 type Limiter interface {
 	// Grow counts bytes that the command is about to store, and reports whether there is room for all that it has counted.
 	Grow(bytes int64) bool
+	// Fits reports whether there is room for so many bytes beside the data. It counts nothing, and is true below LevelProduction.
+	Fits(bytes int64) bool
 }

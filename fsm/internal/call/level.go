@@ -60,6 +60,8 @@ const (
 	//   - A new user gets an identity, so that it does not inherit the tokens of a deleted user with the same name (acl.User.Identity).
 	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (fsm/capacity.go).
 	//   - A JSON path with a filter needs read access in scripts too.
+	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
+	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
 	LevelProduction = 12
 )
 

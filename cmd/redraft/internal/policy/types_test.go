@@ -38,6 +38,6 @@ func typeImports() map[string][]string {
 		search + "/request":   commands(search+"/*", json+"/*"),
 
 		search + "/catalog": commands(search + "/*"),
-		search:              commands(search+"/*", "fsm/ownership", "fsm/slots"),
+		search:              commands(search+"/*", "fsm/logitem", "fsm/ownership", "fsm/slots"),
 	}
 }

@@ -15,6 +15,7 @@ type draft struct {
 	stored  *document.Document // nil if the key does not exist
 	root    document.Node
 	changes int
+	made    int64 // bytes by which the changes after the first have grown the draft
 }
 
 // open looks up a key for writing.
@@ -53,8 +54,14 @@ func (d *draft) current(m match) (_ document.Node, found bool) {
 // set puts a value at a location, as document.Editor.Set does. The caller has checked the nesting.
 func (d *draft) set(at document.Location, v document.Node) error {
 	d.changes++
-	if d.root = editor(d.ctx).Set(d.root, at, v); d.root.Size() > document.MaxSize {
+	before := d.root.Bytes()
+	d.root = editor(d.ctx).Set(d.root, at, v)
+	if d.root.Size() > document.MaxSize {
 		return errTooLarge
+	}
+	if growth := d.root.Bytes() - before; d.changes > 1 && growth > 0 { // reserve would come too late
+		d.ctx.GrowWorkingMemory(d.made, d.made+growth)
+		d.made += growth
 	}
 	return nil
 }

@@ -21,9 +21,6 @@ func getCommands() []*command.Spec {
 	}
 }
 
-// maxReply limits the text in a reply, in bytes.
-const maxReply = 512 << 20
-
 // A replyFormat is the value of the option FORMAT.
 type replyFormat uint8
 
@@ -104,7 +101,7 @@ func getCommand(ctx *call.Context) error {
 		return err
 	}
 	doc, err := read(ctx, ctx.Args[1])
-	p := document.Printer{Text: ctx.Scratch[:0], Style: o.style, Meter: ctx, Limit: maxReply}
+	p := newPrinter(ctx, o.style)
 	switch {
 	case err != nil:
 	case doc == nil:
@@ -112,14 +109,14 @@ func getCommand(ctx *call.Context) error {
 	case o.format != formatText:
 		return o.answerTyped(ctx, &p, doc.Root(), paths)
 	case len(paths) == 1:
-		err = printPath(ctx, &p, doc.Root(), paths[0])
+		err = printReply(ctx, &p, func() error { return printPath(ctx, &p, doc.Root(), paths[0]) })
 	default:
-		err = printPaths(ctx, &p, doc.Root(), paths)
+		err = printReply(ctx, &p, func() error { return printPaths(ctx, &p, doc.Root(), paths) })
 	}
 	if err == nil {
 		err = o.refusal(ctx, &p)
 	}
-	if ctx.Scratch = p.Text; err == nil {
+	if err == nil {
 		ctx.Out.Bulk(p.Text)
 	}
 	return err
@@ -177,19 +174,11 @@ func printPaths(ctx *call.Context, p *document.Printer, root document.Node, path
 
 // answerTyped answers with an array of values for each path. As in Redis, an invalid path has no values.
 func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
-	selected, work, memory := make([][]document.Node, len(paths)), int64(0), footprint(0)
-	for i, path := range paths {
-		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
-		for j, n := range selected[i] {
-			if from := len(p.Text); o.format == formatShallow && isShallowText(n) {
-				p.Value(n)
-				selected[i][j] = document.NewString(p.Text[from:])
-			}
-			work += call.WorkVisit + workOfReply(ctx, selected[i][j])
-			memory.grow(ctx, matchBytes+selected[i][j].Size())
-		}
-	}
-	ctx.Spend(work)
+	var selected [][]document.Node
+	_ = printReply(ctx, p, func() error {
+		selected = o.selectTyped(ctx, p, root, paths)
+		return nil
+	})
 	if err := o.refusal(ctx, p); err != nil {
 		return err
 	}
@@ -203,19 +192,55 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 	return nil
 }
 
-func mgetCommand(ctx *call.Context) error {
-	keys, path := ctx.Args[1:len(ctx.Args)-1], ctx.Args[len(ctx.Args)-1]
-	p := document.Printer{Text: ctx.Scratch[:0], Meter: ctx, Limit: maxReply}
-	offsets := make([]int, len(keys)+1)
-	for i, key := range keys {
-		if doc, _ := read(ctx, key); doc != nil {
-			_ = printPath(ctx, &p, doc.Root(), path) // every error becomes a null
-		}
-		if offsets[i+1] = len(p.Text); p.Overflowed() {
-			return errLongReply
+// selectTyped returns the values for answerTyped, and counts the work of writing them. They are incomplete if p.Measuring is true afterwards.
+func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) [][]document.Node {
+	selected, work, memory := make([][]document.Node, len(paths)), int64(0), footprint(0)
+	for i, path := range paths {
+		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
+		for j, n := range selected[i] {
+			if o.format != formatShallow || !isShallowText(n) {
+				work += call.WorkVisit + workOfReply(ctx, n)
+				memory.grow(ctx, matchBytes+n.Size())
+				continue
+			}
+			from := p.Len()
+			p.Value(n)
+			size, textWork := document.StringCost(p.Len() - from)
+			ctx.Spend(textWork)
+			work += call.WorkVisit + textWork
+			memory.grow(ctx, matchBytes+size)
+			if !p.Measuring() {
+				selected[i][j] = document.NewString(p.Text[from:])
+			}
 		}
 	}
-	ctx.Scratch = p.Text
+	ctx.Spend(work)
+	return selected
+}
+
+func mgetCommand(ctx *call.Context) error {
+	keys, path := ctx.Args[1:len(ctx.Args)-1], ctx.Args[len(ctx.Args)-1]
+	p := newPrinter(ctx, document.Style{})
+	docs, offsets := make([]*document.Document, 0, len(keys)), make([]int, len(keys)+1)
+	err := printReply(ctx, &p, func() error {
+		for i, key := range keys {
+			if i == len(docs) { // a lookup has effects, so it is not repeated
+				doc, _ := read(ctx, key)
+				docs = append(docs, doc)
+			}
+			if docs[i] != nil {
+				_ = printPath(ctx, &p, docs[i].Root(), path) // every error becomes a null
+			}
+			offsets[i+1] = p.Len()
+			if p.Overflowed() {
+				return errLongReply
+			}
+		}
+		return nil
+	})
+	if err != nil || p.Measuring() {
+		return err
+	}
 	ctx.Out.Array(len(keys))
 	for i := range keys {
 		if text := p.Text[offsets[i]:offsets[i+1]]; len(text) > 0 {

@@ -20,10 +20,12 @@ const matchBytes, stepBytes = 72, 32
 // value four times. Nor does counted work, because the budget of a long read is renewed.
 type footprint int64
 
-// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB.
+// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB. In an entry
+// the nodes must also have room for them.
 func (f *footprint) grow(ctx *call.Context, bytes int) {
 	*f += footprint(bytes)
 	ctx.Afford(2 * int64(*f))
+	ctx.GrowWorkingMemory(int64(*f)-int64(bytes), int64(*f))
 }
 
 // selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.

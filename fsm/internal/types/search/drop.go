@@ -95,7 +95,7 @@ func deletePart(ctx *call.Context) {
 	end := ctx.Budget - min(partWork, ctx.Budget/2)
 	for slot := range wanted.Intersect(host.Ownership().Writable()).Slots() {
 		deleteKeys(ctx, keysInSlot(ctx, x, slot))
-		ctx.Overspend(host.Indexes().Update(ctx.DB))
+		host.UpdateIndexes()
 		if done.Add(slot); ctx.Budget < end {
 			break
 		}

@@ -57,6 +57,8 @@ type Host interface {
 	Indexes() *catalog.Catalog
 	// IndexesRedefined is called after a change of definitions or aliases.
 	IndexesRedefined()
+	// UpdateIndexes indexes the keys that the command has changed so far, and counts the work.
+	UpdateIndexes()
 	// Ownership returns the machine's group and slots.
 	Ownership() *ownership.State
 	// IsPart reports whether the command is one group's part of a client's command.

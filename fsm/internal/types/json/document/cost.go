@@ -51,6 +51,12 @@ func (n Node) Work() int64 {
 	return workValue + int64(n.Size()/writtenPerUnit)
 }
 
+// StringCost returns the Size and the Work of a String with length bytes.
+func StringCost(length int) (size int, work int64) {
+	size = 1 + length
+	return size, workValue + int64(size/writtenPerUnit)
+}
+
 // WorkLen returns the work of Len.
 func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked)/scannedPerUnit) }
 

@@ -37,6 +37,36 @@ func (n Node) appendContainer(dst []byte) []byte {
 	return append(bytes.TrimSuffix(dst, []byte(",")), closing(n.tag()))
 }
 
+// textLen returns how many bytes AppendJSON appends.
+func (n Node) textLen() int {
+	switch n.tag() {
+	case tagNull, tagTrue:
+		return len("null")
+	case tagFalse:
+		return len("false")
+	case tagFloat, tagUnsigned:
+		return len(n.packed) - 1
+	case tagString:
+		return len(n.packed) + 1
+	case tagEscaped:
+		return quotedLen(n.Text())
+	case tagArray, tagObject:
+		return n.containerLen()
+	}
+	return len(n.packed)
+}
+
+func (n Node) containerLen() int {
+	length := len("[")
+	for e := range n.stored {
+		if e.name.packed != nil {
+			length += e.name.textLen() + len(":")
+		}
+		length += e.value.textLen() + len(",") // or the closing bracket
+	}
+	return max(length, len("[]"))
+}
+
 // The bytes that have a short escape, and what follows the backslash for each.
 const (
 	escapedBytes  = "\"\\/\b\f\n\r\t"
@@ -70,6 +100,22 @@ func appendQuoted(dst, s []byte) []byte {
 	return append(append(dst, s...), '"')
 }
 
+// quotedLen returns how many bytes appendQuoted appends.
+func quotedLen(s []byte) int {
+	length := len(`""`)
+	for _, c := range s {
+		switch {
+		case !needsEscape(c):
+			length++
+		case strings.IndexByte(escapedBytes, c) >= 0:
+			length += len(`\n`)
+		default:
+			length += len(`\u0000`)
+		}
+	}
+	return length
+}
+
 // appendFloat appends the shortest digits that give f again, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
 func appendFloat(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
@@ -99,13 +145,34 @@ type Printer struct {
 	Style Style
 	Meter Meter
 	Limit int // see Overflowed
+	Keep  int // about the length beyond which the text is only measured, which counts the same work; 0 for never
 
-	level int
-	empty bool // nothing follows the last opening bracket
+	omitted int // bytes that were only measured
+	level   int
+	empty   bool // nothing follows the last opening bracket
 }
 
-// Overflowed reports whether Text is longer than Limit. Then it is incomplete.
-func (p *Printer) Overflowed() bool { return len(p.Text) > p.Limit }
+// Len returns the length of the text, including what was only measured.
+func (p *Printer) Len() int { return len(p.Text) + p.omitted }
+
+// Measuring reports whether the text has passed Keep. Then Text is incomplete.
+func (p *Printer) Measuring() bool { return p.omitted > 0 }
+
+// Overflowed reports whether the text is longer than Limit. Then it is incomplete.
+func (p *Printer) Overflowed() bool { return p.Len() > p.Limit }
+
+// keeps reports whether about size more bytes go into Text.
+func (p *Printer) keeps(size int) bool {
+	return p.Keep == 0 || !p.Measuring() && len(p.Text)+size <= p.Keep
+}
+
+func (p *Printer) write(text ...byte) {
+	if p.keeps(len(text)) {
+		p.Text = append(p.Text, text...)
+	} else {
+		p.omitted += len(text)
+	}
+}
 
 // Value appends a value.
 func (p *Printer) Value(n Node) {
@@ -113,7 +180,11 @@ func (p *Printer) Value(n Node) {
 	case p.Overflowed():
 	case !n.IsContainer() || len(p.Style.Indent)+len(p.Style.Newline)+len(p.Style.Space) == 0:
 		p.Meter.Spend(n.Work())
-		p.Text = n.AppendJSON(p.Text)
+		if p.keeps(n.Size()) {
+			p.Text = n.AppendJSON(p.Text)
+		} else {
+			p.omitted += n.textLen()
+		}
 	default:
 		p.Meter.Spend(workValue * int64(n.Len()))
 		p.Open(n.tag())
@@ -127,19 +198,25 @@ func (p *Printer) Value(n Node) {
 
 // Open begins an array or an object with its bracket.
 func (p *Printer) Open(bracket byte) {
-	p.Text, p.empty = append(p.Text, bracket), true
+	p.write(bracket)
+	p.empty = true
 	p.level++
 }
 
 // Next begins a member, or an element if name is nil.
 func (p *Printer) Next(name []byte) {
 	if !p.empty {
-		p.Text = append(p.Text, ',')
+		p.write(',')
 	}
 	p.empty = false
 	if p.newLine(); name != nil {
 		p.Meter.Spend(int64(len(name) / writtenPerUnit))
-		p.Text = append(appendQuoted(p.Text, name), ':')
+		if p.keeps(len(name)) {
+			p.Text = appendQuoted(p.Text, name)
+		} else {
+			p.omitted += quotedLen(name)
+		}
+		p.write(':')
 		p.space(p.Style.Space, 1)
 	}
 }
@@ -149,7 +226,8 @@ func (p *Printer) Close(bracket byte) {
 	if p.level--; !p.empty {
 		p.newLine()
 	}
-	p.Text, p.empty = append(p.Text, bracket), false
+	p.write(bracket)
+	p.empty = false
 }
 
 func (p *Printer) newLine() {
@@ -160,6 +238,6 @@ func (p *Printer) newLine() {
 func (p *Printer) space(s []byte, times int) {
 	for ; len(s) > 0 && times > 0 && !p.Overflowed(); times-- {
 		p.Meter.Spend(1 + int64(len(s)/writtenPerUnit))
-		p.Text = append(p.Text, s...)
+		p.write(s...)
 	}
 }

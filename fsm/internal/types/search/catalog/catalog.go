@@ -6,6 +6,7 @@
 //  2. A new or altered index has a scan over the keys that exist. The leader proposes one Build after the other. Rule 1 holds meanwhile,
 //     and it does no harm to index a key twice. So the index is complete when the scan ends.
 //  3. Indexes also have the keys of hidden slots, which searches leave out. So giving or taking slots costs no indexing.
+//  4. A key for which there is no memory stays out of an index. The scan begins again, and does not pass the key until it fits.
 //
 // In a spread cluster only group 0 defines indexes. The other groups Adopt its definitions, and each indexes its own keys.
 package catalog
@@ -27,13 +28,16 @@ type Catalog struct {
 	aliases  []Alias  // sorted by name
 	revision uint64   // counts the definitions and alterations
 	changed  [][]byte // keys that wait for Update
+	overhead int64    // units of work that the next Update reports; see Limits.CountsOverhead
+	total    sizes    // of all indexes and aliases
 }
 
 // An Index is an index with its place in the catalog.
 type Index struct {
 	*index.Index
 	revisions
-	scan scan
+	scan  scan
+	sizes sizes
 }
 
 // revisions are values of Catalog.revision. They are the same in all groups.
@@ -97,12 +101,16 @@ func (c *Catalog) Create(def *schema.Definition) {
 	x.created = x.altered
 	i, _ := c.findIndex(def.Name)
 	c.indexes = slices.Insert(c.indexes, i, x)
+	x.measure()
+	c.addUp()
 }
 
 // Alter gives an index a definition with more fields. Without rescan, a key gets them only when it changes.
 func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
 	x.Extend(def)
 	c.revise(x, rescan)
+	x.measure()
+	c.addUp()
 }
 
 func (c *Catalog) revise(x *Index, rescan bool) {
@@ -116,6 +124,7 @@ func (c *Catalog) revise(x *Index, rescan bool) {
 func (c *Catalog) Drop(x *Index) {
 	c.indexes = slices.DeleteFunc(c.indexes, func(other *Index) bool { return other == x })
 	c.aliases = slices.DeleteFunc(c.aliases, func(a Alias) bool { return a.Index == x.Name() })
+	c.addUp()
 }
 
 // DropAll removes all indexes and aliases.
@@ -126,26 +135,20 @@ func (c *Catalog) SetAlias(alias string, x *Index) {
 	c.DeleteAlias(alias)
 	i, _ := c.findAlias(alias)
 	c.aliases = slices.Insert(c.aliases, i, Alias{alias, x.Name()})
+	c.addUp()
 }
 
 // DeleteAlias removes an alias, if it exists.
 func (c *Catalog) DeleteAlias(alias string) {
 	c.aliases = slices.DeleteFunc(c.aliases, func(a Alias) bool { return a.Name == alias })
-}
-
-// Bytes returns the memory of all indexes. It is the same on all nodes.
-func (c *Catalog) Bytes() (n int64) {
-	for _, x := range c.indexes {
-		n += x.Bytes()
-	}
-	return n
+	c.addUp()
 }
 
 // Freeze returns a copy that may be read while c changes. Others may read c during the call, but not freeze it.
 func (c *Catalog) Freeze() Catalog {
-	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision}
+	frozen := Catalog{aliases: slices.Clone(c.aliases), revision: c.revision, total: c.total}
 	for _, x := range c.indexes {
-		frozen.indexes = append(frozen.indexes, &Index{x.Freeze(), x.revisions, x.scan})
+		frozen.indexes = append(frozen.indexes, &Index{x.Freeze(), x.revisions, x.scan, x.sizes})
 	}
 	return frozen
 }

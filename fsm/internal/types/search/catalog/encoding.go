@@ -69,6 +69,7 @@ func Decode(b []byte) (c Catalog, err error) {
 	if !r.Done() {
 		return Catalog{}, errFormat
 	}
+	c.addUp()
 	return c, nil
 }
 
@@ -85,7 +86,9 @@ func decodeIndex(r *wire.Reader) (*Index, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the definition of the index %.64q: %w", args[0], err)
 	}
-	return &Index{index.New(def), at, scan{running: at.scanned != 0}}, nil
+	x := &Index{Index: index.New(def), revisions: at, scan: scan{running: at.scanned != 0}}
+	x.measure()
+	return x, nil
 }
 
 // Adopt replaces the definitions and aliases by those of next, a result of Decode. An index that both have keeps its contents.
@@ -99,6 +102,7 @@ func (c *Catalog) Adopt(next Catalog) {
 			old.Extend(x.Definition())
 		}
 		x.Index = old.Index
+		next.resized(x)
 		if old.scanned == x.scanned {
 			x.scan = old.scan
 		}
@@ -136,6 +140,7 @@ func (c *Catalog) LoadContents(db *keyspace.Database, pieces [][]byte) error {
 		if err := x.load(db, byIndex[i]); err != nil {
 			return err
 		}
+		c.resized(x)
 	}
 	return nil
 }

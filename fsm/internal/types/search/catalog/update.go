@@ -24,6 +24,16 @@ type scan struct {
 	visited uint64 // number of keys
 }
 
+// Limits are the rules for a call of Update or Build. They must be the same on all nodes.
+type Limits struct {
+	Room int64 // bytes by which the indexes may grow
+	// CountsOverhead adds the work of comparing keys with prefixes, and of emptying indexes. Earlier feature levels count only a part of it.
+	CountsOverhead bool
+}
+
+// BeginEntry forgets work that no Update has reported, because a node that has just loaded a snapshot does not know of it.
+func (c *Catalog) BeginEntry() { c.overhead = 0 }
+
 // KeyChanged notes that a key has changed, or is about to. Update must follow before the indexes are read or saved.
 func (c *Catalog) KeyChanged(key []byte) {
 	if len(c.indexes) > 0 {
@@ -32,6 +42,7 @@ func (c *Catalog) KeyChanged(key []byte) {
 }
 
 func (c *Catalog) note(key []byte) {
+	c.overhead += c.WorkMatching(key)
 	repeated := len(c.changed) > 0 && bytes.Equal(c.changed[len(c.changed)-1], key)
 	if !repeated && slices.ContainsFunc(c.indexes, func(x *Index) bool { return x.Definition().Covers(key) }) {
 		c.changed = append(c.changed, bytes.Clone(key))
@@ -39,36 +50,63 @@ func (c *Catalog) note(key []byte) {
 }
 
 // Outdated reports whether Update has something to do.
-func (c *Catalog) Outdated() bool { return len(c.changed) > 0 }
+func (c *Catalog) Outdated() bool { return len(c.changed) > 0 || c.overhead > 0 }
 
 // Update indexes the keys that have changed, and returns its work.
 //
 // The keys cannot be changed back, and one command can change many large ones that are in many indexes. So after updateWork, each index that
 // is still behind is emptied, and built again in steps. Its searches wait meanwhile, but the other commands do not.
-func (c *Catalog) Update(db *keyspace.Database) (work int64) { return c.updateWithin(db, updateWork) }
-
-func (c *Catalog) updateWithin(db *keyspace.Database, limit int64) (work int64) {
-	if !c.Outdated() {
-		return 0
+func (c *Catalog) Update(db *keyspace.Database, l Limits) (work int64) {
+	if len(c.changed) > 0 {
+		work = c.updateWithin(db, l, updateWork)
 	}
-	for _, x := range c.indexes {
-		for _, key := range c.changed {
-			if work > limit && x.Definition().Covers(key) {
-				x.rebuild(db)
-				break
-			}
-			work += x.update(db, key)
-		}
+	if l.CountsOverhead {
+		work += c.overhead
 	}
-	c.changed = nil
+	c.overhead = 0
 	return work
 }
 
-func (x *Index) update(db *keyspace.Database, key []byte) (work int64) {
-	if x.Definition().Covers(key) {
-		work = x.Update(db, key)
+func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (work int64) {
+	p := pass{catalog: c, db: db, Limits: l}
+	for _, x := range c.indexes {
+		for _, key := range c.changed {
+			if p.work > maxWork && x.Definition().Covers(key) {
+				c.rebuild(x, db)
+				break
+			}
+			fits := p.update(x, key)
+			if !fits {
+				x.scan = scan{running: true}
+			}
+		}
 	}
-	return work + int64(len(x.Definition().Prefixes))
+	c.changed = nil
+	return p.work
+}
+
+// A pass is one call of Update or Build. Its Room is what is left.
+type pass struct {
+	Limits
+	catalog *Catalog
+	db      *keyspace.Database
+	work    int64
+}
+
+// update indexes a key if x covers it. It returns false if there is no room.
+func (p *pass) update(x *Index, key []byte) (fits bool) {
+	if p.CountsOverhead {
+		p.work += x.sizes.workMatching(key)
+	} else {
+		p.work += x.sizes.prefixes
+	}
+	if !x.Definition().Covers(key) {
+		return true
+	}
+	work, fits := x.UpdateWithin(p.db, key, p.Room)
+	p.work += work
+	p.Room -= p.catalog.resized(x)
+	return fits
 }
 
 // Estimate returns the work of Update for a typical document with a key.
@@ -103,34 +141,47 @@ func (x *Index) Progress(db *keyspace.Database) float64 {
 func (c *Catalog) Building() bool { return slices.ContainsFunc(c.indexes, (*Index).Building) }
 
 // Build advances the scans by a bounded step, and returns its work. They share the step, so a small index need not wait for a large one.
-func (c *Catalog) Build(db *keyspace.Database) (work int64) {
+// stalled is set if a scan has met a key for which there is no room.
+func (c *Catalog) Build(db *keyspace.Database, l Limits) (work int64, stalled bool) {
+	p := pass{catalog: c, db: db, Limits: l}
 	running := slices.DeleteFunc(slices.Clone(c.indexes), func(x *Index) bool { return !x.Building() })
 	for _, x := range running {
-		if work < 2*buildWork { // one key may take more than a share
-			work += x.build(db, buildWork/int64(len(running)))
+		if p.work < 2*buildWork { // one key may take more than a share
+			fits := p.build(x, buildWork/int64(len(running)))
+			stalled = stalled || !fits
 		}
 	}
-	return work
+	return p.work, stalled
 }
 
-func (x *Index) build(db *keyspace.Database, limit int64) (work int64) {
-	for s := &x.scan; s.running && work < limit; s.running = s.cursor != 0 {
-		s.cursor = db.ScanStored(s.cursor, func(ref keyspace.Ref) {
-			s.visited++
-			work += call.WorkKey + x.update(db, db.Key(ref))
+func (p *pass) build(x *Index, share int64) (fits bool) {
+	fits = true
+	for end := p.work + share; fits && x.scan.running && p.work < end; {
+		visited := x.scan.visited
+		cursor := p.db.ScanStored(x.scan.cursor, func(ref keyspace.Ref) {
+			visited++
+			p.work += call.WorkKey
+			if fits {
+				fits = p.update(x, p.db.Key(ref))
+			}
 		})
+		if fits {
+			x.scan = scan{running: cursor != 0, cursor: cursor, visited: visited}
+		}
 	}
-	return work
+	return fits
 }
 
 // Rebuild empties all indexes, because db has replaced their database. If it has keys, the scans begin again.
 func (c *Catalog) Rebuild(db *keyspace.Database) {
 	c.changed = nil
 	for _, x := range c.indexes {
-		x.rebuild(db)
+		c.rebuild(x, db)
 	}
 }
 
-func (x *Index) rebuild(db *keyspace.Database) {
+func (c *Catalog) rebuild(x *Index, db *keyspace.Database) {
 	x.Index, x.scan = index.New(x.Definition()), scan{running: db.Stored() > 0}
+	c.overhead += call.WorkStore * (1 + x.sizes.fields)
+	c.resized(x)
 }

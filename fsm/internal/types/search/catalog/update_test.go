@@ -15,6 +15,7 @@ import (
 func TestUpdateIsBounded(t *testing.T) {
 	const indexes, limit = 100, 2000
 	var c Catalog
+	ample := Limits{Room: 1 << 30}
 	for i := range indexes {
 		def, err := schema.Parse(bytes.Fields(fmt.Appendf(nil, "i%d PREFIX 1 %d SKIPINITIALSCAN SCHEMA t TEXT", i, i%2)))
 		if err != nil {
@@ -31,16 +32,16 @@ func TestUpdateIsBounded(t *testing.T) {
 	}
 	store("0:old")
 	store("1:other")
-	c.Update(db)
+	c.Update(db, ample)
 	ref, _ := db.Find([]byte("0:old"))
 	db.Delete(ref)
 	c.KeyChanged([]byte("0:old"))
 	store("0:new")
-	if work := c.updateWithin(db, limit); work > 2*limit || !c.Building() || c.Named("i99").Building() {
+	if work := c.updateWithin(db, ample, limit); work > 2*limit || !c.Building() || c.Named("i99").Building() {
 		t.Errorf("after %d units of work, building is %t, and %t for another prefix", work, c.Building(), c.Named("i99").Building())
 	}
 	for c.Building() {
-		c.Build(db)
+		c.Build(db, ample)
 	}
 	for i := range indexes {
 		got, want := slices.Collect(c.Named(fmt.Sprint("i", i)).Keys()), [][]string{{"0:new"}, {"1:other"}}[i%2]

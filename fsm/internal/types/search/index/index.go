@@ -14,6 +14,7 @@ package index
 
 import (
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -105,8 +106,14 @@ func (x *Index) Freeze() *Index {
 // of a key or of its deadlines. A key that cannot be indexed is no document, and counts as a failure in Stats. Update returns the
 // work that it has done, which the limits of a document bound.
 func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
+	work, _ = x.UpdateWithin(db, key, math.MaxInt64)
+	return work
+}
+
+// UpdateWithin is Update with room bytes of memory. If the key needs more, it is removed from the index, and fits is false.
+func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (work int64, fits bool) {
 	if !x.def.Covers(key) {
-		return 1
+		return 1, true
 	}
 	name := string(key)
 	id, old := x.documents.find(name)
@@ -116,18 +123,19 @@ func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
 	if ok {
 		ok, err = r.passesFilter(name)
 	}
+	fits = true
 	if ok {
-		now, err = r.record(name, len(x.columns), old)
+		now, fits, err = r.recordWithin(name, old, room)
 	}
 	x.failures.set(name, err)
 	work = 2*posting.WorkSeek + int64(len(key)/call.DigitsPerUnit) + r.work
 	if old == nil && now == nil {
-		return work
+		return work, fits
 	}
 	if old == nil {
 		id = x.documents.newID()
 	}
-	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, now)
+	return work + x.replaceVectors(id, old, r.vectors) + x.replace(id, old, now), fits
 }
 
 // replaceVectors gives a document new vectors, by the position of their field. old may be nil.

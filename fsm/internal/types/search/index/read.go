@@ -34,6 +34,7 @@ type reader struct {
 	deadline int64
 	slot     uint16
 	quota    quotas
+	maxTerms int64 // below MaxTerms if memory is short
 
 	work    int64
 	vectors map[int][]vector.Vector // by field; set when a record is complete
@@ -42,7 +43,7 @@ type reader struct {
 // newReader returns a reader for a key. ok is false unless the key exists, and has the type that the index covers.
 func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *reader, ok bool) {
 	ref, found := db.Find(key)
-	r = &reader{def: def, deadline: ref.Deadline(), slot: command.Slot(key)}
+	r = &reader{def: def, deadline: ref.Deadline(), slot: command.Slot(key), maxTerms: MaxTerms}
 	switch {
 	case found && def.OnJSON:
 		doc, ok := db.ModuleAt(ref).(*document.Document)
@@ -64,7 +65,7 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 func (r *reader) limited(read func()) error {
 	r.quota = quotas{
 		bytes:   quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
-		terms:   quota.Quota{Limit: MaxTerms, Exceeded: errMaxTerms},
+		terms:   quota.Quota{Limit: r.maxTerms, Exceeded: errMaxTerms},
 		vectors: quota.Quota{Limit: MaxVectors, Exceeded: errMaxVectors},
 		paths:   quota.Quota{Limit: MaxPathWork, Exceeded: errMaxPathWork},
 	}

@@ -52,9 +52,14 @@ func (x *Index) Bytes() int64 {
 	return s.InvertedBytes + s.VectorBytes + s.DocumentBytes
 }
 
+// The bytes of an empty index, and of each of its columns.
+const perIndex, perColumn = 1024, 512
+
+// EmptyBytes estimates the memory of an index without documents.
+func EmptyBytes(def *schema.Definition) int64 { return perIndex + perColumn*int64(len(def.Fields)) }
+
 // sizes returns those Stats that are sums over the parts of the index.
 func (x *Index) sizes() Stats {
-	const perIndex, perColumn = 1024, 512
 	d := &x.documents
 	s := Stats{DocumentBytes: perIndex + d.bytes + d.all.Size().Bytes + d.deadlines.Size().Bytes + x.failures.bytes}
 	for i, c := range x.columns {

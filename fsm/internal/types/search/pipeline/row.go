@@ -48,13 +48,21 @@ type Table struct {
 
 // A Budget counts the work of one request, and limits its memory.
 type Budget struct {
-	meter module.Meter
-	spent int64
-	bytes int
+	meter  module.Meter
+	spent  int64
+	bytes  int
+	peak   int           // the most bytes that Room was asked for
+	memory memoryLimiter // meter, if it implements the interface
 }
 
+// A memoryLimiter is a meter that may also stop a request for lack of memory, as call.Context does.
+type memoryLimiter interface{ GrowWorkingMemory(from, to int64) }
+
 // NewBudget returns a budget that passes its work on to m.
-func NewBudget(m module.Meter) *Budget { return &Budget{meter: m} }
+func NewBudget(m module.Meter) *Budget {
+	memory, _ := m.(memoryLimiter)
+	return &Budget{meter: m, memory: memory}
+}
 
 // Spend counts units of work. It may panic, as every module.Meter.
 func (b *Budget) Spend(units int64) {
@@ -75,10 +83,14 @@ func (b *Budget) Reserve(bytes int) error {
 	return nil
 }
 
-// Room returns the error that Reserve would return, but counts nothing.
+// Room returns the error that Reserve would return, but counts nothing. It may panic like Spend.
 func (b *Budget) Room(bytes int) error {
 	if b.bytes+bytes > maxBytes {
 		return errMemory
+	}
+	if total := b.bytes + bytes; total > b.peak && b.memory != nil {
+		b.memory.GrowWorkingMemory(int64(b.peak), int64(total))
+		b.peak = total
 	}
 	return nil
 }

@@ -10,11 +10,13 @@ import "fmt"
 type Quota struct {
 	Used, Limit int64
 	Exceeded    string // the text of the error, with %d for the limit
+	Reached     bool   // Spend has ended the task
 }
 
 // Spend counts n more, or ends the task if that exceeds the limit.
 func (q *Quota) Spend(n int64) {
 	if n > q.Limit-q.Used {
+		q.Reached = true
 		Fail(fmt.Errorf(q.Exceeded, q.Limit))
 	}
 	q.Used += n

@@ -130,4 +130,5 @@ func (d *Definition) compile() {
 			}
 		}
 	}
+	d.compileWork = work.Used
 }

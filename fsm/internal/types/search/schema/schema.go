@@ -39,6 +39,8 @@ type Definition struct {
 	CustomStopWords bool // STOPWORDS was given
 
 	Flags
+
+	compileWork int64 // units for parsing the paths and the filter
 }
 
 // Flags are the options of an index that have no argument.
@@ -109,6 +111,26 @@ func (d *Definition) Covers(key []byte) bool {
 		}
 	}
 	return false
+}
+
+// Bytes estimates the memory of the definition. It is the same on all nodes.
+func (d *Definition) Bytes() int64 {
+	const perDefinition, perField, perString = 512, 256, 16
+	const perUnit = 8 // compiled paths and expressions are about proportional to the work of compiling them
+	n := perDefinition + len(d.Name) + len(d.Filter)
+	for _, prefix := range d.Prefixes {
+		n += perString + len(prefix)
+	}
+	for _, word := range d.StopWords {
+		n += perString + len(word)
+	}
+	for _, p := range d.properties() {
+		n += len(p.source.Identifier)
+	}
+	for i := range d.Fields {
+		n += perField + len(d.Fields[i].Identifier) + len(d.Fields[i].Name)
+	}
+	return int64(n) + perUnit*d.compileWork
 }
 
 // Field returns the field that queries know by a name.

@@ -1,0 +1,39 @@
+package json
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
+	"github.com/redraftdb/redraft/fsm/reply"
+)
+
+// The lengths of the text in a reply, in bytes.
+const (
+	maxReply  = 512 << 20
+	longReply = 1 << 20 // a longer text is measured before it is printed
+)
+
+func newPrinter(ctx *call.Context, style document.Style) document.Printer {
+	return document.Printer{Text: ctx.Scratch[:0], Style: style, Meter: ctx, Limit: maxReply, Keep: longReply}
+}
+
+// printReply calls fill, which prints a reply to p. A short path can select a document's values many times, so a long text is only measured
+// at first. If it is within the limits and somebody receives it, fill runs again with a buffer of the right size. Otherwise p.Measuring stays
+// true. The work counts once, so it is the same on all nodes.
+func printReply(ctx *call.Context, p *document.Printer, fill func() error) error {
+	before := ctx.Meter
+	err := fill()
+	ctx.Scratch = p.Text
+	if err != nil || !p.Measuring() || p.Overflowed() {
+		return err
+	}
+	ctx.GrowWorkingMemory(0, int64(p.Len()))
+	if ctx.Out == reply.Discard {
+		return nil
+	}
+	counted := ctx.Meter
+	ctx.Meter = before
+	*p = document.Printer{Text: make([]byte, 0, p.Len()), Style: p.Style, Meter: ctx, Limit: maxReply}
+	err = fill()
+	ctx.Meter = counted
+	return err
+}

@@ -1,0 +1,100 @@
+package search
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write to database 0.
+// They stop the command by an estimate. catalog.Catalog.Update handles what the estimates miss.
+
+// AffordWork stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
+func AffordWork(ctx *call.Context) {
+	if ctx.Spec.LastKey() > 0 {
+		return
+	}
+	var work int64
+	ctx.Spec.EachKey(ctx.Args, func(key []byte, _ bool) {
+		spendMatching(ctx, key)
+		work += hostOf(ctx).Indexes().Estimate(key)
+		ctx.Afford(work)
+	})
+}
+
+func spendMatching(ctx *call.Context, key []byte) {
+	if ctx.State.Level >= call.LevelProduction {
+		ctx.Spend(hostOf(ctx).Indexes().WorkMatching(key))
+	}
+}
+
+// The groups of the commands that write documents.
+const (
+	groupHash = "hash"
+	groupJSON = "json"
+	groupKeys = "generic"
+)
+
+// WritesDocuments reports whether a command may add to what an index has of a key.
+func WritesDocuments(spec *command.Spec) bool {
+	switch spec.Group {
+	case groupHash, groupJSON:
+		return spec.IsWrite()
+	case groupKeys:
+		return spec.Is(command.DenyOOM) || copiesKey(spec)
+	}
+	return false
+}
+
+// copiesKey reports whether a command gives its second key the value of its first.
+func copiesKey(spec *command.Spec) bool {
+	return spec.Group == groupKeys && spec.IsWrite() && spec.LastKey() == 2
+}
+
+// AffordMemory stops a command that writes documents if indexing them would probably take more than room bytes.
+func AffordMemory(ctx *call.Context, room int64) {
+	size := int64(logitem.Size(ctx.Args))
+	switch {
+	case copiesKey(ctx.Spec):
+		ref, found := ctx.DB.Find(ctx.Args[1])
+		if !found {
+			return
+		}
+		size += ctx.DB.Size(ref)
+	case !ctx.Spec.Is(command.DenyOOM):
+		return
+	}
+	if hostOf(ctx).Indexes().WorstGrowth(size) <= room {
+		return
+	}
+	keys, _ := ctx.Spec.AppendKeys(nil, ctx.Args)
+	if copiesKey(ctx.Spec) {
+		keys = keys[1:]
+	}
+	for _, key := range keys {
+		spendMatching(ctx, key)
+	}
+	var need int64
+	for _, x := range hostOf(ctx).Indexes().All() {
+		if slices.ContainsFunc(keys, x.Definition().Covers) {
+			need += estimateGrowth(ctx, x, room-need)
+			ctx.NeedRoom(size + need)
+		}
+	}
+}
+
+// estimateGrowth returns the bytes that one index needs for the command. It may stop counting beyond room.
+func estimateGrowth(ctx *call.Context, x *catalog.Index, room int64) int64 {
+	switch onJSON := x.Definition().OnJSON; {
+	case copiesKey(ctx.Spec):
+		return x.EstimateKey(ctx.DB, ctx.Args[1], room, ctx)
+	case ctx.Spec.Group == groupHash && !onJSON:
+		return x.EstimateFields(ctx.Args[2:], ctx)
+	case ctx.Spec.Group == groupJSON && onJSON, ctx.Spec.Group == groupKeys:
+		return x.EstimateTexts(ctx.Args[2:], ctx)
+	}
+	return 0
+}

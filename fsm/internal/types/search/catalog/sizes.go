@@ -1,0 +1,64 @@
+package catalog
+
+import (
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/index"
+)
+
+// sizes describes an index, or the whole catalog. Commands need the totals, and must not pay for a visit to every field of every index.
+type sizes struct {
+	contents, definitions int64 // bytes
+	fields                int64
+	prefixes, prefixBytes int64
+}
+
+// measure updates x.sizes after a change of the definition.
+func (x *Index) measure() {
+	def := x.Definition()
+	x.sizes = sizes{contents: x.Bytes(), definitions: def.Bytes(), fields: int64(len(def.Fields)), prefixes: int64(len(def.Prefixes))}
+	for _, p := range def.Prefixes {
+		x.sizes.prefixBytes += int64(len(p))
+	}
+}
+
+// addUp updates c.total from the sizes of the indexes.
+func (c *Catalog) addUp() {
+	const perAlias = 48
+	c.total = sizes{}
+	for _, x := range c.indexes {
+		c.total.contents += x.sizes.contents
+		c.total.definitions += x.sizes.definitions
+		c.total.fields += x.sizes.fields
+		c.total.prefixes += x.sizes.prefixes
+		c.total.prefixBytes += x.sizes.prefixBytes
+	}
+	for _, a := range c.aliases {
+		c.total.definitions += int64(perAlias + len(a.Name) + len(a.Index))
+	}
+}
+
+// resized updates the sizes after a change of the contents of x, and returns by how many bytes they have grown.
+func (c *Catalog) resized(x *Index) (growth int64) {
+	growth = x.Bytes() - x.sizes.contents
+	x.sizes.contents += growth
+	c.total.contents += growth
+	return growth
+}
+
+// Bytes returns the memory of the contents of all indexes. It is the same on all nodes.
+func (c *Catalog) Bytes() int64 { return c.total.contents }
+
+// DefinitionBytes returns the memory of all definitions and aliases. It is the same on all nodes.
+func (c *Catalog) DefinitionBytes() int64 { return c.total.definitions }
+
+// WorstGrowth returns the memory for indexing a value of size bytes, if it is the worst case for every field of every index.
+func (c *Catalog) WorstGrowth(size int64) int64 {
+	return min(size, index.MaxBytes) * index.WorstGrowth * c.total.fields
+}
+
+// WorkMatching returns the work of comparing a key with the prefixes of all indexes.
+func (c *Catalog) WorkMatching(key []byte) int64 { return c.total.workMatching(key) }
+
+func (s *sizes) workMatching(key []byte) int64 {
+	return s.prefixes + min(s.prefixBytes, s.prefixes*int64(len(key)))/call.BytesPerUnit
+}

@@ -1,0 +1,129 @@
+package index
+
+import (
+	"hash/crc32"
+
+	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/module"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
+	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
+	"github.com/redraftdb/redraft/fsm/keyspace"
+)
+
+// This file says how much memory indexing needs, before it is allocated. Writes are refused by these figures, so they belong to the feature
+// level.
+
+const (
+	bytesPerTerm = 256 // in a column and a record, and while its text is read
+	valueCopies  = 3   // of an indexed value: in a column, in a record, and while it is read
+)
+
+// WorstGrowth is about the most that a field needs for each byte of its value: every byte may be a tag, or half of a word with a stem.
+const WorstGrowth = bytesPerTerm + valueCopies
+
+// recordWithin reads all fields, unless the record needs over room bytes more than old, which may be nil.
+func (r *reader) recordWithin(key string, old *record, room int64) (now *record, fits bool, err error) {
+	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
+	var oldTerms, oldBytes int64
+	if old != nil {
+		room, oldBytes = max(room, smallChange), old.bytes()
+		for _, c := range old.cells {
+			oldTerms += int64(c.terms.Len())
+		}
+	}
+	r.maxTerms = min(MaxTerms, oldTerms+room/bytesPerTerm)
+	now, err = r.record(key, len(r.def.Fields), old)
+	tooManyTerms := r.quota.terms.Reached && r.maxTerms < MaxTerms
+	if tooManyTerms || now != nil && now.bytes()-oldBytes+r.newVectorBytes(old) > room {
+		r.vectors = nil
+		return nil, false, nil
+	}
+	return now, true, err
+}
+
+// newVectorBytes returns the size of the vectors that were read for fields in which old has none.
+func (r *reader) newVectorBytes(old *record) (bytes int64) {
+	for i := range r.def.Fields {
+		if f := &r.def.Fields[i]; f.Kind == schema.Vector && old.cell(i).state != present {
+			bytes += int64(len(r.vectors[i]) * f.Vector.BlobSize())
+		}
+	}
+	return bytes
+}
+
+// EstimateKey returns the bytes that indexing a copy of a stored key needs. It stops counting beyond room.
+func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *call.Context) int64 {
+	r, ok := newReader(x.def, db, key)
+	if !ok {
+		return 0
+	}
+	_, fits, _ := r.recordWithin(string(key), nil, room)
+	ctx.Overspend(r.work)
+	ctx.Spend(int64(len(x.columns)))
+	if !fits {
+		return max(room, 0) + 1
+	}
+	return estimate(r.quota.terms.Used, r.quota.bytes.Used)
+}
+
+// EstimateFields returns about how many bytes indexing the fields of a hash needs. In args, each value follows the name of its field.
+func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
+	var terms, bytes int64
+	for i := range x.def.Fields {
+		f := &x.def.Fields[i]
+		m.Spend(int64(len(args) * (1 + len(f.Identifier)/call.BytesPerUnit)))
+		for j := 1; j < len(args); j++ {
+			if string(args[j-1]) == f.Identifier {
+				terms += countTerms(f, args[j], m)
+				bytes += int64(len(args[j]))
+			}
+		}
+	}
+	return estimate(terms, bytes)
+}
+
+// EstimateTexts is EstimateFields for encoded documents, or parts of them. It assumes that one TEXT field has all their words.
+func (x *Index) EstimateTexts(texts [][]byte, m module.Meter) int64 {
+	var terms, bytes int64
+	for _, t := range texts {
+		terms += countTerms(&schema.Field{Kind: schema.Text}, t, m)
+		bytes += int64(len(t))
+	}
+	return estimate(terms, bytes)
+}
+
+func estimate(terms, bytes int64) int64 {
+	return bytesPerTerm*min(terms, MaxTerms) + valueCopies*min(bytes, MaxBytes)
+}
+
+// countTerms returns about how many terms a value has.
+func countTerms(f *schema.Field, value []byte, m module.Meter) (terms int64) {
+	if f.NoIndex || f.Kind != schema.Text && f.Kind != schema.Tag {
+		return 1
+	}
+	value = value[:min(len(value), MaxBytes)]
+	m.Spend(workWord + int64(len(value)))
+	switch {
+	case f.Kind == schema.Tag:
+		splitTags(f, string(value), func(string) { terms++ })
+		return terms
+	case f.NoStem:
+		return distinctWords(value)
+	}
+	return 2 * distinctWords(value)
+}
+
+// distinctWords counts the different hashes of words, which takes little memory. Collisions make the result a few percent too low.
+func distinctWords(value []byte) (n int64) {
+	seen := make([]byte, len(value)|1) // a bit for each hash
+	var term []byte
+	for w := range text.Words(string(value)) {
+		term = append(term[:0], w.Term...)
+		hash := crc32.ChecksumIEEE(term) % uint32(8*len(seen))
+		if bit := byte(1) << (hash % 8); seen[hash/8]&bit == 0 {
+			seen[hash/8] |= bit
+			n++
+		}
+	}
+	return n
+}
