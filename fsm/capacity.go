@@ -57,6 +57,9 @@ type growth struct {
 	refusal   string // the error of the leader's shortage of memory; empty for Redis' text
 	size      int64  // of the data when the command began, and of what it has added
 	unchecked int64  // about how many bytes scripts may write before the next check
+
+	upload        int64 // bytes of the item if it came in parts; they stay in memory while it runs
+	indexesBefore int64 // bytes of the search indexes when the item began
 }
 
 // NeedsLimit reports whether the leader should propose an item, or what AdmitShort makes of it, in the form that Limited returns.
@@ -167,7 +170,13 @@ func (g *growth) room(st *state) int64 {
 	if g.limit == 0 || st.Level < call.LevelProduction || st.Foreign {
 		return unlimitedRoom
 	}
-	return min(g.limit-st.dataBytes(), unlimitedRoom)
+	return min(g.limit-g.needed(st), unlimitedRoom)
+}
+
+// needed returns the size of the data and of the running item. What the item has added to indexes counts twice: their size is an estimate,
+// and indexing leaves garbage. The leader measures both before it admits the next item.
+func (g *growth) needed(st *state) int64 {
+	return st.dataBytes() + g.upload + max(0, st.indexes.Bytes()-g.indexesBefore)
 }
 
 // fits reports whether there is room for bytes.
@@ -175,7 +184,7 @@ func (g *growth) fits(st *state, bytes int64) bool {
 	if bytes <= g.room(st) {
 		return true
 	}
-	g.size = st.dataBytes() + bytes
+	g.size = g.needed(st) + bytes
 	return false
 }
 

@@ -56,6 +56,22 @@ func TestIndexGrowthIsRefused(t *testing.T) {
 	}
 }
 
+// TestTransactionLeavesRoomForGarbage: the kernel kills a node on which one item fills all the room with indexes.
+func TestTransactionLeavesRoomForGarbage(t *testing.T) {
+	t.Parallel()
+	const room = 1_000_000
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i SCHEMA text TEXT NOSTEM")
+	var writes [][]byte
+	for i := range 100 {
+		writes = append(writes, item("HSET", fmt.Sprint(i), "text", uniqueWords(i, 100)))
+	}
+	l.admit(Transaction(nil, nil, writes), room)
+	if got := l.m.state.indexes.Bytes(); got < room/4 || got > room/2 {
+		t.Errorf("the index takes %d of %d bytes", got, room)
+	}
+}
+
 // TestCheapIndexedWritesAreAdmitted: only what an index has to add counts.
 func TestCheapIndexedWritesAreAdmitted(t *testing.T) {
 	t.Parallel()

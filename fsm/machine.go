@@ -243,6 +243,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 			out = local[i].(reply.Sink)
 		}
 		item, m.growth = unwrapGrowth(item)
+		m.growth.indexesBefore = m.state.indexes.Bytes()
 		item, m.shortage = unwrapShortage(item)
 		m.flushed.running, m.flushed.sink = i, out
 		m.timing.start(out)

@@ -135,6 +135,7 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 		ctx.Out.Error(m.growth.text())
 		return
 	}
+	m.growth.upload = int64(len(whole.Data))
 	if v != nil && !whole.Shared {
 		db.Offer(v)
 		defer db.Offer(nil)
