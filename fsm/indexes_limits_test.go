@@ -144,6 +144,7 @@ func TestIndexOverheadCountsAsWork(t *testing.T) {
 		l := partsLog{newLog(t)}
 		l.apply(nil, SetLevel(level))
 		l.says("OK", "FT.CREATE i PREFIX 1000"+repeated(long+"#", 1000)+" SCHEMA"+repeated("f# NUMERIC", 1000))
+		l.ask("SCRIPT", "LOAD", "redis.call(unpack(ARGV))") // or the first command would pay for compiling it
 		for line, least := range map[string]int64{"SET k 1": 1000, "SET " + long + "key 1": 10_000, "DEL a b c": 3000, "SWAPDB 0 1": 10_000} {
 			l.admit(ForScript("default", item(strings.Fields("EVAL redis.call(unpack(ARGV)) 0 "+line)...)), 1<<30)
 			if (l.m.worked >= least) != (level == LevelProduction) {
