@@ -48,7 +48,7 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  1. A command with the flag Amplifies asks before it stores anything (call.Context.NeedMemory).
 //  2. The other writes of a script are checked from time to time (allowsCall).
 //  3. An upload needs room for its copy (runUpload).
-//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.Context.NeedRoom).
+//  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.NeedRoom).
 //
 // Nor can the leader know the length of the reply that a token keeps; see tokenRefusal.
 type growth struct {

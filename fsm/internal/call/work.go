@@ -229,22 +229,6 @@ func (ctx *Context) NeedMemory(bytes int64) {
 	}
 }
 
-// NeedRoom stops a command in an entry, as Spend does, unless so many bytes fit beside the data. It has no effect below LevelProduction. The
-// number must be the same on all nodes, and the handler must not be in the middle of a change.
-func (ctx *Context) NeedRoom(bytes int64) {
-	if l, ok := ctx.Host.(Limiter); ok && ctx.Writing && !l.Fits(bytes) {
-		ctx.stop(NoRoom)
-	}
-}
-
-// GrowWorkingMemory is NeedRoom for memory that the command needs only while it runs, and that is about to grow from one size to another. It
-// checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply.
-func (ctx *Context) GrowWorkingMemory(from, to int64) {
-	if to>>20 > from>>20 {
-		ctx.NeedRoom(2 * to)
-	}
-}
-
 // SpendMatching calls match and counts its work. match gives up after limit tries, and returns how many it has made.
 func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bool {
 	const triesPerUnit = 4

@@ -26,7 +26,7 @@ func printReply(ctx *call.Context, p *document.Printer, fill func() error) error
 	if err != nil || !p.Measuring() || p.Overflowed() {
 		return err
 	}
-	ctx.GrowWorkingMemory(0, int64(p.Len()))
+	call.GrowWorkingMemory(ctx, 0, int64(p.Len()))
 	if ctx.Out == reply.Discard {
 		return nil
 	}

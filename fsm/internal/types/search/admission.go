@@ -81,7 +81,7 @@ func AffordMemory(ctx *call.Context, room int64) {
 	for _, x := range hostOf(ctx).Indexes().All() {
 		if slices.ContainsFunc(keys, x.Definition().Covers) {
 			need += estimateGrowth(ctx, x, room-need)
-			ctx.NeedRoom(size + need)
+			call.NeedRoom(ctx, size+need)
 		}
 	}
 }

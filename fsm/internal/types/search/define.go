@@ -74,7 +74,7 @@ func createCommand(ctx *call.Context) {
 	case len(indexes.All()) >= catalog.MaxIndexes:
 		ctx.Out.Error(errTooMany("indexes"))
 	case permitted(ctx, def, command.Access):
-		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
+		call.NeedRoom(ctx, def.Bytes()+index.EmptyBytes(def))
 		indexes.Create(def)
 		redefined(ctx)
 	}
@@ -92,7 +92,7 @@ func alterCommand(ctx *call.Context) {
 	case err != nil:
 		ctx.Out.Error(err.Error())
 	default:
-		ctx.NeedRoom(def.Bytes() + index.EmptyBytes(def))
+		call.NeedRoom(ctx, def.Bytes()+index.EmptyBytes(def))
 		hostOf(ctx).Indexes().Alter(x, def, !command.IsWord(ctx.Args[2], "SKIPINITIALSCAN"))
 		redefined(ctx)
 	}

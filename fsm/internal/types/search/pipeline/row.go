@@ -55,7 +55,7 @@ type Budget struct {
 	memory memoryLimiter // meter, if it implements the interface
 }
 
-// A memoryLimiter is a meter that may also stop a request for lack of memory, as call.Context does.
+// A memoryLimiter is a meter that may also stop a request for lack of memory, as call.GrowWorkingMemory does.
 type memoryLimiter interface{ GrowWorkingMemory(from, to int64) }
 
 // NewBudget returns a budget that passes its work on to m.

@@ -78,11 +78,17 @@ func (c Command) parse(a *arguments) (j job) {
 	return j
 }
 
-// A meter is a call.Meter, or the call.Context that has it.
+// A meter is a call.Meter or a commandMeter.
 type meter interface {
 	Spend(units int64)
 	Within(limit int64, task func()) (ended bool)
 }
+
+// A commandMeter limits the memory of a command as well as its work.
+type commandMeter struct{ *call.Context }
+
+// GrowWorkingMemory lets pipeline.Budget ask for room.
+func (m commandMeter) GrowWorkingMemory(from, to int64) { call.GrowWorkingMemory(m.Context, from, to) }
 
 // run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and writes
 // an error to out. steps must count all its work before it writes a reply.
@@ -102,7 +108,7 @@ func (c Command) run(args [][]byte, out reply.Sink, m meter, steps func(job) err
 
 // Answer writes the reply to ctx.Args.
 func (c Command) Answer(ctx *call.Context, t Target) {
-	c.run(ctx.Args, ctx.Out, ctx, func(j job) error {
+	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
 		if err := j.gather(ctx, t, true); err != nil {
 			return err
 		}
@@ -112,7 +118,7 @@ func (c Command) Answer(ctx *call.Context, t Target) {
 
 // Part answers with one string, which has what this group adds to the reply to ctx.Args, or with an error.
 func (c Command) Part(ctx *call.Context, t Target) {
-	c.run(ctx.Args, ctx.Out, ctx, func(j job) error {
+	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
 		err := j.gather(ctx, t, false)
 		if err == nil {
 			ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
