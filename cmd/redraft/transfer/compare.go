@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 const (
@@ -192,7 +194,7 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	case (from.typ == "" || to.typ == "") && deadline != 0 && deadline <= now+clockSlack: // it has expired on one side first
 		return ""
 	case from.typ != to.typ:
-		return missingOr(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+from.typ+" at the other server")
+		return missingOr(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+resp.OneLine(from.typ)+" at the other server")
 	case !exact && deadline-min(from.deadline, to.deadline) <= clockSlack:
 		return ""
 	}

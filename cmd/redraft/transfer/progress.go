@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/server/resp"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -20,11 +21,11 @@ type progress struct {
 	out io.Writer
 }
 
-// say writes a line.
+// say writes a line. It may quote an error or a name from another server, so control characters are replaced.
 func (p *progress) say(format string, args ...any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, _ = fmt.Fprintf(p.out, format+"\n", args...)
+	_, _ = fmt.Fprintln(p.out, resp.OneLine(fmt.Sprintf(format, args...)))
 }
 
 // begin begins a step that visits about total keys, and reports on it from time to time. It ends the step before it.

@@ -41,7 +41,7 @@ func line(key string, position ...string) string {
 	return text + "}\n"
 }
 
-// step is the arguments of a RAFT CHANGES that a node expects, and its reply.
+// step is the arguments of a RAFT CHANGES or another whole command that a node expects, and its reply.
 type step struct{ request, reply string }
 
 // members returns the reply to INFO overview.
@@ -76,7 +76,7 @@ func startNode(t *testing.T, info string, steps ...step) (addr string) {
 			answer := info
 			if got := fmt.Sprint(words); got != "[INFO overview]" {
 				s, ok := <-script
-				if answer = s.reply; ok && got != "[RAFT CHANGES "+s.request+"]" {
+				if answer = s.reply; ok && got != "[RAFT CHANGES "+s.request+"]" && got != "["+s.request+"]" {
 					t.Errorf("got %s, want %s", got, s.request)
 				}
 			}
@@ -153,6 +153,25 @@ func TestSameCommandLineContinues(t *testing.T) {
 	args := []string{"--copy", "--match", "*", "--db", "0", "--cursor-file", filepath.Join(t.TempDir(), "cursor")}
 	expectOutput(t, line("a")+line("", "c1", "copying"), addr, args...)
 	expectOutput(t, line("b", "c3", "current"), addr, args...)
+}
+
+// TestSelectsOnlyIfNeeded: a user who is limited to one database must select it, and others may lack the right to SELECT.
+func TestSelectsOnlyIfNeeded(t *testing.T) {
+	t.Parallel()
+	denied, selected := step{"NOW DB 1", "-NOPERM No permissions to access database\r\n"}, step{"SELECT 1", "+OK\r\n"}
+	addr := startNode(t, members("a"), denied, selected, step{"NOW DB 1", "-TRYAGAIN\r\n"},
+		denied, selected, step{"NOW DB 1", reply("c1", "current", "a")})
+	expectOutput(t, line("a", "c1", "current"), addr, "--db", "1")
+	expectError(t, "access database", startNode(t, members("a"), denied, selected, denied), "--db", "1")
+	expectError(t, "'select'", startNode(t, members("a"), denied, step{"SELECT 1", "-NOPERM no 'select'\r\n"}), "--db", "1")
+}
+
+func TestInvisibleCharactersAreEscaped(t *testing.T) {
+	t.Parallel()
+	got := string(appendBytes(nil, []byte("é 😀\x1b\x7f\u0085\u009b\u2028\u2029\u202e\U000e0041")))
+	if want := `"é 😀\u001b\u007f\u0085\u009b\u2028\u2029\u202e\udb40\udc41"`; got != want {
+		t.Errorf("got %+q, want %+q", got, want)
+	}
 }
 
 func TestProgress(t *testing.T) {

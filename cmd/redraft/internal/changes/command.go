@@ -35,6 +35,7 @@ type options struct {
 	cursor, cursorFile     string // empty if not given
 	copy                   bool
 	filter                 []string // MATCH and DB, with their values
+	db                     string   // the value of DB, or empty
 	untilCurrent, progress bool
 	timeout                time.Duration
 }
@@ -91,6 +92,9 @@ func defineFlags(flags *pflag.FlagSet) func() (options, error) {
 		}
 		if o.filter, err = filterOf(*patterns, *databases); err != nil {
 			return o, err
+		}
+		if len(*databases) > 0 {
+			o.db = o.filter[len(o.filter)-1]
 		}
 		switch {
 		case o.copy && o.cursor != "":

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
@@ -107,20 +109,20 @@ func appendArray[E any](out []byte, elements []E, appendElement func([]byte, E) 
 	return append(out, ']')
 }
 
-// appendBytes appends UTF-8 as a string, with only the escapes that JSON requires. Other bytes become an object, so that no string can be
-// mistaken for them.
+// appendBytes appends UTF-8 as a string. It escapes invisible characters, which could control a terminal or split the line. Bytes that are
+// not UTF-8 become an object, so that no string can be mistaken for them.
 func appendBytes(out, text []byte) []byte {
 	if !utf8.Valid(text) {
 		return append(base64.StdEncoding.AppendEncode(append(out, `{"base64":"`...), text), `"}`...)
 	}
 	const digits = "0123456789abcdef"
 	out = append(out, '"')
-	for _, c := range text {
+	for _, c := range string(text) {
 		switch {
 		case c == '"' || c == '\\':
-			out = append(out, '\\', c)
-		case c >= ' ':
-			out = append(out, c)
+			out = append(out, '\\', byte(c))
+		case unicode.IsGraphic(c):
+			out = utf8.AppendRune(out, c)
 		case c == '\n':
 			out = append(out, `\n`...)
 		case c == '\r':
@@ -128,7 +130,10 @@ func appendBytes(out, text []byte) []byte {
 		case c == '\t':
 			out = append(out, `\t`...)
 		default:
-			out = append(out, '\\', 'u', '0', '0', digits[c>>4], digits[c&15])
+			var units [2]uint16
+			for _, u := range utf16.AppendRune(units[:0], c) {
+				out = append(out, '\\', 'u', digits[u>>12], digits[u>>8&15], digits[u>>4&15], digits[u&15])
+			}
 		}
 	}
 	return append(out, '"')

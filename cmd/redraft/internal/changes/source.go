@@ -46,7 +46,8 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	for refusals := 0; ; {
 		addr := s.contacts.current()
 		if err = s.connect(ctx, addr); err == nil {
-			if b, err = s.request(cursor); isRefusal(err) {
+			b, err = s.requestInDatabase(cursor)
+			if isRefusal(err) {
 				return b, err
 			}
 		}
@@ -139,6 +140,31 @@ func (s *source) disconnect() {
 	}
 }
 
+// requestInDatabase is request. If the user has no access to the selected database, it selects the one in --db and tries again. It does not
+// select that in advance, because other users need no right to SELECT, and cluster mode rejects the command.
+func (s *source) requestInDatabase(cursor string) (batch, error) {
+	b, err := s.request(cursor)
+	if s.o.db == "" || code(err) != "NOPERM" || !strings.HasSuffix(err.Error(), "database") {
+		return b, err
+	}
+	if err := s.send("SELECT", s.o.db); err != nil {
+		return b, err
+	}
+	reply := parser{in: s.in}
+	reply.line('+')
+	if reply.err != nil {
+		return b, reply.err
+	}
+	return s.request(cursor)
+}
+
+func (s *source) send(words ...string) error {
+	if err := s.conn.SetWriteDeadline(time.Now().Add(s.o.timeout)); err != nil {
+		return err
+	}
+	return s.conn.Send(words...)
+}
+
 // request sends RAFT CHANGES once. Only a request without BLOCK proves that the node is current. So one follows each wait that has
 // brought nothing, or a node that is cut off would look like a cluster without writes. The first request does not block either, so that
 // NOW becomes a cursor at once.
@@ -147,10 +173,7 @@ func (s *source) request(cursor string) (batch, error) {
 	if s.block {
 		words = append(words, "BLOCK", strconv.FormatInt(blockFor.Milliseconds(), 10))
 	}
-	if err := s.conn.SetWriteDeadline(time.Now().Add(s.o.timeout)); err != nil {
-		return batch{}, err
-	}
-	if err := s.conn.Send(words...); err != nil {
+	if err := s.send(words...); err != nil {
 		return batch{}, err
 	}
 	b, err := readBatch(s.in)

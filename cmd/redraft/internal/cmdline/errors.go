@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // MissingFileError says that the configuration file does not exist. Its name may be a mistyped subcommand.
@@ -28,5 +29,5 @@ func ErrorText(err error) string {
 	return text.String()
 }
 
-// OneLine replaces the line breaks in a text by spaces.
-func OneLine(s string) string { return strings.Join(strings.Fields(s), " ") }
+// OneLine replaces the line breaks and control characters in a text with spaces. The text may quote a server or a file.
+func OneLine(s string) string { return strings.Join(strings.Fields(resp.OneLine(s)), " ") }

@@ -135,7 +135,7 @@ func programImports() map[string][]string {
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
 		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
-		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "snapshot/meter"},
+		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*"},
@@ -298,7 +298,8 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
 
 		"cmd/redraft/internal/rdbkeys": {"fsm", "fsm/command", "fsm/keyspace", "fsm/lua", "fsm/ownership", "fsm/slots", "snapshot"},
-		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node"},
+		"cmd/redraft/internal/cmdline": {"cmd/redraft/internal/cli", "cmd/redraft/daemon", "fsm/parameter", "server/config", "server/node",
+			"server/resp"},
 	}
 }
 
