@@ -28,15 +28,19 @@ func feedParameters() []*parameter.Spec {
 	}
 }
 
-// switchFeed lets the feed follow changes-keep-bytes. It is called after each entry.
-func switchFeed(st *state) {
+// switchFeed lets the feed follow changes-keep-bytes and the feature level. It is called after each entry, with the entry's seed.
+func switchFeed(st *state, seed uint64) {
 	if on := st.parameters.feed.Bytes > 0; on != st.feed.On {
 		st.feed.Switch(on, st.ownership.Owned.IsEmpty() && st.ownership.LastAttempt == 0)
+	}
+	if st.Level >= call.LevelProduction {
+		st.feed.BeginHistory(seed)
 	}
 }
 
 func feedHead(st *state) changefeed.Head {
-	return changefeed.Head{On: st.feed.On, Start: st.feed.Start(), End: st.feed.End, Seed: st.Seed, UsersAt: st.shared.usersAt}
+	return changefeed.Head{On: st.feed.On, Start: st.feed.Start(), End: st.feed.End, History: st.feed.History,
+		Seed: st.Seed, UsersAt: st.shared.usersAt}
 }
 
 // A ChangeFeed gives access to the change feed of a machine. Any goroutine may use it.

@@ -20,9 +20,13 @@ type feedLog struct {
 }
 
 func newFeedLog(t *testing.T, settings ...Setting) *feedLog {
+	return newFeedLogAt(t, NewestLevel, settings...)
+}
+
+func newFeedLogAt(t *testing.T, level uint64, settings ...Setting) *feedLog {
 	l := &feedLog{testLog: newLog(t)}
 	ChangeFeedOf(l.m).SetSink(l)
-	l.apply(nil, SetLevel(NewestLevel), SetParameters(append([]Setting{{paramFeedBytes, "1gb"}}, settings...)...))
+	l.apply(nil, SetLevel(level), SetParameters(append([]Setting{{paramFeedBytes, "1gb"}}, settings...)...))
 	return l
 }
 
@@ -129,11 +133,21 @@ func TestFeedRepeatsTheDeadlineOfAHashWithExpiringFields(t *testing.T) {
 
 func TestFeedBytes(t *testing.T) {
 	t.Parallel()
-	l := newFeedLog(t)
-	l.ask("SET", "k", "v")
-	if got, want := hex.EncodeToString(l.frames), "04d9c00c1400010080d095ffbc3100016b0303534554016b0176"; got != want {
-		t.Errorf("the feed has %s, want %s", got, want)
+	l := newFeedLogAt(t, LevelOnce)
+	expect := func(want string) {
+		t.Helper()
+		l.frames = nil
+		l.ask("SET", "k", "v")
+		if got := hex.EncodeToString(l.frames); got != want {
+			t.Errorf("the feed has %s, want %s", got, want)
+		}
 	}
+	expect("04d9c00c1400010080d095ffbc3100016b0303534554016b0176")
+	l.apply(nil, SetLevel(LevelProduction))
+	expect("b48e1bcb1800813f74df7d0080d095ffbc3100016b0303534554016b0176")
+	l.restart()
+	ChangeFeedOf(l.m).SetSink(l)
+	expect("ab33b31b18008143b5154c0080d095ffbc3100016b0303534554016b0176")
 }
 
 func TestFeedHasEvictionsAndServedCommands(t *testing.T) {

@@ -267,7 +267,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.pipeline, m.flushed.sink = pipeline{}, nil
 	m.growth, m.shortage = growth{}, noShortage // a restored machine begins the next entry without them
 	m.feed.EndEntry(&m.state.feed, m.state.parameters.feed)
-	switchFeed(m.state)
+	switchFeed(m.state, seed)
 	m.writer.end()
 	m.inner.end()
 	if m.tracker != nil {

@@ -17,6 +17,8 @@ type Head struct {
 	Seed  uint64 `json:"seed"`  // of the hashes that order the keys of a Page
 	// UsersAt is the index in group 0 of the last change of ACL users that the group knows of.
 	UsersAt uint64 `json:"users_at"`
+	// History identifies the feed up to End.
+	History History `json:"history,omitempty"`
 }
 
 // A Sink keeps the feed of a group on a node. The machine calls Append and Publish under its lock.

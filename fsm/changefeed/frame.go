@@ -60,6 +60,8 @@ const spillBytes = 256 << 10
 type Writer struct {
 	Offset uint64 // of Frames
 	Frames []byte
+	// History is the History at End. Write stores it in each record, unless it is 0.
+	History History
 	// Spill, if not nil, takes the frames whenever they are many, and at Flush. They are valid during the call.
 	Spill func(offset uint64, frames []byte)
 }
@@ -70,7 +72,7 @@ func (w *Writer) End() uint64 { return w.Offset + uint64(len(w.Frames)) }
 // Write adds a record.
 func (w *Writer) Write(r *Record) {
 	start, flags := w.begin(), uint16(0)
-	w.Frames = r.appendHead(w.Frames)
+	w.Frames = r.appendHead(w.Frames, w.History)
 	for _, rest := range [...][]byte{r.Key, r.Commands} {
 		for room := start + MaxFrame - len(w.Frames); len(rest) > room; room = maxPiece {
 			w.Frames, rest = append(w.Frames, rest[:room]...), rest[room:]
@@ -96,6 +98,7 @@ func (w *Writer) seal(start int, flags uint16) {
 	frame := w.Frames[start:]
 	binary.LittleEndian.PutUint16(frame[checksumSize:], flags|uint16(len(frame)-frameHeader))
 	binary.LittleEndian.PutUint32(frame, checksum(w.Offset+uint64(start), frame))
+	w.History = w.History.After(frame)
 	if len(w.Frames) >= spillBytes {
 		w.Flush()
 	}

@@ -51,6 +51,7 @@ func TestDamageIsFound(t *testing.T) {
 func FuzzRecord(f *testing.F) {
 	f.Add([]byte("\x01\x00\x05\x00\x01k\x02\x03DEL\x01k"))
 	f.Add([]byte("\x08\x01\x02"))
+	f.Add([]byte("\x88hist\x01\x02\x05"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		Intact(0, b)
 		var r, again Record
@@ -58,7 +59,8 @@ func FuzzRecord(f *testing.F) {
 			return
 		}
 		r.Commands.Next(nil)
-		if !again.Decode(append(append(r.appendHead(nil), r.Key...), r.Commands...)) || !reflect.DeepEqual(r, again) || r.Commands.Len() > len(b) {
+		encoded := append(append(r.appendHead(nil, r.History), r.Key...), r.Commands...)
+		if !again.Decode(encoded) || !reflect.DeepEqual(r, again) || r.Commands.Len() > len(b) {
 			t.Fatalf("%s %+v has become %+v", r.Kind, r, again)
 		}
 	})

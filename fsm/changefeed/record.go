@@ -46,14 +46,27 @@ type Record struct {
 	DB, OtherDB int
 	Key         []byte
 	Commands    Commands
-	Move        Move // of a marker, which has no other fields
+	Move        Move // of a marker, whose only other fields are Time and History
+	// History identifies the feed before the record. Decode sets it, and a Writer ignores it.
+	History History
 }
 
+// hasHistory is set in the byte for the kind if a History follows.
+const hasHistory = 0x80
+
 // appendHead appends all that precedes the bytes of the key.
-func (r *Record) appendHead(b []byte) []byte {
-	b = append(b, byte(r.Kind))
+func (r *Record) appendHead(b []byte, h History) []byte {
+	if h == 0 {
+		b = append(b, byte(r.Kind))
+	} else {
+		b = binary.LittleEndian.AppendUint32(append(b, byte(r.Kind)|hasHistory), uint32(h))
+	}
 	if !r.Kind.IsChange() {
-		return binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.Move.Group)), r.Move.Attempt)
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.Move.Group)), r.Move.Attempt)
+		if h != 0 { // otherwise two histories could add and drop the same group, with different changes in it, and look alike
+			b = binary.AppendUvarint(b, uint64(r.Time))
+		}
+		return b
 	}
 	b = binary.AppendUvarint(b, r.Back)
 	b = binary.AppendUvarint(b, uint64(r.Time))
@@ -64,12 +77,21 @@ func (r *Record) appendHead(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(len(r.Key)))
 }
 
-// Decode reads the joined pieces of a record, and reports whether they are valid. Key and Commands are parts of b.
+// Decode reads the joined pieces of a record, and reports whether they are valid. Key and Commands are parts of b. Given only the
+// first piece, it still sets the fields that precede the key.
 func (r *Record) Decode(b []byte) bool {
 	in := wire.NewReader(b)
 	number := func() int { return int(min(in.Uvarint(), math.MaxInt32)) }
-	if *r = (Record{Kind: Kind(in.Byte())}); !r.Kind.IsChange() {
+	first := in.Byte()
+	*r = Record{Kind: Kind(first &^ hasHistory)}
+	if first&hasHistory != 0 {
+		r.History = History(binary.LittleEndian.Uint32([]byte{in.Byte(), in.Byte(), in.Byte(), in.Byte()}))
+	}
+	if !r.Kind.IsChange() {
 		r.Move = Move{number(), in.Uvarint()}
+		if r.History != 0 {
+			r.Time = int64(in.Uvarint())
+		}
 		return in.Done() && r.Kind <= Dropped
 	}
 	r.Back, r.Time, r.DB = in.Uvarint(), int64(in.Uvarint()), number()

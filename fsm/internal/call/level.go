@@ -62,6 +62,7 @@ const (
 	//   - A JSON path with a filter needs read access in scripts too.
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
+	//   - The records of the change feed identify their history (changefeed.History).
 	LevelProduction = 12
 )
 

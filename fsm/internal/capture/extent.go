@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
@@ -20,7 +21,8 @@ const segmentsPerLimit = 16
 type Extent struct {
 	On       bool
 	End      uint64
-	segments []segment // the oldest first
+	History  changefeed.History // at End
+	segments []segment          // the oldest first
 }
 
 // A segment has the records of consecutive entries.
@@ -54,8 +56,17 @@ func (x *Extent) Interrupt() {
 
 // Switch switches the feed on or off. unused says that the group has never had a key; its consumers begin at offset 0.
 func (x *Extent) Switch(on, unused bool) {
-	if x.On = on; !unused {
-		x.End, x.segments = x.End+1, nil
+	x.On = on
+	if !unused {
+		x.End, x.History, x.segments = x.End+1, 0, nil
+	}
+}
+
+// BeginHistory gives the feed a History if it is on and has none. The random seed of an entry stands for all that has happened to the data
+// before, which the feed does not show.
+func (x *Extent) BeginHistory(seed uint64) {
+	if x.On && x.History == 0 {
+		x.History = max(1, changefeed.History(seed))
 	}
 }
 
@@ -85,15 +96,25 @@ func (x *Extent) trim(now int64, keep Retention) {
 	}
 }
 
+// The flags in the first byte of an encoded Extent.
+const (
+	flagOn      = 1
+	flagHistory = 2
+)
+
 // Encode returns the extent for a snapshot, or nil for the zero value.
 func (x *Extent) Encode() []byte {
 	b := []byte{0}
 	if x.On {
-		b[0] = 1
-	} else if x.End == 0 {
+		b[0] = flagOn
+	} else if x.End == 0 && x.History == 0 {
 		return nil
 	}
 	b = binary.AppendUvarint(b, x.End)
+	if x.History != 0 {
+		b[0] |= flagHistory
+		b = binary.AppendUvarint(b, uint64(x.History))
+	}
 	for _, s := range x.segments {
 		for _, n := range [...]uint64{s.start, uint64(s.first), uint64(s.last)} {
 			b = binary.AppendUvarint(b, n)
@@ -105,7 +126,11 @@ func (x *Extent) Encode() []byte {
 // Decode reads what Encode has returned.
 func (x *Extent) Decode(b []byte) error {
 	r := wire.NewReader(b)
-	*x = Extent{On: r.Byte() == 1, End: r.Uvarint()}
+	flags := r.Byte()
+	*x = Extent{On: flags&flagOn != 0, End: r.Uvarint()}
+	if flags&flagHistory != 0 {
+		x.History = changefeed.History(r.Uvarint())
+	}
 	for least := uint64(0); r.Len() > 0; {
 		s := segment{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())}
 		if s.start < least || s.start >= x.End {

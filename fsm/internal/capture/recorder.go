@@ -37,7 +37,8 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 	if r.writer.Spill == nil {
 		r.writer.Spill, r.values.write = r.spill, r.write
 	}
-	r.state, r.segment, r.unit, r.writer.Offset = st, x.segmentAt(st.Clock, keep), x.End, x.End
+	r.state, r.segment, r.unit = st, x.segmentAt(st.Clock, keep), x.End
+	r.writer.Offset, r.writer.History = x.End, x.History
 }
 
 // EndEntry passes the entry's records to the sink, and updates the extent.
@@ -49,8 +50,11 @@ func (r *Recorder) EndEntry(x *Extent, keep Retention) {
 	if r.writer.Flush(); r.writer.End() > x.End {
 		x.grow(r.segment, r.writer.End(), r.state.Clock)
 	}
-	if x.trim(r.state.Clock, keep); r.interrupted {
+	x.History = r.writer.History
+	x.trim(r.state.Clock, keep)
+	if r.interrupted {
 		x.Interrupt()
+		x.History = 0 // see BeginHistory
 	}
 	r.state, r.interrupted = nil, false
 }
@@ -95,7 +99,7 @@ func (r *Recorder) write(change *changefeed.Record) {
 func (r *Recorder) Mark(kind changefeed.Kind, group int, attempt uint64) {
 	if r.On() {
 		r.EndUnit()
-		r.writer.Write(&changefeed.Record{Kind: kind, Move: changefeed.Move{Group: group, Attempt: attempt}})
+		r.writer.Write(&changefeed.Record{Kind: kind, Time: r.state.Clock, Move: changefeed.Move{Group: group, Attempt: attempt}})
 		r.unit = r.writer.End()
 	}
 }

@@ -74,6 +74,9 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 		if frames, err = st.Read(offset, s.batch.nextChunk()); len(frames) > 0 {
 			return frames, nil
 		}
+		if st.IsWithinFrame(offset, s.batch.chunk) {
+			return nil, reader.ErrDiverged
+		}
 	}
 	c, unreadable := s.caller.Client(), err != nil
 	defer c.Deadline.End()

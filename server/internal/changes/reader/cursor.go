@@ -29,7 +29,12 @@ type progress struct {
 	offset uint64
 	given  uint64 // the attempt of the last Gave before the offset
 	owed   uint64 // the feed is known to have the Gave of this attempt
+	// history identifies the feed up to the offset. It is 0 for a new group, and in a cursor from before feature level 12.
+	history changefeed.History
 }
+
+// continuesIn reports whether the consumer may go on in a feed that has the history h at the offset.
+func (g *progress) continuesIn(h changefeed.History) bool { return g.history == 0 || g.history == h }
 
 // A stage is the last marker that group 0 has had about a group.
 type stage byte
@@ -112,6 +117,7 @@ const (
 	cursorVersion = 1
 	flagPartial   = 1
 	flagCopying   = 2
+	flagHistories = 4        // nodes that predate feature level 12 reject it
 	maxCursor     = 64 << 10 // characters; enough for thousands of groups
 )
 
@@ -132,8 +138,14 @@ func (c *Cursor) Text(cluster string) []byte {
 		b[1] |= flagCopying
 		numbers(uint64(c.place.DB), c.place.Cursor)
 	}
+	if slices.ContainsFunc(c.groups, func(g *progress) bool { return g.history != 0 }) {
+		b[1] |= flagHistories
+	}
 	for _, g := range c.groups {
 		numbers(uint64(g.number), uint64(g.stage), g.offset, g.given, g.owed)
+		if b[1]&flagHistories != 0 {
+			numbers(uint64(g.history))
+		}
 	}
 	return base64.RawURLEncoding.AppendEncode(nil, binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b)))
 }
@@ -153,13 +165,16 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 		return n
 	}
 	small := func() int { return int(upTo(math.MaxInt32)) }
-	flags, tag := upTo(flagPartial|flagCopying), r.Uvarint()
+	flags, tag := upTo(flagPartial|flagCopying|flagHistories), r.Uvarint()
 	c := &Cursor{lastGroup: small(), next: small(), partial: flags&flagPartial != 0, copying: flags&flagCopying != 0}
 	if c.copying {
 		c.place = changefeed.Place{DB: small(), Cursor: upTo(slots.Count<<32 - 1)}
 	}
 	for last := -1; r.Len() > 0; {
-		g := &progress{small(), stage(upTo(uint64(dropped))), upTo(math.MaxInt64), r.Uvarint(), r.Uvarint()}
+		g := &progress{number: small(), stage: stage(upTo(uint64(dropped))), offset: upTo(math.MaxInt64), given: r.Uvarint(), owed: r.Uvarint()}
+		if flags&flagHistories != 0 {
+			g.history = changefeed.History(upTo(math.MaxUint32))
+		}
 		valid = valid && last < g.number && g.number <= c.lastGroup && !g.isFinished()
 		c.groups, last = append(c.groups, g), g.number
 	}
@@ -198,7 +213,8 @@ func Begin(s Source, withCopy bool) (*Cursor, error) {
 				return nil, err
 			}
 		}
-		g.stage, g.offset, g.given, taken = opened, p.End, p.Given, append(taken, p.Taken...)
+		g.stage, g.offset, g.history, g.given = opened, p.End, p.History, p.Given
+		taken = append(taken, p.Taken...)
 	}
 	if slices.ContainsFunc(taken, func(m changefeed.Move) bool { return !c.hasPassed(m) }) {
 		return nil, ErrChanging

@@ -10,16 +10,24 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
-const storedCursor = "AQPQzuX5CwUCAYCAgIDQCQAB6AcDAgICgICAgIAgBQYEAAAAAPHHpwY"
+const (
+	storedCursor        = "AQPQzuX5CwUCAYCAgIDQCQAB6AcDAgICgICAgIAgBQYEAAAAAPHHpwY"
+	storedWithHistories = "AQfQzuX5CwUCAYCAgIDQCQAB6AcDAgcCAoCAgICAIAUG_____w8EAAAAAACllrm-"
+)
 
 // TestStoredCursor: consumers keep cursors across upgrades.
 func TestStoredCursor(t *testing.T) {
 	t.Parallel()
-	want := &Cursor{groups: []*progress{{0, opened, 1000, 3, 2}, {2, dropped, 1 << 40, 5, 6}, {4, added, 0, 0, 0}}, lastGroup: 5, next: 2,
+	want := &Cursor{groups: []*progress{{0, opened, 1000, 3, 2, 0}, {2, dropped, 1 << 40, 5, 6, 0}, {4, added, 0, 0, 0, 0}}, lastGroup: 5, next: 2,
 		partial: true, copying: true, place: changefeed.Place{DB: 1, Cursor: 77 << 32}}
-	if got, err := ParseCursor([]byte(storedCursor), "id"); err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v and %v; the text is now %s", got, err, want.Text("id"))
+	expect := func(text string) {
+		if got, err := ParseCursor([]byte(text), "id"); err != nil || !reflect.DeepEqual(got, want) || string(want.Text("id")) != text {
+			t.Errorf("got %+v and %v; the text is now %s", got, err, want.Text("id"))
+		}
 	}
+	expect(storedCursor)
+	want.groups[0].history, want.groups[1].history = 7, 1<<32-1
+	expect(storedWithHistories)
 }
 
 // FuzzCursor gets past the checksum.

@@ -11,6 +11,11 @@
 //     finds a group that has come and gone while it was away.
 //  3. A group that was dropped leaves the cursor after the Gave of its last move. No change can follow that.
 //
+// # Histories
+//
+// With each offset the cursor has a changefeed.History. It must equal the one in the next record or, at the end of the feed, in the head.
+// A cursor without a history is not checked, and adopts the first one that it meets.
+//
 // # Copies
 //
 // A copy needs no frozen state. The cursor has a place in the order of SCAN, and the consumer has exactly the keys before that place:

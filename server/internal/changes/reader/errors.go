@@ -26,6 +26,7 @@ const (
 	ErrForeign Error = lost + "the cursor is of another cluster, or from before a recovery or a restore" + advice
 	ErrSwapped Error = lost + "SWAPDB has brought keys that this consumer has not seen" + advice
 
+	ErrDiverged    Error = lost + "the cursor is from another history: the disks were rolled back, or it is from a copy of this cluster" + advice
 	ErrSwitchedOff Error = lost + "the change feed is off; set changes-keep-bytes" + advice
 
 	ErrUnreachable Error = "TRYAGAIN the nodes that may have the changes at the cursor do not answer"

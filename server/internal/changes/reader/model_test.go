@@ -23,7 +23,7 @@ type world struct {
 
 type worldGroup struct {
 	feed         changefeed.Writer
-	ends         []uint64
+	heads        []changefeed.Head // after each entry
 	stage        stage
 	given, moved uint64
 	taken        []changefeed.Move
@@ -41,7 +41,7 @@ type worldKey struct {
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{rnd: rand.New(rand.NewPCG(seed, 0)), groups: []*worldGroup{{stage: opened, ends: []uint64{0}}}}
+	w := &world{rnd: rand.New(rand.NewPCG(seed, 0)), groups: []*worldGroup{{stage: opened, heads: []changefeed.Head{{On: true}}}}}
 	for i := range 8 {
 		name := []byte(strconv.Itoa(i))
 		w.keys = append(w.keys, &worldKey{name: name, place: new(Reader).placeOf(&changefeed.Record{Key: name})})
@@ -52,7 +52,11 @@ func newWorld(seed uint64) *world {
 
 func (g *worldGroup) mark(kind changefeed.Kind, group int, attempt uint64) {
 	g.feed.Write(&changefeed.Record{Kind: kind, Move: changefeed.Move{Group: group, Attempt: attempt}})
-	g.ends = append(g.ends, g.feed.End())
+	g.endEntry()
+}
+
+func (g *worldGroup) endEntry() {
+	g.heads = append(g.heads, changefeed.Head{On: true, End: g.feed.End(), History: g.feed.History})
 }
 
 func (w *world) step() {
@@ -64,12 +68,16 @@ func (w *world) step() {
 	}
 	k, number := w.keys[w.rnd.IntN(len(w.keys))], live[w.rnd.IntN(len(live))]
 	g, owner := w.groups[number], w.groups[k.owner]
+	if g.feed.History == 0 && w.rnd.IntN(30) == 0 { // the group reaches feature level 12
+		g.feed.History = changefeed.History(w.rnd.Uint32() | 1)
+		g.endEntry()
+	}
 	switch what := w.rnd.IntN(20); {
 	case k.moving:
 		w.continueMove(k.owner)
 	case what == 0 && len(live) < 5:
 		w.groups[0].mark(changefeed.Added, len(w.groups), 0)
-		w.groups = append(w.groups, &worldGroup{ends: []uint64{0}})
+		w.groups = append(w.groups, &worldGroup{heads: []changefeed.Head{{On: true}}})
 	case what < 3:
 		if number != 0 && !slices.ContainsFunc(w.keys, func(k *worldKey) bool { return k.owner == number }) {
 			g.stage = dropped
@@ -86,7 +94,7 @@ func (w *world) step() {
 			k.value++
 			owner.feed.Write(&changefeed.Record{Kind: changefeed.Write, Back: owner.feed.End() - unit, Key: k.name, Time: k.value})
 		}
-		owner.ends = append(owner.ends, owner.feed.End())
+		owner.endEntry()
 	}
 }
 
@@ -123,11 +131,11 @@ func (w *world) Head(group int, confirm bool) (changefeed.Head, error) {
 	if g.stage == dropped {
 		err = ErrDropped
 	}
-	last := len(g.ends) - 1
+	last := len(g.heads) - 1
 	if !confirm {
 		last = max(0, last-w.rnd.IntN(3))
 	}
-	return changefeed.Head{On: true, End: g.ends[last]}, err
+	return g.heads[last], err
 }
 
 func (w *world) Position(group int) (p changefeed.Position, err error) {
@@ -232,5 +240,21 @@ func TestRandomWorlds(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestOldCursorAdoptsAHistory: a cursor from before feature level 12 is accepted, and its successor is checked.
+func TestOldCursorAdoptsAHistory(t *testing.T) {
+	t.Parallel()
+	read := func(c *Cursor, h changefeed.History) error {
+		w := newWorld(0)
+		w.calm, w.groups[0].heads[0].History = true, h
+		_, _, err := (&Reader{Source: w, Cursor: c, Count: 1, Confirm: true}).Read()
+		return err
+	}
+	c := &Cursor{groups: []*progress{{stage: opened}}}
+	got := []error{read(c, 0), read(c, 1), read(c, 1), read(c, 2), read(c, 0)}
+	if want := []error{nil, nil, nil, ErrDiverged, ErrDiverged}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -137,7 +137,8 @@ func (r *Reader) head(group int) (changefeed.Head, error) {
 	return h.Head, h.err
 }
 
-// end returns the offset up to which a group can be read, or why the cursor is not valid there.
+// end returns the offset up to which a group can be read, or why the cursor is not valid there. A cursor at the end of the feed adopts the
+// history there, if it has none yet.
 func (r *Reader) end(g *progress) (uint64, error) {
 	switch h, err := r.head(g.number); {
 	case err != nil:
@@ -146,12 +147,15 @@ func (r *Reader) end(g *progress) (uint64, error) {
 		return 0, ErrSwitchedOff
 	case g.offset < h.Start:
 		return 0, ErrTooOld
-	case g.offset <= h.End && h.On:
+	case h.On && g.offset < h.End: // the next record shows the history
+		return h.End, nil
+	case h.On && g.offset == h.End && g.continuesIn(h.History):
+		g.history = h.History
 		return h.End, nil
 	case !r.Confirm: // this node may be behind
 		return 0, ErrUnknown
 	}
-	return 0, ErrForeign
+	return 0, ErrDiverged
 }
 
 // untilOwed is the end of a group that was dropped, and so has no head. It is read as far as a Gave is known to follow.
@@ -165,7 +169,11 @@ func (r *Reader) readGroup(g *progress) (done bool, err error) {
 	} else if err != nil {
 		return false, err
 	}
-	return r.readUpTo(g, end, true)
+	done, err = r.readUpTo(g, end, true)
+	if done {
+		_, err = r.end(g) // the files may be left over from another history than the head's
+	}
+	return done && err == nil, err
 }
 
 // readUpTo reads a group up to an offset between two units, and reports whether it has got there. With limited, it stops when the reply is full.
@@ -180,6 +188,9 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 		}
 		if err := in.next(&record); err != nil {
 			return false, err
+		}
+		if !g.continuesIn(record.History) {
+			return false, ErrDiverged
 		}
 		if record.Back == 0 {
 			c.partial, unit = false, g.offset
@@ -198,7 +209,8 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 		case !c.pass(record.Kind, record.Move):
 			return false, nil
 		}
-		r.read, g.offset = r.read+in.offset-g.offset, in.offset
+		r.read += in.offset - g.offset
+		g.offset, g.history = in.offset, in.history
 	}
 	c.partial = false
 	return true, nil

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -69,6 +70,18 @@ func (f *file) read(from, to uint64, buf []byte) ([]byte, error) {
 		err = nil
 	}
 	return changefeed.Intact(from, buf[:n]), errors.Join(err, in.Close())
+}
+
+// differs reports whether the file can be read at an offset, and has other bytes than b there.
+func (f *file) differs(offset uint64, b []byte) bool {
+	in, err := os.Open(f.path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = in.Close() }()
+	stored := make([]byte, min(uint64(len(b)), f.end-offset))
+	n, _ := in.ReadAt(stored, int64(offset-f.start)) // read reports what cannot be read
+	return !bytes.HasPrefix(b, stored[:n])
 }
 
 // intactUpTo returns the offset of the first frame before end that is damaged, or end.

@@ -95,9 +95,27 @@ func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
 
 // flush moves the tail to the files. If that fails, the tail stays for the next attempt. The caller holds mu.
 func (s *Store) flush() {
+	s.dropOtherHistory()
 	err := s.put(s.segment, s.tailAt, s.tail)
 	if s.warn(err); err == nil {
 		s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
+	}
+}
+
+// dropOtherHistory discards what the files have from the tail on, if they contradict it. That happens when the disks were rolled back, and
+// these files come from a later moment than the log that has prevailed. The caller holds mu.
+func (s *Store) dropOtherHistory() {
+	later := s.files[max(0, s.after(s.tailAt)-1):]
+	contradicts := func(f *file) bool {
+		from := max(f.start, s.tailAt)
+		return from < min(f.end, s.tailEnd()) && f.differs(from, s.tail[from-s.tailAt:])
+	}
+	if !slices.ContainsFunc(later, contradicts) {
+		return
+	}
+	for _, f := range slices.Clone(later) {
+		s.cut(f, max(f.start, s.tailAt))
+		f.checked = false // it may end within a frame now
 	}
 }
 
@@ -185,7 +203,17 @@ func (s *Store) Read(offset uint64, buf []byte) ([]byte, error) {
 	return nil, s.check(f, end) // the file is damaged, or no frame begins at the offset
 }
 
-// locate returns the file that has an offset, and its end. If the tail has it, locate copies n bytes to buf instead.
+// IsWithinFrame reports whether the store has intact frames around an offset, none of which begins there. buf is as for Read.
+func (s *Store) IsWithinFrame(offset uint64, buf []byte) bool {
+	has := func() bool { return s.Lacks(offset, offset+1) == 0 }
+	if !has() {
+		return false
+	}
+	frames, err := s.Read(offset, buf) // it cuts off what is damaged
+	return len(frames) == 0 && err == nil && has()
+}
+
+// locate returns the file that has an offset, and how far to read it. If the tail has the offset, locate copies n bytes to buf instead.
 func (s *Store) locate(offset uint64, buf []byte) (f *file, end uint64, n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,6 +221,9 @@ func (s *Store) locate(offset uint64, buf []byte) (f *file, end uint64, n int) {
 		return nil, 0, copy(buf, s.tail[offset-s.tailAt:])
 	}
 	if i := s.after(offset) - 1; i >= 0 && offset < s.files[i].end {
+		if offset < s.tailAt && len(s.tail) > 0 { // dropOtherHistory has yet to compare the rest
+			return s.files[i], min(s.files[i].end, s.tailAt), 0
+		}
 		return s.files[i], s.files[i].end, 0
 	}
 	return nil, 0, 0
@@ -206,7 +237,8 @@ func (s *Store) check(f *file, end uint64) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if f.checked = true; intact < end {
+	f.checked = f.checked || end >= f.end
+	if intact < end {
 		s.cut(f, intact)
 	}
 	return nil
