@@ -130,8 +130,9 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 	if spec.Is(command.Internal) && !hooksOf(spec).carriesShortage {
 		m.growth = growth{} // a move or a migration must not leave out a command
 	}
-	isCopied := (v == nil || spec.Group != "string") && m.commandHasFlag(spec, args, command.DenyOOM)
-	if m.growth.measure(ctx.state); isCopied && !m.growth.add(2*int64(len(whole.Data))) { // the upload and its copy
+	m.growth.measure(ctx.state)
+	copies := copiesOfUpload(ctx.state, v != nil && spec.Group == "string")
+	if copies > 0 && m.commandHasFlag(spec, args, command.DenyOOM) && !m.growth.add((1+copies)*int64(len(whole.Data))) {
 		ctx.Out.Error(m.growth.text())
 		return
 	}
@@ -146,6 +147,17 @@ func (ctx *commandContext) runUpload(whole upload.Whole) {
 	own.Budget, own.Args = limit, args
 	m.apply(own, whole.Data, uint64(ctx.Random), ctx.Out)
 	ctx.Overspend(limit - own.Budget)
+}
+
+// copiesOfUpload returns how many copies of an upload a write may make. becomesValue says that the upload itself is stored, as a string.
+func copiesOfUpload(st *state, becomesValue bool) (copies int64) {
+	if !becomesValue {
+		copies++
+	}
+	if st.feed.On && st.Level >= call.LevelProduction {
+		copies += 2 // the feed collects the command, and divides it among its keys
+	}
+	return copies
 }
 
 // keptFrom returns the length from which a value stays in an upload of size bytes, instead of being copied. It keeps the whole upload in

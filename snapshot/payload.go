@@ -20,6 +20,22 @@ func AppendPayload(dst []byte, version int, write func(*Writer)) []byte {
 	return binary.LittleEndian.AppendUint64(b, Checksum(0, b[len(dst):]))
 }
 
+// StreamPayload passes the bytes of AppendPayload to emit in pieces, each of which is valid during the call.
+func StreamPayload(emit func([]byte), version int, write func(*Writer)) {
+	w := Writer{w: emitter(emit), buf: make([]byte, 0, 512), version: version, payload: true}
+	write(&w)
+	w.buf = binary.LittleEndian.AppendUint16(w.buf, uint16(version))
+	emit(binary.LittleEndian.AppendUint64(w.buf, Checksum(w.crc, w.buf)))
+}
+
+// An emitter is an io.Writer that cannot fail.
+type emitter func([]byte)
+
+func (emit emitter) Write(b []byte) (int, error) {
+	emit(b)
+	return len(b), nil
+}
+
 // PayloadVersion returns the version that a payload of DUMP claims to have, or 0 if it is too short to have one.
 func PayloadVersion(b []byte) int {
 	if len(b) < payloadTail {

@@ -30,7 +30,7 @@ type Writer struct {
 
 	version  int
 	snapshot bool // see IsSnapshot
-	payload  bool // Key writes only the type. There is no w: buf grows instead
+	payload  bool // Key writes only the type. Without a w, buf grows instead
 	leftOut  LeftOut
 	ziplist  []byte // a buffer that is reused
 }
@@ -184,7 +184,8 @@ func (w *Writer) String(b []byte) {
 
 // StringPieces is String for a string of size bytes that comes in pieces.
 func (w *Writer) StringPieces(size int, pieces iter.Seq[[]byte]) {
-	if w.Length(uint64(size)); w.payload {
+	w.Length(uint64(size))
+	if w.w == nil {
 		w.room(size)
 	}
 	for piece := range pieces {
@@ -277,7 +278,7 @@ func (w *Writer) length32(n uint32) {
 
 // bytes writes b. If b is long, it is not copied to the buffer.
 func (w *Writer) bytes(b []byte) {
-	if len(b) <= chunk/2 || w.payload {
+	if len(b) <= chunk/2 || w.w == nil {
 		w.room(len(b))
 		w.buf = bigcopy.Append(w.buf, b)
 		return
@@ -292,7 +293,7 @@ func (w *Writer) bytes(b []byte) {
 func (w *Writer) room(n int) {
 	switch {
 	case cap(w.buf)-len(w.buf) >= n && w.err == nil:
-	case w.payload:
+	case w.w == nil:
 		w.buf = bigcopy.Grow(w.buf, n)
 	default:
 		_ = w.Flush() // the error stays in w.err

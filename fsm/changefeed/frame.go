@@ -64,40 +64,55 @@ type Writer struct {
 	History History
 	// Spill, if not nil, takes the frames whenever they are many, and at Flush. They are valid during the call.
 	Spill func(offset uint64, frames []byte)
+
+	start int    // the index in Frames of the frame that is being written
+	flags uint16 // of that frame
 }
 
 // End returns the offset of the next record.
 func (w *Writer) End() uint64 { return w.Offset + uint64(len(w.Frames)) }
 
 // Write adds a record.
-func (w *Writer) Write(r *Record) {
-	start, flags := w.begin(), uint16(0)
+func (w *Writer) Write(r *Record) { w.WriteStreamed(r, nil) }
+
+// WriteStreamed adds a record whose Commands continue with the bytes that rest emits, so that these need not be in memory at once.
+// rest may be nil.
+func (w *Writer) WriteStreamed(r *Record, rest func(emit func([]byte))) {
+	w.begin(0)
 	w.Frames = r.appendHead(w.Frames, w.History)
-	for _, rest := range [...][]byte{r.Key, r.Commands} {
-		for room := start + MaxFrame - len(w.Frames); len(rest) > room; room = maxPiece {
-			w.Frames, rest = append(w.Frames, rest[:room]...), rest[room:]
-			w.seal(start, flags|notLast)
-			start, flags = w.begin(), notFirst
-		}
-		w.Frames = append(w.Frames, rest...)
+	w.add(r.Key)
+	w.add(r.Commands)
+	if rest != nil {
+		rest(w.add)
 	}
-	w.seal(start, flags)
+	w.seal()
 }
 
-// begin begins a frame, and returns its index in Frames.
-func (w *Writer) begin() int {
+// add appends bytes to the record, and begins further frames as needed.
+func (w *Writer) add(b []byte) {
+	for room := w.start + MaxFrame - len(w.Frames); len(b) > room; room = maxPiece {
+		w.Frames, b = append(w.Frames, b[:room]...), b[room:]
+		w.flags |= notLast
+		w.seal()
+		w.begin(notFirst)
+	}
+	w.Frames = append(w.Frames, b...)
+}
+
+// begin begins a frame.
+func (w *Writer) begin(flags uint16) {
 	if cap(w.Frames)-len(w.Frames) < MaxFrame {
 		w.Frames = bigcopy.Grow(w.Frames, MaxFrame)
 	}
-	w.Frames = w.Frames[:len(w.Frames)+frameHeader]
-	return len(w.Frames) - frameHeader
+	w.start, w.flags = len(w.Frames), flags
+	w.Frames = w.Frames[:w.start+frameHeader]
 }
 
 // seal completes the last frame.
-func (w *Writer) seal(start int, flags uint16) {
-	frame := w.Frames[start:]
-	binary.LittleEndian.PutUint16(frame[checksumSize:], flags|uint16(len(frame)-frameHeader))
-	binary.LittleEndian.PutUint32(frame, checksum(w.Offset+uint64(start), frame))
+func (w *Writer) seal() {
+	frame := w.Frames[w.start:]
+	binary.LittleEndian.PutUint16(frame[checksumSize:], w.flags|uint16(len(frame)-frameHeader))
+	binary.LittleEndian.PutUint32(frame, checksum(w.Offset+uint64(w.start), frame))
 	w.History = w.History.After(frame)
 	if len(w.Frames) >= spillBytes {
 		w.Flush()

@@ -129,6 +129,13 @@ func (db *Database) AppendPayload(dst []byte, ref Ref, version int) []byte {
 	})
 }
 
+// StreamPayload passes the bytes of AppendPayload to emit in pieces, each of which is valid during the call.
+func (db *Database) StreamPayload(emit func([]byte), ref Ref, version int) {
+	snapshot.StreamPayload(emit, version, func(out *snapshot.Writer) {
+		codecOf(ref.Type()).write(out, nil, db.objects.load(ref.record), db.mem.Arena)
+	})
+}
+
 // FieldDeadlines returns the number of fields with a deadline in the value at ref. It is 0 for other types than hashes.
 func (db *Database) FieldDeadlines(ref Ref) int {
 	if !ref.Encoding().expiring() {

@@ -63,6 +63,7 @@ const (
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
 	//   - The records of the change feed identify their history (changefeed.History).
+	//   - A write in parts also needs room for the copies that the change feed makes (fsm/parts.go).
 	LevelProduction = 12
 )
 

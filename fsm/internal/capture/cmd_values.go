@@ -2,6 +2,8 @@ package capture
 
 import (
 	"bytes"
+	"encoding/binary"
+	"slices"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/changefeed"
@@ -10,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 	"github.com/redraftdb/redraft/fsm/value"
 	"github.com/redraftdb/redraft/fsm/value/number"
+	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/snapshot"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
@@ -25,13 +28,18 @@ const longKey = 1 << 10
 
 // A valueWriter turns a whole value into the commands that create it. They are ordinary ones wherever Redis has them, so that consumers
 // need not read RDB. A large collection takes several changes.
+//
+// A long command is streamed into the frames of its change. A copy of it could exhaust the memory of every node, at the same entry.
 type valueWriter struct {
-	write func(*changefeed.Record)
+	write func(change *changefeed.Record, rest stream) // see changefeed.Writer.WriteStreamed
 
 	change changefeed.Record
 	words  [][]byte // the arguments of the next command, beginning with the key
 	text   []byte   // their storage
 }
+
+// A stream emits bytes in pieces, each of which is valid during the call. It emits the same bytes each time.
+type stream = func(emit func([]byte))
 
 // replacesValue reports whether commands begin with a SET, whose result does not depend on what the key has had.
 func replacesValue(c changefeed.Commands) bool { return bytes.HasPrefix(c, []byte("\x03\x03SET")) }
@@ -51,7 +59,7 @@ func (w *valueWriter) whole(kind changefeed.Kind, number int, db *keyspace.Datab
 	}
 	switch ref.Type() {
 	case keyspace.TypeString:
-		w.command("SET", key, db.TextAt(ref, nil).Bytes())
+		w.set(key, db.TextAt(ref, nil))
 	case keyspace.TypeList:
 		l := db.ListAt(ref, value.ListLimits{})
 		l.Each(0, false, func(v value.Value) bool { return w.element("RPUSH", v) })
@@ -64,7 +72,7 @@ func (w *valueWriter) whole(kind changefeed.Kind, number int, db *keyspace.Datab
 		w.sortedSet(db.ZSetAt(ref))
 	case keyspace.TypeHash:
 		if len(key) > longKey && db.FieldDeadlines(ref) > 0 { // each deadline would repeat the key
-			w.command("RESTORE", key, []byte("0"), db.AppendPayload(nil, ref, snapshot.VersionFieldDeadlines))
+			w.restore(key, db, ref, snapshot.VersionFieldDeadlines)
 		} else {
 			w.hash(key, db.HashAt(ref))
 		}
@@ -75,6 +83,18 @@ func (w *valueWriter) whole(kind changefeed.Kind, number int, db *keyspace.Datab
 		w.command("PEXPIREAT", key, call.Decimal(at))
 	}
 	w.end()
+}
+
+func (w *valueWriter) set(key []byte, s value.String) {
+	if s.Paged == nil {
+		w.command("SET", key, s.Flat)
+		return
+	}
+	w.commandEndingIn("SET", [][]byte{key}, func(emit func([]byte)) {
+		for piece := range s.Pieces(0, s.Len()) {
+			emit(piece)
+		}
+	})
 }
 
 func (w *valueWriter) sortedSet(z value.ZSet) {
@@ -110,11 +130,14 @@ func (w *valueWriter) other(key []byte, db *keyspace.Database, ref keyspace.Ref)
 			version = snapshot.VersionProducers
 		}
 	} else if v, ok := db.ModuleAt(ref).(module.Creatable); ok {
-		name, args := v.CreateCommand(key)
-		w.command(name, args...)
+		w.commandEndingIn(v.CreateCommand(key))
 		return
 	}
-	w.command("RESTORE", key, []byte("0"), db.AppendPayload(nil, ref, version))
+	w.restore(key, db, ref, version)
+}
+
+func (w *valueWriter) restore(key []byte, db *keyspace.Database, ref keyspace.Ref, version int) {
+	w.commandEndingIn("RESTORE", [][]byte{key, []byte("0")}, func(emit func([]byte)) { db.StreamPayload(emit, ref, version) })
 }
 
 func (w *valueWriter) begin(kind changefeed.Kind, db int, key []byte) {
@@ -124,13 +147,19 @@ func (w *valueWriter) begin(kind changefeed.Kind, db int, key []byte) {
 // element adds the words of an element to the next command. It returns true, so that an iteration goes on.
 func (w *valueWriter) element(name string, words ...value.Value) bool {
 	var digits [24]byte
+	hasLongWord := false
 	for _, v := range words {
+		word := v.Bytes(digits[:0])
+		if len(word) >= max(batchBytes, len(w.change.Key)) { // it ends the command, so it needs no copy
+			w.words, hasLongWord = append(w.words, v.Bytes(nil)), true
+			continue
+		}
 		start := len(w.text)
-		w.text = bigcopy.Append(w.text, v.Bytes(digits[:0]))
+		w.text = bigcopy.Append(w.text, word)
 		w.words = append(w.words, w.text[start:])
 	}
 	// Each command repeats the key. A long one must not multiply the size of the value.
-	if len(w.text) >= len(w.change.Key) && (len(w.words) > batchWords || len(w.text) >= batchBytes) {
+	if hasLongWord || len(w.text) >= len(w.change.Key) && (len(w.words) > batchWords || len(w.text) >= batchBytes) {
 		w.endElements(name)
 	}
 	return true
@@ -144,15 +173,63 @@ func (w *valueWriter) endElements(name string) {
 	}
 }
 
+// command adds a command to the change. Its name is in upper case.
 func (w *valueWriter) command(name string, args ...[]byte) {
-	if len(w.change.Commands) >= batchBytes {
-		w.write(&w.change)
-		w.change.Commands = w.change.Commands[:0]
+	if slices.ContainsFunc(args, func(arg []byte) bool { return len(arg) >= batchBytes }) {
+		last := args[len(args)-1]
+		w.longCommand(name, slices.Clone(args[:len(args)-1]), len(last), func(emit func([]byte)) { emit(last) })
+		return
 	}
+	w.flushIfFull()
 	w.change.Commands = w.change.Commands.Append(name, args...)
 }
 
+// commandEndingIn is command with one more argument. If that is long, it is produced twice, because its length precedes it.
+func (w *valueWriter) commandEndingIn(name string, args [][]byte, last stream) {
+	size := 0
+	last(func(piece []byte) {
+		size += len(piece)
+		if size < batchBytes {
+			w.text = append(w.text, piece...)
+		}
+	})
+	if size < batchBytes {
+		w.command(name, append(args, w.text)...)
+	} else {
+		w.longCommand(name, args, size, last)
+	}
+	w.text = w.text[:0]
+}
+
+// longCommand ends the change with a command of at least batchBytes. size is the length of its last argument.
+func (w *valueWriter) longCommand(name string, args [][]byte, size int, last stream) {
+	w.flushIfFull()
+	w.flush(func(emit func([]byte)) {
+		emit(wire.AppendBytes(binary.AppendUvarint(nil, uint64(len(args)+2)), name))
+		for _, arg := range args {
+			emit(binary.AppendUvarint(nil, uint64(len(arg))))
+			emit(arg)
+		}
+		emit(binary.AppendUvarint(nil, uint64(size)))
+		last(emit)
+	})
+}
+
+func (w *valueWriter) flushIfFull() {
+	if len(w.change.Commands) >= batchBytes {
+		w.flush(nil)
+	}
+}
+
+// flush writes the change, and begins another one for the same key.
+func (w *valueWriter) flush(rest stream) {
+	w.write(&w.change, rest)
+	w.change.Commands = w.change.Commands[:0]
+}
+
 func (w *valueWriter) end() {
-	w.write(&w.change)
+	if len(w.change.Commands) > 0 {
+		w.flush(nil)
+	}
 	w.change, w.words[0] = changefeed.Record{Commands: emptied(w.change.Commands)}, nil
 }

@@ -15,9 +15,9 @@ const (
 // the database. The page ends before a slot of another group. A key that has expired is included as long as its deletion is still to come.
 func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser) (frames []byte, next uint64) {
 	var out changefeed.Writer
-	values := valueWriter{write: func(change *changefeed.Record) {
+	values := valueWriter{write: func(change *changefeed.Record, rest stream) {
 		change.Time = now
-		out.Write(change)
+		out.WriteStreamed(change, rest)
 	}}
 	visit := func(ref keyspace.Ref) {
 		wanted, more := wants(db.Key(ref))

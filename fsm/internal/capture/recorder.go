@@ -35,7 +35,7 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 		return
 	}
 	if r.writer.Spill == nil {
-		r.writer.Spill, r.values.write = r.spill, r.write
+		r.writer.Spill, r.values.write = r.spill, r.writeStreamed
 	}
 	r.state, r.segment, r.unit = st, x.segmentAt(st.Clock, keep), x.End
 	r.writer.Offset, r.writer.History = x.End, x.History
@@ -88,10 +88,13 @@ func (r *Recorder) spill(offset uint64, frames []byte) {
 }
 
 // write adds a change to the unit, unless the whole value of its key follows anyway.
-func (r *Recorder) write(change *changefeed.Record) {
+func (r *Recorder) write(change *changefeed.Record) { r.writeStreamed(change, nil) }
+
+// writeStreamed is write for a change whose commands continue in rest.
+func (r *Recorder) writeStreamed(change *changefeed.Record, rest stream) {
 	if !change.Kind.HasKey() || !r.postponed.has(change.DB, change.Key) {
 		change.Back, change.Time = r.writer.End()-r.unit, r.state.Clock
-		r.writer.Write(change)
+		r.writer.WriteStreamed(change, rest)
 	}
 }
 

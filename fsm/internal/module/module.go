@@ -25,8 +25,9 @@ type Value interface {
 
 // A Creatable is a Value that an ordinary command can create. The change feed shows other values as payloads of RESTORE.
 type Creatable interface {
-	// CreateCommand returns the command that stores the value at a key that does not exist.
-	CreateCommand(key []byte) (name string, args [][]byte)
+	// CreateCommand returns the command that stores the value at a key that does not exist. One more argument follows args: last
+	// emits it in pieces, and may be called more than once.
+	CreateCommand(key []byte) (name string, args [][]byte, last func(emit func([]byte)))
 }
 
 // A Cutter divides a large value into pieces for the move of a slot. It reads the value of a view, while a fork of it changes.

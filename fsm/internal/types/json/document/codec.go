@@ -31,8 +31,8 @@ func (d *Document) Save(w *snapshot.ModuleWriter) {
 }
 
 // CreateCommand implements module.Creatable.
-func (d *Document) CreateCommand(key []byte) (name string, args [][]byte) {
-	return "JSON.SET", [][]byte{key, []byte("$"), d.root.AppendJSON(nil)}
+func (d *Document) CreateCommand(key []byte) (name string, args [][]byte, last func(emit func([]byte))) {
+	return "JSON.SET", [][]byte{key, []byte("$")}, d.root.streamJSON
 }
 
 func load(r *snapshot.ModuleReader, _ *value.Memory) (module.Value, error) {
