@@ -13,14 +13,14 @@ const (
 
 // CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor behind them, which is 0 at the end of
 // the database. The page ends before a slot of another group. A key that has expired is included as long as its deletion is still to come.
-func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser) (frames []byte, next uint64) {
+func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.SizeChooser) (frames []byte, next uint64) {
 	var out changefeed.Writer
 	values := valueWriter{write: func(change *changefeed.Record, rest stream) {
 		change.Time = now
 		out.WriteStreamed(change, rest)
 	}}
 	visit := func(ref keyspace.Ref) {
-		wanted, more := wants(db.Key(ref))
+		wanted, more := wants(db.Key(ref), db.Size(ref))
 		if !more {
 			count = 0
 		}

@@ -15,6 +15,7 @@ import (
 type batch struct {
 	changes resp.Writer
 	count   int
+	memory  *reservation
 	status  reader.Status
 	chunk   []byte // for frames; see nextChunk
 
@@ -31,11 +32,14 @@ func (s *Service) newBatch(protocol int) *batch {
 		b = new(batch)
 	}
 	b.changes.SetProtocol(protocol)
+	b.memory = s.budget.begin()
 	return b
 }
 
 func (s *Service) freeBatch(b *batch) {
-	if b.chunk = b.chunk[:0]; cap(b.changes.Buf) <= maxKept {
+	b.memory.end()
+	b.chunk = b.chunk[:0]
+	if cap(b.changes.Buf) <= maxKept {
 		b.clear()
 		s.batches.Put(b)
 	}

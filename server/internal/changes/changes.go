@@ -5,13 +5,14 @@
 //
 //	cmd_changes.go   the command, and its waiting
 //	batch.go         encodes the reply
+//	memory.go        limits the memory of all replies
 //	source.go        finds a head, frames or a page, on this node or on another
 //	peers.go         the requests between nodes
 //	confirm.go       finds where a feed ends, and remembers the groups that are down
 //	watch.go         waits for changes in groups that other nodes lead
 //	upkeep.go        deletes what is too old, and fills gaps
 //
-// A node keeps nothing for a consumer between two commands, so a slow one costs nothing.
+// A node keeps nothing for a consumer between two commands, so a slow one costs only the reply that it has yet to read.
 package changes
 
 import (
@@ -33,6 +34,7 @@ type Service struct {
 	dir     atomic.Pointer[store.Dir] // nil until Open
 	cluster string                    // its ID; set before dir
 	upkeep  upkeep
+	budget  budget
 	batches sync.Pool // of *batch
 	down    sync.Map  // the numbers of the groups that are being probed
 
@@ -45,6 +47,7 @@ type Service struct {
 // Connect makes the service the sink of all copies of groups, present and future.
 func (s *Service) Connect(node *core.Node, set *groups.Set) {
 	s.node, s.groups, s.sinks, s.remote = node, set, map[int]*sink{}, map[int]*watched{}
+	s.budget.monitor = node.Memory
 	s.addSink(set.Root)
 	set.OnCopy = s.addSink
 }

@@ -80,9 +80,8 @@ func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply
 		return
 	}
 	caller.HandOff()
-	b := s.newBatch(caller.Out().Protocol())
-	defer s.freeBatch(b)
-	from := &source{Service: s, caller: caller, args: args, batch: b}
+	from := &source{Service: s, caller: caller, args: args, batch: s.newBatch(caller.Out().Protocol())}
+	defer func() { s.freeBatch(from.batch) }()
 	cursor, err := from.begin(args[cursorArg])
 	if err == nil {
 		err = from.collect(cursor, o)
@@ -91,7 +90,7 @@ func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply
 		out.Error(err.Error())
 		return
 	}
-	b.writeTo(caller.Out(), cursor.Text(s.cluster))
+	from.batch.writeTo(caller.Out(), cursor.Text(s.cluster))
 }
 
 // begin returns the cursor that an argument stands for.
@@ -125,7 +124,8 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 			confirmed = time.Now()
 		}
 		limit, start := min(o.block-time.Since(began), confirmEvery-time.Since(confirmed)), time.Now()
-		switch why := s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, max(limit, 1), changed, nil); {
+		why := s.wait(max(limit, 1), changed)
+		switch {
 		case why == groups.EndError:
 			return reader.Error(errs.Unblocked)
 		case why == groups.EndGone || why == groups.EndLost || s.node.Stopping.Load():
@@ -136,13 +136,25 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 	}
 }
 
+// wait blocks the client until a head has changed. It gives up the buffers of the empty batch meanwhile, because no limit counts them.
+func (s *source) wait(limit time.Duration, changed <-chan struct{}) groups.Ending {
+	status := s.batch.status
+	s.freeBatch(s.batch)
+	s.batch = nil
+	defer func() {
+		s.batch = s.newBatch(s.caller.Out().Protocol())
+		s.batch.status = status
+	}()
+	return s.caller.Client().Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, changed, nil)
+}
+
 // read is reader.Reader.Read for an empty batch. It begins again if the user's rights change meanwhile. Otherwise the batch could have
 // changes that were made after their keys were taken from the user.
 func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits bool, err error) {
 	for {
 		root, _ := s.localHead(core.RootGroup)
-		r := reader.Reader{Source: s, Cursor: cursor.Clone(), Filter: o.filter, Count: o.count, Databases: s.node.Machine.Databases(),
-			Seed: root.Seed, Confirm: confirm, Emit: s.batch.add}
+		r := reader.Reader{Source: s, Memory: s.batch.memory, Cursor: cursor.Clone(), Filter: o.filter, Count: o.count,
+			Databases: s.node.Machine.Databases(), Seed: root.Seed, Confirm: confirm, Emit: s.batch.add}
 		access := s.node.Access()
 		if err := s.restrict(&r.Filter, s.caller.Client(), s.caller.Command().Spec, s.args); err != nil {
 			return false, err

@@ -116,13 +116,18 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 	if err == nil {
 		err = s.restrict(&o.filter, c, call.Spec, call.Args)
 	}
+	memory := s.budget.begin()
+	defer memory.end()
 	page, ok := changefeed.Page{}, false
 	if err == nil {
-		page, ok = fsm.ChangeFeedOf(g.Machine).Page(from, count, func(key []byte) (wanted, more bool) {
+		page, ok = fsm.ChangeFeedOf(g.Machine).PageBySize(from, count, func(key []byte, size int64) (wanted, more bool) {
 			if err == nil {
 				wanted, err = o.filter.Key(from.DB, key)
 			}
-			return wanted, !o.filter.Spent()
+			if wanted {
+				err = memory.Reserve(size)
+			}
+			return wanted && err == nil, err == nil && !o.filter.Spent() && !memory.Scarce()
 		})
 	}
 	switch {

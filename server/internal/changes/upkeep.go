@@ -23,6 +23,7 @@ const fillEvery = time.Second
 
 // Check starts the periodic work, if the node has any feed. It does not wait.
 func (s *Service) Check() {
+	s.budget.tick()
 	d := s.dir.Load()
 	if d == nil || s.node.Cluster() == nil {
 		return

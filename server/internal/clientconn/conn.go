@@ -22,6 +22,7 @@ type Conn struct {
 	MaxReply      int64      // see listen.Endpoint
 
 	Waiting atomic.Int64 // bytes of the current write that are not sent yet
+	Written atomic.Int64 // bytes that the present Write has sent already
 }
 
 // New returns the Conn of an accepted connection.
@@ -130,8 +131,14 @@ func (c *Conn) IsLocal() bool { return IsLocal(c.RESP.RemoteAddr()) }
 // Write writes all of b or returns an error. resp.Conn closes the connection of a client that does not read.
 func (c *Conn) Write(b []byte) (int, error) {
 	written := 0
+	if len(b) > writeChunk {
+		defer c.Written.Store(0)
+	}
 	for written < len(b) {
 		c.Waiting.Store(int64(len(b) - written))
+		if written >= writeChunk {
+			c.Written.Store(int64(written))
+		}
 		n, err := c.RESP.Write(b[written:min(len(b), written+writeChunk)])
 		written += n
 		if err != nil {

@@ -87,6 +87,7 @@ type clientFigures struct {
 	multi         int64 // commands of the transaction
 	room, peak    int64 // capacity of the reply buffer, and the most of it that was in use recently
 	waiting       int64 // replies and pushed messages that have not been sent
+	written       int64 // output that has been sent, but is freed only with the rest of its buffer
 	pieces        int64 // number of buffers that these are in
 	chosen        int64 // subscriptions, and the names that the client has set
 }
@@ -96,7 +97,7 @@ func (s *session) figures() clientFigures {
 	f := clientFigures{
 		args: s.status.argBytes.Load(), multi: s.status.multiBytes.Load(),
 		room: s.status.replyRoom.Load(), peak: s.status.replyPeak.Load(), waiting: s.conn.Waiting.Load() + s.replica.unsent(),
-		chosen: s.subs.subscriber.Size(),
+		written: s.conn.Written.Load(), chosen: s.subs.subscriber.Size(),
 	}
 	f.queued, f.spare = s.conn.RESP.QueryBuffer()
 	p := s.status.profile()
@@ -114,7 +115,7 @@ func (s *session) figures() clientFigures {
 // total returns the memory of the session: the sum of its sizes, and the structs that every session has.
 func (f *clientFigures) total() int64 {
 	return int64(unsafe.Sizeof(session{})+unsafe.Sizeof(resp.Conn{})+unsafe.Sizeof(push.Outbox{})+unsafe.Sizeof(pubsub.Subscriber{})) +
-		f.queued + f.spare + f.args + f.multi + f.room + f.waiting + f.chosen
+		f.queued + f.spare + f.args + f.multi + f.room + f.waiting + f.written + f.chosen
 }
 
 // clientLines are lines of CLIENT LIST. The methods add a field to the last one.

@@ -44,12 +44,20 @@ func (r *Reader) copyPage() (done bool, err error) {
 	if done, err := r.readUpTo(g, page.Offset, false); !done || g.offset != page.Offset {
 		return false, err
 	}
-	in := records{frames: page.Frames, fetch: func(uint64) ([]byte, error) { return nil, ErrMissing }}
+	in := records{frames: page.Frames, memory: r.Memory, fetch: func(uint64) ([]byte, error) { return nil, ErrMissing }}
 	var changes []changefeed.Record // all or none are emitted
 	for len(in.frames) > 0 {
-		if changes = append(changes, changefeed.Record{}); in.next(&changes[len(changes)-1]) != nil {
-			return false, ErrUnreachable
+		var change changefeed.Record
+		err := in.begin(&change)
+		if err == nil {
+			err = in.finish(&change)
 		}
+		if err == ErrMissing {
+			return false, ErrUnreachable
+		} else if err != nil {
+			return false, err
+		}
+		changes = append(changes, change)
 	}
 	for i := range changes {
 		place := r.placeOf(&changes[i])

@@ -30,6 +30,7 @@ const (
 	ErrSwitchedOff Error = lost + "the change feed is off; set changes-keep-bytes" + advice
 
 	ErrUnreachable Error = "TRYAGAIN the nodes that may have the changes at the cursor do not answer"
+	ErrMemory      Error = "TRYAGAIN the next change is too large for the memory that is left in the container of the node"
 	ErrChanging    Error = "TRYAGAIN slots are moving, or not all groups have switched the change feed on yet"
 )
 

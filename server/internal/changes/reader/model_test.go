@@ -126,6 +126,15 @@ func (w *world) disturb() error {
 	return nil
 }
 
+func (w *world) Scarce() bool { return w.rnd.IntN(50) == 0 }
+
+func (w *world) Reserve(int64) error {
+	if !w.calm && w.rnd.IntN(50) == 0 {
+		return ErrMemory
+	}
+	return nil
+}
+
 func (w *world) Head(group int, confirm bool) (changefeed.Head, error) {
 	err, g := w.disturb(), w.groups[group]
 	if g.stage == dropped {
@@ -200,9 +209,10 @@ func (c *counter) read(w *world, confirm bool) Status {
 	for _, k := range w.keys {
 		before[string(k.name)] = k.value
 	}
-	r := Reader{Source: w, Cursor: cursor, Filter: Filter{DB: AllDatabases}, Count: 1 + w.rnd.IntN(20), Databases: 1, Confirm: confirm, Emit: c.emit}
+	r := Reader{Source: w, Memory: w, Cursor: cursor, Filter: Filter{DB: AllDatabases},
+		Count: 1 + w.rnd.IntN(20), Databases: 1, Confirm: confirm, Emit: c.emit}
 	status, _, err := r.Read()
-	if err == ErrUnreachable {
+	if err == ErrUnreachable || err == ErrMemory {
 		return Behind
 	}
 	maps.DeleteFunc(before, func(key string, value int64) bool {
@@ -249,7 +259,7 @@ func TestOldCursorAdoptsAHistory(t *testing.T) {
 	read := func(c *Cursor, h changefeed.History) error {
 		w := newWorld(0)
 		w.calm, w.groups[0].heads[0].History = true, h
-		_, _, err := (&Reader{Source: w, Cursor: c, Count: 1, Confirm: true}).Read()
+		_, _, err := (&Reader{Source: w, Memory: w, Cursor: c, Count: 1, Confirm: true}).Read()
 		return err
 	}
 	c := &Cursor{groups: []*progress{{stage: opened}}}

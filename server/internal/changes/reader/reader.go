@@ -22,6 +22,14 @@ type Source interface {
 	Page(from changefeed.Place, count int) (changefeed.Page, error)
 }
 
+// Memory limits the size of one reply.
+type Memory interface {
+	// Reserve is called before more bytes of changes are kept. After an error the reply ends, even within a unit.
+	Reserve(bytes int64) error
+	// Scarce reports whether the reply should end with the present unit.
+	Scarce() bool
+}
+
 // A Status says what follows the changes of a reply.
 type Status string
 
@@ -49,6 +57,7 @@ const (
 // A Reader makes one reply.
 type Reader struct {
 	Source    Source
+	Memory    Memory
 	Cursor    *Cursor
 	Filter    Filter
 	Count     int    // of changes after which no further unit begins
@@ -84,7 +93,7 @@ func (r *Reader) Read() (s Status, waits bool, err error) {
 }
 
 func (r *Reader) isFull() bool {
-	return r.emitted >= r.Count || r.read >= softBytes || r.Filter.Spent()
+	return r.emitted >= r.Count || r.read >= softBytes || r.Filter.Spent() || r.emitted > 0 && r.Memory.Scarce()
 }
 
 // readGroups reads all groups up to their heads, and reports whether it has got there. A group that fails does not stop the others.
@@ -179,14 +188,15 @@ func (r *Reader) readGroup(g *progress) (done bool, err error) {
 // readUpTo reads a group up to an offset between two units, and reports whether it has got there. With limited, it stops when the reply is full.
 func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err error) {
 	c, unit := r.Cursor, g.offset
-	in := records{offset: g.offset, fetch: func(offset uint64) ([]byte, error) { return r.Source.Frames(g.number, offset) }}
+	in := records{offset: g.offset, memory: r.Memory,
+		fetch: func(offset uint64) ([]byte, error) { return r.Source.Frames(g.number, offset) }}
 	var record changefeed.Record
 	for g.offset < end && !g.isFinished() && (end != untilOwed || g.given < g.owed || c.partial) {
 		if limited && !c.partial && r.isFull() {
 			c.next = g.number
 			return false, nil
 		}
-		if err := in.next(&record); err != nil {
+		if err := in.begin(&record); err != nil {
 			return false, err
 		}
 		if !g.continuesIn(record.History) {
@@ -202,7 +212,7 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 		case limited && (g.offset-unit >= unitBytes || r.Filter.Spent()):
 			return false, nil
 		case record.Kind.IsChange():
-			if err := r.emitIfWanted(ID{Group: g.number, Offset: g.offset - record.Back}, &record); err != nil {
+			if err := r.emitIfWanted(ID{Group: g.number, Offset: g.offset - record.Back}, &in, &record); err != nil {
 				return false, err
 			}
 			c.partial, c.next = true, g.number // until the next record says otherwise
@@ -216,13 +226,21 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 	return true, nil
 }
 
-func (r *Reader) emitIfWanted(id ID, change *changefeed.Record) error {
+// emitIfWanted emits or skips the change that in has begun.
+func (r *Reader) emitIfWanted(id ID, in *records, change *changefeed.Record) error {
 	wanted, err := r.wants(change)
-	if wanted {
-		r.emitted++
-		r.Emit(id, change)
+	if err != nil {
+		return err
 	}
-	return err
+	if !wanted {
+		return in.skip()
+	}
+	if err := in.finish(change); err != nil {
+		return err
+	}
+	r.emitted++
+	r.Emit(id, change)
+	return nil
 }
 
 func (r *Reader) wants(change *changefeed.Record) (bool, error) {

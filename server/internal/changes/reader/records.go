@@ -1,44 +1,85 @@
 package reader
 
 import (
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm/changefeed"
-	"github.com/redraftdb/redraft/snapshot/bigcopy"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// records reads consecutive records.
+// records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the
+// consumer wants it.
 type records struct {
 	offset  uint64             // of frames
-	history changefeed.History // at offset, once a record has been read
+	history changefeed.History // at offset, once a record has begun
 	frames  []byte
 	fetch   func(offset uint64) ([]byte, error) // returns at least one frame, or an error
+	memory  Memory
+
+	joined []byte // the pieces of the present record, if it has several
+	more   bool   // that record has further frames
 }
 
-// next reads a record, which is valid until the next call.
-func (s *records) next(r *changefeed.Record) error {
+// begin reads a record at least up to the end of its key. The record is valid until the next call of fetch.
+func (s *records) begin(r *changefeed.Record) error {
 	f, frame, err := s.nextFrame(true)
 	if err != nil {
 		return err
 	}
 	valid := r.Decode(f.Piece) // the first frame has the history, even if it ends within the key
-	s.history = r.History.After(frame)
-	if !f.Last {
-		joined := slices.Clone(f.Piece)
-		for !f.Last {
-			f, frame, err = s.nextFrame(false)
-			if err != nil {
-				return err
-			}
-			s.history = s.history.After(frame)
-			joined = bigcopy.Append(joined, f.Piece)
+	s.history, s.joined = r.History.After(frame), nil
+	if s.more {
+		s.joined = append(s.joined, f.Piece...)
+	}
+	for !valid && s.more {
+		if err := s.joinNext(); err != nil {
+			return err
 		}
-		valid = r.Decode(joined)
+		valid = r.Decode(s.joined)
 	}
 	if !valid {
 		return ErrMissing
 	}
 	return nil
+}
+
+// finish reads the rest of the record, and reserves the memory for it.
+func (s *records) finish(r *changefeed.Record) error {
+	const overhead = 32 // bytes, for the other fields
+	err := s.memory.Reserve(int64(overhead + len(r.Key) + len(r.Commands)))
+	for err == nil && s.more {
+		err = s.joinNext()
+	}
+	if s.joined != nil {
+		r.Decode(s.joined) // begin has found it valid
+	}
+	return err
+}
+
+// skip discards the rest of the record.
+func (s *records) skip() (err error) {
+	for err == nil && s.more {
+		_, err = s.nextPiece()
+	}
+	return err
+}
+
+func (s *records) joinNext() error {
+	piece, err := s.nextPiece()
+	if err == nil {
+		err = s.memory.Reserve(int64(len(piece)))
+	}
+	if err == nil {
+		s.joined = append(bigbuf.Grow(s.joined, len(piece)), piece...)
+	}
+	return err
+}
+
+// nextPiece returns the next piece of the present record.
+func (s *records) nextPiece() ([]byte, error) {
+	f, frame, err := s.nextFrame(false)
+	if err == nil {
+		s.history = s.history.After(frame)
+	}
+	return f.Piece, err
 }
 
 // nextFrame returns the next frame, parsed and as bytes. first says whether it must begin a record or continue one.
@@ -55,5 +96,6 @@ func (s *records) nextFrame(first bool) (f changefeed.Frame, frame []byte, err e
 	}
 	frame, s.frames = s.frames[:size], s.frames[size:]
 	s.offset += uint64(size)
+	s.more = !f.Last
 	return f, frame, nil
 }
