@@ -89,6 +89,18 @@ func (u *Upload) Parts(yield func(item []byte) bool) {
 	}
 }
 
+// HasPart reports whether an item from Upload.Parts has been applied, and its upload still exists.
+func (m *Machine) HasPart(part []byte) bool {
+	_, args, err := logitem.Read(part, nil)
+	if err != nil || len(args) < 5 || string(args[0]) != namePart {
+		return false
+	}
+	offset, ok := ParseInt(args[3])
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return ok && offset+int64(len(args[4])) <= m.state.uploads.Received(string(args[1]))
+}
+
 // Last returns the last item, after all parts were made. watched are keys as Vouch returns them, or nil. If one of them has changed, the
 // item drops the upload and answers like a transaction. That needs LevelSizes.
 func (u *Upload) Last(watched []byte) []byte {

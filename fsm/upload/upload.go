@@ -123,6 +123,14 @@ func (s *Set) admit(p Part, limit int64) error {
 	return nil
 }
 
+// Received returns how many bytes of an upload have arrived, or 0 if there is no such upload.
+func (s *Set) Received(id string) int64 {
+	if i := s.index(id); i >= 0 {
+		return s.uploads[i].received()
+	}
+	return 0
+}
+
 // A Whole is a complete upload.
 type Whole struct {
 	Data     []byte

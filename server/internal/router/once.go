@@ -114,6 +114,9 @@ func (c *Call) endedBeforeLog() bool {
 	if c.state != answered {
 		return false
 	}
+	if output.ErrorText(c.Reply) == fsm.UploadIncomplete { // see resume.go
+		return true
+	}
 	if c.kind == transactionKind {
 		return !output.IsArray(c.Reply) && !errs.IsOutcome(c.Failure)
 	}

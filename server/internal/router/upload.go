@@ -21,6 +21,7 @@ type upload struct {
 	copy   *groups.Copy
 	call   *Call
 	id     string
+	shared bool   // with other attempts; see resume.go
 	sent   int    // bytes of the parts that are known to be applied
 	last   []byte // nil until all parts are applied
 }
@@ -40,7 +41,9 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	if watchesLast {
 		whole = fsm.DraftTransaction(whole.Header.Author, nil, whole.Inner)
 	}
-	items := c.node.Machine.NewUpload(u.id, call.withToken(c, whole))
+	whole = call.withToken(c, whole)
+	u.share(whole)
+	items := c.node.Machine.NewUpload(u.id, whole)
 	if !u.sendParts(items, rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
 		return
 	}
@@ -61,12 +64,19 @@ func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 	}
 	defer u.copy.Uploads.End()
 	for part := range items.Parts {
+		if u.isObsolete() {
+			u.call.fail(fsm.UploadIncomplete)
+			return false
+		}
+		if u.shared && u.copy.Machine.HasPart(part) {
+			u.count(part)
+			continue
+		}
 		result := c.do(how, itemCall(nil, nil, part))
 		text := cmp.Or(result.Failure, output.ErrorText(result.Reply))
 		switch {
 		case text == "":
-			u.sent += len(part)
-			c.node.Stats.Uploaded.Add(int64(len(part)))
+			u.count(part)
 			continue
 		case result.Refused || text == fsm.UploadsFull:
 			u.call.refuse(text)
@@ -78,6 +88,12 @@ func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 	return true
 }
 
+// count records that a part has been applied.
+func (u *upload) count(part []byte) {
+	u.sent += len(part)
+	u.client.node.Stats.Uploaded.Add(int64(len(part)))
+}
+
 // end drops the parts, unless the last item has used them or may still do so. u may be nil.
 func (u *upload) end() {
 	if u == nil || u.sent == 0 && u.call.Failure != errs.NoLeader { // after NoLeader, the first part may be in the log
@@ -86,6 +102,7 @@ func (u *upload) end() {
 	defer u.client.node.Stats.Uploaded.Add(-int64(u.sent))
 	switch failure := u.call.Failure; {
 	case u.last != nil && u.call.state == answered && (failure == "" || failure == errs.Uncertain):
+	case u.mayBeResumed():
 	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not wait for that
 		u.client.node.Go(func() { u.copy.Uploads.Drop(u.id) })
 	default:

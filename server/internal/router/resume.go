@@ -1,0 +1,44 @@
+package router
+
+import (
+	"fmt"
+	"hash/crc32"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/server/internal/errs"
+)
+
+// All attempts of a large write with a token share one upload, at whichever nodes they arrive. If each began again, none would get a reply
+// while an upload takes longer than the client's timeout, or than the time between two outages.
+//
+//  1. The ID of the upload is derived from the token and the bytes of the item.
+//  2. An attempt skips the parts that its node has applied already.
+//  3. An attempt that is interrupted leaves the upload for the next one. If none comes, the machine drops it after a minute.
+//  4. Once one attempt has used the token, the others end with fsm.UploadIncomplete, and a recall replaces that with the first reply.
+//
+// This needs fsm.LevelProduction, because earlier versions do not make that recall for a write that they have relayed.
+
+// share makes u the upload of all attempts of its call, if the call has a token.
+func (u *upload) share(item logitem.Draft) {
+	if u.call.token == nil || !u.client.node.Machine.HasLevel(fsm.LevelProduction) {
+		return
+	}
+	var sum uint32 // attempts may differ, for example in their protocol
+	for piece := range item.Parts(proposalBytes) {
+		sum = crc32.Update(sum, crc32.IEEETable, piece)
+	}
+	u.shared, u.id = true, fmt.Sprintf("once-%x-%d-%x", u.call.token.Token[:], item.Len(), sum)
+}
+
+// isObsolete reports whether another attempt has used the token.
+func (u *upload) isObsolete() bool {
+	return u.shared && u.copy.Machine.Recall(&u.call.token.Token, reply.Discard)
+}
+
+// mayBeResumed reports whether the attempt has ended in a way after which another one continues the upload.
+func (u *upload) mayBeResumed() bool {
+	failure := u.call.Failure
+	return u.shared && (failure == errs.NoLeader || failure == errs.MovingOn || failure == fsm.UploadIncomplete) && !u.isObsolete()
+}
