@@ -15,6 +15,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/remote"
 	"github.com/redraftdb/redraft/server/resp/client"
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -29,18 +30,21 @@ func backupCommand() cli.Command {
 			where := remote.AddFlags(flags)
 			where.AddAddress("from", "127.0.0.1:6379")
 			timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
-			return func(args []string) error { return takeBackup(where, *timeout, args) }
+			retries := flags.Int("retries", 5, "how many times to start over if a node fails or a majority is missing")
+			return func(args []string) error { return takeBackup(where, *timeout, *retries, args) }
 		},
 	}
 }
 
 // takeBackup fetches a backup from a node, and writes it to the file in args.
-func takeBackup(where *remote.Flags, timeout time.Duration, args []string) error {
+func takeBackup(where *remote.Flags, timeout time.Duration, retries int, args []string) error {
 	switch {
 	case len(args) == 0:
 		return errors.New("no file given; for example: redraft backup -p 6379 backup.rdb")
 	case timeout <= 0:
 		return errors.New("--timeout must be positive, such as 10m")
+	case retries < 0:
+		return errors.New("--retries must not be negative")
 	case args[0] == "-":
 		return errors.New("a backup is read back to check it, so it cannot go to the standard output: name a file")
 	}
@@ -48,40 +52,73 @@ func takeBackup(where *remote.Flags, timeout time.Duration, args []string) error
 	if err != nil {
 		return err
 	}
-	return (&download{timeout: timeout}).run(from, args[0])
-}
-
-// download reads a backup from a node.
-type download struct {
-	client  *client.Conn
-	timeout time.Duration // of each reply
-	piece   string        // received and not read yet
-}
-
-// run writes a backup of a node to path. A signal interrupts it.
-func (d *download) run(from remote.Server, path string) error {
+	if err := backup.CheckTarget(args[0]); err != nil {
+		return err
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	err := backup.CheckTarget(path)
-	if err == nil {
-		err = d.connect(ctx, from)
-	}
-	if err == nil {
-		defer func() { _ = d.client.Close() }()
-		context.AfterFunc(ctx, func() { _ = d.client.Close() })
-		err = d.save(path)
-	}
+	err = (&download{connect: from.Connect, timeout: timeout, retries: retries}).run(ctx, args[0])
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
 	return err
 }
 
-func (d *download) connect(ctx context.Context, from remote.Server) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
+// download reads a backup from a node.
+type download struct {
+	connect func(context.Context) (*client.Conn, error)
+	timeout time.Duration // of each reply
+	retries int
+
+	client    *client.Conn // nil until the node has been reached
+	piece     string       // received and not read yet
+	transient bool         // the last request has failed, and another attempt may succeed
+}
+
+// run writes a backup to path. After a failure it must start over, because the snapshots that it was reading are gone.
+func (d *download) run(ctx context.Context, path string) error {
+	pause := time.Second
+	for left := d.retries; ; left-- {
+		err := d.attempt(ctx, path)
+		if err == nil || !d.transient || left == 0 || ctx.Err() != nil {
+			return err
+		}
+		fmt.Fprintf(os.Stderr, "starting over in %v: %s\n", pause, cmdline.OneLine(err.Error()))
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return err
+		}
+		pause = min(2*pause, time.Minute)
+	}
+}
+
+func (d *download) attempt(ctx context.Context, path string) error {
+	soon, cancel := context.WithTimeout(ctx, min(d.timeout, 10*time.Second))
 	defer cancel()
-	d.client, err = from.Connect(ctx)
-	return err
+	conn, err := d.connect(soon)
+	if err != nil {
+		d.transient = d.client != nil // otherwise the address or the password is probably wrong
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	defer stop()
+	d.client, d.piece = conn, ""
+	return d.save(path)
+}
+
+// isTransient reports whether the error of a request may go away without an operator.
+func isTransient(err error) bool {
+	reply, isReply := errors.AsType[client.Error](err)
+	if !isReply {
+		return err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, client.ErrProtocol)
+	}
+	code, text, _ := strings.Cut(string(reply), " ")
+	if code == "ERR" { // RAFT BACKUP has no other code for its own errors
+		return !strings.HasPrefix(text, "unknown ") && !strings.Contains(text, "RAFT SALVAGE")
+	}
+	return code == "LOADING" || code == "TRYAGAIN" || code == "CLUSTERDOWN"
 }
 
 // do sends a command, and waits for its reply within the timeout.
@@ -90,6 +127,7 @@ func (d *download) do(words ...string) (any, error) {
 		return nil, err
 	}
 	answer, err := d.client.Do(words...)
+	d.transient = isTransient(err)
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // which must not look like the end of the backup
 		err = errors.New("the node closed the connection")
 	}
