@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // Pair names the files of a certificate, followed by its chain, and of its private key. Both are in PEM.
@@ -81,7 +83,7 @@ func (p Pair) load() (*tls.Certificate, error) {
 	case p.Cert == "" || p.Key == "":
 		return nil, ErrPair
 	}
-	cert, err := os.ReadFile(p.Cert)
+	cert, err := readText(p.Cert)
 	if err != nil {
 		return nil, err
 	}
@@ -96,6 +98,12 @@ func (p Pair) load() (*tls.Certificate, error) {
 	return &pair, nil
 }
 
+// readText reads a file in PEM. Package pem would silently skip a block that follows a byte order mark.
+func readText(path string) ([]byte, error) {
+	content, err := os.ReadFile(path)
+	return []byte(command.PlainText(string(content))), err
+}
+
 // loadAuthorities reads a file and all files of a directory. It returns nil if neither is named.
 func loadAuthorities(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
@@ -103,7 +111,7 @@ func loadAuthorities(file, dir string) (*x509.CertPool, error) {
 	}
 	pool := x509.NewCertPool()
 	if file != "" {
-		b, err := os.ReadFile(file)
+		b, err := readText(file)
 		if err != nil {
 			return nil, err
 		}
@@ -132,7 +140,7 @@ func addDirectory(pool *x509.CertPool, dir string) error {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		b, err := os.ReadFile(path)
+		b, err := readText(path)
 		if err != nil {
 			return err
 		}

@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"hash"
-	"os"
 	"strings"
 )
 
@@ -33,7 +32,7 @@ const mostIterations = 2_000_000
 
 // readKey reads a file with a private key in PEM, and returns the decrypted key in PEM.
 func readKey(path, pass string) ([]byte, error) {
-	rest, err := os.ReadFile(path)
+	rest, err := readText(path)
 	if err != nil {
 		return nil, errors.Unwrap(err) // the caller names the file
 	}

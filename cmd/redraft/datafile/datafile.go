@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/snapshot/aof"
 )
 
@@ -85,7 +86,15 @@ func readManifest(path string) ([]string, error) {
 		return nil, err
 	}
 	defer func() { _ = manifest.Close() }() // it was only read
-	names, err := aof.ParseManifest(manifest)
+	const limit = 1 << 20 // bytes; a server writes a few lines
+	content, err := io.ReadAll(io.LimitReader(manifest, limit+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(content) > limit {
+		return nil, fmt.Errorf("%s: %w: it has more than %d bytes", path, aof.ErrManifest, limit)
+	}
+	names, err := aof.ParseManifest(strings.NewReader(command.PlainText(string(content))))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

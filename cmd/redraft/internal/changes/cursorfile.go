@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // maxCursorFile is the size in bytes above which a file is not read, because it must be something else.
@@ -74,7 +75,7 @@ func (f *cursorFile) read() error {
 	} else if err != nil {
 		return fmt.Errorf("reading the cursor file: %w", err)
 	}
-	f.cursor = strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))
+	f.cursor = strings.TrimSpace(command.PlainText(string(content)))
 	if !isCursor(f.cursor) {
 		return fmt.Errorf("%s is damaged: it must have one line with a cursor. Write the last cursor of the output into it, "+
 			"or remove it and start anew with --copy", f.path)

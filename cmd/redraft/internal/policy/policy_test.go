@@ -133,7 +133,7 @@ func allowedImports() map[string][]string {
 func programImports() map[string][]string {
 	return map[string][]string{
 		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
-		"cmd/redraft/datafile": {"fsm", "snapshot", "snapshot/aof", "snapshot/meter"},
+		"cmd/redraft/datafile": {"fsm", "fsm/command", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
 		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
@@ -165,7 +165,7 @@ func scriptImports() map[string][]string {
 func serverImports() map[string][]string {
 	return map[string][]string{
 		"server/identity/authority": nil,
-		"server/identity":           nil,
+		"server/identity":           {"fsm/command"},
 		"server/internal/cgroup":    nil,
 		"server/internal/procmem":   {"server/internal/cgroup"},
 		"server/internal/dial":      nil,
@@ -275,7 +275,7 @@ func nodeImports() map[string][]string {
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
 			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
-		setup: {"server/config"},
+		setup: {"fsm/command", "server/config"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
 		"cmd/redraft/observe":                 {"cmd/redraft/internal/overview", "server/resp/client"},
@@ -287,7 +287,7 @@ func nodeImports() map[string][]string {
 		"server/node/internal/joining": {"server/node/internal/*", "cluster", "cluster/join", "cluster/link", "server/config",
 			"server/resp/client"},
 		"server/node/nodetest": {"fsm/redistest", "server/config", "server/node"},
-		"cmd/redraft/internal/changes": {"cluster/fileutil", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
+		"cmd/redraft/internal/changes": {"cluster/fileutil", "fsm/command", "cmd/redraft/internal/cli", "cmd/redraft/internal/overview",
 			"cmd/redraft/internal/remote", "server/resp/client"},
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},

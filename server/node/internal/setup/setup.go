@@ -2,7 +2,6 @@
 package setup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -10,8 +9,10 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
 )
 
@@ -34,8 +35,9 @@ type Options struct {
 	LeaseClock      func() time.Duration
 
 	// Complete sets these.
-	Secret    []byte
-	Addresses Addresses
+	Secret         []byte
+	FallbackSecret []byte // the undecoded secret, which versions up to 0.2.0 use; nil if it equals Secret
+	Addresses      Addresses
 }
 
 // Complete derives the timeouts, the absolute paths, the secret and the addresses.
@@ -94,20 +96,29 @@ func (o *Options) makePathsAbsolute() error {
 // readSecret sets the cluster secret from the parameter or the file. It empties the parameter, so that nothing can show the secret.
 func (o *Options) readSecret() error {
 	given, file := o.Config.Get("cluster-secret"), o.Config.Get("cluster-secret-file")
+	var source, raw, decoded string
 	switch {
 	case given != "" && file != "":
 		return errors.New("--cluster-secret and --cluster-secret-file are both given; use one of them")
-	case given != "":
-		o.Secret = []byte(given)
+	case given != "": // it may have been copied from a file, with the byte order mark
+		source, raw, decoded = "the value", given, command.PlainText(given)
 		o.Config.Adjust("cluster-secret", "")
 	case file != "":
-		b, err := os.ReadFile(file)
+		content, err := os.ReadFile(file)
 		if err != nil {
 			return fmt.Errorf("cluster secret: %w%s", err, config.Advice(err, "--cluster-secret-file"))
 		}
-		if o.Secret = bytes.TrimSpace(b); len(o.Secret) == 0 {
-			return fmt.Errorf("cluster secret: %s is empty; it needs the same secret on all nodes", file)
-		}
+		source, raw = file, strings.TrimSpace(string(content))
+		decoded = strings.TrimSpace(command.PlainText(string(content)))
+	default:
+		return nil
+	}
+	if decoded == "" {
+		return fmt.Errorf("cluster secret: %s is empty; it needs the same secret on all nodes", source)
+	}
+	o.Secret = []byte(decoded)
+	if raw != decoded {
+		o.FallbackSecret = []byte(raw)
 	}
 	return nil
 }
