@@ -15,7 +15,8 @@ USER 65534:65534
 WORKDIR /data
 VOLUME /data
 EXPOSE 6379 16379
-HEALTHCHECK --interval=2s --timeout=2s --start-period=5s CMD ["/redraft", "ping"]
+# The name reaches a node that listens only on IPv4, or only on IPv6.
+HEALTHCHECK --interval=2s --timeout=2s --start-period=5s CMD ["/redraft", "ping", "--host", "localhost"]
 ENTRYPOINT ["/redraft", "--dir", "/data"]
 
 FROM golang:1.26 AS build

@@ -21,7 +21,7 @@ x-node: &node
     - --replace-timeout=${REDRAFT_REPLACE_TIMEOUT:-30000}
     - --redis-version=8.6
     - --replica-role=master
-    - --bind=0.0.0.0
+    - --bind=* -::*
     - --protected-mode=no
     - --http-port=8080
     - --http-console=yes

@@ -12,6 +12,7 @@ const backlog = 4096
 type listener struct {
 	network *Network
 	addr    *net.TCPAddr
+	family  string     // see familyOf
 	pending chan *conn // dialed and not accepted; whoever sends to it or closes it holds network.mu
 }
 

@@ -40,7 +40,7 @@ type Network struct {
 func New() *Network { return &Network{Latency: defaultLatency} }
 
 // Listen is like net.ListenConfig.Listen for TCP. With port 0 it chooses a free port. Without a host, or with an unspecified address,
-// it listens on all addresses.
+// it listens on all addresses; the networks "tcp4" and "tcp6" restrict that to one family.
 func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {
 	at, err := resolve(network, addr)
 	if err != nil {
@@ -51,10 +51,10 @@ func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener,
 	if at.Port == 0 {
 		at.Port = n.freePort()
 	}
-	if at.Port == 0 || n.listenerAt(at) != nil {
+	if at.Port == 0 || n.listenerAt(at, familyOf(network, at.IP)) != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Addr: at, Err: os.NewSyscallError("bind", syscall.EADDRINUSE)}
 	}
-	l := &listener{network: n, addr: at, pending: make(chan *conn, backlog)}
+	l := &listener{network: n, addr: at, family: familyOf(network, at.IP), pending: make(chan *conn, backlog)}
 	n.listeners = append(n.listeners, l)
 	return l, nil
 }
@@ -77,7 +77,7 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := n.listenerAt(to)
+	l := n.listenerAt(to, familyOf(network, to.IP))
 	if l == nil || len(l.pending) == backlog {
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	}
@@ -88,13 +88,27 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 }
 
 // listenerAt returns a listener whose address overlaps with addr, or nil. The caller holds mu.
-func (n *Network) listenerAt(addr *net.TCPAddr) *listener {
+func (n *Network) listenerAt(addr *net.TCPAddr, family string) *listener {
 	for _, l := range n.listeners {
+		if l.family != family && l.family != "tcp" && family != "tcp" {
+			continue
+		}
 		if l.addr.Port == addr.Port && (l.addr.IP.Equal(addr.IP) || l.addr.IP.IsUnspecified() || addr.IP.IsUnspecified()) {
 			return l
 		}
 	}
 	return nil
+}
+
+// familyOf returns "tcp4" or "tcp6" for an address of one family, and "tcp" for a wildcard that covers both.
+func familyOf(network string, ip net.IP) string {
+	switch {
+	case ip.IsUnspecified():
+		return network
+	case ip.To4() != nil:
+		return "tcp4"
+	}
+	return "tcp6"
 }
 
 // freePort returns a port without a listener, or 0 if there is none. Ports take turns, so a server that restarts finds its port free.
@@ -103,7 +117,7 @@ func (n *Network) freePort() int {
 	for range ports {
 		port := firstPort + n.chosen%ports
 		n.chosen++
-		if n.listenerAt(&net.TCPAddr{IP: net.IPv4zero, Port: port}) == nil {
+		if n.listenerAt(&net.TCPAddr{IP: net.IPv4zero, Port: port}, "tcp") == nil {
 			return port
 		}
 	}

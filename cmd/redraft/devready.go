@@ -85,8 +85,11 @@ func devAwait(ctx context.Context, done func() bool) {
 // devHost returns a host at which a node with this value of bind listens.
 func devHost(bind string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(bind, "-"), " ")
-	if slices.Contains([]string{"", "*", "0.0.0.0", "::", "::*"}, first) {
+	if slices.Contains([]string{"", "*", "0.0.0.0"}, first) {
 		return "127.0.0.1"
+	}
+	if first == "::" || first == "::*" {
+		return "::1"
 	}
 	return first
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"net/netip"
 	"os"
 	"time"
 
@@ -35,7 +36,7 @@ func servePprof(addr string, log *slog.Logger) (announce func(), err error) {
 	if addr == "" {
 		return func() {}, nil
 	}
-	l, err := net.Listen("tcp", addr)
+	l, err := net.Listen(networkOf(addr), addr)
 	if err != nil {
 		return nil, fmt.Errorf("pprof: %w%s", err, config.Advice(err, "--pprof"))
 	}
@@ -49,4 +50,16 @@ func servePprof(addr string, log *slog.Logger) (announce func(), err error) {
 		log.Error("the address of --pprof accepts no more connections; restart the node to open it again", "error", server.Serve(l))
 	}()
 	return func() { log.Info("profiles are served", "url", "http://"+l.Addr().String()+"/debug/pprof/") }, nil
+}
+
+// networkOf returns the network for net.Listen that keeps an IP address to its own family, as bind does.
+func networkOf(addr string) string {
+	parsed, err := netip.ParseAddrPort(addr)
+	switch {
+	case err != nil:
+		return "tcp"
+	case parsed.Addr().Unmap().Is4():
+		return "tcp4"
+	}
+	return "tcp6"
 }

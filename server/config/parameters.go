@@ -53,6 +53,7 @@ func networkParameters() []*parameter.Spec {
 			Help: "TCP port for clients that use TLS; 0 for none"},
 		{Name: "bind", Default: "127.0.0.1 -::1", Flags: parameter.MultiArg | parameter.LastWins, Usage: "address…",
 			Help: "addresses to listen on for clients; one with a leading - may be missing on this machine. " +
+				"0.0.0.0 means all IPv4 addresses, and :: all IPv6 addresses. " +
 				"CONFIG SET cannot change the first, nor any while http-port or sentinel-port is set"},
 		{Name: "availability-zone", Usage: "name", Help: "zone that HELLO and INFO show, for clients that prefer to read from nearby nodes"},
 		{Name: "unixsocket", Flags: parameter.Immutable, Usage: "path",

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"strings"
 
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
 // Endpoint is a place at which the configuration wants a listener.
@@ -23,8 +23,9 @@ type Endpoint struct {
 	MaxReply int64 // bytes; if not 0, it lowers the hard client-output-buffer-limit of its clients
 }
 
-// Endpoints returns the endpoints that port, tls-port, plain-port, bind and unixsocket ask for. In bind, "*" stands for every IPv4
-// address and "::*" for every IPv6 address; a leading "-" makes an address optional. An empty bind stands for all addresses.
+// Endpoints returns the endpoints that port, tls-port, plain-port, bind and unixsocket ask for. In bind, "*" and "0.0.0.0" stand for
+// every IPv4 address, and "::*" and "::" for every IPv6 address; a leading "-" makes an address optional.
+// An empty bind stands for all addresses.
 func Endpoints(c *config.Config) []Endpoint {
 	list := OnPort(c, "port")
 	for _, e := range OnPort(c, "tls-port") {
@@ -49,21 +50,9 @@ func OnPort(c *config.Config, name string) []Endpoint {
 	if port == "0" {
 		return nil
 	}
-	addresses := strings.Fields(c.Get("bind"))
-	if len(addresses) == 0 {
-		addresses = []string{"*", "-::*"}
-	}
 	var list []Endpoint
-	for _, a := range addresses {
-		host, optional := strings.CutPrefix(a, "-")
-		network := "tcp"
-		switch host {
-		case "*":
-			host, network = "0.0.0.0", "tcp4"
-		case "::*":
-			host, network = "::", "tcp6"
-		}
-		list = append(list, Endpoint{Network: network, Address: net.JoinHostPort(host, port), Optional: optional})
+	for _, a := range bind.Parse(c.Get("bind")) {
+		list = append(list, Endpoint{Network: a.Network(), Address: net.JoinHostPort(a.Host, port), Optional: a.Optional})
 	}
 	return list
 }

@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 )
 
 // Listener is a listener and its endpoint. The endpoint has no network if the configuration does not manage the listener.
@@ -115,7 +116,7 @@ func (s *Set) openAll(endpoints []Endpoint, mode fs.FileMode) (opened []Listener
 			opened = append(opened, Listener{l, e})
 			continue
 		}
-		if !e.Optional {
+		if !e.Optional && !errors.Is(err, syscall.EAFNOSUPPORT) { // like Redis, skip a family that the kernel lacks
 			for _, l := range opened {
 				_ = l.Close()
 			}

@@ -75,6 +75,9 @@ func (in *instance) serve() (err error) {
 	}
 	in.log.Info("redraft is starting", "version", o.Version, "pid", os.Getpid(), "clients", o.Addresses.Client,
 		"nodes", o.Addresses.Listen, "dir", o.Config.Get("dir"))
+	if o.BindWarning != "" {
+		in.log.Warn(o.BindWarning)
+	}
 
 	// 2. Open the stores, and become a member.
 	opening, giveUp := context.WithCancelCause(ctx)

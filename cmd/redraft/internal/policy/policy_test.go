@@ -190,7 +190,8 @@ func serverImports() map[string][]string {
 		"server/deadline":           nil,
 		"server/relay":              {"fsm/wire", "server/consistency", "server/resp"},
 		"server/forward":            {"fsm/wire"},
-		"server/listen":             {"server/config"},
+		"server/listen":             {"server/config", "server/internal/bind"},
+		"server/internal/bind":      nil,
 		"server/maxmemory":          {"fsm", "fsm/clustermap", "fsm/eviction"},
 		"server/replicas":           {"snapshot/meter"},
 		"server/mover":              {"fsm", "fsm/clustermap", "fsm/command", "fsm/ownership", "fsm/slots", "snapshot/meter"},
@@ -275,7 +276,7 @@ func nodeImports() map[string][]string {
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
 			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
-		setup: {"fsm/command", "server/config"},
+		setup: {"cluster/datadir", "fsm/command", "server/config", "server/internal/bind"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
 		"cmd/redraft/observe":                 {"cmd/redraft/internal/overview", "server/resp/client"},

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"strings"
 
+	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
 // Addresses are the addresses of a node, host:port.
@@ -36,7 +37,8 @@ func findAddresses(o *Options) (Addresses, error) {
 	if err := checkPlainPort(o, nodePort); err != nil {
 		return Addresses{}, err
 	}
-	host := firstHost(c.Get("bind"))
+	bound := bind.Parse(c.Get("bind"))
+	host := bound[0].Host
 	if !isLoopback(host) && len(o.Secret) == 0 && !c.Bool("tls-cluster") {
 		return Addresses{}, missingSecret(o)
 	}
@@ -44,7 +46,9 @@ func findAddresses(o *Options) (Addresses, error) {
 	switch {
 	case known != "":
 	case isWildcard(host):
-		known = ownHost(c.Get("join"))
+		// A member keeps its address family, because the others may not reach it in the other one.
+		last, _, _ := net.SplitHostPort(datadir.LastAddr(c.Get("dir")))
+		known = o.machine.ownHost(c.Get("join"), cmp.Or(bind.FamilyOf(last), onlyFamily(bound)))
 	default:
 		known = host
 	}
@@ -68,22 +72,6 @@ func checkPlainPort(o *Options, nodePort int64) error {
 	return nil
 }
 
-// firstHost returns the first address of bind, or "" for all addresses.
-func firstHost(bind string) string {
-	addresses := strings.Fields(bind)
-	if len(addresses) == 0 {
-		return ""
-	}
-	switch host := strings.TrimPrefix(addresses[0], "-"); host {
-	case "*":
-		return ""
-	case "::*":
-		return "::"
-	default:
-		return host
-	}
-}
-
 func isWildcard(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "" || ip != nil && ip.IsUnspecified()
@@ -92,33 +80,6 @@ func isWildcard(host string) bool {
 func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-// ownHost returns the address of this machine from which it would connect to the nodes to join, or else its first address that
-// other machines can reach. It sends nothing.
-func ownHost(join string) string {
-	for _, target := range strings.Split(join, ",") {
-		conn, err := net.Dial("udp", target)
-		if err != nil {
-			continue
-		}
-		addr := conn.LocalAddr()
-		_ = conn.Close()
-		if udp, ok := addr.(*net.UDPAddr); ok {
-			return udp.IP.String()
-		}
-	}
-	const loopback = "127.0.0.1"
-	addresses, err := net.InterfaceAddrs()
-	if err != nil {
-		return loopback
-	}
-	for _, a := range addresses {
-		if n, ok := a.(*net.IPNet); ok && n.IP.To4() != nil && n.IP.IsGlobalUnicast() {
-			return n.IP.String()
-		}
-	}
-	return loopback
 }
 
 // IsRemote reports whether addr, host:port, has an IP address that is not a loopback address.

@@ -38,6 +38,10 @@ type Options struct {
 	Secret         []byte
 	FallbackSecret []byte // the undecoded secret, which versions up to 0.2.0 use; nil if it equals Secret
 	Addresses      Addresses
+	ListenNetwork  string // of Addresses.Listen, as for net.Listen
+	BindWarning    string // for the log, if the node listens in an address family that bind lacks
+
+	machine *machine // nil for the real one
 }
 
 // Complete derives the timeouts, the absolute paths, the secret and the addresses.
@@ -48,8 +52,15 @@ func (o *Options) Complete() (err error) {
 	if err := cmp.Or(o.Config.AdjustTimeouts(), o.makePathsAbsolute(), o.readSecret()); err != nil {
 		return err
 	}
+	if o.machine == nil {
+		o.machine = thisMachine()
+	}
 	o.Addresses, err = findAddresses(o)
-	return err
+	if err != nil {
+		return err
+	}
+	o.chooseFamilies()
+	return nil
 }
 
 // CheckServing returns an error if a node could not serve with these options: they do not fit together, or the certificates cannot be used.

@@ -13,7 +13,15 @@ import (
 // complete returns the options for some flags, each with one value.
 func complete(t *testing.T, args ...string) *Options {
 	t.Helper()
-	o := &Options{Config: config.New()}
+	m := thisMachine()
+	m.lookup = func(string) []string { return nil }
+	return completeOn(t, m, args...)
+}
+
+// completeOn is like complete, but on the given machine.
+func completeOn(t *testing.T, m *machine, args ...string) *Options {
+	t.Helper()
+	o := &Options{Config: config.New(), machine: m}
 	for flag := range slices.Chunk(args, 2) {
 		if err := o.Config.Set(strings.TrimPrefix(flag[0], "--"), flag[1]); err != nil {
 			t.Fatal(err)
@@ -48,7 +56,7 @@ func TestAddresses(t *testing.T) {
 		{"", Addresses{"127.0.0.1:16379", "127.0.0.1:16379", "127.0.0.1:6379"}},
 		{"--port 7001 --raft-port 9", Addresses{"127.0.0.1:9", "127.0.0.1:9", "127.0.0.1:7001"}},
 		{"--bind ::1", Addresses{"[::1]:16379", "[::1]:16379", "[::1]:6379"}},
-		{"--bind * --announce-host db1 --cluster-secret s", Addresses{":16379", "db1:16379", "db1:6379"}},
+		{"--bind * --announce-host db1 --cluster-secret s", Addresses{"0.0.0.0:16379", "db1:16379", "db1:6379"}},
 		{"--bind 192.0.2.1 --cluster-secret s", Addresses{"192.0.2.1:16379", "192.0.2.1:16379", "192.0.2.1:6379"}},
 		{"--bind 0.0.0.0 --join 127.0.0.1:1 --cluster-secret s", Addresses{"0.0.0.0:16379", "127.0.0.1:16379", "127.0.0.1:6379"}},
 	} {

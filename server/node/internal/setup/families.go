@@ -1,0 +1,44 @@
+package setup
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/server/internal/bind"
+)
+
+// chooseFamilies sets ListenNetwork. If the first address of bind is a wildcard, the cluster port opens the families of all wildcards in bind.
+//
+// Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and
+// closing that family would cut it off. In that case chooseFamilies opens both, and sets BindWarning.
+func (o *Options) chooseFamilies() {
+	bound := bind.Parse(o.Config.Get("bind"))
+	family := onlyFamily(bound)
+	announced, _, _ := net.SplitHostPort(o.Addresses.Advertise)
+	if family == bind.Any || o.machine.isReachable(announced, family) {
+		o.ListenNetwork = "tcp" + string(family)
+		return
+	}
+	o.ListenNetwork = "tcp"
+	o.BindWarning = fmt.Sprintf("bind opens only IPv%s, which may not reach this node at %s, so the node listens on both IPv4 and IPv6: "+
+		"set bind to `0.0.0.0 ::`, or announce-host to an IPv%[1]s address", family, announced)
+
+	wasDualStack := !strings.HasSuffix(bound[0].Word, "*") // with a star, that applied only to the cluster port
+	isListed := slices.ContainsFunc(bound, func(a bind.Address) bool { return a.Host == announced })
+	if wasDualStack && !isListed {
+		otherWildcard := map[bind.Family]string{bind.IPv4: "-::*", bind.IPv6: "-*"}[family]
+		o.Config.Adjust("bind", bound[0].Word+" "+otherWildcard) // the two wildcards cover all further addresses
+	}
+}
+
+// onlyFamily returns the family of the first address, if that is a wildcard and the other family has no wildcard. Otherwise it returns Any.
+func onlyFamily(bound []bind.Address) bind.Family {
+	family := bind.FamilyOf(bound[0].Host)
+	opensOther := func(a bind.Address) bool { return a.IsWildcard() && bind.FamilyOf(a.Host) != family }
+	if !bound[0].IsWildcard() || slices.ContainsFunc(bound, opensOther) {
+		return bind.Any
+	}
+	return family
+}
