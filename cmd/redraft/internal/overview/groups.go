@@ -3,6 +3,8 @@ package overview
 import (
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/slots"
 )
@@ -153,4 +155,26 @@ func mayFail(groups []Group) int {
 		}
 	}
 	return least
+}
+
+// checkVoters warns of groups with two voters: they look redundant, but survive no failure. A single voter is taken to be intended.
+func checkVoters(j *judgement) {
+	hasSpare := slices.ContainsFunc(j.Nodes, func(n Node) bool { return lacksVote(j, &n) || isDemoted(j, &n) })
+	var numbers []string
+	for _, g := range j.Groups {
+		explained := g.Number == 0 && hasSpare // checkPresence has warned of that node, with better advice
+		if g.isNeeded() && g.voters() == 2 && !explained {
+			numbers = append(numbers, strconv.Itoa(g.Number))
+		}
+	}
+	const advice = " Each group gets a third voter by itself, if the cluster has three nodes that are neither drained nor replicas."
+	switch list := strings.Join(numbers, ", "); {
+	case len(numbers) == 0:
+	case j.Mode == Single:
+		j.warn("two-voters", "", "The cluster has only two voters, so it stops if either one fails or restarts. Add a third voter with --join.")
+	case len(numbers) == 1:
+		j.warn("two-voters", "", "Group "+list+" has only two voters, so it stops if either one fails or restarts."+advice)
+	default:
+		j.warn("two-voters", "", "Groups "+list+" have only two voters each, so they stop if either one fails or restarts."+advice)
+	}
 }

@@ -30,6 +30,7 @@ func (f *facts) judge() Cluster {
 		checkMigration(j)
 		checkRefusals(j)
 		checkNodes(j)
+		checkVoters(j)
 		checkClocks(j)
 		checkPlacement(j)
 	}

@@ -40,6 +40,7 @@ const (
 	// Half of the slots are in group 1, of which c is the only member.
 	spread = "cluster:mode=spread group0:slots=0-8191 group1:group=1,slots=8192-16383,leader=c member0:group=1,node=c,voter=1 " +
 		"copy3:group=1,node=c,role=leader,current=1 "
+	secondVoter = "member1:group=1,node=a,voter=1 copy4:group=1,node=a,current=1 "
 )
 
 func mustParse(t *testing.T, changes string) Cluster {
@@ -73,7 +74,12 @@ func TestAvailableClusters(t *testing.T) {
 		{"no vote", "node2:voter=0", "no-vote", "c:1 has no vote", 0},
 		{"demoted", "node2:voter=0,demoted=1", "demoted", "", 0},
 		{"demoted by the planner", spread + "node2:voter=0,demoted=1", "no-vote", "c:1 has no vote", 0},
-		{"replica", "node2:voter=0,replica=1", "", "", 0},
+		{"replica", "node3:id=d,up=1,ready=1,replica=1", "", "", 1},
+		{"two voters and a replica", "node2:voter=0,replica=1", "two-voters", "", 0},
+		{"two nodes", "node2 copy2", "two-voters", "", 0},
+		{"one node", "node1 copy1 node2 copy2 node0:self=1", "", "", 0},
+		{"group of two", spread + secondVoter, "two-voters", "", 0},
+		{"group of two without slots", spread + secondVoter + "group1:slots=", "", "", 1},
 		{"earlier leader", "node0:detailed=0 copy0", "", "", 1},
 		{"earlier node behind", "node2:detailed=0,lag=2000 copy2", "node-behind", "c:1 has not caught up", 0},
 		{"deposed leader", "copy2:role=leader,term=1,refuses=replicas", "", "", 1},
