@@ -43,7 +43,7 @@ func (s *Server) updateListeners() error {
 	}
 	endpoints := listen.Endpoints(s.node.Config)
 	s.listeners.Retain(endpoints)
-	if err := s.loadTLS(); err != nil {
+	if err := s.node.Settings.TLS.Load(); err != nil {
 		return err
 	}
 	return s.listeners.Open(endpoints, fs.FileMode(s.node.Config.Int("unixsocketperm")))
@@ -145,7 +145,7 @@ func (l *connections) Accept() (net.Conn, error) {
 	if !l.TLS {
 		return conn, nil
 	}
-	now := l.srv.tls.Load()
+	now := l.srv.node.Settings.TLS.Current()
 	if now == nil { // CONFIG SET is closing this listener
 		_ = conn.Close()
 		return nil, net.ErrClosed

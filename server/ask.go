@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/changes"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/health"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
 	"github.com/redraftdb/redraft/server/internal/survey"
@@ -63,6 +64,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
 		case groups.AskUnready:
 			return leaders.YesOrNo(!s.node.ServesClients()), nil
+		case health.AskExpired:
+			return []byte(s.health.ExpiredCertificate()), nil
 		case survey.AskReport:
 			return s.survey.Answer(ctx)
 		case leaders.AskLost:

@@ -24,7 +24,7 @@ func (c Console) Serve(l net.Listener, maxReply int64) {
 
 // TLS returns the present configuration for HTTPS. It is nil without http-tls, and before Server.Listen.
 func (c Console) TLS() *tls.Config {
-	if now := c.server.tls.Load(); now != nil {
+	if now := c.server.node.Settings.TLS.Current(); now != nil {
 		return now.HTTP
 	}
 	return nil

@@ -12,8 +12,9 @@ import (
 // registerParameters registers the functions that put parameters into force, at the start and after each change.
 func (s *Server) registerParameters(c *config.Config) {
 	c.OnChangeTogether(withBindCheck(c, s.updateListeners), "port", "tls-port", "bind")
-	c.OnChangeTogether(s.loadTLS, "tls-cert-file", "tls-key-file", "tls-key-file-pass", "tls-client-cert-file", "tls-client-key-file",
-		"tls-client-key-file-pass", "tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-cluster", "tls-replication",
+	c.OnChangeTogether(s.node.Settings.TLS.Load, "tls-cert-file", "tls-key-file", "tls-key-file-pass",
+		"tls-client-cert-file", "tls-client-key-file", "tls-client-key-file-pass",
+		"tls-ca-cert-file", "tls-ca-cert-dir", "tls-auth-clients", "tls-cluster", "tls-replication",
 		"tls-protocols", "tls-ciphers", "tls-session-caching", "tls-session-cache-timeout")
 
 	c.OnChange("maxclients", s.limits.applyMaxclients)

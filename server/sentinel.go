@@ -61,7 +61,7 @@ func (s *Server) ListenSentinel() error {
 func (p *sentinelPort) acceptFrom(listener listen.Listener) {
 	s := p.srv
 	s.acceptEach(listener, resp.Options{}, func(accepted *resp.Conn) {
-		conn, secure := accepted.Conn, s.tls.Load()
+		conn, secure := accepted.Conn, s.node.Settings.TLS.Current()
 		usesTLS := secure != nil && s.node.Config.AnnouncedPort() == s.node.Config.Int("tls-port")
 		switch {
 		case !s.hasRoomForClient():

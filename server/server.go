@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/eventloop"
+	"github.com/redraftdb/redraft/server/internal/certs"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/health"
@@ -104,7 +105,6 @@ type Server struct {
 	sentinel  sentinelPort
 	announcer announcer
 	limits    clientLimits
-	tls       atomic.Pointer[config.TLS] // nil without TLS
 
 	notingSpread atomic.Bool // noteSpread is telling the backups
 
@@ -156,6 +156,7 @@ func (s *Server) prepareNode() {
 	node.Start.CaughtUp = make(chan struct{})
 	node.Settings.MaxItem = int(node.Config.Int("max-item-bytes"))
 	node.Settings.Election.Store(int64(electionLimit(node.Config)))
+	node.Settings.TLS = certs.NewStore(node.Config, &node.Settings.Changing, node.Log)
 	s.prepareShutdown()
 	s.listeners = listen.NewSetOn(s.options.Network, s.acceptFrom)
 	node.Stats.Started = time.Now()

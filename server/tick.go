@@ -22,6 +22,7 @@ type tickState struct {
 	ticksSinceRemoval int         // see noteRemoval
 	checkedRDBVersion bool        // see checkRDBVersion
 	releasing         atomic.Bool // memory is being returned to the system
+	checkingTLS       atomic.Bool // the certificates are being checked or reloaded
 }
 
 // tick updates the coarse clock and does the periodic work, until the server closes.
@@ -81,6 +82,9 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		s.families.info.History.Sample(now)
 		s.families.persistence.SaveIfDue(now)
 		s.noteSpread()
+		if s.node.Settings.TLS.Current() != nil {
+			s.node.StartTask(&state.checkingTLS, func() { s.node.Settings.TLS.Check(now) })
+		}
 		s.node.Stats.Costs.HotKeys.Active() // ends a measurement whose time is over
 		for _, g := range s.groups.HostedGroups() {
 			g.DropOrphanedWaiters()

@@ -50,7 +50,6 @@ func laterNetworkConstants() []*parameter.Spec {
 		withFlags(parameter.MultiArg|parameter.LastWins, constant("rdma-bind", parameter.String, "", noRDMA)),
 		constant("rdma-rx-size", parameter.Int, "1048576", noRDMA),
 		constant("rdma-completion-vector", parameter.Int, "-1", noRDMA),
-		constant("tls-auto-reload-interval", parameter.Int, "0", "CONFIG SET of tls-cert-file reads renewed certificates"),
 		socketGroup(),
 		certificateUser(),
 	}

@@ -3,6 +3,7 @@ package config
 import (
 	"crypto/tls"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/parameter"
@@ -29,6 +30,8 @@ func tlsParameters() []*parameter.Spec {
 			Help: "certificates of the trusted authorities, in PEM"},
 		{Name: "tls-ca-cert-dir", Usage: "path",
 			Help: "directory of files like tls-ca-cert-file"},
+		{Name: "tls-auto-reload-interval", Kind: parameter.Int, Default: "0", Max: math.MaxInt32, Usage: "seconds",
+			Help: "how often to check the certificate, key and CA files, and reload them if they have changed; 0 for never"},
 		{Name: "tls-auth-clients", Kind: parameter.Enum, Default: "yes", Values: []string{"no", "yes", "optional"},
 			Help: "whether clients need a certificate; with optional, a certificate is checked if there is one"},
 		{Name: "tls-cluster", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
@@ -60,6 +63,8 @@ type TLS struct {
 	Nodes     *tls.Config // accepts other nodes at the cluster port; nil without tls-cluster
 	HTTP      *tls.Config // accepts connections at http-port, without client certificates; nil without http-tls
 	Connector *tls.Config // connects to other nodes, at either port; nil without tls-cluster
+
+	Identity *identity.Identity // the content of the files
 }
 
 var (
@@ -94,7 +99,7 @@ func (c *Config) TLS() (*TLS, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &TLS{Clients: own.ServerConfig(auth)}
+	t := &TLS{Clients: own.ServerConfig(auth), Identity: own}
 	if https {
 		t.HTTP = own.ServerConfig(identity.AuthNone)
 	}

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
@@ -43,7 +42,8 @@ type Options struct {
 // Identity is the content of the files that Load has read. It is immutable.
 type Identity struct {
 	own, client *tls.Certificate
-	authorities *x509.CertPool // nil for those of the system
+	authorities *x509.CertPool      // nil for those of the system
+	trusted     []*x509.Certificate // the content of authorities
 	protocols   Protocols
 	ciphers     []uint16
 	options     Options
@@ -68,8 +68,23 @@ func Load(o Options) (*Identity, error) {
 			return nil, err
 		}
 	}
-	i.authorities, err = loadAuthorities(o.CAFile, o.CADir)
-	return i, err
+	if i.trusted, err = loadAuthorities(o.CAFile, o.CADir); err != nil {
+		return nil, err
+	}
+	i.authorities = poolOf(i.trusted)
+	return i, nil
+}
+
+// Certificates returns the certificates of Options.Own and Options.Client, each followed by its chain, and those of the trusted CAs.
+// A result is empty if its files were not named. The caller must not change the results.
+func (i *Identity) Certificates() (own, client, trusted []*x509.Certificate) {
+	if i.own != nil {
+		own = parseAll(i.own.Certificate)
+	}
+	if i.client != i.own && i.client != nil {
+		client = parseAll(i.client.Certificate)
+	}
+	return own, client, i.trusted
 }
 
 // ErrPair says that a certificate has no key, or a key no certificate.
@@ -102,54 +117,6 @@ func (p Pair) load() (*tls.Certificate, error) {
 func readText(path string) ([]byte, error) {
 	content, err := os.ReadFile(path)
 	return []byte(command.PlainText(string(content))), err
-}
-
-// loadAuthorities reads a file and all files of a directory. It returns nil if neither is named.
-func loadAuthorities(file, dir string) (*x509.CertPool, error) {
-	if file == "" && dir == "" {
-		return nil, nil
-	}
-	pool := x509.NewCertPool()
-	if file != "" {
-		b, err := readText(file)
-		if err != nil {
-			return nil, err
-		}
-		if !pool.AppendCertsFromPEM(b) {
-			return nil, fmt.Errorf("%s: the file has no certificate", file)
-		}
-	}
-	if dir != "" {
-		if err := addDirectory(pool, dir); err != nil {
-			return nil, err
-		}
-	}
-	return pool, nil
-}
-
-// addDirectory adds the certificates in the files of a directory. Other files are ignored; without any certificate it returns an
-// error.
-func addDirectory(pool *x509.CertPool, dir string) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	found := false
-	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		b, err := readText(path)
-		if err != nil {
-			return err
-		}
-		found = pool.AppendCertsFromPEM(b) || found
-	}
-	if !found {
-		return fmt.Errorf("%s: no file of the directory has a certificate", dir)
-	}
-	return nil
 }
 
 // Auth says whether clients need a certificate.

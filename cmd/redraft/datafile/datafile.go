@@ -86,7 +86,7 @@ func readManifest(path string) ([]string, error) {
 		return nil, err
 	}
 	defer func() { _ = manifest.Close() }() // it was only read
-	const limit = 1 << 20 // bytes; a server writes a few lines
+	const limit = 1 << 20                   // bytes; a server writes a few lines
 	content, err := io.ReadAll(io.LimitReader(manifest, limit+1))
 	if err != nil {
 		return nil, err

@@ -113,7 +113,8 @@ type sample struct {
 	safe    bool // to stop
 	version string
 
-	migration server.MigrationFigures
+	migration    server.MigrationFigures
+	certificates map[string]time.Time // when they expire, by parameter
 
 	attached bool // the following fields are set
 	raft     cluster.Status
@@ -129,6 +130,7 @@ func (m *Metrics) sample() *sample {
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.safe = <-safe
 	s.Figures, s.migration = m.server.Figures(s.machine), server.MigrationOf(m.server)
+	s.certificates = server.CertificateExpiry(m.server)
 	if node := m.node.Load(); node != nil {
 		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)
 	}

@@ -28,6 +28,7 @@ func table(o *observed) []section {
 		{"The link of a live migration, on the leader only", func(s *sample) bool { return s.migrates() && s.leads() }, migrationLinkMetrics()},
 		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
 		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
+		{"Certificates, with TLS", func(s *sample) bool { return len(s.certificates) > 0 }, certificateMetrics()},
 	}
 }
 
@@ -219,5 +220,16 @@ func archiveMetrics() []metric {
 			func(s *sample) uint64 { return s.Backups.Archived }),
 		number(counter, "archive_gaps_total", "Gaps that have appeared in the archive.",
 			func(s *sample) uint64 { return s.Backups.ArchiveGaps }),
+	}
+}
+
+func certificateMetrics() []metric {
+	return []metric{
+		{gauge, "tls_certificate_expiry_timestamp_seconds", "When the loaded certificates of a parameter expire, as a Unix time.",
+			[]string{"parameter"}, func(s *sample, out series) {
+				for parameter, at := range s.certificates {
+					out.add(float64(at.Unix()), parameter)
+				}
+			}},
 	}
 }

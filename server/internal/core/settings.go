@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/consistency"
+	"github.com/redraftdb/redraft/server/internal/certs"
 )
 
 // Settings holds parameters that sessions need for every request, in a form that is fast to read. All other parameters are read
@@ -21,6 +22,7 @@ type Settings struct {
 	busyAfter     atomic.Int64                        // busy-reply-threshold in ms; 0 for no limit
 	Election      atomic.Int64                        // see ElectionLimit, as a time.Duration; only tests change it
 	MaxItem       int                                 // max-item-bytes, which does not change
+	TLS           *certs.Store                        // the tls-* parameters, and the files that they name
 
 	Changing waitlock.Mutex // held by CONFIG SET
 }

@@ -18,7 +18,7 @@ import (
 const stopCheckTimeout = 1500 * time.Millisecond
 
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
-// sentence for an operator. What cannot be found out counts against stopping.
+// sentence for an operator. What cannot be found out counts against stopping, and so does an expired certificate.
 //
 // It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
 func (ch *Checker) CheckSafeToStop() error { return ch.stopChecks.run(ch.checkSafeToStop) }
@@ -36,6 +36,9 @@ func (ch *Checker) checkSafeToStop() error {
 	}
 	ctx, cancel := context.WithTimeout(ch.Node.Ctx, stopCheckTimeout)
 	defer cancel()
+	if err := ch.checkCertificates(ctx); err != nil {
+		return err
+	}
 	if c.WaitLinearizable(ctx, core.RootGroup, false) != nil { // an old cluster map may lack groups
 		return errors.New("the node cannot confirm that it knows all groups: it lags behind, or reaches no majority of the voters")
 	}

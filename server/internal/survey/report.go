@@ -44,6 +44,7 @@ func (s *Survey) report(ctx context.Context) report {
 	counts := s.counter.last()
 	s.Describe(func(name, value string) { r.Node[name] = value })
 	s.describeBackups(r.Node, counts)
+	s.describeCertificates(r.Node)
 	if c := s.Node.Cluster(); c != nil {
 		r.Node["removed"], r.Node["busy"] = flag(c.Removed(core.RootGroup)), flag(s.Node.Overdue() != nil)
 		r.Node["demoted"], r.Node["rejoins"] = flag(c.Status(core.RootGroup).Demoted), flag(s.Node.Config.Int("bootstrap-expect") > 0)
@@ -51,6 +52,18 @@ func (s *Survey) report(ctx context.Context) report {
 		s.addCopies(&r, counts)
 	}
 	return r
+}
+
+// describeCertificates adds the certificate that expires first, if the node uses TLS.
+func (s *Survey) describeCertificates(r record) {
+	expiries := s.Node.Settings.TLS.Expiries()
+	if len(expiries) == 0 {
+		return
+	}
+	first := expiries[0]
+	r["certificate"] = string(first.Stage(time.Now()))
+	r["certificate_parameter"], r["certificate_expiry"] = first.Parameter, first.Date()
+	r["certificate_reload_error"] = s.Node.Settings.TLS.ReloadError()
 }
 
 // addCopies sets r.Copies and r.Followers.

@@ -117,7 +117,7 @@ func lacksVote(j *judgement, n *Node) bool {
 
 // checkNodes adds the warnings about single nodes.
 func checkNodes(j *judgement) {
-	for _, check := range []func(*judgement, *Node){checkPresence, checkResources, checkFailures} {
+	for _, check := range []func(*judgement, *Node){checkPresence, checkCertificates, checkResources, checkFailures} {
 		for i := range j.Nodes {
 			check(j, &j.Nodes[i])
 		}
@@ -148,6 +148,24 @@ func checkPresence(j *judgement, n *Node) {
 }
 
 func anyReady(j *judgement) bool { return j.nodes.find("ready", "1") != nil }
+
+// checkCertificates warns of a node whose TLS certificates expire, or cannot be reloaded.
+func checkCertificates(j *judgement, n *Node) {
+	r := j.node(n.ID)
+	subject := fmt.Sprintf("A certificate in %s of %s", r["certificate_parameter"], n.Name())
+	const advice = "Renew it, and reload it with CONFIG SET tls-cert-file or tls-auto-reload-interval."
+	switch r["certificate"] {
+	case "expiring":
+		j.warn("certificate-expiring", n.ID, fmt.Sprintf("%s expires at %s. %s", subject, r["certificate_expiry"], advice))
+	case "expired":
+		j.warn("certificate-expired", n.ID, fmt.Sprintf("%s expired at %s, so new connections fail. %s Don't restart any node until then.",
+			subject, r["certificate_expiry"], advice))
+	}
+	if reason := r["certificate_reload_error"]; reason != "" {
+		j.warn("certificate-reload-failed", n.ID, fmt.Sprintf("%s cannot reload its TLS files: %s. Fix them before the node restarts.",
+			n.Name(), reason))
+	}
+}
 
 // checkResources warns of a node that is short of disk space or memory.
 func checkResources(j *judgement, n *Node) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 // promtool runs Prometheus' tool, and fails the test if that finds a problem.
@@ -27,6 +28,8 @@ func TestMetricNames(t *testing.T) { harness.Loopback(t, testMetricNames) }
 
 func testMetricNames(t *harness.T) {
 	lead := t.MonitoredCluster("--heartbeat-timeout", "1000", "--backup-dir", t.TempDir(), "--archive-dir", t.TempDir())[0]
+	cert, key := authority.New(t).Issue(authority.Leaf{Name: "node"})
+	lead.Must("CONFIG", "SET", "tls-cert-file", cert, "tls-key-file", key, "tls-auth-clients", "no", "tls-port", t.FreePort())
 	lead.Must("SET", "key", "value")
 	single, spread := awaitReports(lead), t.StartMonitoredSpread(1).Nodes[0].ScrapeText()
 	if strings.Contains(single, "redraft_group_") {

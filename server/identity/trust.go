@@ -1,0 +1,87 @@
+package identity
+
+import (
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"os"
+	"path/filepath"
+)
+
+// loadAuthorities returns the certificates in a file and in all files of a directory. It returns nil if neither is named.
+func loadAuthorities(file, dir string) (trusted []*x509.Certificate, err error) {
+	if file != "" {
+		trusted, err = readBundle(file)
+		if err != nil {
+			return nil, err
+		}
+		if len(trusted) == 0 {
+			return nil, fmt.Errorf("%s: the file has no certificate", file)
+		}
+	}
+	if dir == "" {
+		return trusted, nil
+	}
+	more, err := readDirectory(dir)
+	return append(trusted, more...), err
+}
+
+// readDirectory returns the certificates in the files of a directory. Other files are ignored, but there must be a certificate.
+func readDirectory(dir string) (trusted []*x509.Certificate, err error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		bundle, err := readBundle(path)
+		if err != nil {
+			return nil, err
+		}
+		trusted = append(trusted, bundle...)
+	}
+	if len(trusted) == 0 {
+		return nil, fmt.Errorf("%s: no file of the directory has a certificate", dir)
+	}
+	return trusted, nil
+}
+
+// readBundle returns the certificates in a PEM file. It accepts the same blocks as x509.CertPool, which cannot list its content.
+func readBundle(path string) ([]*x509.Certificate, error) {
+	text, err := readText(path)
+	if err != nil {
+		return nil, err
+	}
+	var encoded [][]byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
+			encoded = append(encoded, block.Bytes)
+		}
+	}
+	return parseAll(encoded), nil
+}
+
+// parseAll parses certificates in DER, and skips those that are malformed.
+func parseAll(encoded [][]byte) (list []*x509.Certificate) {
+	for _, der := range encoded {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+// poolOf returns a pool of the certificates, or nil if there are none.
+func poolOf(list []*x509.Certificate) *x509.CertPool {
+	if len(list) == 0 {
+		return nil
+	}
+	pool := x509.NewCertPool()
+	for _, c := range list {
+		pool.AddCert(c)
+	}
+	return pool
+}

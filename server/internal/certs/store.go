@@ -1,0 +1,155 @@
+// Package certs holds the TLS configuration of a running node. It reloads the files when they change, and warns before they expire.
+//
+// TLS checks a certificate only during the handshake, and connections between nodes stay open for months. So an expired certificate
+// goes unnoticed until a node restarts, unless the nodes watch the dates themselves.
+package certs
+
+import (
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/server/config"
+)
+
+// A Store has the TLS configuration for new connections. Open connections keep the one that they were made with.
+// Any goroutine may call the methods, unless they say otherwise.
+type Store struct {
+	config   *config.Config
+	changing sync.Locker // held while parameters change, and for each write of state
+	log      *slog.Logger
+	state    atomic.Pointer[state]
+
+	// These belong to Check.
+	lastReload time.Time
+	warned     map[string]warning // the last one for each parameter
+}
+
+// state is the result of reading the files. It is replaced, never changed.
+type state struct {
+	tls         *config.TLS // nil without TLS
+	expiries    []Expiry
+	reloadError string
+}
+
+// warning identifies a line of the log, so that it is not repeated.
+type warning struct {
+	stage  Stage
+	expiry int64 // Unix time
+}
+
+// NewStore returns a Store that has read nothing yet. changing is the lock that CONFIG SET holds.
+func NewStore(c *config.Config, changing sync.Locker, log *slog.Logger) *Store {
+	s := &Store{config: c, changing: changing, log: log, warned: map[string]warning{}}
+	s.state.Store(new(state))
+	return s
+}
+
+// Current returns the configuration for new connections, or nil without TLS.
+func (s *Store) Current() *config.TLS { return s.state.Load().tls }
+
+// Expiries returns when the certificates in use expire, the earliest first. The caller must not change the result.
+func (s *Store) Expiries() []Expiry { return s.state.Load().expiries }
+
+// ReloadError returns why automatic reloads are failing, or an empty string.
+func (s *Store) ReloadError() string {
+	if s.interval() == 0 {
+		return ""
+	}
+	return s.state.Load().reloadError
+}
+
+func (s *Store) interval() time.Duration {
+	return time.Duration(s.config.Int("tls-auto-reload-interval")) * time.Second
+}
+
+// Load reads the files that the parameters name. After an error nothing has changed. It is called at the start, and by CONFIG SET.
+func (s *Store) Load() error {
+	next, err := s.config.TLS()
+	if err != nil {
+		return fmt.Errorf("Unable to update TLS configuration: %w", err)
+	}
+	s.use(next)
+	return nil
+}
+
+func (s *Store) use(t *config.TLS) {
+	next := &state{tls: t}
+	if t != nil {
+		next.expiries = expiries(t.Identity.Certificates())
+	}
+	s.state.Store(next)
+}
+
+// Check reloads the files if that is due, and logs certificates that expire. It may wait for the disk. Calls must not overlap.
+func (s *Store) Check(now time.Time) {
+	if interval := s.interval(); interval > 0 && now.Sub(s.lastReload) >= interval {
+		s.lastReload = now
+		s.reload(now)
+	}
+	for _, e := range s.Expiries() {
+		w := warning{e.Stage(now), e.At.Unix()}
+		if s.warned[e.Parameter] == w {
+			continue
+		}
+		s.warned[e.Parameter] = w
+		log := s.log.With("parameter", e.Parameter, "expiry", e.Date())
+		switch w.stage {
+		case Expiring:
+			log.Warn("a TLS certificate expires soon: renew it")
+		case Expired:
+			log.Error("a TLS certificate has expired, so new connections fail: renew it before you restart any node")
+		}
+	}
+}
+
+// reload switches to the files if their certificates have changed. It compares contents, because tools that swap links or copy files
+// may preserve modification times. Keeping an unchanged configuration keeps its session tickets valid.
+func (s *Store) reload(now time.Time) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	current := s.state.Load()
+	if current.tls == nil {
+		return
+	}
+	next, err := s.config.TLS()
+	changed := err == nil && !slices.EqualFunc(certificates(current.tls), certificates(next), (*x509.Certificate).Equal)
+	if changed {
+		err = checkDates(next, now)
+	}
+	switch {
+	case err != nil:
+		if err.Error() != current.reloadError {
+			s.log.Warn("the TLS files cannot be reloaded, so the previous certificates stay in use", "error", err)
+		}
+		s.state.Store(&state{current.tls, current.expiries, err.Error()})
+	case changed:
+		s.use(next)
+		s.log.Info("the TLS files were reloaded", "expiry", s.Expiries()[0].Date())
+	default:
+		s.state.Store(&state{tls: current.tls, expiries: current.expiries})
+	}
+}
+
+func certificates(t *config.TLS) []*x509.Certificate {
+	own, client, trusted := t.Identity.Certificates()
+	return slices.Concat(own, client, trusted)
+}
+
+// checkDates returns an error if a certificate that the node would present has expired, or is not valid yet.
+func checkDates(t *config.TLS, now time.Time) error {
+	own, client, _ := t.Identity.Certificates()
+	for _, chain := range [][]*x509.Certificate{own, client} {
+		if len(chain) == 0 {
+			continue
+		}
+		if c := chain[0]; now.Before(c.NotBefore) || now.After(c.NotAfter) {
+			return fmt.Errorf("the certificate %q is only valid from %s to %s", c.Subject, date(c.NotBefore), date(c.NotAfter))
+		}
+	}
+	return nil
+}
