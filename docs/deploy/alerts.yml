@@ -3,6 +3,22 @@
 groups:
   - name: redraft
     rules:
+      - alert: RedraftClusterDown
+        expr: max by (job) (up{job=~"redraft.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot reach any node of cluster {{ $labels.job }}."
+          description: Start the nodes. If they are running, check the network and their certificates.
+
+      - alert: RedraftClusterMissing
+        expr: max by (job) (max_over_time(up{job=~"redraft.*"}[1d])) unless on (job) up{job=~"redraft.*"}
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "All targets of cluster {{ $labels.job }} have disappeared."
+          description: Check the pods and the service discovery. If you removed the cluster, silence this alert for a day.
+
       - alert: RedraftNoLeader
         expr: max by (job) (redraft_raft_has_leader) == 0
         for: 30s
@@ -28,6 +44,38 @@ groups:
         annotations:
           summary: "Prometheus cannot reach {{ $labels.instance }}."
           description: Read the end of the node's log, and start the node again.
+
+      - alert: RedraftNodeMissing
+        expr: count by (job) (up{job=~"redraft.*"}) < max by (job) (redraft_raft_voters)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has more voters than Prometheus has targets."
+          description: Look for a pod that is pending, or add the missing node to the job.
+
+      - alert: RedraftTwoVoters
+        expr: max by (job) (redraft_raft_voters) == 2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.job }} has only two voters, and stops if either one fails."
+          description: Add a third voter.
+
+      - alert: RedraftCertificateExpiring
+        expr: redraft_tls_certificate_expiry_timestamp_seconds - time() > 0 < 30 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A certificate in {{ $labels.parameter }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          description: Renew the certificate, and reload it.
+
+      # With http-tls, scrapes fail once the certificate has expired, so this uses the last known value.
+      - alert: RedraftCertificateExpired
+        expr: last_over_time(redraft_tls_certificate_expiry_timestamp_seconds[1d]) <= time() and ignoring (parameter) up
+        labels: {severity: critical}
+        annotations:
+          summary: "A certificate in {{ $labels.parameter }} of {{ $labels.instance }} has expired, so new connections fail."
+          description: Renew the certificate, and reload it. Do not restart any node until then.
 
       - alert: RedraftNodeNotReady
         expr: redraft_ready == 0 unless on (job, instance) redraft_migration_stage{stage="loading"} == 1

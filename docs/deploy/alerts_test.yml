@@ -265,3 +265,74 @@ tests:
           - {labels: '{alertname="RedraftMigrationLinkDown", job="down"}', value: 1}
           - {labels: '{alertname="RedraftMigrationStopped", job="stopped"}', value: 1}
           - {labels: '{alertname="RedraftMigrationLag", job="slow"}', value: 1}
+
+  - name: All nodes of one cluster are down.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="redraft", instance="a"}', values: 1 0x30}
+      - {series: 'up{job="redraft", instance="b"}', values: 1 0x30}
+      - {series: 'up{job="redraft-up", instance="c"}', values: 1x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftClusterDown", job="redraft"}', value: 1}
+          - {labels: '{alertname="RedraftNodeDown", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftNodeDown", job="redraft", instance="b"}', value: 1}
+
+  - name: All targets of one cluster disappear. A replaced target and other jobs do not count.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="redraft", instance="a"}', values: 1 1 stale}
+      - {series: 'up{job="redraft-moved", instance="b"}', values: 1 1 stale}
+      - {series: 'up{job="redraft-moved", instance="c"}', values: _ _ 1x30}
+      - {series: 'up{job="web", instance="d"}', values: 1 1 stale}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftClusterMissing", job="redraft"}', value: 1}
+
+  - name: A voter has no target.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'up{job="redraft", instance="b"}', values: 1x30}
+      - {series: 'up{job="redraft", instance="c"}', values: 1 stale}
+      - {series: 'redraft_raft_voters{job="redraft", instance="a"}', values: 3x30}
+      - {series: 'up{job="redraft-single", instance="d"}', values: 1x30}
+      - {series: 'redraft_raft_voters{job="redraft-single", instance="d"}', values: 1x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftNodeMissing", job="redraft"}', value: 1}
+
+  - name: A cluster has two voters for longer than a replacement takes.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_voters{job="redraft", instance="a"}', values: 2x30}
+      - {series: 'redraft_raft_voters{job="redraft-replacing", instance="b"}', values: 3x15 2x5}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftTwoVoters", job="redraft"}', value: 1}
+
+  - name: Certificates expire in 29 and in 31 days. One has expired and broken the scrapes, one was renewed, and one belongs to a removed node.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_tls_certificate_expiry_timestamp_seconds{job="redraft", instance="a", parameter="p"}', values: 2505600x30}
+      - {series: 'redraft_tls_certificate_expiry_timestamp_seconds{job="redraft", instance="b", parameter="p"}', values: 2678400x30}
+      - {series: 'redraft_tls_certificate_expiry_timestamp_seconds{job="redraft", instance="c", parameter="p"}', values: 300x5 stale}
+      - {series: 'up{job="redraft", instance="c"}', values: 1x5 0x25}
+      - {series: 'redraft_tls_certificate_expiry_timestamp_seconds{job="redraft", instance="d", parameter="p"}', values: 300x10 9000000x20}
+      - {series: 'up{job="redraft", instance="d"}', values: 1x30}
+      - {series: 'redraft_tls_certificate_expiry_timestamp_seconds{job="redraft", instance="e", parameter="p"}', values: 300 stale}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftCertificateExpiring", job="redraft", instance="a", parameter="p"}', value: 1}
+          - {labels: '{alertname="RedraftCertificateExpired", job="redraft", instance="c", parameter="p"}', value: 1}
+          - {labels: '{alertname="RedraftNodeDown", job="redraft", instance="c"}', value: 1}
