@@ -84,7 +84,8 @@ spec:
             # With the name of the pod as its id, a node that has lost its volume is the same member as before.
             - --node-id=$(POD_NAME)
             - --announce-host=$(POD_NAME).{{ $name }}-nodes.$(POD_NAMESPACE).svc
-            - --bind=0.0.0.0
+            # All IPv4 addresses, and all IPv6 addresses if the pod has IPv6.
+            - --bind=* -::*
             - --http-port=9121
             {{- if .Values.sentinel.enabled }}
             - --sentinel-port=26379
@@ -100,6 +101,9 @@ spec:
             - --tls-cluster=yes
             - --tls-replication=yes
             - --http-tls=yes
+            {{- if not (hasKey (.Values.config | default dict) "tls-auto-reload-interval") }}
+            - --tls-auto-reload-interval=60
+            {{- end }}
             {{- end }}
             # Replicated parameters, such as maxmemory, count only when the cluster is created. Later, change them with CONFIG SET.
             {{- include "redraft.configFlags" . | trim | nindent 12 }}
