@@ -105,14 +105,19 @@ func (d *devCluster) run(nodeArgs []string) error {
 	return superviseChildren(ctx, children, out)
 }
 
+// host returns a host at which the nodes listen.
+func (d *devCluster) host(nodeArgs []string) string {
+	line, err := cmdline.Parse(devFlags("", 0, d.port, d.tlsPort, d.sentinelPort, d.dir, nodeArgs), os.Getenv)
+	if err != nil {
+		return devHost("") // the node prints this error, and ends dev
+	}
+	return devHost(line.Node.Config.Get("bind"))
+}
+
 // checkPorts returns an error if another process has the client port of a node. It is not enough that this node would fail to start: by
 // then, the others may have joined the cluster at its port.
 func (d *devCluster) checkPorts(nodeArgs []string) error {
-	line, err := cmdline.Parse(devFlags(0, d.port, d.tlsPort, d.sentinelPort, d.dir, nodeArgs), os.Getenv)
-	if err != nil {
-		return nil // the node prints this error, and ends dev
-	}
-	host := devHost(line.Node.Config.Get("bind"))
+	host := d.host(nodeArgs)
 	for i := range d.nodes {
 		addr := net.JoinHostPort(host, strconv.Itoa(d.port+i))
 		l, err := net.Listen("tcp", addr)
@@ -130,7 +135,7 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 //
 // If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others still load.
 func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
-	from := 0
+	host, from := d.host(nodeArgs), 0
 	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
 		from = 1
 	}
@@ -139,7 +144,7 @@ func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []
 		if i < from && !awaitChild(ctx, children[0], out) {
 			break
 		}
-		words := devFlags(i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(i, d.httpPort, out), nodeArgs...))
+		words := devFlags(host, i, d.port, d.tlsPort, d.sentinelPort, d.dir, append(devHTTP(host, i, d.httpPort, out), nodeArgs...))
 		if i == 0 && d.restore != "" {
 			words = append(words, "--restore", d.restore)
 		}
@@ -161,8 +166,8 @@ func isEmptyDir(dir string) bool {
 	return len(files) == 0
 }
 
-// devFlags returns the flags of node number i, which starts at 0.
-func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
+// devFlags returns the flags of node number i, which starts at 0. Later nodes join the first one at host.
+func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
 	own := devDir(dir, i)
 	words := []string{"--port", strconv.Itoa(port + i), "--dir", own}
 	if tlsPort != 0 {
@@ -172,7 +177,7 @@ func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []s
 		words = append(words, "--sentinel-port", strconv.Itoa(sentinelPort+i))
 	}
 	if i > 0 {
-		words = append(words, "--join", "127.0.0.1:"+strconv.Itoa(port))
+		words = append(words, "--join", net.JoinHostPort(host, strconv.Itoa(port)))
 	} else if isEmptyDir(own) { // an existing cluster keeps its version, and the node would warn
 		words = append(words, "--redis-version", "8.6")
 	}
@@ -181,7 +186,7 @@ func devFlags(i, port, tlsPort, sentinelPort int, dir string, more []string) []s
 
 // devHTTP returns the flags for the HTTP port of node number i, and prints its URL. first is the port of node 0. If the port is taken,
 // the node runs without one.
-func devHTTP(i, first int, out *prefixed) []string {
+func devHTTP(host string, i, first int, out *prefixed) []string {
 	if first == 0 {
 		return nil
 	}
@@ -192,7 +197,7 @@ func devHTTP(i, first int, out *prefixed) []string {
 		return nil
 	}
 	_ = l.Close()
-	out.line("dev", fmt.Sprintf("node%d serves http://127.0.0.1:%s/ and http://127.0.0.1:%[2]s/metrics", i+1, port))
+	out.line("dev", fmt.Sprintf("node%d serves http://%s/ and http://%[2]s/metrics", i+1, net.JoinHostPort(host, port)))
 	return []string{"--http-port", port}
 }
 
