@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: 05d3c1bc9dc19499
+# "make manifest" generates this file from the chart. Checksum of both: 13bffcb7d9b513c0
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1
@@ -124,7 +124,8 @@ spec:
             # With the name of the pod as its id, a node that has lost its volume is the same member as before.
             - --node-id=$(POD_NAME)
             - --announce-host=$(POD_NAME).redraft-nodes.$(POD_NAMESPACE).svc
-            - --bind=0.0.0.0
+            # All IPv4 addresses, and all IPv6 addresses if the pod has IPv6.
+            - --bind=* -::*
             - --http-port=9121
             # Replicated parameters, such as maxmemory, count only when the cluster is created. Later, change them with CONFIG SET.
             - "--maxmemory=700mb"
