@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/faults/internal/clones"
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
@@ -48,7 +49,7 @@ func cloneAll(i *injector) {
 				others = append(others, other.Addr)
 			}
 		}
-		clone.SetFlag("--join", strings.Join(others, ","))
+		clones.SetFlag(clone, "--join", strings.Join(others, ","))
 	}
 	if i.chance(30) {
 		c.runFork()
@@ -63,8 +64,7 @@ func cloneAll(i *injector) {
 	c.removeClones(silent)
 }
 
-// newCloner copies the directories of nodes at the same moment, and lets the copies age. A clone listens at the host of its original's
-// proxy, with another cluster port. So it announces the same address to clients, but no client reaches it.
+// newCloner copies the directories of nodes at the same moment, and lets the copies age.
 func newCloner(i *injector, originals []*node.Node) *cloner {
 	c := &cloner{injector: i}
 	ports, err := node.FreePorts(1)
@@ -77,9 +77,8 @@ func newCloner(i *injector, originals []*node.Node) *cloner {
 		n.Suspend()
 	}
 	for _, n := range originals {
-		clone, err := n.Clone()
+		clone, err := clones.Make(n, strconv.Itoa(ports[0]))
 		i.recordError(err)
-		clone.Rebind(n.Flag("--announce-host"), strconv.Itoa(ports[0]))
 		c.clones = append(c.clones, clone)
 	}
 	for _, n := range originals {
@@ -128,12 +127,12 @@ func (c *cloner) failOver(original *node.Node) {
 // directory that is outdated in its turn.
 func (c *cloner) removeClones(silent *node.Node) {
 	for _, clone := range c.clones {
-		refused := clone.Ended() && strings.Contains(clone.LastLine(), "is a copy")
+		refused := clone.Ended() && strings.Contains(clones.ExitReason(clone), "is a copy")
 		switch {
 		case refused:
 			c.cloned.refused++
 		case clone.Ended():
-			c.violate(fmt.Errorf("the clone of %s has exited: %s", clone.ID, clone.LastLine()))
+			c.violate(fmt.Errorf("the clone of %s has exited: %s", clone.ID, clones.ExitReason(clone)))
 		case c.node(clone.ID) == silent:
 			c.cloned.tookOver++
 			c.violate(awaitFenced(silent))
@@ -145,7 +144,7 @@ func (c *cloner) removeClones(silent *node.Node) {
 	}
 	if silent != nil {
 		stopped := c.stop(silent)
-		c.recordError(silent.RunOffline("confirm-move"))
+		c.recordError(clones.RunOffline(silent, "confirm-move"))
 		stopped.end()
 		silent.MayFail = false
 	}
@@ -163,7 +162,7 @@ func awaitFenced(original *node.Node) error {
 		if !original.Ended() {
 			return errors.New("it still runs")
 		}
-		if last := original.LastLine(); !strings.Contains(last, "has taken this node's place") {
+		if last := clones.ExitReason(original); !strings.Contains(last, "has taken this node's place") {
 			return fmt.Errorf("%w: %s", node.ErrEnded, last)
 		}
 		return nil
@@ -174,7 +173,7 @@ func awaitFenced(original *node.Node) error {
 func (c *cloner) runFork() {
 	c.note("fork the clones")
 	for _, clone := range c.clones {
-		c.recordError(clone.RunOffline("fork", "faults"))
+		c.recordError(clones.RunOffline(clone, "fork", "faults"))
 		c.recordError(clone.Start())
 	}
 	for _, clone := range c.clones {

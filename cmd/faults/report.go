@@ -3,11 +3,12 @@ package faults
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/clones"
 )
 
 // Keep writes the evidence of a run to a directory below dir, and returns its name: the violations, the history, the faults in
@@ -27,7 +28,10 @@ func (r *Run) Keep(dir, command string) (string, error) {
 	logs := map[string]string{}
 	for _, n := range r.cluster.nodes {
 		n.Dump()
-		maps.Copy(logs, n.Logs())
+		logs[n.ID] = n.Log
+		if _, err := os.Stat(clones.Log(n)); err == nil {
+			logs[n.ID+"'"] = clones.Log(n)
+		}
 		failed = errors.Join(failed, n.Save(dir))
 	}
 	if r.history == nil {

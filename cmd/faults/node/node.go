@@ -89,7 +89,7 @@ func (n *Node) Ended() bool {
 func (n *Node) noteFailure() {
 	if n.done != nil && n.Ended() && !n.killed && !n.MayFail {
 		n.killed = true
-		n.failures = append(n.failures, fmt.Errorf("%s ended by itself: %w: %s", n.ID, n.err, n.LastLine()))
+		n.failures = append(n.failures, fmt.Errorf("%s ended by itself: %w: %s", n.ID, n.err, n.lastLine()))
 	}
 }
 
@@ -104,8 +104,8 @@ func (n *Node) LastLogged(text string) string {
 	return string(line)
 }
 
-// LastLine returns the last line of the log, which says why a node has ended.
-func (n *Node) LastLine() string {
+// lastLine returns the last line of the log, which says why a node has ended.
+func (n *Node) lastLine() string {
 	log, err := os.ReadFile(n.Log)
 	if err != nil {
 		return err.Error()

@@ -55,7 +55,7 @@ const (
 	// LevelOnce adds the change feed, and the tokens of RAFT ONCE.
 	LevelOnce = 11
 
-	// LevelProduction protects a cluster from copied disks, and from commands that would exhaust every node.
+	// LevelProduction keeps restored copies equal to the others, and limits commands that would exhaust every node.
 	//   - Every entry removes expired tokens, whether or not anything else is due (fsm/expiry.go).
 	//   - A new user gets an identity, so that it does not inherit the tokens of a deleted user with the same name (acl.User.Identity).
 	//   - A new token gets OOM if the data or the tokens exceed the leader's limits (fsm/capacity.go).

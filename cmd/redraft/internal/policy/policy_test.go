@@ -352,6 +352,7 @@ func clusterImports() map[string][]string {
 func testImports() map[string][]string {
 	all := map[string][]string{
 		"cmd/faults/internal/mirror":  {"cmd/faults/node"},
+		"cmd/faults/internal/clones":  {"cmd/faults/node", "cmd/internal/suspend"},
 		"cmd/faults/internal/retry":   {"cmd/faults/node"},
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
