@@ -1,0 +1,42 @@
+package upgrade
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+)
+
+// TestMovesDuringUpgrade: in a sharded cluster, each node gets a new cluster address when it is upgraded, as a container may. A node that
+// still runs the old version moves too.
+func TestMovesDuringUpgrade(t *testing.T) { harness.Processes(t, testMovesDuringUpgrade) }
+
+func testMovesDuringUpgrade(t *harness.T) {
+	harness.SkipIfShort(t)
+	old := t.OldProgram(harness.LatestRelease())
+	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
+	for i := range 3 {
+		p := t.NewNode(fmt.Sprint("node", i+1), c.Args...)
+		p.Bin = old
+		if i > 0 {
+			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
+		}
+		c.Nodes = append(c.Nodes, p.Start().Ready())
+	}
+	harness.AwaitVoters(t, c.Nodes[0], 3)
+	c.Spread()
+	for i, step := range []struct {
+		node int
+		bin  string
+	}{{0, ""}, {1, ""}, {2, old}, {2, ""}} {
+		p := c.Nodes[step.node]
+		p.Stop()
+		p.Bin = step.bin
+		p.Args[slices.Index(p.Args, "--raft-port")+1] = t.FreePort()
+		p.Start().Ready()
+		c.Settle()
+		harness.Agree(t, c.Nodes)
+		countThroughAll(c, fmt.Sprint("moved", i))
+	}
+}
