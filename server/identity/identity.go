@@ -44,6 +44,7 @@ type Identity struct {
 	own, client *tls.Certificate
 	authorities *x509.CertPool      // nil for those of the system
 	trusted     []*x509.Certificate // the content of authorities
+	malformed   []string            // see MalformedCAFiles
 	protocols   Protocols
 	ciphers     []uint16
 	options     Options
@@ -68,7 +69,7 @@ func Load(o Options) (*Identity, error) {
 			return nil, err
 		}
 	}
-	if i.trusted, err = loadAuthorities(o.CAFile, o.CADir); err != nil {
+	if i.trusted, err = i.loadAuthorities(o.CAFile, o.CADir); err != nil {
 		return nil, err
 	}
 	i.authorities = poolOf(i.trusted)
@@ -86,6 +87,9 @@ func (i *Identity) Certificates() (own, client, trusted []*x509.Certificate) {
 	}
 	return own, client, i.trusted
 }
+
+// MalformedCAFiles returns the paths of the CA files in which Load has skipped a malformed certificate. The caller must not change the result.
+func (i *Identity) MalformedCAFiles() []string { return i.malformed }
 
 // ErrPair says that a certificate has no key, or a key no certificate.
 var ErrPair = errors.New("a certificate needs its key and the other way round, but only one of the two files is given")

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -9,9 +10,9 @@ import (
 )
 
 // loadAuthorities returns the certificates in a file and in all files of a directory. It returns nil if neither is named.
-func loadAuthorities(file, dir string) (trusted []*x509.Certificate, err error) {
+func (i *Identity) loadAuthorities(file, dir string) (trusted []*x509.Certificate, err error) {
 	if file != "" {
-		trusted, err = readBundle(file)
+		trusted, err = i.readBundle(file)
 		if err != nil {
 			return nil, err
 		}
@@ -22,12 +23,12 @@ func loadAuthorities(file, dir string) (trusted []*x509.Certificate, err error) 
 	if dir == "" {
 		return trusted, nil
 	}
-	more, err := readDirectory(dir)
+	more, err := i.readDirectory(dir)
 	return append(trusted, more...), err
 }
 
 // readDirectory returns the certificates in the files of a directory. Other files are ignored, but there must be a certificate.
-func readDirectory(dir string) (trusted []*x509.Certificate, err error) {
+func (i *Identity) readDirectory(dir string) (trusted []*x509.Certificate, err error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func readDirectory(dir string) (trusted []*x509.Certificate, err error) {
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		bundle, err := readBundle(path)
+		bundle, err := i.readBundle(path)
 		if err != nil {
 			return nil, err
 		}
@@ -50,7 +51,8 @@ func readDirectory(dir string) (trusted []*x509.Certificate, err error) {
 }
 
 // readBundle returns the certificates in a PEM file. It accepts the same blocks as x509.CertPool, which cannot list its content.
-func readBundle(path string) ([]*x509.Certificate, error) {
+// It notes the file in i.malformed if it skips a certificate.
+func (i *Identity) readBundle(path string) ([]*x509.Certificate, error) {
 	text, err := readText(path)
 	if err != nil {
 		return nil, err
@@ -61,7 +63,21 @@ func readBundle(path string) ([]*x509.Certificate, error) {
 			encoded = append(encoded, block.Bytes)
 		}
 	}
-	return parseAll(encoded), nil
+	list := parseAll(encoded)
+	if len(list) < countCertificates(text) {
+		i.malformed = append(i.malformed, path)
+	}
+	return list, nil
+}
+
+// countCertificates returns how many certificates begin in a PEM text, including damaged ones that pem.Decode silently skips.
+func countCertificates(text []byte) (n int) {
+	for line := range bytes.Lines(text) {
+		if bytes.HasPrefix(bytes.TrimSpace(line), []byte("-----BEGIN CERTIFICATE-")) {
+			n++
+		}
+	}
+	return n
 }
 
 // parseAll parses certificates in DER, and skips those that are malformed.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -98,4 +99,36 @@ func TestReload(t *testing.T) {
 
 	check(t, os.Rename(authority.New(t).File, ca.File))
 	expect(time.Minute, true, "")
+}
+
+// TestMalformedCA: the rest of the bundle is used, and the log names the file once, whether a start or a reload finds the damage.
+func TestMalformedCA(t *testing.T) {
+	const begin, end = "-----BEGIN CERTIFICATE-----\n", "-----END CERTIFICATE-----\n"
+	for extra, want := range map[string]int{begin + "AAAA\n" + end: 1, begin + "!\n" + end: 1, begin + "AAAA": 1, "# " + begin: 0} {
+		for _, parameter := range []string{"tls-ca-cert-file", "tls-ca-cert-dir"} {
+			ca, dir := authority.New(t), t.TempDir()
+			bundle := filepath.Join(dir, "bundle.crt")
+			intact, err := os.ReadFile(ca.File)
+			check(t, err)
+			check(t, os.WriteFile(bundle, intact, 0o600))
+			cert, key := ca.Issue(authority.Leaf{Name: "node"})
+			paths := map[string]string{"tls-ca-cert-file": bundle, "tls-ca-cert-dir": dir}
+			c, err := config.FromMap(map[string]string{"tls-cluster": "yes", "tls-cert-file": cert, "tls-key-file": key,
+				parameter: paths[parameter], "tls-auto-reload-interval": "60"})
+			check(t, err)
+			var reloadLog, startLog strings.Builder
+			running := NewStore(c, new(sync.Mutex), slog.New(slog.NewTextHandler(&reloadLog, nil)))
+			check(t, running.Load())
+
+			check(t, os.WriteFile(bundle, append(intact, extra...), 0o600))
+			running.Check(time.Now())
+			running.Check(time.Now().Add(time.Minute))
+			check(t, NewStore(c, new(sync.Mutex), slog.New(slog.NewTextHandler(&startLog, nil))).Load())
+			for _, log := range []string{reloadLog.String(), startLog.String()} {
+				if strings.Count(log, bundle) != want {
+					t.Errorf("%s with %q: want %d warnings, got %q", parameter, extra, want, log)
+				}
+			}
+		}
+	}
 }

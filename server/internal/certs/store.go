@@ -24,6 +24,8 @@ type Store struct {
 	log      *slog.Logger
 	state    atomic.Pointer[state]
 
+	malformed []string // the CA files that warnOfMalformed has logged; guarded by changing
+
 	// These belong to Check.
 	lastReload time.Time
 	warned     map[string]warning // the last one for each parameter
@@ -73,8 +75,23 @@ func (s *Store) Load() error {
 	if err != nil {
 		return fmt.Errorf("Unable to update TLS configuration: %w", err)
 	}
+	s.warnOfMalformed(next)
 	s.use(next)
 	return nil
+}
+
+// warnOfMalformed logs the CA files that have a malformed certificate, unless they also had one when they were last read. t may be nil.
+func (s *Store) warnOfMalformed(t *config.TLS) {
+	if t == nil {
+		return
+	}
+	files := t.Identity.MalformedCAFiles()
+	for _, file := range files {
+		if !slices.Contains(s.malformed, file) {
+			s.log.Warn("a CA certificate is malformed, so it is not trusted: fix or remove it", "file", file)
+		}
+	}
+	s.malformed = files
 }
 
 func (s *Store) use(t *config.TLS) {
@@ -117,6 +134,7 @@ func (s *Store) reload(now time.Time) {
 		return
 	}
 	next, err := s.config.TLS()
+	s.warnOfMalformed(next)
 	changed := err == nil && !slices.EqualFunc(certificates(current.tls), certificates(next), (*x509.Certificate).Equal)
 	if changed {
 		err = checkDates(next, now)
