@@ -129,6 +129,10 @@ func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byt
 	f.slots = &m.refusals.slots
 	f.addItem(m, spec, h.DB, args)
 	m.refusals.any, m.refusals.all = true, m.refusals.all || f.flushes
+	if m.group == 0 && m.state.Level >= call.LevelProduction {
+		// A node that has missed RAFT SPREAD relies on the order of its whole proposal: PUBLISH must not overtake a refused SET.
+		m.pipeline.stopped = true
+	}
 	return true
 }
 

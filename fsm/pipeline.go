@@ -23,7 +23,7 @@ type pipeline struct {
 	left     int   // items that follow the present one, as far as that is known
 	work     int64 // of its items so far
 	readWork int64 // of the reads among them
-	stopped  bool  // a read was refused
+	stopped  bool  // a read was refused, or any item in group 0; see refusesItem
 }
 
 // next is called before each item of an entry. It reports whether the item must be refused.

@@ -62,9 +62,11 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 // After an overflow, a refused write is not repeated. A client that gets no replies must not go on as if the write were applied.
 func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"old map", "spread"} {
+	// At later levels group 0 runs nothing behind a refused write, so there is no large reply.
+	for name, level := range map[string]uint64{"old map": fsm.LevelOnce, "spread": fsm.NewestLevel} {
 		t.Run(name, func(t *testing.T) {
-			c, spread := startBeforeSpread(t, "client-output-buffer-limit", "normal 2mb 0 0")
+			c, spread := startGroupsAtLevel(t, level)
+			c.client.expect(`CONFIG SET client-output-buffer-limit "normal 2mb 0 0"`, "+OK")
 			source := 0
 			if name == "spread" {
 				spread()

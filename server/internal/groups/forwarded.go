@@ -30,6 +30,9 @@ func (s *Set) proposalForFrame() *Proposal {
 // the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
 // outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
 // fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
+//
+// It also returns nil if a client's items may have changed the shared state of a sharded cluster. The sender must pass such a change on
+// to the data groups before it replies. Only its log tells it that a script has made a change, or that it has missed RAFT SPREAD.
 func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	defer panics.Catch(s.node.Fatal, nil)
 	p := s.proposalForFrame()
@@ -44,12 +47,17 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 	ctx, cancel := context.WithTimeout(ctx, s.node.Settings.RequestTimeout())
 	defer cancel()
 	p.admitHere(ctx, g)
+	shared := g.Machine.SharedVersion()
 	a := p.answer(ctx)
 	if a.Outcome == forward.Uncertain {
 		return nil // the log entry may still use p
 	}
 	if len(p.Out.Flushes) > 0 { // before the answer, after which the client may disconnect
 		p.AnnounceFlushes(s.node, nameClient(ctx, s.node, from, p.Frame.Client))
+	}
+	changedShared := number == core.RootGroup && a.Outcome == forward.Applied && g.Machine.SharedVersion() > shared
+	if changedShared && p.Frame.Client != 0 && s.node.ClusterMap().IsSpread() {
+		return nil
 	}
 	answer := a.Append(make([]byte, 0, len(a.Replies)+3*len(a.Times)+32))
 	p.Clear()

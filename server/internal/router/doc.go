@@ -20,7 +20,7 @@
 //   - A client has at most one proposal in flight for each group. An entry may end early, and the rest of a proposal is then applied
 //     after later entries (cluster/proposal). A second proposal could overtake it.
 //   - A call runs outside of the log only when all calls before it are answered, and no later write of its batch was sent.
-//   - When a machine or a member refuses a call, it also refuses the later ones of the same slot. A refused call has had no effect.
+//   - A refused call has had no effect, and nothing that must follow it overtakes it (ordering.go).
 //
 // # Pushed messages
 //

@@ -55,9 +55,9 @@ func (r *Request) plan() {
 	}
 	r.batches, r.abandoned = r.batches[:0], c.Delays.Abandoned()
 	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
-	var order ordering
+	order := ordering{request: r, spread: spread}
 	planned := 0
-	for i := r.next; i < len(r.calls) && (r.window == 0 || planned < r.window); i++ {
+	for i := r.next; i < len(r.calls) && !order.closed && (r.window == 0 || planned < r.window); i++ {
 		call := &r.calls[i]
 		r.failIfBarred(call)
 		if call.state == answered {
@@ -75,10 +75,7 @@ func (r *Request) plan() {
 			return
 		}
 		planned++
-		postponed := spread && order.postpones(r, call)
-		if !postponed && !r.assign(call) {
-			return
-		}
+		order.add(call)
 	}
 }
 
@@ -232,46 +229,4 @@ func (r *Request) concernsOtherGroups(call *Call) bool {
 	return r.needsSplit(call) || call.anyCommand(func(c *Call) bool {
 		return c.is(command.AllGroups) || c.Spec.Script == command.BySource && !m.FindScript(fsm.ScriptDigest(c.Args[1])).Found
 	})
-}
-
-// An ordering decides which calls of a spread cluster wait for a later round. The first one never does.
-//
-//  1. A message waits for the writes to other slots before it, because it may tell of them. So does any command without keys in
-//     database 0.
-//  2. A write waits if an earlier call is for another group that has no leader; see repeats.go.
-//  3. A call waits if an earlier one of its slot does. Calls without a slot count as those of one more slot.
-type ordering struct {
-	write      *Call // the last one so far that is no message
-	several    bool  // the writes so far are not all in one slot
-	checked    int   // number of batches that rule 2 has looked at
-	leaderless *batch
-	waiting    map[int]bool // by slot
-}
-
-func (o *ordering) postpones(r *Request, call *Call) bool {
-	message := call.anyCommand(func(c *Call) bool { return c.is(command.PubSub) })
-	followsOthers := o.several || o.write != nil && o.write.slot != call.slot
-	waits := o.waiting[call.slot] || followsOthers && (message || call.DB == 0 && call.slot < 0)
-	if call.has(writes) {
-		waits = waits || o.followsLeaderless(r, call)
-		if !call.is(command.PubSub) {
-			o.write, o.several = call, followsOthers
-		}
-	}
-	if waits {
-		if o.waiting == nil {
-			o.waiting = map[int]bool{}
-		}
-		o.waiting[call.slot] = true
-	}
-	return waits
-}
-
-func (o *ordering) followsLeaderless(r *Request, call *Call) bool {
-	for ; r.guardsRepetition() && o.leaderless == nil && o.checked < len(r.batches); o.checked++ {
-		if b := r.batches[o.checked]; r.client.router.leaders.HasNoLeader(r.by.Group(b.number)) {
-			o.leaderless = b
-		}
-	}
-	return o.leaderless != nil && o.leaderless.number != call.group
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/server/forward"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
@@ -25,6 +26,7 @@ type proposing struct {
 	lent     *Call            // the last call whose reply is in the proposal's output
 
 	moment  groups.Moment   // before the proposal
+	shared  uint64          // the version of the shared state at that moment
 	started time.Time       // for LATENCY
 	changed <-chan struct{} // closed if the leader has changed since
 	outcome forward.Outcome
@@ -197,9 +199,11 @@ func (t *copyTarget) fillProposal() {
 	p.Frame.Request, p.Frame.Client, p.Frame.User, p.Frame.ACLIndex = c.nextSerial(), c.ID, c.Rights.User, c.Rights.index()
 	t.items = t.items[:0]
 	counts := t.copy.Machine.HasLevel(fsm.LevelPipelines)
+	// Group 0 refuses the rest of a proposal only as far as it knows how many items follow.
+	countsAll := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
 	for i, call := range t.sent {
 		following := 0
-		if counts && (call.kind == readKind || i%countEvery == 0) {
+		if counts && (countsAll || call.kind == readKind || i%countEvery == 0) {
 			following = len(t.sent) - 1 - i
 		}
 		p.Frame.Items, call.state = append(p.Frame.Items, t.encode(call, following)), sent
@@ -252,5 +256,6 @@ func (t *copyTarget) propose() {
 	}
 	t.begin()
 	t.moment = c.router.groups.Next()
+	t.shared = c.node.Machine.SharedVersion()
 	t.proposal.Start()
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // shareChange completes a call that group 0 of a spread cluster has applied, if it has changed the shared state. ACL SETUSER and
-// FUNCTION LOAD do so, for example.
+// FUNCTION LOAD do so, for example, and a script that calls FT.CREATE.
 //
 //  1. It waits until this node has applied the entry.
 //  2. It proposes the shared state to all data groups at once, and waits for at most request-timeout.
@@ -18,7 +18,7 @@ import (
 func (t *copyTarget) shareChange(call *Call) {
 	c := t.client
 	set, isShared := c.router.groups, call.is(command.AllGroups)
-	if call.state != answered || !call.changesShared(c.node.Machine) {
+	if call.state != answered || !call.changesShared(c.node.Machine) && !t.scriptChangedShared(call) {
 		return
 	}
 	if c.AwaitOwnWrites(set.Root) == "" {
@@ -30,6 +30,29 @@ func (t *copyTarget) shareChange(call *Call) {
 			call.Reply = out.Buf
 		}
 	}
+}
+
+// scriptChangedShared reports whether a script in a call may have changed the shared state.
+//
+// From fsm.LevelProduction on, this node has applied an entry that makes such a change before it gets the replies; see
+// groups.Set.HandleForward. Below that level the leader may answer earlier, so scriptChangedShared waits for the entry.
+func (t *copyTarget) scriptChangedShared(call *Call) bool {
+	if !call.hasWritingScript() {
+		return false
+	}
+	if call.token != nil { // an earlier attempt may have made the change, and its node may have failed before sharing it
+		return true
+	}
+	m := t.copy.Machine
+	if !m.HasLevel(fsm.LevelProduction) {
+		_ = t.client.AwaitOwnWrites(t.copy) // after a timeout, the leaders of the data groups copy the state
+	}
+	return m.SharedVersion() > t.shared
+}
+
+// hasWritingScript reports whether the call is a script that may write, or a transaction with such a script.
+func (c *Call) hasWritingScript() bool {
+	return c.anyCommand(func(c *Call) bool { return c.Info != nil && c.Spec.Script != 0 && c.Info.Writes() })
 }
 
 // changesShared reports whether a call may change the shared state.

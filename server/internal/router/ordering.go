@@ -1,0 +1,123 @@
+package router
+
+import (
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/internal/core"
+)
+
+// An ordering makes sure that no call overtakes an earlier call that it must follow. Any call may be refused, and is then retried in a
+// later round. So a call shares a round with a call that it must follow only if the machine would refuse both. Machines promise that
+// for the calls of one slot and, from fsm.LevelProduction on, for all calls of a proposal to group 0.
+//
+// These calls wait for a later round. The first call of a round never does.
+//
+//  1. A message waits for the earlier writes to other slots, because it may announce them. So does any command without keys in database 0.
+//     Below fsm.LevelProduction this applies with one group too, since this node may have missed RAFT SPREAD.
+//  2. A call for a data group waits for an earlier script in group 0, which may change a search index; see shareChange.
+//  3. A call waits for an earlier call of its slot that has a token, unless the group is known to accept tokens. A data group reaches
+//     fsm.LevelOnce after group 0. Until then it refuses the token, but runs the calls behind it.
+//  4. A write waits if an earlier call is for another group that has no leader; see repeats.go.
+//  5. A call waits if an earlier call of its slot does. Calls without a slot count as those of one more slot.
+//
+// An ordering belongs to one round, and sees the calls in the order of the request.
+type ordering struct {
+	request *Request
+	spread  bool // the calls have slots. Otherwise all of them go to one group, and keep their order
+	closed  bool // all further calls wait
+
+	write      *Call // the last one so far that is no message
+	several    bool  // the writes so far are not all in one slot
+	rootScript bool  // rule 2 is in force
+	checked    int   // number of batches that rule 4 has looked at
+	leaderless *batch
+	waiting    map[int]bool // by slot
+}
+
+// add assigns a call to its batch, unless it must wait.
+func (o *ordering) add(call *Call) {
+	if o.postpones(call) {
+		o.holdBehind(call)
+		return
+	}
+	o.closed = !o.request.assign(call)
+	if !o.closed && call.token != nil && !o.acceptsTokens(call.batch) {
+		o.holdBehind(call)
+	}
+}
+
+// holdBehind makes the later calls of a call's slot wait.
+func (o *ordering) holdBehind(call *Call) {
+	if !o.spread {
+		o.closed = true
+		return
+	}
+	if o.waiting == nil {
+		o.waiting = map[int]bool{}
+	}
+	o.waiting[call.slot] = true
+}
+
+func (o *ordering) postpones(call *Call) bool {
+	if !o.spread {
+		return o.postponesInOneGroup(call)
+	}
+	followsOthers := o.several || o.write != nil && o.write.slot != call.slot
+	followsScript := o.rootScript && call.group != core.RootGroup
+	waits := o.waiting[call.slot] || followsScript || followsOthers && (call.hasMessage() || call.DB == 0 && call.slot < 0)
+	if call.has(writes) {
+		waits = waits || o.followsLeaderless(call)
+		o.rootScript = o.rootScript || call.group == core.RootGroup && call.hasWritingScript()
+		if !call.is(command.PubSub) {
+			o.write, o.several = call, followsOthers
+		}
+	}
+	return waits
+}
+
+// postponesInOneGroup applies rule 1 to calls whose slots are not known.
+func (o *ordering) postponesInOneGroup(call *Call) bool {
+	if o.hasProductionLevel() || o.request.rules.in != nil || !call.has(writes) {
+		return false
+	}
+	waits := o.write != nil && call.followsAllSlots()
+	if call.anyCommand(func(c *Call) bool { return c.DB == 0 && c.hasKeys() && !c.is(command.PubSub) }) {
+		o.write = call
+	}
+	return waits
+}
+
+// acceptsTokens reports whether rule 3 can be skipped for a batch. From fsm.LevelProduction on, every member applies the rule itself.
+func (o *ordering) acceptsTokens(b *batch) bool {
+	if g := b.local.copy; g != nil {
+		return g.Machine.HasLevel(fsm.LevelOnce)
+	}
+	return o.hasProductionLevel()
+}
+
+func (o *ordering) hasProductionLevel() bool {
+	return o.request.client.node.Machine.HasLevel(fsm.LevelProduction)
+}
+
+func (o *ordering) followsLeaderless(call *Call) bool {
+	r := o.request
+	for ; r.guardsRepetition() && o.leaderless == nil && o.checked < len(r.batches); o.checked++ {
+		if b := r.batches[o.checked]; r.client.router.leaders.HasNoLeader(r.by.Group(b.number)) {
+			o.leaderless = b
+		}
+	}
+	return o.leaderless != nil && o.leaderless.number != call.group
+}
+
+// followsAllSlots reports whether rule 1 may apply to a call. It calculates no slot.
+func (c *Call) followsAllSlots() bool { return c.hasMessage() || !c.anyCommand((*Call).hasKeys) }
+
+func (c *Call) hasMessage() bool {
+	return c.anyCommand(func(c *Call) bool { return c.is(command.PubSub) })
+}
+
+// hasKeys reports whether the call is a command that names keys.
+func (c *Call) hasKeys() bool {
+	const numKeysAt = 2 // among the arguments of a script
+	return c.Info != nil && len(c.Spec.Keys) > 0 && (c.Spec.Script == 0 || string(c.Args[numKeysAt]) != "0")
+}
