@@ -78,11 +78,15 @@ type Header struct {
 	Confirms bool
 	// Imports says that the client has sent CLIENT IMPORT-SOURCE ON.
 	Imports bool
+	// MarksScriptErrors asks the member to mark the errors that scripts return, so that the origin can tell them from errors of the
+	// cluster. Members of earlier versions ignore it.
+	MarksScriptErrors bool
 }
 
 // flags returns the fields that are encoded as bits, the lowest first.
-func (h *Header) flags() [10]*bool {
-	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms, &h.Imports}
+func (h *Header) flags() [11]*bool {
+	return [...]*bool{&h.NoTouch, &h.Watching, &h.Tracks, &h.Broadcast, &h.NoLoop, &h.Remember, &h.Multi, &h.Copies, &h.Confirms, &h.Imports,
+		&h.MarksScriptErrors}
 }
 
 // A Request is a header and complete commands in RESP. It may have no commands.

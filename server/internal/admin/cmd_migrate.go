@@ -284,7 +284,7 @@ func (m *migration) deleteMigrated(arrived []*migratingKey) (changed []*migratin
 			case result.Refused:
 				return nil, errMigrateMoved
 			case result.Failure != "":
-				return nil, result.Failure
+				return nil, string(result.Failure)
 			case string(result.Reply) != "*1\r\n:1\r\n":
 				changed = append(changed, asked[i])
 			}

@@ -206,7 +206,7 @@ func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (
 		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
 	}
 	result := caller.Client().ProposeOnce(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
-	return result.Reply, result.Failure
+	return result.Reply, string(result.Failure)
 }
 
 // keepTrying calls try until it returns no error text. If the client leaves or the server stops first, it ends the session and

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/forward"
 )
 
@@ -82,35 +81,6 @@ func ReadError(err error) string {
 	default:
 		return ReadWait
 	}
-}
-
-// IsShortage reports whether an error says that the cluster is short of memory, disk space or replicas.
-func IsShortage(text string) bool {
-	return strings.HasPrefix(text, OOM) || text == DisksFull || text == NoReplicas
-}
-
-// InvitesRetry reports whether an error comes from the cluster, and makes client libraries send commands again by themselves.
-func InvitesRetry(text string) bool {
-	switch text {
-	case NoLeader, ReadWait, MovingOn, SlotMoving, Rights, Installing, CatchingUp, fsm.UploadsFull, fsm.UploadIncomplete:
-		return true
-	}
-	return fsm.IsIndexBusy(text) ||
-		strings.HasPrefix(text, Loading) || strings.HasPrefix(text, NotJoined) // the reason why the node cannot join may follow
-}
-
-// IsUncertain reports whether a write with this error may have been applied.
-func IsUncertain(text string) bool { return strings.HasPrefix(text, "UNCERTAIN ") }
-
-// IsOutcome reports whether an error tells what became of a request to the cluster, and is no reply of a command.
-func IsOutcome(text string) bool {
-	return text == Uncertain || text == Installing || InvitesRetry(text) && !strings.HasPrefix(text, Loading)
-}
-
-// NotApplied returns an error for which InvitesRetry is true with a code that no client library repeats.
-func NotApplied(text string) string {
-	_, reason, _ := strings.Cut(text, " ")
-	return "NOTAPPLIED " + reason + ". Later commands of the pipeline may have been applied"
 }
 
 // OneLine replaces line breaks and other runs of white space by one space.

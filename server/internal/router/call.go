@@ -18,11 +18,11 @@ type Call struct {
 	DB             int
 	Queue          []Call // the commands of a transaction
 
-	Reply    []byte // in RESP. A Receiver finds the reply in the client's output instead
-	Took     int64  // execution time in ns
-	Failure  string // the error reply, if it comes from the cluster and not from the command
-	Refused  bool   // the group does not serve the slot, and the request must not go elsewhere. There is no reply
-	Remember bool   // the keys that the command reads are tracked
+	Reply    []byte       // in RESP. A Receiver finds the reply in the client's output instead
+	Took     int64        // execution time in ns
+	Failure  errs.Failure // set if the reply is an error of the cluster, and not of the command
+	Refused  bool         // the group does not serve the slot, and the request must not go elsewhere. There is no reply
+	Remember bool         // the keys that the command reads are tracked
 
 	kind   kind
 	state  state
@@ -87,7 +87,7 @@ func (c *Call) Writes() bool { return c.has(writes) }
 func (c *Call) Waits() bool { return c.kind == taskKind || c.size > core.SmallItem }
 
 // Rejected reports whether the call has not run because the cluster is short of memory, disk space or replicas.
-func (c *Call) Rejected() bool { return errs.IsShortage(c.Failure) }
+func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 
 // NewCall returns the call for a command on data that has passed the checks of its connection.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
@@ -148,21 +148,33 @@ func itemCall(e *commands.Info, args [][]byte, item []byte) Call {
 	return Call{Info: e, Args: args, kind: writeKind, traits: writes | logged, slot: command.NoSlot, size: len(item), item: item}
 }
 
-// answer gives the call a reply that a machine or a member has made.
-func (c *Call) answer(reply []byte) {
-	c.Reply, c.state = reply, answered
+// answer gives the call the reply of its command. That is never a failure, whatever its text is.
+func (c *Call) answer(reply []byte) { c.Reply, c.Failure, c.state = reply, "", answered }
+
+// answerOrFail gives the call a reply that may report a failure. It must not come from a script.
+func (c *Call) answerOrFail(reply []byte) {
+	c.answer(reply)
 	if len(reply) == 0 || reply[0] != '-' {
 		return
 	}
-	text := output.ErrorText(reply)
-	if errs.IsOutcome(text) || errs.IsShortage(text) && c.kind != scriptKind {
-		c.fail(text)
+	if failure := errs.ParseFailure(output.ErrorText(reply)); failure != "" {
+		c.fail(failure)
+	}
+}
+
+// takeReply gives the call what a machine or a Task has written for it. The failures of a script do not take this way.
+func (c *Call) takeReply(reply []byte) {
+	if c.kind == scriptKind {
+		c.answer(reply)
+	} else {
+		c.answerOrFail(reply)
 	}
 }
 
 // fail answers the call with an error of the cluster.
-func (c *Call) fail(text string) {
-	c.Failure, c.state = text, answered
+func (c *Call) fail(failure errs.Failure) {
+	c.Failure, c.state = failure, answered
+	text := string(failure)
 	if c.kind == transactionKind && c.Rejected() {
 		text = errs.ExecRefused(text)
 	}
@@ -171,7 +183,7 @@ func (c *Call) fail(text string) {
 
 // refuse leaves the call for the next round. failure is the error that it gets if it is refused for request-timeout. If it is empty,
 // the next round needs no pause.
-func (c *Call) refuse(failure string) { c.Failure, c.state = failure, retrying }
+func (c *Call) refuse(failure errs.Failure) { c.Failure, c.state = failure, retrying }
 
 // writeTo passes the result of the call on to the buffer of a Task. Reply must not be used afterwards.
 func (c *Call) writeTo(out *output.Buffer) {
@@ -183,10 +195,10 @@ func (c *Call) writeTo(out *output.Buffer) {
 }
 
 // failWrites answers the writes among calls with an error, because they were not applied. The reads run by themselves.
-func failWrites(calls []*Call, text string) {
+func failWrites(calls []*Call, failure errs.Failure) {
 	for _, c := range calls {
 		if c.has(writes) {
-			c.fail(text)
+			c.fail(failure)
 		} else {
 			c.traits |= stays
 			c.refuse("")
@@ -194,13 +206,13 @@ func failWrites(calls []*Call, text string) {
 	}
 }
 
-func failAll(calls []*Call, text string) {
+func failAll(calls []*Call, failure errs.Failure) {
 	for _, c := range calls {
-		c.fail(text)
+		c.fail(failure)
 	}
 }
 
-func refuseAll(calls []*Call, failure string) {
+func refuseAll(calls []*Call, failure errs.Failure) {
 	for _, c := range calls {
 		c.refuse(failure)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/deadline"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/push"
@@ -54,6 +55,8 @@ type Options struct {
 	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
 	ReadOnly  bool              // READONLY, in cluster mode
 	Redirects bool              // CLIENT CAPA redirect
+
+	MarksScriptErrors bool // the client is another node; see relay.Header.MarksScriptErrors
 }
 
 // A Client is the state that the requests of one connection share. One goroutine at a time owns it. Others may only use Deadline.Cancel,
@@ -77,7 +80,7 @@ type Client struct {
 	serial  uint64                  // number of the last proposal, blocking command or upload
 	written []ownWrite              // one for each group to which the client has written
 	since   groups.Moment           // the present reads must see all that was acknowledged before it
-	refusal string                  // the error that later writes share; see repeats.go
+	refusal errs.Failure            // the error that later writes share; see repeats.go
 	gone    func(overdue bool) bool // isGone, allocated once
 	pushes  pushState
 	watch   watchState

@@ -17,7 +17,7 @@ type copyTarget struct {
 	client *Client
 	copy   *groups.Copy
 	// readFailure is the error of reads that have waited for the copy in vain. The later reads of the round do not wait again.
-	readFailure string
+	readFailure errs.Failure
 	query       *groups.Query // for the reads of the round, or nil
 	proposing
 }
@@ -105,6 +105,7 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	took := time.Since(started)
 	call.Took = int64(max(0, took-(c.Waited-waited)))
 	switch {
+	case call.state == answered: // run has called fail
 	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // it has tried to write, and is proposed next
 	case out.Overflowed:
 		c.Out.Overflowed = true
@@ -113,12 +114,11 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 		call.refuse(cmp.Or(call.Failure, errs.SlotMoving))
 		r.restartAfterWait(call, took)
 	default:
-		call.Failure = ""
-		call.answer(out.Buf)
+		call.takeReply(out.Buf)
 	}
 }
 
 // failsWithCopy reports whether an error says only that this node has given up its copy meanwhile. The group or its successor may be well.
-func (t *copyTarget) failsWithCopy(text string) bool {
-	return (text == errs.NoLeader || text == errs.ReadWait) && t.copy.IsGone()
+func (t *copyTarget) failsWithCopy(failure errs.Failure) bool {
+	return (failure == errs.NoLeader || failure == errs.ReadWait) && t.copy.IsGone()
 }

@@ -96,7 +96,7 @@ func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	}
 	x.wroteAt = h.WroteAt
 	if !x.ended {
-		h.Watching, h.Confirms = x.isWatching(), true
+		h.Watching, h.Confirms, h.MarksScriptErrors = x.isWatching(), true, true
 		x.stream.SendCommands(&h, commands)
 		x.sent = true
 	}

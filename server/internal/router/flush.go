@@ -81,7 +81,7 @@ func (g *gathering) flushGroups(c *Client, call *Call) string {
 	parts := r.do()
 	for i := range parts {
 		if text := output.ErrorText(parts[i].Reply); fsm.IsIndexBusy(text) {
-			parts[i].Refused, parts[i].Failure = true, text
+			parts[i].Refused, parts[i].Failure = true, errs.Failure(text)
 		}
 	}
 	if text := errorOfParts(parts, g.applied); text != "" {

@@ -141,7 +141,7 @@ func (c *Client) awaitRead(g *groups.Copy, l consistency.Level) string {
 		if text := c.awaitLevel(g, l, c.node.Settings.RequestTimeout()); text != "" || g.Number == core.RootGroup {
 			return text
 		}
-		return c.recheckRights(g)
+		return string(c.recheckRights(g))
 	})
 }
 

@@ -118,10 +118,9 @@ func (c *Call) endedBeforeLog() bool {
 		return true
 	}
 	if c.kind == transactionKind {
-		return !output.IsArray(c.Reply) && !errs.IsOutcome(c.Failure)
+		return !output.IsArray(c.Reply) && !c.Failure.IsUncertain() && !c.Failure.InvitesRetry()
 	}
-	text := output.ErrorText(c.Reply)
-	return errs.IsShortage(text) || text == errs.CrossSlot || text == errs.OnceAllKeys || c.token.barred
+	return c.Failure.IsShortage() || c.token.barred
 }
 
 // recall replaces the refusal of a call if its token was used, or if that cannot be found out. No round of the client may be in progress.
@@ -134,9 +133,9 @@ func (c *Call) recall(client *Client) {
 	reply := client.RunTask(by, 0, slot, [][]byte{[]byte(container), []byte(sub), c.token.Token[:]})
 	switch {
 	case !output.IsArray(reply):
-		c.fail(output.ErrorText(reply))
+		c.fail(errs.Failure(output.ErrorText(reply)))
 	case output.IntegerIn(reply) > 0:
-		c.Reply, c.Failure = reply[output.ReplyHead(reply):], ""
+		c.answer(reply[output.ReplyHead(reply):])
 	}
 }
 

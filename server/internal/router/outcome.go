@@ -3,6 +3,7 @@ package router
 import (
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/consistency"
 	"github.com/redraftdb/redraft/server/forward"
 	"github.com/redraftdb/redraft/server/internal/core"
@@ -22,7 +23,7 @@ func (t *copyTarget) receive() {
 	if t.sent == nil {
 		return
 	}
-	switch text := t.proposal.ErrorText(t.outcome); {
+	switch failure := errs.Failure(t.proposal.ErrorText(t.outcome)); {
 	case t.outcome == forward.Applied:
 		t.takeReplies()
 		t.afterEntry()
@@ -31,14 +32,14 @@ func (t *copyTarget) receive() {
 		if t.batch.request.rules.idempotent {
 			refuseAll(t.sent, errs.NoLeader)
 		} else {
-			failAll(t.sent, text) // the reads too: if they ran now, they could see later writes
+			failAll(t.sent, failure) // the reads too: if they ran now, they could see later writes
 		}
 	case errs.Repeatable(t.outcome):
-		refuseAll(t.sent, text)
+		refuseAll(t.sent, failure)
 	case t.outcome == forward.StaleACL && t.client.reauthorizeAfter(t.index) == "":
 		refuseAll(t.sent, "")
 	default:
-		failWrites(t.sent, text)
+		failWrites(t.sent, failure)
 	}
 }
 
@@ -61,8 +62,10 @@ func (t *copyTarget) takeReplies() {
 			}
 		case len(reply) == 0: // the leader's answer is damaged
 			call.fail(errs.Uncertain)
+		case t.upload != nil && output.ErrorText(reply) == fsm.UploadIncomplete:
+			call.fail(fsm.UploadIncomplete)
 		default:
-			call.answer(reply)
+			call.takeReply(reply)
 			t.lent = call
 		}
 	}

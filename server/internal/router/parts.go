@@ -47,6 +47,9 @@ func (r *Request) needsSplit(call *Call) bool {
 // in the next round.
 func (r *Request) split(call *Call) {
 	c := r.client
+	if call.token != nil { // a token stands for one step in one group
+		call.token.barred = true
+	}
 	r.measure(call, func(out *output.Buffer) {
 		held := c.pushes.held
 		c.pushes.held = true
@@ -54,7 +57,6 @@ func (r *Request) split(call *Call) {
 		case call.kind == transactionKind:
 			out.Error(c.transactionRefusal(call))
 		case call.spreadTokenRefusal(c.node.Machine) != "":
-			call.token.barred = true
 			out.Error(call.spreadTokenRefusal(c.node.Machine))
 		case spread.Scope == command.ScopeEachSlot && call.token == nil:
 			splitBySlot(c, call, out)
@@ -140,16 +142,17 @@ func (c *Client) RunParts(e *commands.Info, db int, args [][][]byte, remember bo
 // errorOfParts returns the error of a command whose parts have their results, or "". applied says whether earlier parts have succeeded.
 // Every error but UNCERTAIN promises that nothing has changed, so a write that has succeeded in part must not return one.
 func errorOfParts(parts []Call, applied bool) (text string) {
+	uncertain := false
 	for i := range parts {
 		switch problem := output.ErrorText(parts[i].Reply); {
 		case parts[i].Refused:
 		case problem == "":
 			applied = true
-		case text == "" || errs.IsUncertain(problem):
-			text = problem
+		case text == "" || parts[i].Failure.IsUncertain():
+			text, uncertain = problem, parts[i].Failure.IsUncertain()
 		}
 	}
-	if text != "" && applied && parts[0].has(writes) && !errs.IsUncertain(text) {
+	if text != "" && applied && parts[0].has(writes) && !uncertain {
 		return errs.Partial + text
 	}
 	return text

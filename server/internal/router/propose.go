@@ -100,8 +100,8 @@ func (t *copyTarget) prepare() {
 	if len(calls) == 0 {
 		return
 	}
-	if text := t.client.recheckRights(t.copy); text != "" {
-		failWrites(calls, text)
+	if failure := t.client.recheckRights(t.copy); failure != "" {
+		failWrites(calls, failure)
 		return
 	}
 	t.sent = calls
@@ -124,13 +124,13 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 		if write.Info == nil || !call.has(writes) {
 			return done
 		}
-		switch text := WriteRefusal(t.client, t.copy, write.Info, write.Args); text {
+		switch failure := errs.Failure(WriteRefusal(t.client, t.copy, write.Info, write.Args)); failure {
 		case "": // this node has just become the leader
 			return done
 		case errs.NoLeader:
-			call.refuse(text)
+			call.refuse(failure)
 		default:
-			call.fail(text)
+			call.fail(failure)
 		}
 		done = true
 	}

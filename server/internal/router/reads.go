@@ -29,12 +29,12 @@ type readBuffers struct {
 // read runs a read, and those of the batch that follow it directly.
 func (t *copyTarget) read(first *Call) {
 	r, c := t.batch.request, t.client
-	switch text := t.awaitReads(); {
-	case t.failsWithCopy(text), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was behind may know that only now
+	switch failure := t.awaitReads(); {
+	case t.failsWithCopy(failure), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was behind may know that only now
 		first.refuse(errs.SlotMoving)
 		return
-	case text != "":
-		first.fail(text)
+	case failure != "":
+		first.fail(failure)
 		return
 	}
 	calls := r.calls[r.next:min(len(r.calls), r.next+readsAtOnce)]
@@ -63,8 +63,8 @@ func (t *copyTarget) read(first *Call) {
 	}
 }
 
-// awaitReads waits until reads may run in the copy. It returns an error text if that takes too long.
-func (t *copyTarget) awaitReads() string {
+// awaitReads waits until reads may run in the copy. It returns a failure if that takes too long.
+func (t *copyTarget) awaitReads() errs.Failure {
 	c, g, leads := t.client, t.copy, t.copy.Leads()
 	if c.Tracks != nil && leads && g.OverMemory() { // the client is to get the invalidations of evicted keys first
 		g.Eviction.WaitEvicted(c.Begin())
@@ -75,7 +75,7 @@ func (t *copyTarget) awaitReads() string {
 	}
 	if t.readFailure == "" {
 		started := c.node.Stats.Latencies.Start()
-		t.readFailure = c.awaitLevel(g, c.ReadLevel(leads), c.node.Settings.RequestTimeout())
+		t.readFailure = errs.Failure(c.awaitLevel(g, c.ReadLevel(leads), c.node.Settings.RequestTimeout()))
 		c.node.Stats.Latencies.Since(stats.EventReadIndex, started)
 	}
 	return t.readFailure

@@ -27,8 +27,8 @@ type relayTarget struct {
 
 func (t *relayTarget) prepare() {
 	c, calls := t.client, t.batch.calls
-	if text := c.recheckRights(c.router.groups.Root); text != "" {
-		failAll(calls, text)
+	if failure := c.recheckRights(c.router.groups.Root); failure != "" {
+		failAll(calls, failure)
 		return
 	}
 	blocking := calls[0].kind == taskKind && calls[0].is(command.Blocking)
@@ -38,7 +38,7 @@ func (t *relayTarget) prepare() {
 	}
 	commands := relayedCommands(calls)
 	if size := commands.Size(); size > relay.MaxCommands {
-		failAll(calls, errs.RelayTooLong(size, relay.MaxCommands))
+		failAll(calls, errs.Failure(errs.RelayTooLong(size, relay.MaxCommands)))
 		return
 	}
 	t.exchange = openExchange(c, t.batch.number)
@@ -139,9 +139,11 @@ func (t *relayTarget) takeNext() *Call {
 	case reply == nil:
 		t.withoutReply(call)
 	case notQueued != "" && output.ErrorText(reply) == errs.ExecAbort:
-		call.fail(errs.ExecRefused(notQueued))
+		call.fail(errs.Failure(errs.ExecRefused(notQueued)))
+	case output.IsMarkedScriptError(reply):
+		call.answer(output.UnmarkScriptError(reply))
 	default:
-		call.answer(reply)
+		call.answerOrFail(reply)
 		if call.has(watches) && output.ErrorText(reply) == "" {
 			x.keepWatching()
 		}

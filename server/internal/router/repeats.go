@@ -2,6 +2,7 @@ package router
 
 import (
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/resp"
 )
 
 // Client libraries such as go-redis repeat a whole pipeline if its first reply is CLUSTERDOWN or TRYAGAIN. A later write of the pipeline
@@ -19,10 +20,10 @@ func (c *Client) SharesRefusal() bool { return c.refusal != "" }
 // EndPipeline ends rule 2. It is called behind the commands that had arrived when the error was sent.
 func (c *Client) EndPipeline() { c.refusal = "" }
 
-// NoteError applies rule 2 to an error that the client gets outside of a request.
-func (c *Client) NoteError(text string) {
-	if c.refusal == "" && !c.Options.Clustered && errs.InvitesRetry(text) {
-		c.refusal = text
+// NoteFailure applies rule 2 to a failure that the client gets outside of a request.
+func (c *Client) NoteFailure(failure errs.Failure) {
+	if c.refusal == "" && !c.Options.Clustered && failure.InvitesRetry() {
+		c.refusal = failure
 	}
 }
 
@@ -31,12 +32,12 @@ func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.clien
 // guardRepetition applies rules 2 and 3 to the call at an index, which has failed.
 func (r *Request) guardRepetition(index int) {
 	call := &r.calls[index]
-	if !r.guardsRepetition() || r.client.refusal != "" || !errs.InvitesRetry(call.Failure) {
+	if !r.guardsRepetition() || r.client.refusal != "" || !call.Failure.InvitesRetry() {
 		return
 	}
 	for i := len(r.calls) - 1; i > index; i-- {
 		if r.calls[i].mayHaveWritten() {
-			call.fail(errs.NotApplied(call.Failure))
+			call.Reply = resp.AppendError(nil, call.Failure.NotApplied())
 			return
 		}
 	}
@@ -44,5 +45,5 @@ func (r *Request) guardRepetition(index int) {
 }
 
 func (c *Call) mayHaveWritten() bool {
-	return c.has(writes) && (c.state == sent || c.state == answered && (c.Failure == "" || errs.IsUncertain(c.Failure)))
+	return c.has(writes) && (c.state == sent || c.state == answered && (c.Failure == "" || c.Failure.IsUncertain()))
 }

@@ -7,12 +7,13 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/groups"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 // A Receiver gets the results of a request.
 type Receiver interface {
 	// Answered is called for consecutive calls, in their order. Their replies are in the client's output from its Mark on, and its Errors
-	// is 0 if none of them is an error. A call that is Refused comes alone.
+	// is 0 if none of them is an error. A call that is Refused or has a Failure comes alone.
 	Answered(calls []Call)
 }
 
@@ -202,12 +203,18 @@ func (r *Request) passOn() {
 	out.SetMark()
 	for ; end < len(r.calls) && r.calls[end].state == answered && !r.calls[end].Refused && !r.calls[end].needsRecall(); end++ {
 		call := &r.calls[end]
-		if call.Failure != "" {
+		failed := call.Failure != ""
+		if failed && end > r.next {
+			break
+		}
+		if failed {
 			r.guardRepetition(end)
+		} else if call.kind == scriptKind && r.client.Options.MarksScriptErrors {
+			call.Reply = output.MarkScriptError(call.Reply)
 		}
 		out.WriteReply(call.Reply)
 		call.Reply = nil
-		if out.IsLarge() {
+		if failed || out.IsLarge() {
 			end++
 			break
 		}

@@ -43,7 +43,7 @@ func (r *Request) pauseIfRefused(call *Call) {
 		c.conn.HangUp()
 	} else if in == nil {
 		if text := c.conn.Redirection(call.Info, call.Args); text != "" {
-			call.fail(text)
+			call.fail(errs.Failure(text))
 		}
 	}
 }

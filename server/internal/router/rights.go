@@ -55,9 +55,9 @@ func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	return true
 }
 
-// recheckRights returns an error text if the user's rights have changed since the last command was authorized, as far as this node or
+// recheckRights returns a failure if the user's rights have changed since the last command was authorized, as far as this node or
 // its copy g knows. They may have while the command waited.
-func (c *Client) recheckRights(g *groups.Copy) string {
+func (c *Client) recheckRights(g *groups.Copy) errs.Failure {
 	switch now := c.node.Access(); {
 	case c.Rights.Access == nil:
 	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
@@ -68,9 +68,9 @@ func (c *Client) recheckRights(g *groups.Copy) string {
 	return ""
 }
 
-// reauthorizeAfter waits for the entry at index, which has changed ACL users. It returns an error text unless the user's rights are
+// reauthorizeAfter waits for the entry at index, which has changed ACL users. It returns a failure unless the user's rights are
 // still the same.
-func (c *Client) reauthorizeAfter(index uint64) string {
+func (c *Client) reauthorizeAfter(index uint64) errs.Failure {
 	if c.awaitApplied(c.router.groups.Root, index) != nil || !c.Rights.renew(c.node.Access(), index) {
 		return errs.Rights
 	}
@@ -95,7 +95,7 @@ func (t *copyTarget) allowedReads(calls []Call) []Call {
 		if v := u.CheckAt(c.node.Place(call.DB), call.Spec, call.Args); v.Reason != acl.Allowed {
 			if i == 0 {
 				c.conn.Denied(call.Info, call.Args, v)
-				call.fail(c.node.Wording().Refusal(v.Reason, u.Name(), call.Name))
+				call.fail(errs.Failure(c.node.Wording().Refusal(v.Reason, u.Name(), call.Name)))
 			}
 			return calls[:i]
 		}

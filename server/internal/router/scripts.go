@@ -64,7 +64,7 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		level = consistency.Level{Kind: max(level.Kind, consistency.Linearizable)}
 	}
 	if text := c.awaitRead(g, level); text != "" {
-		out.Error(text)
+		call.fail(errs.Failure(text))
 		return
 	}
 	running := c.node.Scripts.Begin(script.Spec.Script == command.ByFunction, false, script.Args)

@@ -78,7 +78,7 @@ func failOrWait(call *Call, text string, out *output.Buffer) {
 		out.Error(text)
 		return
 	}
-	call.Failure = text
+	call.Failure = errs.Failure(text)
 	out.RefuseSlot()
 }
 
@@ -104,7 +104,7 @@ func dropIndexes(c *Client, call *Call) string {
 	if text := output.ErrorText(result.Reply); text != "" {
 		return errs.Partial + text
 	} else if result.Refused {
-		return errs.Partial + result.Failure
+		return errs.Partial + string(result.Failure)
 	}
 	return ""
 }

@@ -49,7 +49,7 @@ func execute(c *Client, transaction Call) *Call {
 	}
 	if c.node.ClusterMap().IsSpread() {
 		if text := c.transactionRefusal(&transaction); text != "" {
-			transaction.fail(text)
+			transaction.fail(errs.Failure(text))
 			return &transaction
 		}
 	}
@@ -183,11 +183,11 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
-		call.Failure = WriteRefusal(c, root, e, args)
+		call.Failure = errs.Failure(WriteRefusal(c, root, e, args))
 		if call.Failure == errs.NoLeader {
 			out.RefuseSlot()
 		} else if call.Failure != "" {
-			out.Error(call.Failure)
+			call.fail(call.Failure)
 		}
 	}
 	return output.ErrorText(c.do(rules{in: root}, Call{kind: taskKind, task: check}).Reply)

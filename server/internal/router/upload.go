@@ -30,7 +30,7 @@ type upload struct {
 func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	c := t.client
 	if text := c.node.SizeError(call.Info, call.size); text != "" {
-		call.fail(text)
+		call.fail(errs.Failure(text))
 		return
 	}
 	c.conn.HandOff()
@@ -73,15 +73,15 @@ func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 			continue
 		}
 		result := c.do(how, itemCall(nil, nil, part))
-		text := cmp.Or(result.Failure, output.ErrorText(result.Reply))
+		failure := cmp.Or(result.Failure, errs.Failure(output.ErrorText(result.Reply)))
 		switch {
-		case text == "":
+		case failure == "":
 			u.count(part)
 			continue
-		case result.Refused || text == fsm.UploadsFull:
-			u.call.refuse(text)
+		case result.Refused || failure == fsm.UploadsFull:
+			u.call.refuse(failure)
 		default:
-			u.call.fail(text)
+			u.call.fail(failure)
 		}
 		return false
 	}

@@ -121,7 +121,7 @@ func (c Caller) ProposeItem(item []byte) (reply []byte, text string) {
 	}
 	result := &s.client.Propose(s.host.groups.Root, item)[0]
 	if result.Failure != "" {
-		return nil, result.Failure
+		return nil, string(result.Failure)
 	}
 	return result.Reply, ""
 }

@@ -85,7 +85,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	s.replyMode.forceReply = false
 	if s.runTimed(e, args); s.out.Errors > 0 && !s.out.Overflowed {
 		s.recorder.countError(e, s.out.Buf[s.out.Mark:])
-		s.client.NoteError(output.ErrorText(s.out.Buf[s.out.Mark:]))
+		s.client.NoteFailure(errs.ParseFailure(output.ErrorText(s.out.Buf[s.out.Mark:])))
 	}
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
@@ -121,7 +121,9 @@ func (s *session) executeSilently(e *commands.Info, args [][]byte, t token) {
 
 // refuse replies with an error to a command that is not executed.
 func (s *session) refuse(e *commands.Info, text string) {
-	if s.client.NoteError(text); e != nil {
+	failure := errs.ParseFailure(text)
+	s.client.NoteFailure(failure)
+	if e != nil {
 		e.Stats.Rejected.Add(1)
 	} else if s.node.Machine.Dialect().Server.ShortUnknown {
 		text = strings.TrimSuffix(text, errs.UnknownArgs)

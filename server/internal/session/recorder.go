@@ -152,11 +152,11 @@ func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
 		return
 	}
 	if call.Spec.Is(command.WholeDatabase) {
-		r.logWholeDatabaseWrite(call.Info, call.Failure)
+		r.logWholeDatabaseWrite(call.Info, string(call.Failure))
 	}
 	for i := range call.Queue {
 		if q := &call.Queue[i]; q.Spec.Is(command.WholeDatabase) {
-			r.logWholeDatabaseWrite(q.Info, call.Failure)
+			r.logWholeDatabaseWrite(q.Info, string(call.Failure))
 		}
 	}
 }

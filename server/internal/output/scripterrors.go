@@ -1,0 +1,26 @@
+package output
+
+import (
+	"bytes"
+	"slices"
+)
+
+// scriptErrorMark replaces the "-" of a script's error on its way from a member to the client's node, which must not take it for a
+// failure of the cluster. No command can produce the mark, because errors never contain a line break.
+const scriptErrorMark = "-\r="
+
+// MarkScriptError marks the reply of a script if it is an error, and returns other replies as they are.
+func MarkScriptError(reply []byte) []byte {
+	if len(reply) == 0 || reply[0] != '-' {
+		return reply
+	}
+	return slices.Concat([]byte(scriptErrorMark), reply[1:])
+}
+
+// IsMarkedScriptError reports whether a reply from another node has the mark of MarkScriptError.
+func IsMarkedScriptError(reply []byte) bool { return bytes.HasPrefix(reply, []byte(scriptErrorMark)) }
+
+// UnmarkScriptError returns the original of a reply that has the mark.
+func UnmarkScriptError(reply []byte) []byte {
+	return slices.Concat([]byte("-"), reply[len(scriptErrorMark):])
+}
