@@ -86,6 +86,8 @@ func clientParameters() []*parameter.Spec {
 			Help: "size of an incomplete request above which a client is disconnected"},
 		{Name: "request-timeout", Kind: parameter.Int, Default: "10000", Min: 1, Max: max32, Usage: "ms",
 			Help: "how long a command waits for the cluster; then it is answered -CLUSTERDOWN or -TRYAGAIN, or -UNCERTAIN if it is a write that may have been applied"},
+		{Name: "unavailable-reply", Kind: parameter.Enum, Default: "error", Values: []string{"error", "close"},
+			Help: "what a client gets if the cluster is unavailable: an error such as -CLUSTERDOWN or -UNCERTAIN, or a closed connection"},
 		{Name: "busy-reply-threshold", Aliases: []string{"lua-time-limit"}, Kind: parameter.Int, Default: "5000", Max: max64, Usage: "ms",
 			Help: "how long a script runs before other clients are answered -BUSY; 0 for no limit"},
 		{Name: "max-item-bytes", Kind: parameter.Memory, Default: "16777216", Min: 1 << 20, Max: 48 << 20, Flags: parameter.Immutable,

@@ -186,7 +186,7 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 		if s.out.Overflowed {
 			s.out.Buf = s.out.Buf[:mark] // it will not be sent
 		}
-		s.recorder.countError(q.Info, s.out.Buf[mark:])
+		s.recorder.countError(q.Info, s.out.Buf[mark:], "")
 	}
 	s.batch.inExec = false
 	s.caching.invalidateUntracked(t)

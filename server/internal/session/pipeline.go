@@ -1,6 +1,7 @@
 package session
 
 import (
+	"log/slog"
 	"strings"
 	"time"
 
@@ -83,9 +84,12 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	s.client.AppendPushes()
 	s.out.SetMark()
 	s.replyMode.forceReply = false
-	if s.runTimed(e, args); s.out.Errors > 0 && !s.out.Overflowed {
-		s.recorder.countError(e, s.out.Buf[s.out.Mark:])
-		s.client.NoteFailure(errs.ParseFailure(output.ErrorText(s.out.Buf[s.out.Mark:])))
+	s.runTimed(e, args)
+	if s.out.Errors > 0 && !s.out.Overflowed {
+		failure := errs.ParseFailure(output.ErrorText(s.out.Buf[s.out.Mark:]))
+		s.client.NoteFailure(failure)
+		hangUpIfUnavailable(s, e, failure)
+		s.recorder.countError(e, s.out.Buf[s.out.Mark:], failure)
 	}
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
@@ -138,11 +142,37 @@ func (s *session) refuse(e *commands.Info, text string) {
 	case s.multi.open:
 		s.multi.broken, s.multi.queue = true, nil
 	}
-	s.node.Stats.Errors.Add(text)
+	s.out.SetMark()
+	hangUpIfUnavailable(s, e, failure)
+	if s.recorder.reachesClient(failure) {
+		s.node.Stats.Errors.Add(text)
+	}
 	if s.replyMode.answers() {
 		s.client.AppendPushes()
 		s.out.Error(text)
 	}
+}
+
+// hangUpIfUnavailable applies unavailable-reply to a command that has failed, and whose error is behind the mark of the output. With the
+// value close, it sends only the earlier replies and closes the connection. No further command starts then. e may be nil.
+func hangUpIfUnavailable(s *session, e *commands.Info, failure errs.Failure) {
+	if !failure.IsUnavailable() || isForOperators(e) || s.life.killed.Load() || s.node.Config.Get("unavailable-reply") != "close" {
+		return
+	}
+	s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a connection was closed because of unavailable-reply", "addr", s.conn.Remote,
+		"error", string(failure))
+	if !s.out.Overflowed { // otherwise the earlier replies may be incomplete, and nothing is sent
+		s.out.Truncate(s.out.Mark)
+	}
+	s.hangUp()
+}
+
+// isForOperators reports whether a command administers or inspects the cluster. Operators and probes need its error during an outage.
+func isForOperators(e *commands.Info) bool {
+	if e == nil || e.Route != commands.OnSession {
+		return false
+	}
+	return e.Spec.Is(command.Admin) || e.Spec.Is(command.Own) && e.Spec.Spread.Wraps == 0
 }
 
 // flush sends the replies. A write error closes the connection.

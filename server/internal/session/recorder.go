@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/clientconn"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/hotspots"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
@@ -28,6 +29,7 @@ type recorder struct {
 	client *router.Client
 	out    *output.Buffer
 	status *status
+	life   *lifecycle
 
 	executed   int // number of commands that have run since publish
 	batchBytes int // size of the present batch
@@ -94,14 +96,16 @@ func (r *recorder) countReplies(calls []router.Call, replies []byte) {
 		switch call := &calls[i]; {
 		case call.Info == nil:
 		case call.Rejected():
-			r.node.Stats.Errors.Add(output.ErrorText(replies))
+			if r.reachesClient(call.Failure) {
+				r.node.Stats.Errors.Add(output.ErrorText(replies))
+			}
 		case call.Queue != nil && output.IsArray(replies):
 			for j := range call.Queue {
 				r.countCall(call.Queue[j].Info, call.Queue[j].Args, call.Queue[j].Took)
 			}
 			r.countReplies(call.Queue, replies[output.ReplyHead(replies):size])
 		default:
-			r.countError(call.Info, replies)
+			r.countError(call.Info, replies, call.Failure)
 			r.countTraffic(call.Info, call.Args, call.Took, size)
 		}
 		replies = replies[size:]
@@ -138,12 +142,21 @@ func requestBytes(args [][]byte) int64 {
 	return int64(size)
 }
 
-// countError counts the reply to a command if it is an error.
-func (r *recorder) countError(e *commands.Info, reply []byte) {
-	if len(reply) > 0 && reply[0] == '-' && e != nil {
+// countError counts the reply to a command if it is an error that reaches the client. failure is set if it is an error of the cluster.
+func (r *recorder) countError(e *commands.Info, reply []byte, failure errs.Failure) {
+	if len(reply) > 0 && reply[0] == '-' && e != nil && r.reachesClient(failure) {
 		e.Stats.Failed.Add(1)
 		r.node.Stats.Errors.Add(output.ErrorText(reply))
 	}
+}
+
+// reachesClient reports whether the connection is still open for an error. It looks at the socket only if the cluster was unavailable,
+// because many clients leave during such a wait. As in Redis, CLIENT REPLY makes no difference.
+func (r *recorder) reachesClient(failure errs.Failure) bool {
+	if r.life.killed.Load() {
+		return false
+	}
+	return !failure.IsUnavailable() || !r.conn.HasEnded()
 }
 
 // logWholeDatabaseWrites calls logWholeDatabaseWrite for a call that needs it, or for the commands in it.

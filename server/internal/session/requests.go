@@ -98,7 +98,11 @@ type routed struct{ s *session }
 // Answered implements router.Receiver.
 func (r routed) Answered(calls []router.Call) {
 	s := r.s
-	if s.recorder.countCalls(calls); s.replyMode.silent {
+	if call := &calls[0]; call.Failure != "" {
+		hangUpIfUnavailable(s, call.Info, call.Failure)
+	}
+	s.recorder.countCalls(calls)
+	if s.replyMode.silent {
 		s.out.Truncate(s.out.Mark)
 	}
 	s.flushLarge()

@@ -66,7 +66,7 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.waiter = waiter{node: node, groups: h.groups, client: s.client}
 	s.auth = authentication{node: node, conn: conn, client: s.client, status: &s.status, waiter: &s.waiter, flushPending: s.flushPending}
 	s.redirector = redirector{node: node, groups: h.groups, leaders: h.leaders, client: s.client, waiter: &s.waiter, multi: &s.multi}
-	s.recorder = recorder{node: node, rules: h.rules, conn: conn, client: s.client, out: s.out, status: &s.status}
+	s.recorder = recorder{node: node, rules: h.rules, conn: conn, client: s.client, out: s.out, status: &s.status, life: &s.life}
 	s.caching = caching{node: node, rules: h.rules, client: s.client, multi: &s.multi}
 	s.subs = subscriptions{node: node, client: s.client, subscriber: subscriber}
 	s.limit = outputLimit{node: node, conn: conn, outbox: s.outbox, subscriber: subscriber, replica: &s.replica}

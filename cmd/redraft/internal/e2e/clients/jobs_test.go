@@ -61,7 +61,8 @@ type job struct {
 }
 
 // startJobs starts the workers and producers of a queue. address returns the address of the server for the program with this name.
-func startJobs(t *harness.T, q jobQueue, jobs int, address func(name string) string) *jobRun {
+// env has further variables for all of them.
+func startJobs(t *harness.T, q jobQueue, jobs int, address func(name string) string, env ...string) *jobRun {
 	t.Helper()
 	dir, err := filepath.Abs("testdata/jobs")
 	if err != nil {
@@ -73,6 +74,7 @@ func startJobs(t *harness.T, q jobQueue, jobs int, address func(name string) str
 		p := &harness.Node{T: t, Name: name, Bin: command[0], WorkDir: dir, Log: filepath.Join(t.TempDir(), "log"),
 			Env: []string{"JOBS_URL=" + url,
 				"JOBS_EXECUTED=" + r.executed, "REDIS_URL=" + url, "RQ_REDIS_URL=" + url, "PYTHONPATH=" + dir, "PYTHONDONTWRITEBYTECODE=1"}}
+		p.Env = append(p.Env, env...)
 		for _, word := range command[1:] {
 			p.Args = append(p.Args, strings.ReplaceAll(word, "%n", name))
 		}

@@ -10,13 +10,17 @@ import time
 
 import celery
 
+import job
+
 app = celery.Celery("jobs", broker=os.environ["JOBS_URL"], backend=os.environ["JOBS_URL"])
+if "JOBS_HOLD" in os.environ:  # TestClientsOutage
+    app.conf.broker_transport_options = {"visibility_timeout": 30}
+    app.conf.task_ignore_result = True  # so that a worker confirms its next job during the outage, instead of waiting to store a result
 
 
 @app.task
 def work(number):
-    with open(os.environ["JOBS_EXECUTED"], "a") as f:
-        f.write(f"{number} {time.time()}\n")
+    job.execute(number)
 
 
 if __name__ == "__main__":

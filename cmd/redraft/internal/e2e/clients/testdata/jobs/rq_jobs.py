@@ -10,10 +10,11 @@ import time
 import redis
 import rq
 
+import job
+
 
 def work(number):
-    with open(os.environ["JOBS_EXECUTED"], "a") as f:
-        f.write(f"{number} {time.time()}\n")
+    job.execute(number)
 
 
 if __name__ == "__main__":
