@@ -64,6 +64,7 @@ const (
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
 	//   - The records of the change feed identify their history (changefeed.History).
 	//   - A write in parts also needs room for the copies that the change feed makes (fsm/parts.go).
+	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	LevelProduction = 12
 )
 
