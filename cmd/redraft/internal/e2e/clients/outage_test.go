@@ -1,9 +1,9 @@
 package clients
 
 import (
+	"bytes"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -81,7 +81,8 @@ func jobsThroughOutage(t *harness.T, server *harness.Node, victims ...*harness.N
 			}
 		})
 		for _, p := range r.workers {
-			if log := p.LogText(); strings.Contains(log, "UNCERTAIN") || strings.Contains(log, "CLUSTERDOWN") {
+			log, _ := os.ReadFile(p.Log) // of all its runs
+			if bytes.Contains(log, []byte("UNCERTAIN")) || bytes.Contains(log, []byte("CLUSTERDOWN")) {
 				t.Errorf("%s has received an error instead of a closed connection", p.Name)
 			}
 		}
