@@ -114,7 +114,7 @@ func (c *Call) endedBeforeLog() bool {
 	if c.state != answered {
 		return false
 	}
-	if output.ErrorText(c.Reply) == fsm.UploadIncomplete { // see resume.go
+	if c.Failure == fsm.UploadIncomplete { // see resume.go
 		return true
 	}
 	if c.kind == transactionKind {
