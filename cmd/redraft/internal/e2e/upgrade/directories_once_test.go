@@ -2,7 +2,9 @@
 
 package upgrade
 
-// What level 11 adds to the directories: the change feed, and tokens.
+import "strings"
+
+// What levels 11 and 12 add to the directories: the change feed, and tokens.
 
 // onceKey is in the slot that moves in a spread cluster.
 const onceKey = ballastTag + "once"
@@ -22,4 +24,15 @@ func (w *directoryWriter) writeOnce(token string) {
 
 func (w *directoryWriter) questionsOnOnce() [][]string {
 	return [][]string{{"RAFT", "ONCE", "first", "INCR", onceKey}, {"RAFT", "CHANGES", w.cursor, "MATCH", onceKey}, {"GET", onceKey}}
+}
+
+// limitedOnce writes the forms that level 12 adds: a token of a user with an identity, the leader's limits for tokens, and an upload that
+// the attempts of a token share.
+func (w *directoryWriter) limitedOnce() {
+	w.node.MustAll("ACL SETUSER worker on >secret ~* +@all", "CONFIG SET maxmemory 1gb")
+	w.do("AUTH", "worker", "secret")
+	w.do("RAFT", "ONCE", "of worker", "INCR", onceKey)
+	w.do("RAFT", "ONCE", "in parts", "SET", "large once", strings.Repeat("x", 2<<20))
+	w.do("RESET")
+	w.node.MustAll("CONFIG SET maxmemory 0")
 }

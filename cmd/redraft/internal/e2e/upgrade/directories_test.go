@@ -68,7 +68,7 @@ var (
 // versionLevels has the newest feature level of each version that has written directories. A version is named by its commit,
 // or by its level if the directories were added in the commit that made the level final.
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
-	"level8": 8, "level9": 9, "level10": 10, "level11": 11}
+	"level8": 8, "level9": 9, "level10": 10, "level11": 11, "level12": 12}
 
 // question is a command and its reply, in the form that asText returns.
 type question struct {
@@ -171,11 +171,11 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 		}
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
-		11: {"redraft-once"}}
+		11: {"redraft-once"}, 12: {"large once"}}
 	switch content {
 	case "snapshot":
 		byLevel = [][]string{snapshotNames, snapshotSinceLevel1, nil, nil, snapshotSinceLevel4, snapshotSinceLevel5, snapshotSinceLevel6,
-			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules, 11: snapshotSinceLevel11}
+			8: snapshotSinceLevel8, 9: snapshotSinceLevel9, 10: snapshotModules, 11: snapshotSinceLevel11, 12: {"redraft-user-worker"}}
 	case "spread-log":
 		byLevel = [][]string{5: loggedIfSpread, 8: recordsIfSpread, 9: {"\x0d\x0e{pieces}stream"}, 10: loggedModulesIfSpread,
 			11: {"redraft-once", "redraft-move-tokens"}}

@@ -107,6 +107,9 @@ func (w *directoryWriter) write(store string) {
 	if w.level >= 10 {
 		w.modules()
 	}
+	if w.level >= 12 {
+		w.limitedOnce()
+	}
 	w.otherNode()
 	w.c.Close()
 	if w.level >= 1 {
