@@ -41,15 +41,19 @@ type Config struct {
 	callbacks map[string]*callback       // by name; see OnChange
 	cluster   Cluster                    // see ReplicatedFrom; nil before
 
-	mu     sync.RWMutex
-	values map[string]string // by name, in canonical form
-	given  map[string]bool   // by name; see Given
+	mu       sync.RWMutex
+	values   map[string]string     // by name, in canonical form
+	given    map[string]bool       // by name; see Given
+	adjusted map[string]adjustment // by name; see Adjust
 }
+
+// An adjustment has the values of a parameter before and after Adjust.
+type adjustment struct{ from, to string }
 
 // New returns a Config in which every parameter has its default.
 func New() *Config {
 	c := &Config{table: Parameters(), byName: map[string]*parameter.Spec{}, callbacks: map[string]*callback{},
-		values: map[string]string{}, given: map[string]bool{}}
+		values: map[string]string{}, given: map[string]bool{}, adjusted: map[string]adjustment{}}
 	for _, p := range c.table {
 		for _, name := range p.Names() {
 			c.byName[name] = p
@@ -94,7 +98,16 @@ func (c *Config) store(p *parameter.Spec, value string) {
 func (c *Config) Adjust(name, value string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.adjusted[name] = adjustment{from: c.unadjusted(name), to: value}
 	c.values[name] = value
+}
+
+// unadjusted returns the value that a parameter would have without Adjust. The caller holds mu.
+func (c *Config) unadjusted(name string) string {
+	if a, ok := c.adjusted[name]; ok && a.to == c.values[name] {
+		return a.from
+	}
+	return c.values[name]
 }
 
 // Get returns the value of the parameter name, which must not be an alias. It panics if there is none: the name is part of the

@@ -28,5 +28,6 @@ func (c *Config) Clone() *Config {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	clone.values, clone.given = maps.Clone(c.values), maps.Clone(c.given)
+	clone.adjusted = maps.Clone(c.adjusted)
 	return clone
 }

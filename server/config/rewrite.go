@@ -51,7 +51,7 @@ func (c *Config) rewritten(text []byte) ([]byte, error) {
 			b.WriteString(line + "\n")
 		} else if !replaced[p.Name] && (!p.Is(parameter.Explicit) || c.wasSet(p)) {
 			replaced[p.Name] = true
-			b.WriteString(formatLine(p.Name, c.Current(p)) + "\n")
+			b.WriteString(formatLine(p.Name, c.valueToSave(p)) + "\n")
 		}
 	}
 	missing, err := c.missingLines(b.Bytes())
@@ -75,10 +75,10 @@ func (c *Config) missingLines(text []byte) ([]string, error) {
 		if !c.differs(file.config, p) {
 			continue
 		}
-		if addsUp(p) && file.config.Given(p.Name) && c.Current(p) != "" { // an included file has begun the list
+		if addsUp(p) && file.config.Given(p.Name) && c.valueToSave(p) != "" { // an included file has begun the list
 			lines = append(lines, formatLine(p.Name, ""))
 		}
-		lines = append(lines, formatLine(p.Name, c.Current(p)))
+		lines = append(lines, formatLine(p.Name, c.valueToSave(p)))
 	}
 	for _, line := range lines {
 		file.readLine("", line)
@@ -94,7 +94,18 @@ func (c *Config) differs(file *Config, p *parameter.Spec) bool {
 	if p.Is(parameter.Explicit) && c.wasSet(p) && !file.Given(p.Name) {
 		return true
 	}
-	return p.Accepted == nil && !p.Is(parameter.Secret) && file.Get(p.Name) != c.Current(p)
+	return p.Accepted == nil && !p.Is(parameter.Secret) && file.Get(p.Name) != c.valueToSave(p)
+}
+
+// valueToSave returns the value that CONFIG REWRITE writes. That is the value in force, except that bind is saved without an address family
+// that the node has added. The node decides at each start whether it still needs that family.
+func (c *Config) valueToSave(p *parameter.Spec) string {
+	if p.Name != "bind" {
+		return c.Current(p)
+	}
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.unadjusted(p.Name)
 }
 
 // readText reads the text of a file into a new Config. It returns an error for the first line that is invalid.
