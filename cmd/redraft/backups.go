@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -115,10 +116,23 @@ func isTransient(err error) bool {
 		return err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && !errors.Is(err, client.ErrProtocol)
 	}
 	code, text, _ := strings.Cut(string(reply), " ")
-	if code == "ERR" { // RAFT BACKUP has no other code for its own errors
-		return !strings.HasPrefix(text, "unknown ") && !strings.Contains(text, "RAFT SALVAGE")
+	if code == "ERR" {
+		return isTransientText(text)
 	}
 	return code == "LOADING" || code == "TRYAGAIN" || code == "CLUSTERDOWN"
+}
+
+// isTransientText is isTransient for a reply with the code ERR, which RAFT BACKUP uses for all of its own errors. An unknown text is permanent.
+func isTransientText(text string) bool {
+	transient := []string{
+		"try again", "max number of clients", "has not joined a cluster yet", "may lack acknowledged writes",
+		"taking a snapshot", "gives no snapshot", "no group has owned the slots", "no backup is open",
+	}
+	permanentCauses := []string{
+		"the disk has no room", "no space left on device", "quota exceeded", "read-only file system", "permission denied", "file too large",
+	}
+	inText := func(phrase string) bool { return strings.Contains(text, phrase) }
+	return slices.ContainsFunc(transient, inText) && !slices.ContainsFunc(permanentCauses, inText)
 }
 
 // do sends a command, and waits for its reply within the timeout.
