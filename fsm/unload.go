@@ -35,6 +35,7 @@ func (m *Machine) Unload() {
 		return
 	}
 	m.unloads.Add(1)
+	m.feed.Skip()
 	st.unloaded = &unloadedData{st.databaseStats(), st.memory()}
 	st.uploads = upload.Set{}
 	st.clear()

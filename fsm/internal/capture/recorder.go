@@ -67,6 +67,13 @@ func (r *Recorder) Publish(h changefeed.Head) {
 	}
 }
 
+// Skip tells a sink with the method SkipFrom that the leader's snapshot replaces the entries after the published head.
+func (r *Recorder) Skip() {
+	if sink, ok := r.Sink.(interface{ SkipFrom(offset uint64) }); ok {
+		sink.SkipFrom(r.published.End)
+	}
+}
+
 // bytesPerWork is the number of bytes of records that count as one unit of work.
 const bytesPerWork = 8
 

@@ -137,6 +137,14 @@ func (k *sink) Publish(h changefeed.Head) {
 	k.service.signal()
 }
 
+// SkipFrom is called before the machine loads the leader's snapshot, with the end of what it has applied. What the files have beyond that
+// may be from a history that a rollback of the disks has undone, and no Append will reveal that. So it is fetched again from other nodes.
+func (k *sink) SkipFrom(offset uint64) {
+	if st := k.service.storeOf(k.group); st != nil {
+		st.DropFrom(offset)
+	}
+}
+
 // Sync implements changefeed.Sink.
 func (k *sink) Sync() {
 	if st := k.service.storeOf(k.group); st != nil {

@@ -119,6 +119,21 @@ func (s *Store) dropOtherHistory() {
 	}
 }
 
+// DropFrom discards what the files have from an offset on.
+func (s *Store) DropFrom(offset uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.flush()
+	for _, f := range s.files {
+		if f.end > offset {
+			f.end = max(f.start, offset)
+			f.checked, f.synced = false, false
+			s.warn(os.Truncate(f.path, int64(f.end-f.start)))
+		}
+	}
+	s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
+}
+
 // Fill stores intact frames from another node, and reports whether that has succeeded.
 func (s *Store) Fill(offset uint64, frames []byte) bool {
 	s.mu.Lock()

@@ -131,3 +131,30 @@ func testRollbackKeepsNewerFiles(t *harness.T) {
 	p.Must("SAVE")
 	before.verify(p)
 }
+
+// TestSnapshotReplacesNewerFiles: one node keeps the files of the lost history, and catches up by a snapshot.
+func TestSnapshotReplacesNewerFiles(t *testing.T) {
+	harness.Simulated(t, testSnapshotReplacesNewerFiles)
+}
+
+func testSnapshotReplacesNewerFiles(t *harness.T) {
+	nodes := t.StartCluster(3, feedOn("--repl-backlog-size", "16kb")...)
+	p, uneven := nodes[0], nodes[2]
+	before := newConsumer(p, "NOW")
+	whileDown(nodes, snapshotDisk)
+	appendToAll(p, "lost")
+	uneven.MustAll("GET k0", "SAVE")
+	uneven.Kill()
+	dir := uneven.Dir()
+	if err := errors.Join(os.Rename(dir+"/changes", dir+".snapshot/changes"), rollBackDisk(dir)); err != nil {
+		t.Fatal(err)
+	}
+	whileDown(nodes[:2], rollBackDisk)
+	for range 10 {
+		appendToAll(p, "c")
+		p.Must("DEL", strings.Repeat("x", 500_000)) // so that the log is compacted
+		p.Must("SAVE")
+		nodes[1].Must("SAVE")
+	}
+	before.verify(uneven.Start().Ready())
+}
