@@ -6,6 +6,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/resp"
@@ -77,10 +78,30 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	w.Status(change.Kind.String())
 	n := change.Commands.Len()
 	w.Array(n)
+	if len(change.Commands) >= bigbuf.Large {
+		b.moveCommands(change.Commands, n)
+		return
+	}
 	for r := wire.NewReader(change.Commands); n > 0; n-- {
 		words := int(r.Uvarint())
 		for w.Array(words); words > 0; words-- {
 			w.Bulk(r.Bytes())
+		}
+	}
+}
+
+// moveCommands encodes n large commands, and frees them meanwhile. So they are not in memory twice.
+func (b *batch) moveCommands(commands changefeed.Commands, n int) {
+	w := &b.changes
+	w.Buf = bigbuf.Grow(w.Buf, len(commands)+reader.Framing(commands))
+	for r := wire.NewReader(commands); n > 0; n-- {
+		words := int(r.Uvarint())
+		for w.Array(words); words > 0; words-- {
+			word := r.Bytes()
+			w.Buf = strconv.AppendInt(append(w.Buf, '$'), int64(len(word)), 10)
+			w.Buf = bigbuf.Move(append(w.Buf, "\r\n"...), word)
+			w.Buf = append(w.Buf, "\r\n"...)
+			commands = bigbuf.FreeBefore(commands, commands[len(commands)-r.Len():])
 		}
 	}
 }

@@ -59,8 +59,10 @@ func (b *budget) ceiling() int64 {
 }
 
 // Reserve implements reader.Memory.
-func (r *reservation) Reserve(bytes int64) error {
-	bytes *= copiesInReply
+func (r *reservation) Reserve(bytes int64) error { return r.ReserveOnce(copiesInReply * bytes) }
+
+// ReserveOnce implements reader.Memory.
+func (r *reservation) ReserveOnce(bytes int64) error {
 	if missing := r.used + bytes - r.reserved - reserveStep; missing > 0 {
 		if r.reserved == 0 {
 			r.ceiling = r.budget.ceiling()

@@ -252,6 +252,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/changes/store":  {"cluster/diskspace", "cluster/fileutil", "fsm/changefeed"},
 		"server/internal/changes/reader": {"fsm/acl", "fsm/changefeed", "fsm/glob", "fsm/keyspace", "fsm/slots", "fsm/wire", "server/internal/bigbuf"},
 		"server/internal/changes": {"fsm", "fsm/acl", "fsm/changefeed", "fsm/command", "fsm/reply", "fsm/wire", "server/consistency",
+			"server/internal/bigbuf",
 			"server/internal/changes/reader", "server/internal/changes/store", "server/internal/core", "server/internal/errs", "server/internal/procmem",
 			"server/internal/groups", "server/internal/output", "server/internal/router", "server/internal/session", "server/resp"},
 		"server/internal/info": {"cluster/panics", "server/internal/changes",

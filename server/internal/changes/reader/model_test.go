@@ -128,6 +128,8 @@ func (w *world) disturb() error {
 
 func (w *world) Scarce() bool { return w.rnd.IntN(50) == 0 }
 
+func (w *world) ReserveOnce(bytes int64) error { return w.Reserve(bytes) }
+
 func (w *world) Reserve(int64) error {
 	if !w.calm && w.rnd.IntN(50) == 0 {
 		return ErrMemory

@@ -26,6 +26,8 @@ type Source interface {
 type Memory interface {
 	// Reserve is called before more bytes of changes are kept. After an error the reply ends, even within a unit.
 	Reserve(bytes int64) error
+	// ReserveOnce is Reserve for bytes that are moved instead of copied, so that they are in memory only once.
+	ReserveOnce(bytes int64) error
 	// Scarce reports whether the reply should end with the present unit.
 	Scarce() bool
 }
@@ -60,11 +62,11 @@ type Reader struct {
 	Memory    Memory
 	Cursor    *Cursor
 	Filter    Filter
-	Count     int    // of changes after which no further unit begins
-	Databases int    // how many there are
-	Seed      uint64 // see changefeed.Head
-	Confirm   bool   // see Source.Head
-	Emit      func(ID, *changefeed.Record)
+	Count     int                          // of changes after which no further unit begins
+	Databases int                          // how many there are
+	Seed      uint64                       // see changefeed.Head
+	Confirm   bool                         // see Source.Head
+	Emit      func(ID, *changefeed.Record) // may free the record's Commands with package bigbuf
 
 	emitted int
 	read    uint64 // bytes

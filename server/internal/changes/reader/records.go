@@ -2,8 +2,13 @@ package reader
 
 import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
+	"github.com/redraftdb/redraft/fsm/wire"
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
+
+// movedFrom is the size in bytes beyond which the commands of a change are reserved only once. The copies that are reserved up to that size
+// cover the buffers that are too small for package bigbuf to free.
+const movedFrom = 24 << 20
 
 // records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the
 // consumer wants it.
@@ -30,7 +35,7 @@ func (s *records) begin(r *changefeed.Record) error {
 		s.joined = append(s.joined, f.Piece...)
 	}
 	for !valid && s.more {
-		if err := s.joinNext(); err != nil {
+		if err := s.joinNext(false); err != nil {
 			return err
 		}
 		valid = r.Decode(s.joined)
@@ -45,13 +50,31 @@ func (s *records) begin(r *changefeed.Record) error {
 func (s *records) finish(r *changefeed.Record) error {
 	const overhead = 32 // bytes, for the other fields
 	err := s.memory.Reserve(int64(overhead + len(r.Key) + len(r.Commands)))
+	moved := false
 	for err == nil && s.more {
-		err = s.joinNext()
+		moved = r.Kind != changefeed.Copy && len(s.joined)-len(r.Key) >= movedFrom // the page of a copy stays in memory too
+		err = s.joinNext(moved)
 	}
 	if s.joined != nil {
 		r.Decode(s.joined) // begin has found it valid
 	}
+	if err == nil && moved {
+		err = s.memory.ReserveOnce(int64(Framing(r.Commands)))
+	}
 	return err
+}
+
+// Framing returns an upper bound for the number of bytes by which commands grow when they are encoded in RESP.
+func Framing(commands changefeed.Commands) (bytes int) {
+	const perElement = 7 // with less than 128 bytes or words; larger ones add less than a byte for each 128
+	for in := wire.NewReader(commands); in.Len() > 0 && !in.Failed(); {
+		bytes += perElement
+		for words := in.Uvarint(); words > 0 && !in.Failed(); words-- {
+			in.Bytes()
+			bytes += perElement
+		}
+	}
+	return bytes + len(commands)/128
 }
 
 // skip discards the rest of the record.
@@ -62,10 +85,15 @@ func (s *records) skip() (err error) {
 	return err
 }
 
-func (s *records) joinNext() error {
+// joinNext reserves memory for the next piece, and appends it to the record.
+func (s *records) joinNext(moved bool) error {
+	reserve := s.memory.Reserve
+	if moved {
+		reserve = s.memory.ReserveOnce
+	}
 	piece, err := s.nextPiece()
 	if err == nil {
-		err = s.memory.Reserve(int64(len(piece)))
+		err = reserve(int64(len(piece)))
 	}
 	if err == nil {
 		s.joined = append(bigbuf.Grow(s.joined, len(piece)), piece...)
