@@ -164,8 +164,8 @@ func (g *growth) add(bytes int64) bool {
 // unlimitedRoom is the room without a limit. A size can be added to it without overflow.
 const unlimitedRoom = 1 << 61
 
-// room returns by how many bytes the data may grow under rule 4. It may be negative. A command of another server must not be left out, so it
-// has no limit.
+// room returns by how many bytes the data may grow under rule 4. It may be negative. There is no limit for commands that a migration
+// replicates from its source: refusing one would lose data.
 func (g *growth) room(st *state) int64 {
 	if g.limit == 0 || st.Level < call.LevelProduction || st.Foreign {
 		return unlimitedRoom
