@@ -134,7 +134,7 @@ func New() *Machine {
 	if err != nil {
 		panic(err) // a command is declared wrongly; every test finds it
 	}
-	m := &Machine{table: table, capacity: databaseCapacity, state: newState(), large: turns.New()}
+	m := &Machine{table: table, capacity: databaseCapacity, state: newState(), large: turns.New(new(sync.Mutex))}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
 	m.inner.Access.Nested = true
 	m.readers.New = func() any { return newContext(m) }
