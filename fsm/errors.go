@@ -36,6 +36,7 @@ const (
 	errScriptLate     = "Script stopped: it has read an old state for longer than lua-max-steps allows"
 	errReadWaited     = "ERR too many long reads: this one did not get its turn within request-timeout"
 	errReadDisplaced  = "ERR too many long reads: this one was stopped to let others run"
+	errReadMemory     = errOOM + " Reason: the read needs more memory than this node has free"
 	errReadStopped    = "ERR the read was stopped, because it was killed or its client has left"
 	errScriptsFull    = "ERR the script cache is full: SCRIPT FLUSH empties it"
 	errNodes          = "ERR this is for a node to answer"

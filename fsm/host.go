@@ -55,6 +55,12 @@ func (h host) Grow(bytes int64) bool { return h.ctx.machine.growth.add(bytes) }
 // Fits implements call.Limiter.
 func (h host) Fits(bytes int64) bool { return h.ctx.machine.growth.fits(h.ctx.state, bytes) }
 
+// FitsLocally implements call.Limiter.
+func (h host) FitsLocally(bytes int64) bool {
+	fits := h.ctx.machine.readFits
+	return fits == nil || fits(bytes)
+}
+
 // Follow implements call.Host.
 func (h host) Follow(r call.Reader) bool {
 	if h.ctx.tail == nil {

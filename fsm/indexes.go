@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/acl"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -26,8 +27,9 @@ const (
 
 func indexCommands() []*command.Spec {
 	return []*command.Spec{
-		{Name: nameBuildIndexes, Group: "server", Level: call.LevelModules, Summary: "Index some of the keys that search indexes lack",
-			Flags: command.Write | command.Internal | command.Amplifies, Handler: handler(buildIndexesCommand)},
+		{Name: nameBuildIndexes, Usage: "[skipped-index [skipped-index ...]]", Group: "server", Level: call.LevelModules,
+			Summary: "Index some of the keys that search indexes lack",
+			Flags:   command.Write | command.Internal | command.Amplifies, Handler: handler(buildIndexesCommand)},
 		{Name: nameDropIndexes, Group: "server", Level: call.LevelModules, Summary: "Delete all search indexes",
 			Flags: command.Write | command.Internal | command.AllGroups, Handler: handler(dropIndexesCommand)},
 	}
@@ -39,10 +41,35 @@ func (m *Machine) BuildsIndexes() bool { return m.building.Load() }
 // BuildIndexes returns the item that indexes existing keys for about 2 ms. It answers OK, or OOM if a key does not fit (Limited).
 func BuildIndexes() []byte { return item(nameBuildIndexes) }
 
+// errStalled is followed by the quoted name of an index.
+const errStalled = errOOM + " Reason: the index "
+
+// BuildOtherIndexes is BuildIndexes without the indexes that have stalled. stalls are the errors of earlier steps. The item answers null if
+// only those indexes are incomplete. No index stalls below LevelProduction, so earlier versions can apply the item.
+func BuildOtherIndexes(stalls []string) []byte {
+	words := []string{nameBuildIndexes}
+	for _, text := range stalls {
+		var name string
+		_, err := fmt.Sscanf(strings.TrimPrefix(text, errStalled), "%q", &name)
+		if err == nil {
+			words = append(words, name)
+		}
+	}
+	return item(words...)
+}
+
 func buildIndexesCommand(ctx *commandContext) {
-	stalled := ctx.advanceIndexes(ctx.machine.growth.room(ctx.state))
-	if stalled {
-		ctx.Out.Error(errOOM)
+	var skip []string
+	for _, name := range ctx.Args[1:] {
+		skip = append(skip, string(name))
+	}
+	if len(skip) > 0 && len(ctx.state.indexes.Incomplete(skip)) == 0 {
+		ctx.Out.Null()
+		return
+	}
+	stall := ctx.advanceIndexes(ctx.machine.growth.room(ctx.state), skip...)
+	if stall != nil {
+		ctx.Out.Error(fmt.Sprintf("%s%q has no room for the key %.1000q", errStalled, stall.Index, stall.Key))
 		return
 	}
 	ctx.Out.Status("OK")
@@ -98,17 +125,17 @@ func (ctx *commandContext) updateIndexes() {
 	ctx.Overspend(ctx.state.updateIndexes(ctx.machine.growth.room(ctx.state) + slack))
 }
 
-// advanceIndexes indexes the keys that have changed, and a few of those that incomplete indexes lack. It reports whether one of the latter
-// needs more than room bytes.
-func (ctx *commandContext) advanceIndexes(room int64) (stalled bool) {
+// advanceIndexes indexes the keys that have changed, and then takes a step in building the incomplete indexes that skip does not name. It
+// returns nil unless that step meets a key that needs more than room bytes.
+func (ctx *commandContext) advanceIndexes(room int64, skip ...string) *catalog.Stall {
 	st := ctx.state
 	if len(st.indexes.All()) == 0 {
-		return false
+		return nil
 	}
 	ctx.updateIndexes()
-	work, stalled := st.indexes.Build(st.Databases[0], st.indexLimits(room))
+	work, stall := st.indexes.Build(st.Databases[0], st.indexLimits(room), skip...)
 	ctx.Overspend(work)
-	return stalled
+	return stall
 }
 
 // beginBuilding takes the first step of a build. The item may have no limit, so large keys are left to BuildIndexes.
@@ -119,11 +146,14 @@ func (ctx *commandContext) beginBuilding() {
 
 // affordIndexing stops a write if updating the indexes would probably pass the limit of work or memory.
 func (ctx *commandContext) affordIndexing() {
-	if ctx.Writing && ctx.DBNumber == 0 && ctx.Spec.IsWrite() && !ctx.Spec.Is(command.Internal) {
+	if !ctx.Writing || !ctx.Spec.IsWrite() || ctx.Spec.Is(command.Internal) {
+		return
+	}
+	if ctx.DBNumber == 0 {
 		search.AffordWork(&ctx.Context)
-		if search.WritesDocuments(ctx.Spec) {
-			search.AffordMemory(&ctx.Context, ctx.machine.growth.room(ctx.state))
-		}
+	}
+	if search.WritesDocuments(ctx.Spec) {
+		search.AffordMemory(&ctx.Context, ctx.machine.growth.room(ctx.state))
 	}
 }
 

@@ -176,3 +176,133 @@ func TestWorkingMemoryIsLimited(t *testing.T) {
 		}
 	}
 }
+
+// TestSmallWriteKeepsIndexComplete: a write that adds nothing to an index needs no room, however large its key is.
+func TestSmallWriteKeepsIndexComplete(t *testing.T) {
+	t.Parallel()
+	for name, fields := range map[string][]string{
+		"too many words": {"text", uniqueWords(0, 1<<18+1)},
+		"too many tags":  {"tags", strings.Repeat("a,", 1<<18+1)},
+		"invalid number": {"text", uniqueWords(0, 8000), "n", "none"},
+		"repeated tags":  {"tags", strings.Repeat("a,b,", 5000)},
+	} {
+		l := newPartsLog(t)
+		l.says("OK", "FT.CREATE i SCHEMA text TEXT NOSTEM tags TAG n NUMERIC")
+		l.ask(append([]string{"HSET", "doc"}, fields...)...)
+		before := l.m.state.indexes.Bytes()
+		got := l.admit(Transaction(nil, nil, [][]byte{item("HSET", "doc", "views", "1")}), l.dataBytes()+100_000)
+		if strings.Contains(got, "OOM") || l.m.BuildsIndexes() || l.m.state.indexes.Bytes() != before {
+			t.Errorf("%s: got %q, and building is %t", name, got, l.m.BuildsIndexes())
+		}
+	}
+}
+
+// TestEstimateFollowsFieldTypes: the numbers of a vector are not terms, but those of a NUMERIC field are.
+func TestEstimateFollowsFieldTypes(t *testing.T) {
+	t.Parallel()
+	const vector = "$.v VECTOR FLAT 6 TYPE FLOAT32 DIM 1536 DISTANCE_METRIC L2"
+	numbers := "[" + strings.Join(strings.Fields(repeated("0.#1", 1536)), ",") + "]"
+	for fields, want := range map[string]string{
+		vector: "OK", vector + " $.t TEXT $.n NUMERIC": "OK", "$.t TEXT": "OK", "$.v NUMERIC": "OOM",
+	} {
+		l := newPartsLog(t)
+		l.says("OK", "FT.CREATE i ON JSON SCHEMA "+fields)
+		l.says("OK", "JSON.SET doc $ {}")
+		for _, it := range [][]byte{item("JSON.SET", "doc", "$.v", numbers), item("JSON.SET", "new", "$", `{"t":"a\"b","n":1,"v":`+numbers+"}")} {
+			if got := l.admit(it, l.dataBytes()+100_000); !strings.Contains(got, want) || l.m.BuildsIndexes() {
+				t.Errorf("%s, %.30q: got %q, want %s", fields, it, got, want)
+			}
+		}
+	}
+}
+
+// TestEstimateCountsEachDocument: the limits of a document do not cap a write of several, and keys outside the index are free.
+func TestEstimateCountsEachDocument(t *testing.T) {
+	t.Parallel()
+	text := `"` + uniqueWords(0, 10_000) + `"`
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i ON JSON PREFIX 1 doc: SCHEMA $ TEXT")
+	l.expect("OK", Limited(item("JSON.MSET", "doc:small", "$", `"a"`, "outside", "$", text), 1<<20, ""))
+	args := []string{"JSON.MSET"}
+	for i := range 20 {
+		args = append(args, fmt.Sprint("doc:", i), "$", text)
+	}
+	l.expect("-OOM", Limited(item(args...), 80<<20, ""))
+}
+
+// TestEstimateFollowsDestination: only a key that arrives in database 0 is indexed.
+func TestEstimateFollowsDestination(t *testing.T) {
+	t.Parallel()
+	in := func(args ...string) []byte {
+		it := item(args[1:]...)
+		it[0] = args[0][0] - '0' // the database
+		return it
+	}
+	for line, want := range map[string]string{
+		"1 MOVE a 0": "OOM", "1 COPY a b DB 0": "OOM", "0 COPY a b DB 0": "OOM",
+		"0 MOVE a 1": ":1", "0 COPY a b DB 1": ":1", "1 COPY a b": ":1", "1 MOVE a 2": ":1",
+	} {
+		l := newPartsLog(t)
+		l.says("OK", "FT.CREATE i SCHEMA text TEXT NOSTEM")
+		l.expect(":1", in(line[:1], "HSET", "a", "text", uniqueWords(0, 8000)))
+		if got := l.admit(in(strings.Fields(line)...), l.dataBytes()+300_000); !strings.Contains(got, want) || l.m.BuildsIndexes() {
+			t.Errorf("in database %s: got %q, want %s", line, got, want)
+		}
+	}
+}
+
+// TestIntermediateResultsNeedRoom: a query with a short reply can still need much memory.
+func TestIntermediateResultsNeedRoom(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.says("OK", "FT.CREATE i SCHEMA text TEXT NOSTEM")
+	l.ask("HSET", "doc", "text", strings.Repeat("x y ", 40_000))
+	it := Transaction(nil, nil, [][]byte{item("FT.SEARCH", "i", `"x y"`, "NOCONTENT")})
+	for room, want := range map[int64]string{1 << 20: "OOM", 8 << 20: "doc"} {
+		if got := l.admit(it, l.dataBytes()+room); !strings.Contains(got, want) {
+			t.Errorf("with room for %d bytes: got %q, want %s", room, got, want)
+		}
+	}
+}
+
+// TestStalledIndexIsLeftOut: the error of a step names the key, and lets the leader build the other indexes.
+func TestStalledIndexIsLeftOut(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.ask("HSET", "large", "text", uniqueWords(0, 20_000))
+	for i := range 20 {
+		l.ask("HSET", fmt.Sprint("doc:", i), "text", strings.Repeat("word ", 5000))
+	}
+	l.ask("FT.CREATE", "a \"\n\xff", "PREFIX", "1", "large", "SCHEMA", "text", "TEXT")
+	l.says("OK", "FT.CREATE other PREFIX 1 doc: SCHEMA text TEXT")
+	limit := l.dataBytes() + 1<<20
+	stall := strings.Trim(l.admit(BuildIndexes(), limit), "-\r\n")
+	if !strings.HasSuffix(stall, `the key "large"`) {
+		t.Fatalf("got %q", stall)
+	}
+	l.says("TRYAGAIN", "FT.SEARCH other word NOCONTENT")
+	got := "+OK"
+	for strings.HasPrefix(got, "+OK") {
+		got = l.admit(BuildOtherIndexes([]string{errOOM, stall}), limit)
+	}
+	if got[0] == '-' || !l.m.BuildsIndexes() {
+		t.Errorf("the last step got %q, and building is %t", got, l.m.BuildsIndexes())
+	}
+	l.says("doc:", "FT.SEARCH other word NOCONTENT")
+}
+
+// TestReadsNeedLocalRoom: the free memory of one node limits its reads, but never an entry.
+func TestReadsNeedLocalRoom(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.m.LimitReadMemory(func(bytes int64) bool { return bytes < 1<<20 })
+	l.says("OK", "JSON.SET k $ "+strings.Repeat("[", 20)+`"`+strings.Repeat("x", 100_000)+`"`+strings.Repeat("]", 20))
+	l.says("xxx", "JSON.GET k $")
+	l.says(errReadMemory, "JSON.GET k $..*")
+	script := item("EVAL_RO", "return redis.call('json.get', 'k', '$..*')", "0")
+	for _, it := range [][]byte{item("JSON.GET", "k", "$..*"), ForScript("default", script)} {
+		if got := l.admit(Transaction(nil, nil, [][]byte{it}), 1<<30); !strings.Contains(got, "xxx") {
+			t.Errorf("%q: got %.100s", it, got)
+		}
+	}
+}

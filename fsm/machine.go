@@ -70,6 +70,7 @@ type Machine struct {
 	added          []func(key []byte)                   // for each database, a function that reports new keys to the observer
 	access         func(earlier, now *Access)
 	tracker        Tracker
+	readFits       func(bytes int64) bool // see LimitReadMemory
 	deliver        func(p Publication) int
 	replaced       func() // called when a snapshot has replaced the state
 	onMap          func(*clustermap.Map)

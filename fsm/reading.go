@@ -94,11 +94,15 @@ func (m *Machine) Read(elapsed int64, seed uint64, calls []Call) (answered int) 
 	return b.done
 }
 
-// SetReadTimeout limits how long a large read waits for its turn; then it gets an error. after returns a channel that receives when a
-// fraction of the timeout has passed. SetReadTimeout must be called before the first read.
+// SetReadTimeout limits how long a large read waits for its turn while the queue stands still; then it gets an error. after returns a channel
+// that receives when a fraction of the timeout has passed. SetReadTimeout must be called before the first read.
 func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) {
 	m.large.After = after
 }
+
+// LimitReadMemory makes JSON reads and searches call fits before they allocate much memory. They get OOM if it returns false. fits is called
+// from any goroutine, and must not lock the machine. LimitReadMemory must be called before the first read.
+func (m *Machine) LimitReadMemory(fits func(bytes int64) bool) { m.readFits = fits }
 
 // A readBatch contains the commands of one call of Read, and its progress.
 type readBatch struct {

@@ -68,6 +68,8 @@ func (ctx *commandContext) recoverStopped() {
 	switch {
 	case why == call.NonLocal:
 		ctx.Out.Error(errNonLocal)
+	case why == call.NoRoom && !ctx.Writing:
+		ctx.Out.Error(errReadMemory)
 	case why == call.NoRoom:
 		ctx.Out.Error(ctx.machine.growth.text())
 	case why == call.OverBudget && !ctx.retries:

@@ -1,9 +1,11 @@
 package server
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // TestCursorFollowsRights: a user can read a cursor only while it may still run the query.
@@ -53,4 +55,34 @@ func TestEndlessReadsLeaveRoom(t *testing.T) {
 		n.dial().send("json.get d $" + strings.Repeat("..*", 10) + ".none")
 	}
 	admin.repeatUntil("info errorstats", "errorstat_ERR")
+}
+
+// TestStalledIndexLetsOthersBuild: an index that has no room for a key does not slow down other builds, and resumes when there is room.
+func TestStalledIndexLetsOthersBuild(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		n := startLoading(t)
+		cluster := &limitedCluster{fakeCluster: n.cluster}
+		n.srv.Attach(cluster)
+		n.srv.Ready()
+		c := n.dial()
+		for i := range 40 {
+			c.expect(fmt.Sprint("hset doc:", i, " t ", strings.Repeat("word,", 5000)), ":1")
+		}
+		var words []byte
+		for i := range 10_000 {
+			words = fmt.Append(words, i, ",")
+		}
+		c.expect("hset large t "+string(words), ":1")
+		cluster.limit.Store(n.cluster.m.Used() + 1<<19)
+		time.Sleep(time.Second)
+		c.expect("ft.create stalled prefix 1 large schema t text t as tags tag", "+OK")
+		c.expect("ft.create other prefix 1 doc: schema t text", "+OK")
+		time.Sleep(2 * time.Second)
+		if got := c.do("ft.search other word nocontent"); !strings.Contains(got, "doc:") || !n.cluster.m.BuildsIndexes() {
+			t.Errorf("got %s, and building is %t", got, n.cluster.m.BuildsIndexes())
+		}
+		cluster.limit.Store(0)
+		c.repeatUntil("ft.search stalled 7 nocontent", "large")
+	})
 }

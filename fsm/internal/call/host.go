@@ -49,4 +49,6 @@ type Limiter interface {
 	Grow(bytes int64) bool
 	// Fits reports whether there is room for so many bytes beside the data. It counts nothing, and is true below LevelProduction.
 	Fits(bytes int64) bool
+	// FitsLocally reports whether this node can allocate so many more bytes. Nodes differ in that, so no entry may depend on it.
+	FitsLocally(bytes int64) bool
 }

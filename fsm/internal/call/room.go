@@ -9,9 +9,14 @@ func NeedRoom(ctx *Context, bytes int64) {
 }
 
 // GrowWorkingMemory is NeedRoom for memory that the command needs only while it runs, and that is about to grow from one size to another. It
-// checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply.
+// checks once per MiB. It asks for twice the size, because such memory is copied when it grows, or into the reply. A read outside of an
+// entry is checked at every feature level, against the free memory of this node.
 func GrowWorkingMemory(ctx *Context, from, to int64) {
-	if to>>20 > from>>20 {
-		NeedRoom(ctx, 2*to)
+	if to>>20 <= from>>20 {
+		return
 	}
+	if l, ok := ctx.Host.(Limiter); ok && !ctx.Writing && !l.FitsLocally(2*to-from) {
+		ctx.stop(NoRoom)
+	}
+	NeedRoom(ctx, 2*to)
 }

@@ -2,6 +2,8 @@ package groups
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,12 +17,18 @@ import (
 type IndexBuilder struct {
 	copy    *Copy
 	running atomic.Bool
-	paused  time.Time // when memory was last short; only run uses it
-	retryAt time.Time // no step begins before it; only run uses it
+
+	// Only run uses the following fields.
+	paused    map[string]time.Time // by reason: when it last held up a build
+	stalls    []string             // the errors of recent steps; their indexes are left out
+	stalledAt time.Time            // when the last of them arrived
+	retryAt   time.Time            // no step begins before it
 }
 
-// stalledFor is the pause after a step that had no room for a key. Finding that out again holds up the whole group.
-const stalledFor = 5 * time.Second
+const (
+	stalledFor = 5 * time.Second // how long an index is left out after a key did not fit; each attempt holds up the whole group
+	idleFor    = time.Second     // the pause when no index can advance
+)
 
 // Check starts the steps if this node leads, and an index is incomplete. The server's tick calls it.
 func (b *IndexBuilder) Check() {
@@ -45,10 +53,18 @@ func (b *IndexBuilder) step() bool {
 	g := b.copy
 	ctx, cancel := context.WithTimeout(g.node.Grace, g.node.Settings.RequestTimeout())
 	defer cancel()
-	answer := g.submit(ctx, [][]byte{fsm.BuildIndexes()})
-	if output.ErrorText(answer.Replies) != "" {
-		b.retryAt = time.Now().Add(stalledFor)
-		b.notePause()
+	if time.Since(b.stalledAt) >= stalledFor {
+		b.stalls = nil
+	}
+	answer := g.submit(ctx, [][]byte{fsm.BuildOtherIndexes(b.stalls)})
+	switch problem := output.ErrorText(answer.Replies); {
+	case problem != "" && !slices.Contains(b.stalls, problem):
+		b.stalls = append(b.stalls, problem)
+		b.stalledAt = time.Now()
+		b.notePause(problem)
+		return false
+	case len(b.stalls) > 0 && string(answer.Replies) != "+OK\r\n":
+		b.retryAt = time.Now().Add(idleFor)
 		return false
 	}
 	return answer.Outcome == forward.Applied
@@ -60,16 +76,20 @@ func (b *IndexBuilder) hasRoom() bool {
 	if !g.OverMemory() || g.MakeRoom(g.Ctx) {
 		return true
 	}
-	b.notePause()
+	b.notePause("memory is full")
 	return false
 }
 
-// notePause logs the beginning of a pause.
-func (b *IndexBuilder) notePause() {
+// notePause logs the beginning of a pause, once for each reason.
+func (b *IndexBuilder) notePause(reason string) {
 	g := b.copy
-	if time.Since(b.paused) >= calmAfter {
-		g.node.Log.Warn("building a search index has paused for lack of memory. Allow more memory, delete data, or drop the index without DD",
-			"group", g.Number)
+	if b.paused == nil {
+		b.paused = map[string]time.Time{}
 	}
-	b.paused = time.Now()
+	maps.DeleteFunc(b.paused, func(_ string, at time.Time) bool { return time.Since(at) >= calmAfter })
+	if b.paused[reason].IsZero() {
+		g.node.Log.Warn("building a search index has paused for lack of memory. Allow more memory, delete data, or drop the index without DD",
+			"group", g.Number, "reason", reason)
+	}
+	b.paused[reason] = time.Now()
 }

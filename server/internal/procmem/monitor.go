@@ -143,6 +143,16 @@ func (m *Monitor) Short() bool {
 	return m.last.counted > m.ceiling.Load() && time.Since(m.last.at) < recheckAfter || m.measure() < 0
 }
 
+// Fits reports whether the process can allocate so many bytes for a short time. Unlike Room, it allows the whole limit of the cgroup, so
+// that reads still work while writes are refused.
+func (m *Monitor) Fits(bytes int64) bool {
+	if m.ceiling.Load() == Unlimited {
+		return true
+	}
+	limit, needed := m.Usage()
+	return limit == 0 || bytes <= limit-needed
+}
+
 // Usage returns the limit of the cgroup and the needed memory, in bytes. Both are 0 if there is no limit.
 func (m *Monitor) Usage() (limit, needed int64) {
 	m.mu.Lock()

@@ -1,15 +1,13 @@
 package search
 
 import (
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/types/search/catalog"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write to database 0.
+// A write cannot be undone by the time its keys are indexed. So the machine calls the functions in this file before each write.
 // They stop the command by an estimate. catalog.Catalog.Update handles what the estimates miss.
 
 // AffordWork stops a write that names so many indexed keys that updating the indexes would probably pass the limit of work.
@@ -49,15 +47,25 @@ func WritesDocuments(spec *command.Spec) bool {
 	return false
 }
 
-// copiesKey reports whether a command gives its second key the value of its first.
+// copiesKey reports whether a command gives its last key the value of its first, possibly in another database.
 func copiesKey(spec *command.Spec) bool {
-	return spec.Group == groupKeys && spec.IsWrite() && spec.LastKey() == 2
+	return spec.Group == groupKeys && spec.IsWrite() && (spec.LastKey() == 2 || spec.Spread.CrossesDatabase0 != nil)
+}
+
+// storesInDatabase0 reports whether the destination of a write is the database that has the indexes.
+func storesInDatabase0(ctx *call.Context) bool {
+	if crosses := ctx.Spec.Spread.CrossesDatabase0; crosses != nil && crosses(ctx.DBNumber, ctx.Args) {
+		return ctx.DBNumber != 0
+	}
+	return ctx.DBNumber == 0
 }
 
 // AffordMemory stops a command that writes documents if indexing them would probably take more than room bytes.
 func AffordMemory(ctx *call.Context, room int64) {
 	size := int64(logitem.Size(ctx.Args))
 	switch {
+	case !storesInDatabase0(ctx):
+		return
 	case copiesKey(ctx.Spec):
 		ref, found := ctx.DB.Find(ctx.Args[1])
 		if !found {
@@ -67,34 +75,42 @@ func AffordMemory(ctx *call.Context, room int64) {
 	case !ctx.Spec.Is(command.DenyOOM):
 		return
 	}
-	if hostOf(ctx).Indexes().WorstGrowth(size) <= room {
+	documents := 1
+	if ctx.Spec.LastKey() < 0 {
+		documents = len(ctx.Args) // at most
+	}
+	if hostOf(ctx).Indexes().WorstGrowth(documents, size) <= room {
 		return
 	}
 	keys, _ := ctx.Spec.AppendKeys(nil, ctx.Args)
 	if copiesKey(ctx.Spec) {
-		keys = keys[1:]
-	}
-	for _, key := range keys {
-		spendMatching(ctx, key)
+		keys = keys[len(keys)-1:]
 	}
 	var need int64
-	for _, x := range hostOf(ctx).Indexes().All() {
-		if slices.ContainsFunc(keys, x.Definition().Covers) {
-			need += estimateGrowth(ctx, x, room-need)
-			call.NeedRoom(ctx, size+need)
+	for i, key := range keys {
+		spendMatching(ctx, key)
+		step := (len(ctx.Args) - 1) / len(keys) // each key is followed by its own arguments
+		args := ctx.Args[1+i*step:][1:step]
+		for _, x := range hostOf(ctx).Indexes().All() {
+			if x.Definition().Covers(key) {
+				need += estimateGrowth(ctx, x, args, room-need)
+				call.NeedRoom(ctx, size+need)
+			}
 		}
 	}
 }
 
-// estimateGrowth returns the bytes that one index needs for the command. It may stop counting beyond room.
-func estimateGrowth(ctx *call.Context, x *catalog.Index, room int64) int64 {
+// estimateGrowth returns the bytes that one index needs for a key with the given arguments. It may stop counting beyond room.
+func estimateGrowth(ctx *call.Context, x *catalog.Index, args [][]byte, room int64) int64 {
 	switch onJSON := x.Definition().OnJSON; {
 	case copiesKey(ctx.Spec):
 		return x.EstimateKey(ctx.DB, ctx.Args[1], room, ctx)
 	case ctx.Spec.Group == groupHash && !onJSON:
-		return x.EstimateFields(ctx.Args[2:], ctx)
-	case ctx.Spec.Group == groupJSON && onJSON, ctx.Spec.Group == groupKeys:
-		return x.EstimateTexts(ctx.Args[2:], ctx)
+		return x.EstimateFields(args, ctx)
+	case ctx.Spec.Group == groupJSON && onJSON:
+		return x.EstimateJSON(args, ctx)
+	case ctx.Spec.Group == groupKeys:
+		return x.EstimateDump(args, ctx)
 	}
 	return 0
 }

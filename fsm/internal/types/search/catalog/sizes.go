@@ -51,9 +51,9 @@ func (c *Catalog) Bytes() int64 { return c.total.contents }
 // DefinitionBytes returns the memory of all definitions and aliases. It is the same on all nodes.
 func (c *Catalog) DefinitionBytes() int64 { return c.total.definitions }
 
-// WorstGrowth returns the memory for indexing a value of size bytes, if it is the worst case for every field of every index.
-func (c *Catalog) WorstGrowth(size int64) int64 {
-	return min(size, index.MaxBytes) * index.WorstGrowth * c.total.fields
+// WorstGrowth returns the memory for indexing documents of size bytes in total, if they are the worst case for every field of every index.
+func (c *Catalog) WorstGrowth(documents int, size int64) int64 {
+	return min(size, int64(documents)*index.MaxBytes) * index.WorstGrowth * c.total.fields
 }
 
 // WorkMatching returns the work of comparing a key with the prefixes of all indexes.

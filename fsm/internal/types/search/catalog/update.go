@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
@@ -140,36 +141,49 @@ func (x *Index) Progress(db *keyspace.Database) float64 {
 // Building reports whether Build has something to do.
 func (c *Catalog) Building() bool { return slices.ContainsFunc(c.indexes, (*Index).Building) }
 
+// A Stall names an index whose scan cannot advance, and the key for which there is no room.
+type Stall struct{ Index, Key string }
+
 // Build advances the scans by a bounded step, and returns its work. They share the step, so a small index need not wait for a large one.
-// stalled is set if a scan has met a key for which there is no room.
-func (c *Catalog) Build(db *keyspace.Database, l Limits) (work int64, stalled bool) {
+// It leaves out the indexes named in skip. If scans meet keys for which there is no room, it returns the first such Stall.
+func (c *Catalog) Build(db *keyspace.Database, l Limits, skip ...string) (work int64, first *Stall) {
 	p := pass{catalog: c, db: db, Limits: l}
-	running := slices.DeleteFunc(slices.Clone(c.indexes), func(x *Index) bool { return !x.Building() })
+	running := c.Incomplete(skip)
 	for _, x := range running {
 		if p.work < 2*buildWork { // one key may take more than a share
-			fits := p.build(x, buildWork/int64(len(running)))
-			stalled = stalled || !fits
+			stall := p.build(x, buildWork/int64(len(running)))
+			first = cmp.Or(first, stall)
 		}
 	}
-	return p.work, stalled
+	return p.work, first
 }
 
-func (p *pass) build(x *Index, share int64) (fits bool) {
-	fits = true
-	for end := p.work + share; fits && x.scan.running && p.work < end; {
+// Incomplete returns the indexes that are being built, except those named in skip.
+func (c *Catalog) Incomplete(skip []string) []*Index {
+	return slices.DeleteFunc(slices.Clone(c.indexes), func(x *Index) bool {
+		return !x.Building() || slices.Contains(skip, x.Definition().Name)
+	})
+}
+
+func (p *pass) build(x *Index, share int64) (stall *Stall) {
+	for end := p.work + share; stall == nil && x.scan.running && p.work < end; {
 		visited := x.scan.visited
 		cursor := p.db.ScanStored(x.scan.cursor, func(ref keyspace.Ref) {
 			visited++
 			p.work += call.WorkKey
-			if fits {
-				fits = p.update(x, p.db.Key(ref))
+			if stall != nil {
+				return
+			}
+			fits := p.update(x, p.db.Key(ref))
+			if !fits {
+				stall = &Stall{Index: x.Definition().Name, Key: string(p.db.Key(ref))}
 			}
 		})
-		if fits {
+		if stall == nil {
 			x.scan = scan{running: cursor != 0, cursor: cursor, visited: visited}
 		}
 	}
-	return fits
+	return stall
 }
 
 // Rebuild empties all indexes, because db has replaced their database. If it has keys, the scans begin again.

@@ -21,7 +21,8 @@ const (
 // WorstGrowth is about the most that a field needs for each byte of its value: every byte may be a tag, or half of a word with a stem.
 const WorstGrowth = bytesPerTerm + valueCopies
 
-// recordWithin reads all fields, unless the record needs over room bytes more than old, which may be nil.
+// recordWithin reads all fields, unless the record needs over room bytes more than old, which may be nil. A key that cannot be
+// indexed with any amount of memory needs no room: it fits, and err says why it has failed.
 func (r *reader) recordWithin(key string, old *record, room int64) (now *record, fits bool, err error) {
 	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
 	var oldTerms, oldBytes int64
@@ -31,10 +32,15 @@ func (r *reader) recordWithin(key string, old *record, room int64) (now *record,
 			oldTerms += int64(c.terms.Len())
 		}
 	}
-	r.maxTerms = min(MaxTerms, oldTerms+room/bytesPerTerm)
+	r.maxKept = min(MaxTerms, oldTerms+room/bytesPerTerm)
 	now, err = r.record(key, len(r.def.Fields), old)
-	tooManyTerms := r.quota.terms.Reached && r.maxTerms < MaxTerms
-	if tooManyTerms || now != nil && now.bytes()-oldBytes+r.newVectorBytes(old) > room {
+	if r.quota.keptTerms.Reached {
+		r.checkOnly = true
+		_, err = r.record(key, len(r.def.Fields), nil)
+		r.vectors = nil
+		return nil, err != nil, err
+	}
+	if now != nil && now.bytes()-oldBytes+r.newVectorBytes(old) > room {
 		r.vectors = nil
 		return nil, false, nil
 	}
@@ -57,13 +63,16 @@ func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *
 	if !ok {
 		return 0
 	}
-	_, fits, _ := r.recordWithin(string(key), nil, room)
+	_, fits, err := r.recordWithin(string(key), nil, room)
 	ctx.Overspend(r.work)
 	ctx.Spend(int64(len(x.columns)))
 	if !fits {
 		return max(room, 0) + 1
 	}
-	return estimate(r.quota.terms.Used, r.quota.bytes.Used)
+	if err != nil {
+		return 0
+	}
+	return estimate(r.quota.keptTerms.Used, r.quota.bytes.Used)
 }
 
 // EstimateFields returns about how many bytes indexing the fields of a hash needs. In args, each value follows the name of its field.
@@ -82,12 +91,16 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// EstimateTexts is EstimateFields for encoded documents, or parts of them. It assumes that one TEXT field has all their words.
-func (x *Index) EstimateTexts(texts [][]byte, m module.Meter) int64 {
+// EstimateDump is EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field has all their words, unless
+// the index has only vectors.
+func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
+	kinds := kindsOf(x.def, m)
 	var terms, bytes int64
-	for _, t := range texts {
-		terms += countTerms(&schema.Field{Kind: schema.Text}, t, m)
-		bytes += int64(len(t))
+	for _, arg := range args {
+		if kinds.termsPerWord > 0 || kinds.numeric {
+			terms += countTerms(&schema.Field{Kind: schema.Text}, arg, m)
+		}
+		bytes += int64(len(arg))
 	}
 	return estimate(terms, bytes)
 }
@@ -97,33 +110,45 @@ func estimate(terms, bytes int64) int64 {
 }
 
 // countTerms returns about how many terms a value has.
-func countTerms(f *schema.Field, value []byte, m module.Meter) (terms int64) {
+func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 	if f.NoIndex || f.Kind != schema.Text && f.Kind != schema.Tag {
 		return 1
 	}
 	value = value[:min(len(value), MaxBytes)]
 	m.Spend(workWord + int64(len(value)))
-	switch {
-	case f.Kind == schema.Tag:
-		splitTags(f, string(value), func(string) { terms++ })
-		return terms
-	case f.NoStem:
-		return distinctWords(value)
+	distinct := newSketch(len(value))
+	if f.Kind == schema.Tag {
+		splitTags(f, string(value), distinct.add)
+		return distinct.count
 	}
-	return 2 * distinctWords(value)
+	distinct.addWords(value)
+	if f.NoStem {
+		return distinct.count
+	}
+	return 2 * distinct.count
 }
 
-// distinctWords counts the different hashes of words, which takes little memory. Collisions make the result a few percent too low.
-func distinctWords(value []byte) (n int64) {
-	seen := make([]byte, len(value)|1) // a bit for each hash
-	var term []byte
-	for w := range text.Words(string(value)) {
-		term = append(term[:0], w.Term...)
-		hash := crc32.ChecksumIEEE(term) % uint32(8*len(seen))
-		if bit := byte(1) << (hash % 8); seen[hash/8]&bit == 0 {
-			seen[hash/8] |= bit
-			n++
-		}
+// A sketch counts the different hashes of terms, which takes little memory. Collisions make the count a few percent too low.
+type sketch struct {
+	count   int64
+	seen    []byte // a bit for each hash
+	scratch []byte
+}
+
+// newSketch returns a sketch for the terms in size bytes of text.
+func newSketch(size int) *sketch { return &sketch{seen: make([]byte, min(size, MaxBytes)|1)} }
+
+func (s *sketch) add(term string) {
+	s.scratch = append(s.scratch[:0], term...)
+	hash := crc32.ChecksumIEEE(s.scratch) % uint32(8*len(s.seen))
+	if bit := byte(1) << (hash % 8); s.seen[hash/8]&bit == 0 {
+		s.seen[hash/8] |= bit
+		s.count++
 	}
-	return n
+}
+
+func (s *sketch) addWords(value []byte) {
+	for w := range text.Words(string(value)) {
+		s.add(w.Term)
+	}
 }

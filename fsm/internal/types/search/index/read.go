@@ -24,7 +24,7 @@ const (
 	MaxPathWork = 1 << 24 // units for finding and decoding the values, and as many for FILTER
 )
 
-type quotas struct{ bytes, terms, vectors, paths quota.Quota }
+type quotas struct{ bytes, terms, keptTerms, vectors, paths quota.Quota }
 
 // A reader reads one key. Whether it fails depends only on the key's content, not on what it can reuse of an old record.
 type reader struct {
@@ -34,7 +34,9 @@ type reader struct {
 	deadline int64
 	slot     uint16
 	quota    quotas
-	maxTerms int64 // below MaxTerms if memory is short
+
+	maxKept   int64 // distinct terms for which there is memory; at most MaxTerms
+	checkOnly bool  // terms are counted but not kept, so the record is of no use
 
 	work    int64
 	vectors map[int][]vector.Vector // by field; set when a record is complete
@@ -43,7 +45,7 @@ type reader struct {
 // newReader returns a reader for a key. ok is false unless the key exists, and has the type that the index covers.
 func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *reader, ok bool) {
 	ref, found := db.Find(key)
-	r = &reader{def: def, deadline: ref.Deadline(), slot: command.Slot(key), maxTerms: MaxTerms}
+	r = &reader{def: def, deadline: ref.Deadline(), slot: command.Slot(key), maxKept: MaxTerms}
 	switch {
 	case found && def.OnJSON:
 		doc, ok := db.ModuleAt(ref).(*document.Document)
@@ -64,10 +66,11 @@ func newReader(def *schema.Definition, db *keyspace.Database, key []byte) (r *re
 // limited calls read with full quotas, and returns the reason if it fails.
 func (r *reader) limited(read func()) error {
 	r.quota = quotas{
-		bytes:   quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
-		terms:   quota.Quota{Limit: r.maxTerms, Exceeded: errMaxTerms},
-		vectors: quota.Quota{Limit: MaxVectors, Exceeded: errMaxVectors},
-		paths:   quota.Quota{Limit: MaxPathWork, Exceeded: errMaxPathWork},
+		bytes:     quota.Quota{Limit: MaxBytes, Exceeded: errMaxBytes},
+		terms:     quota.Quota{Limit: MaxTerms, Exceeded: errMaxTerms},
+		keptTerms: quota.Quota{Limit: r.maxKept, Exceeded: errMaxTerms},
+		vectors:   quota.Quota{Limit: MaxVectors, Exceeded: errMaxVectors},
+		paths:     quota.Quota{Limit: MaxPathWork, Exceeded: errMaxPathWork},
 	}
 	err := quota.Run(read)
 	r.work += r.quota.paths.Used + r.quota.bytes.Used/call.DigitsPerUnit

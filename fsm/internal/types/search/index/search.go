@@ -64,6 +64,7 @@ type search struct {
 func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
+	s.memory.OnPeak = func(from, to int64) { call.GrowWorkingMemory(ctx, from, to) }
 	err = quota.Run(func() { hits = s.hits(q, o) })
 	return hits, err
 }
@@ -71,6 +72,10 @@ func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits
 func (s *search) hits(q *query.Query, o SearchOptions) []Hit {
 	root, docs := s.find(q, s.keys(o.InKeys))
 	s.meter.Spend(int64(docs.GetCardinality()) * call.WorkVisit * int64(2+len(s.distances)))
+	if s.memory.OnPeak != nil { // hits need room too, but MaxMemory does not limit them
+		const perHit, perDistance = 56, 8
+		s.memory.OnPeak(s.memory.Used, s.memory.Used+int64(docs.GetCardinality())*int64(perHit+perDistance*len(s.distances)))
+	}
 	hits := make([]Hit, 0, docs.GetCardinality())
 	scoring := newScoring(s.view, o)
 	for id := range roaring.Values(docs) {

@@ -35,10 +35,13 @@ func (r *reader) cell(f *schema.Field, v values, language text.Language, old cel
 	case f.NoIndex, f.Kind == schema.Vector:
 	case f.Kind != schema.Text:
 		c.terms = r.plainTerms(f, v)
+	case r.checkOnly:
+		r.countWords(f, v.strings, language)
 	default:
 		d := digestOf(v.strings)
 		if old.digest != nil && *old.digest == d {
 			r.quota.terms.Spend(int64(old.terms.Len()))
+			r.quota.keptTerms.Spend(int64(old.terms.Len()))
 			return old
 		}
 		c = r.textCell(f, v.strings, language)
@@ -70,9 +73,17 @@ func digestOf(texts []string) digest {
 // plainTerms returns the terms of a TAG, NUMERIC or GEO field.
 func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 	var items []posting.Item
+	seen := map[string]bool{} // used only if memory is short; NewList drops repetitions anyway
 	add := func(term string) {
 		r.quota.terms.Spend(1)
 		r.work += workTerm
+		if r.checkOnly || seen[term] {
+			return
+		}
+		if r.maxKept < MaxTerms {
+			seen[term] = true
+		}
+		r.quota.keptTerms.Spend(1)
 		items = append(items, posting.Item{Term: term})
 	}
 	for _, x := range v.numbers {
@@ -110,20 +121,56 @@ func (r *reader) textCell(f *schema.Field, texts []string, language text.Languag
 		v.add(term, c.span)
 	}
 	for i, s := range texts {
-		if r.work += int64(len(s)); i > 0 {
+		if i > 0 {
 			c.span += valueGap - 1
 		}
-		if s == "" && f.IndexEmpty {
-			add("")
-		}
-		for w := range text.Words(s) {
-			if r.work += workWord; !r.def.StopWords.Has(w.Term) {
-				add(w.Term)
-			}
-		}
+		r.eachWord(f, s, add)
 	}
 	c.terms = posting.NewList(v.items)
 	return c
+}
+
+// eachWord calls add with the words of a text that are indexed.
+func (r *reader) eachWord(f *schema.Field, s string, add func(word string)) {
+	r.work += int64(len(s))
+	if s == "" && f.IndexEmpty {
+		add("")
+	}
+	for w := range text.Words(s) {
+		r.work += workWord
+		if !r.def.StopWords.Has(w.Term) {
+			add(w.Term)
+		}
+	}
+}
+
+// countWords counts the same terms as textCell. It keeps only their hashes, which take about 4 MiB for MaxTerms.
+func (r *reader) countWords(f *schema.Field, texts []string, language text.Language) {
+	type hash [7]byte
+	seen := map[hash]bool{}
+	count := func(term string) (isNew bool) {
+		sum := sha256.Sum256([]byte(term))
+		r.work += workWord
+		if seen[hash(sum[:])] {
+			return false
+		}
+		r.quota.terms.Spend(1)
+		seen[hash(sum[:])] = true
+		return true
+	}
+	add := func(word string) {
+		isNew := count(word)
+		if !isNew || f.NoStem {
+			return
+		}
+		r.work += text.WorkStem
+		if stem := language.IndexedStem(word); stem != word {
+			count(text.StemMark + stem)
+		}
+	}
+	for _, s := range texts {
+		r.eachWord(f, s, add)
+	}
 }
 
 // A vocabulary collects the terms of a text. It stems each distinct word once.
@@ -152,6 +199,7 @@ func (v *vocabulary) intern(term string, withStem bool) knownTerm {
 		return k
 	}
 	v.reader.quota.terms.Spend(1)
+	v.reader.quota.keptTerms.Spend(1)
 	v.reader.work += workTerm
 	k = knownTerm{len(v.items), len(v.items)}
 	v.items = append(v.items, posting.Item{Term: term})

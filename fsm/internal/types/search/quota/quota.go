@@ -11,6 +11,10 @@ type Quota struct {
 	Used, Limit int64
 	Exceeded    string // the text of the error, with %d for the limit
 	Reached     bool   // Spend has ended the task
+
+	// OnPeak, unless it is nil, is called when Used passes its highest value so far. It may panic.
+	OnPeak func(from, to int64)
+	peak   int64
 }
 
 // Spend counts n more, or ends the task if that exceeds the limit.
@@ -20,6 +24,10 @@ func (q *Quota) Spend(n int64) {
 		Fail(fmt.Errorf(q.Exceeded, q.Limit))
 	}
 	q.Used += n
+	if q.OnPeak != nil && q.Used > q.peak {
+		q.OnPeak(q.peak, q.Used)
+		q.peak = q.Used
+	}
 }
 
 type failure struct{ reason error }
