@@ -38,3 +38,20 @@ func TestRelayedScriptGetsFailureOfCluster(t *testing.T) {
 	origin.client.send(script, "PING", "SET bar 1")
 	origin.client.expectReplies("-"+errs.NoLeader, "+PONG", "-"+errs.NoLeader)
 }
+
+// The leader replaces the script by an item that answers with the error, because DEL goes into the log.
+func TestScriptWithTokenIsRecalledDuringShortage(t *testing.T) {
+	t.Parallel()
+	for text, begin := range map[string]func(*node){
+		errs.OOM:       func(n *node) { n.dial().expect("CONFIG SET maxmemory 1", "+OK") },
+		errs.DisksFull: func(n *node) { n.cluster.full.Store(true) },
+	} {
+		leader := start(t)
+		c := leader.follower().dial()
+		const script = ` EVAL "return redis.call('incr', KEYS[1])" 1 k`
+		c.expect("RAFT ONCE used"+script, ":1")
+		begin(leader)
+		c.send("RAFT ONCE used"+script, "DEL x", "RAFT ONCE unused"+script, "DEL x", "GET k")
+		c.expectReplies(":1", ":0", "-"+text, ":0", "1")
+	}
+}

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -65,6 +67,7 @@ func TestUnavailableReplyCloses(t *testing.T) {
 			c.send(append(test.lines, "CONFIG SET timeout 77")...)
 			c.expectReplies(test.replies...)
 			c.expectClosed()
+			_ = c.conn.Close() // or the session waits for more input
 			c = n.dial()
 			expectNoErrorsCounted(c, "cmdstat_")
 			c.expect("CONFIG GET timeout", "[timeout 0]")
@@ -108,4 +111,27 @@ func TestUnavailableReplyKeepsOtherErrors(t *testing.T) {
 	c.expect("ACL SETUSER operator", "-"+errs.Uncertain)
 	c.expect("CONFIG SET unavailable-reply error", "+OK")
 	c.expect("SET a 1", "-"+errs.Uncertain)
+}
+
+// Closing a socket that has unread input resets the connection, and discards the replies that are still on their way.
+func TestUnavailableReplyDeliversEarlierReplies(t *testing.T) {
+	t.Parallel()
+	n := start(t, "unavailable-reply", "close")
+	c := n.dial()
+	n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+	c.write(request("PING"), request("INCR", "a"), strings.Repeat(request("ECHO", strings.Repeat("x", 1<<10)), 16<<10))
+	c.expectReplies("+PONG")
+	if _, err := c.in.ReadByte(); !errors.Is(err, io.EOF) {
+		t.Errorf("after the last reply: got %v, want EOF", err)
+	}
+}
+
+func TestUnavailableReplyIgnoresDiscardedReplies(t *testing.T) {
+	t.Parallel()
+	c := start(t, "unavailable-reply", "close", "client-output-buffer-limit", "normal 2mb 0 0").dial()
+	c.expect("SETRANGE k 3000000 x", ":3000001")
+	for _, line := range []string{"GETEX k PERSIST", `EVAL_RO "return redis.call('get', KEYS[1])" 1 k`} {
+		c.send("CLIENT REPLY OFF", line, line, "CLIENT REPLY ON")
+		c.expectReplies("+OK")
+	}
 }

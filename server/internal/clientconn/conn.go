@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/server/internal/pump"
 	"github.com/redraftdb/redraft/server/resp"
+	"github.com/redraftdb/redraft/server/socket"
 )
 
 const writeChunk = 256 << 10 // bytes of replies after which Conn.Waiting is updated
@@ -49,6 +50,21 @@ func (c *Conn) Socket() net.Conn {
 		return secure.socket.Conn
 	}
 	return c.RESP.Conn
+}
+
+// CloseWrite tells the client that no more replies follow, if the connection supports that. It can still be read. With TLS, CloseWrite
+// may wait for the client.
+func (c *Conn) CloseWrite() {
+	conn := c.RESP.Conn
+	switch wrapper := conn.(type) {
+	case *socket.Conn:
+		conn = wrapper.Conn
+	case *pump.Conn:
+		conn = wrapper.Conn
+	}
+	if half, ok := conn.(interface{ CloseWrite() error }); ok {
+		_ = half.CloseWrite() // the caller closes the connection soon in any case
+	}
 }
 
 // withSocket calls f with the file descriptor of the connection, which is valid until f returns. It does not call f if the connection is

@@ -64,11 +64,13 @@ const (
 type traits uint8
 
 const (
-	writes  traits = 1 << iota // it may change data
-	logged                     // it goes through the log
-	stays                      // it has been decided to run it as a read
-	partial                    // see logitem.Header.Partial
-	watches                    // WATCH
+	writes     traits = 1 << iota // it may change data
+	logged                        // it goes through the log
+	stays                         // it has been decided to run it as a read
+	partial                       // see logitem.Header.Partial
+	watches                       // WATCH
+	overflowed                    // see Call.Overflowed
+	ambiguous                     // its Failure is known only by the text, which its script may have returned after a write
 )
 
 // unknownSlot is the slot of a call until a spread cluster needs it.
@@ -162,7 +164,8 @@ func (c *Call) answerOrFail(reply []byte) {
 	}
 }
 
-// takeReply gives the call what a machine or a Task has written for it. The failures of a script do not take this way.
+// takeReply gives the call what a machine or a Task has written for it. An error counts as a script's own reply, so the caller
+// must use fail if the cluster could not run a script.
 func (c *Call) takeReply(reply []byte) {
 	if c.kind == scriptKind {
 		c.answer(reply)
@@ -180,6 +183,15 @@ func (c *Call) fail(failure errs.Failure) {
 	}
 	c.Reply = resp.AppendError(nil, text)
 }
+
+// failOverLimit answers a call whose reply was lost because of the output limit.
+func (c *Call) failOverLimit() {
+	c.traits |= overflowed
+	c.fail(errs.Uncertain)
+}
+
+// Overflowed reports whether the call has failed because of the client's output limit, and not because of an outage.
+func (c *Call) Overflowed() bool { return c.has(overflowed) }
 
 // refuse leaves the call for the next round. failure is the error that it gets if it is refused for request-timeout. If it is empty,
 // the next round needs no pause.

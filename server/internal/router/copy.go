@@ -109,7 +109,7 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // it has tried to write, and is proposed next
 	case out.Overflowed:
 		c.Out.Overflowed = true
-		call.fail(errs.Uncertain)
+		call.failOverLimit()
 	case len(out.Refusals) > 0:
 		call.refuse(cmp.Or(call.Failure, errs.SlotMoving))
 		r.restartAfterWait(call, took)

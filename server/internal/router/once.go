@@ -120,7 +120,9 @@ func (c *Call) endedBeforeLog() bool {
 	if c.kind == transactionKind {
 		return !output.IsArray(c.Reply) && !c.Failure.IsUncertain() && !c.Failure.InvitesRetry()
 	}
-	return c.Failure.IsShortage() || c.token.barred
+	// The leader may have replaced a script by an item that answers with the refusal, so only the text tells. If the script has returned
+	// that text itself, the recall finds the same reply.
+	return errs.Failure(output.ErrorText(c.Reply)).IsShortage() || c.token.barred
 }
 
 // recall replaces the refusal of a call if its token was used, or if that cannot be found out. No round of the client may be in progress.

@@ -14,7 +14,7 @@ import (
 //
 //  1. A message waits for the earlier writes to other slots, because it may announce them. So does any command without keys in database 0.
 //     Below fsm.LevelProduction this applies with one group too, since this node may have missed RAFT SPREAD.
-//  2. A call for a data group waits for an earlier script in group 0, which may change a search index; see shareChange.
+//  2. A call for a data group waits for an earlier script in group 0, which may change a search index; see shareChanges.
 //  3. A call waits for an earlier call of its slot that has a token, unless the group is known to accept tokens. A data group reaches
 //     fsm.LevelOnce after group 0. Until then it refuses the token, but runs the calls behind it.
 //  4. A write waits if an earlier call is for another group that has no leader; see repeats.go.

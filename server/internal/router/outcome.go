@@ -64,6 +64,9 @@ func (t *copyTarget) takeReplies() {
 			call.fail(errs.Uncertain)
 		case t.upload != nil && output.ErrorText(reply) == fsm.UploadIncomplete:
 			call.fail(fsm.UploadIncomplete)
+			if call.kind == scriptKind {
+				call.traits |= ambiguous
+			}
 		default:
 			call.takeReply(reply)
 			t.lent = call
@@ -87,7 +90,9 @@ func (t *copyTarget) takeOverflow() {
 		t.client.conn.HangUp()
 		ran = len(t.sent)
 	}
-	failAll(t.sent[:ran], errs.Uncertain)
+	for _, call := range t.sent[:ran] {
+		call.failOverLimit()
+	}
 	refuseAll(t.sent[ran:], "")
 }
 
@@ -95,6 +100,7 @@ func (t *copyTarget) takeOverflow() {
 func (t *copyTarget) afterEntry() {
 	c, g, forwarded := t.client, t.copy, t.proposal.WasForwarded()
 	*c.lastWrite(g.Number) = ownWrite{group: g.Number, index: t.index, behind: forwarded, proposed: t.moment}
+	t.entryIsLate = false
 	if forwarded {
 		g.Acknowledged.Add(t.index)
 	} else {
@@ -105,14 +111,19 @@ func (t *copyTarget) afterEntry() {
 	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
 	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
 	if hasRead || c.node.Monitors.Count.Load() > 0 || forwarded && t.outdatesHints() {
-		_ = c.AwaitOwnWrites(g) // the proposal was applied in any case
+		t.awaitEntry() // the proposal was applied in any case
 	}
 	if hasRead {
 		t.batch.request.appendPushes()
 	}
 	if g.Number == core.RootGroup && c.node.ClusterMap().IsSpread() {
-		for _, call := range t.sent {
-			t.shareChange(call)
-		}
+		t.shareChanges()
+	}
+}
+
+// awaitEntry waits until this node has applied the proposal. After a timeout it sets entryIsLate, and does not wait again.
+func (t *copyTarget) awaitEntry() {
+	if !t.entryIsLate {
+		t.entryIsLate = t.client.AwaitOwnWrites(t.copy) != ""
 	}
 }

@@ -31,6 +31,8 @@ type proposing struct {
 	changed <-chan struct{} // closed if the leader has changed since
 	outcome forward.Outcome
 	index   uint64
+
+	entryIsLate bool // see awaitEntry
 }
 
 // clear is called at the end of a request. It frees what a large command has left.

@@ -118,7 +118,7 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 	for i := range calls {
 		if out.Overflowed {
 			t.client.Out.Overflowed = true
-			calls[i].fail(errs.Uncertain)
+			calls[i].failOverLimit()
 			continue
 		}
 		calls[i].Reply, _ = replies.Next()

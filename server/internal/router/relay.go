@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -144,6 +145,9 @@ func (t *relayTarget) takeNext() *Call {
 		call.answer(output.UnmarkScriptError(reply))
 	default:
 		call.answerOrFail(reply)
+		if call.kind == scriptKind && call.Failure != "" && !t.client.node.Machine.HasLevel(fsm.LevelProduction) {
+			call.traits |= ambiguous // the member may be too old to mark the errors of scripts
+		}
 		if call.has(watches) && output.ErrorText(reply) == "" {
 			x.keepWatching()
 		}
@@ -161,7 +165,9 @@ func (t *relayTarget) withoutReply(call *Call) {
 		call.fail(errs.Loading)
 	case errors.Is(err, errWriteDropped):
 		call.fail(errs.NoLeader)
-	case errors.Is(err, relay.ErrNotRun), t.taken > t.writes && !errors.Is(err, relay.ErrOverflow):
+	case errors.Is(err, relay.ErrOverflow):
+		call.failOverLimit()
+	case errors.Is(err, relay.ErrNotRun), t.taken > t.writes:
 		call.refuse(errs.SlotMoving)
 	default:
 		call.fail(errs.Uncertain)

@@ -45,5 +45,6 @@ func (r *Request) guardRepetition(index int) {
 }
 
 func (c *Call) mayHaveWritten() bool {
-	return c.has(writes) && (c.state == sent || c.state == answered && (c.Failure == "" || c.Failure.IsUncertain()))
+	mayHaveRun := c.Failure == "" || c.Failure.IsUncertain() || c.has(ambiguous)
+	return c.has(writes) && (c.state == sent || c.state == answered && mayHaveRun)
 }

@@ -2,12 +2,13 @@ package router
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// shareChange completes a call that group 0 of a spread cluster has applied, if it has changed the shared state. ACL SETUSER and
+// shareChanges completes a proposal that group 0 of a spread cluster has applied, if it has changed the shared state. ACL SETUSER and
 // FUNCTION LOAD do so, for example, and a script that calls FT.CREATE.
 //
 //  1. It waits until this node has applied the entry.
@@ -15,17 +16,30 @@ import (
 //
 // So the client's next command finds the change in every group that has answered. The leader of each data group also copies the shared
 // state whenever its own is older. That repairs the groups that have not answered.
-func (t *copyTarget) shareChange(call *Call) {
-	c := t.client
-	set, isShared := c.router.groups, call.is(command.AllGroups)
-	if call.state != answered || !call.changesShared(c.node.Machine) && !t.scriptChangedShared(call) {
+func (t *copyTarget) shareChanges() {
+	if !slices.ContainsFunc(t.sent, t.changedShared) {
 		return
 	}
-	if c.AwaitOwnWrites(set.Root) == "" {
-		c.conn.HandOff()
-		set.Share()
+	t.awaitEntry()
+	if !t.entryIsLate {
+		t.client.conn.HandOff()
+		t.client.router.groups.Share()
 	}
-	if isShared && c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
+	for _, call := range t.sent {
+		if call.state == answered && call.is(command.AllGroups) {
+			acceptRepeated(t.client, call)
+		}
+	}
+}
+
+// changedShared reports whether a call of the proposal may have changed the shared state.
+func (t *copyTarget) changedShared(call *Call) bool {
+	return call.state == answered && (call.changesShared(t.copy.Machine) || t.scriptChangedShared(call))
+}
+
+// acceptRepeated replaces the error of a change that a client in cluster mode has already made at another node.
+func acceptRepeated(c *Client, call *Call) {
+	if c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
 		if out := c.newOutput(); c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
 			call.Reply = out.Buf
 		}
@@ -45,7 +59,7 @@ func (t *copyTarget) scriptChangedShared(call *Call) bool {
 	}
 	m := t.copy.Machine
 	if !m.HasLevel(fsm.LevelProduction) {
-		_ = t.client.AwaitOwnWrites(t.copy) // after a timeout, the leaders of the data groups copy the state
+		t.awaitEntry() // after a timeout, the leaders of the data groups copy the state
 	}
 	return m.SharedVersion() > t.shared
 }

@@ -15,9 +15,10 @@ import (
 // lifecycle says whether a session is being ended, and by whom.
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
+	drains   bool        // discard the remaining input before closing the connection; only the session uses it
 	meets    bool        // the node is to join another cluster because of this session, which ends; see handover.go
 	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
-	killed   atomic.Bool // kill was called; the session no longer counts as connected
+	killed   atomic.Bool // kill was called or will be; the session no longer counts as connected
 	killOnce sync.Once
 	answered atomic.Int64 // when the last batch since the server began to stop was answered, in ns since the server was created
 

@@ -159,12 +159,19 @@ func hangUpIfUnavailable(s *session, e *commands.Info, failure errs.Failure) {
 	if !failure.IsUnavailable() || isForOperators(e) || s.life.killed.Load() || s.node.Config.Get("unavailable-reply") != "close" {
 		return
 	}
+	if s.out.Overflowed { // perhaps by a part of the command. The output limit closes the connection, unless replies are off
+		return
+	}
 	s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a connection was closed because of unavailable-reply", "addr", s.conn.Remote,
 		"error", string(failure))
-	if !s.out.Overflowed { // otherwise the earlier replies may be incomplete, and nothing is sent
-		s.out.Truncate(s.out.Mark)
-	}
-	s.hangUp()
+	s.out.Truncate(s.out.Mark)
+	// Closing a socket with unread input resets the connection, which discards replies on their way. So only the output ends here.
+	s.flush()
+	s.life.closing, s.life.drains = true, true
+	s.life.killed.Store(true)
+	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
+	s.turnLock.handOff()
+	s.conn.CloseWrite()
 }
 
 // isForOperators reports whether a command administers or inspects the cluster. Operators and probes need its error during an outage.

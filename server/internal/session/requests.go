@@ -98,7 +98,7 @@ type routed struct{ s *session }
 // Answered implements router.Receiver.
 func (r routed) Answered(calls []router.Call) {
 	s := r.s
-	if call := &calls[0]; call.Failure != "" {
+	if call := &calls[0]; call.Failure != "" && !call.Overflowed() {
 		hangUpIfUnavailable(s, call.Info, call.Failure)
 	}
 	s.recorder.countCalls(calls)

@@ -111,7 +111,7 @@ func (d *driver) serve() {
 			return
 		}
 	}
-	if s.conn.RESP.ExceededLimit() {
+	if s.life.drains || s.conn.RESP.ExceededLimit() {
 		s.drainInput()
 	}
 	s.end()

@@ -137,7 +137,7 @@ const (
 	drainMost  = time.Minute
 )
 
-// drainInput drops what the client still sends after its last error, so that it gets to read that error.
+// drainInput drops what the client still sends after its last reply, so that it gets to read that reply.
 func (s *session) drainInput() {
 	arrivals, quiet := s.events.Arrivals(), false
 	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < drainMost && !s.node.Stopping.Load(); {

@@ -242,7 +242,7 @@ func serverLayerImports() map[string][]string {
 		"server/internal/slotjobs":    {"fsm/clustermap", "fsm/reply", "fsm/slots"},
 		"server/internal/history":     nil,
 		"server/internal/hashtag":     {"fsm/command"},
-		"server/internal/clientconn":  {"server/internal/pump", "server/resp"},
+		"server/internal/clientconn":  {"server/internal/pump", "server/resp", "server/socket"},
 		"server/internal/session": {"cluster/panics", "cluster/waitlock", "fsm", "fsm/acl", "fsm/clustermap", "fsm/command",
 			"fsm/logitem", "fsm/reply", "server/commandinfo", "server/config", "server/consistency", "server/eventloop",
 			"server/internal/bigbuf", "server/internal/clientconn", "server/internal/commands", "server/internal/core", "server/internal/errs",
