@@ -205,7 +205,7 @@ SHORT_FAULTS  := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/f
 
 .PHONY: faults-short
 faults-short: ## five runs under faults and one with a spread cluster; the commit decides which
-	@$(MAKE) --no-print-directory build BIN=.cache/faults/redraft
+	@$(MAKE) -s build BIN=.cache/faults/redraft
 	@n=$(COMMIT_NUMBER) program="$$PWD/.cache/faults/redraft" && set -x && \
 	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 5 -faults.for 12s -faults.from $$((n % 8 * 5)) && \
 	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 1 -faults.for 20s -faults.from $$((n % 6)) \

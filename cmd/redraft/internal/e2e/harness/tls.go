@@ -3,6 +3,7 @@ package harness
 import (
 	"crypto/tls"
 	"slices"
+	"time"
 
 	"github.com/redraftdb/redraft/server/identity"
 	"github.com/redraftdb/redraft/server/identity/authority"
@@ -10,7 +11,7 @@ import (
 
 // SecureFlags returns the TLS flags of a node. Its certificate comes from issuer, and it trusts certificates from trusted.
 func SecureFlags(issuer, trusted *authority.Authority, name string) []string {
-	cert, key := issuer.Issue(authority.Leaf{Name: name})
+	cert, key := issuer.Issue(authority.Leaf{Name: name, Until: time.Now().AddDate(1, 0, 0)}) // too far off for a warning
 	return []string{"--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", trusted.File,
 		"--tls-cluster", "yes", "--tls-replication", "yes", "--cluster-secret", "the same on all nodes"}
 }

@@ -144,12 +144,12 @@ func checkClients(t *harness.T, nodes []*harness.Node, password string) {
 	}
 }
 
-// TestNewAddresses runs the commands of docs/membership.md for nodes that have new addresses: three nodes move to other machines.
+// TestNewAddresses runs the commands of docs/moving.md for nodes that have new addresses: three nodes move to other machines.
 func TestNewAddresses(t *testing.T) { harness.Processes(t, testNewAddresses) }
 
 func testNewAddresses(t *harness.T) {
 	harness.ChangesAddresses(t)
-	commands := pageCommands(t, "docs/membership.md", "## All nodes have new addresses")
+	commands := pageCommands(t, "docs/moving.md", "## Move all nodes")
 	if len(commands) != 3 {
 		t.Fatalf("the section has the commands %q, want 3", commands)
 	}
