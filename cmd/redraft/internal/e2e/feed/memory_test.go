@@ -2,11 +2,12 @@ package feed
 
 import (
 	"io"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // TestStalledConsumerCounts: a reply takes all its memory until its last byte is sent.
@@ -22,7 +23,8 @@ func testStalledConsumerCounts(t *harness.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := conn.Write(harness.Encode(strings.Join(c.request(), " "))); err != nil {
+	_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
+	if err := client.New(conn).Send(c.request()...); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.CopyN(io.Discard, conn, size/2); err != nil {
