@@ -2,12 +2,13 @@
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
 //  2. A read that proves slow passes on the turn, and runs beside the next one. At most MostSlow reads do so; a further one keeps the turn.
-//  3. A read that has waited for nine tenths of the timeout is urgent. A slow read that has kept the turn then loses it, and must stop.
+//  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. A slow read
+//     that has kept the turn then loses it, and must stop. That does not count as an advance for the reads that are still waiting, so they
+//     can displace further endless reads in time.
 //  4. A read that has waited for the whole timeout gives up.
-//  5. Whenever the queue advances, the waits count from zero again, so a burst of finite reads is only delayed. That ends for the reads that
-//     are waiting when rule 3 applies. Otherwise each endless read ahead of them would add a timeout.
 //
 // Without rule 3, MostSlow+1 endless reads would make all others time out. It stops the slow read that began last, which loses the least work.
+// It spares a queue that advances, because in a burst of finite reads each would otherwise stop the one before it.
 //
 // Only reads on one node take turns, so nothing here affects replicated state.
 package turns
@@ -47,10 +48,11 @@ type Locker interface {
 type waiter struct {
 	turn   chan uint64 // receives the ticket when the read gets the turn
 	waited int         // ticks
-	final  bool        // waited is no longer reset
+	stood  int         // ticks since the queue last advanced
+	final  bool        // stood is no longer reset
 }
 
-func (w *waiter) urgent() bool { return w.waited >= ticks-1 }
+func (w *waiter) urgent() bool { return w.waited >= ticks-1 && w.stood >= ticks/2 }
 
 // New returns a Queue in which all places are free. Nothing else may use mu.
 func New(mu Locker) *Queue {
@@ -96,6 +98,7 @@ func (q *Queue) tick(w *waiter) (expired bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	w.waited++
+	w.stood++
 	if w.urgent() {
 		q.displace()
 	}
@@ -133,7 +136,7 @@ func (q *Queue) passTurn() {
 	q.waiting = slices.Delete(q.waiting, 0, 1)
 	for _, w := range q.waiting {
 		if !w.final {
-			w.waited = -1 // a part of its present tick has already passed
+			w.stood = 0
 		}
 	}
 }

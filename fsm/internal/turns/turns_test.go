@@ -17,11 +17,14 @@ func newQueue() *Queue {
 	return q
 }
 
-// runReads starts reads of the given lengths, a millisecond apart. It returns how many have failed, and the longest wait.
-func runReads(lengths []time.Duration) (failed int32, longest time.Duration) {
+// outcome counts the reads that have failed.
+type outcome struct{ timedOut, stopped int32 }
+
+// runReads starts reads of the given lengths, a millisecond apart. It also returns the longest wait.
+func runReads(lengths []time.Duration) (_ outcome, longest time.Duration) {
 	q := newQueue()
 	var reads sync.WaitGroup
-	var failures atomic.Int32
+	var timedOut, stopped atomic.Int32
 	waits := make([]time.Duration, len(lengths))
 	for i, length := range lengths {
 		time.Sleep(time.Millisecond)
@@ -31,6 +34,10 @@ func runReads(lengths []time.Duration) (failed int32, longest time.Duration) {
 			place := q.Wait()
 			defer place.Release()
 			waits[i] = time.Since(arrived)
+			if !place.Held() {
+				timedOut.Add(1)
+				return
+			}
 			for ran := time.Duration(0); ran < length && place.Held(); ran += step {
 				if ran > step {
 					place.Yield()
@@ -38,21 +45,31 @@ func runReads(lengths []time.Duration) (failed int32, longest time.Duration) {
 				time.Sleep(step)
 			}
 			if !place.Held() {
-				failures.Add(1)
+				stopped.Add(1)
 			}
 		})
 	}
 	reads.Wait()
-	return failures.Load(), slices.Max(waits)
+	return outcome{timedOut.Load(), stopped.Load()}, slices.Max(waits)
 }
 
-func TestFiniteReadsAllFinish(t *testing.T) {
+// TestBurstOfFiniteReads: a read finishes if its turn comes within the timeout. The others give up in time, and stop nobody.
+func TestBurstOfFiniteReads(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		for n, length := range map[int]time.Duration{6: 8 * time.Second, 30: 8 * time.Second, 300: 50 * time.Millisecond} {
-			failed, _ := runReads(slices.Repeat([]time.Duration{length}, n))
-			if failed > 0 {
-				t.Errorf("%d of %d reads of %v have failed", failed, n, length)
+		for _, test := range []struct {
+			reads    int
+			length   time.Duration
+			timedOut int32
+		}{
+			{6, 8 * time.Second, 0},
+			{30, 8 * time.Second, 20},
+			{200, 50 * time.Millisecond, 0},
+			{300, 50 * time.Millisecond, 94},
+		} {
+			got, longest := runReads(slices.Repeat([]time.Duration{test.length}, test.reads))
+			if got != (outcome{timedOut: test.timedOut}) || longest > timeout {
+				t.Errorf("%d reads of %v: got %+v, and a wait of %v", test.reads, test.length, got, longest)
 			}
 		}
 	})
@@ -63,8 +80,20 @@ func TestEndlessReadsDoNotAddUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		_, longest := runReads(slices.Repeat([]time.Duration{10 * timeout, time.Millisecond}, 30))
-		if longest > timeout*12/10 {
+		if longest > timeout {
 			t.Errorf("a read has waited for %v", longest)
+		}
+	})
+}
+
+// TestShortReadPassesEndlessOnes: it gets its turn although further endless reads wait ahead of it.
+func TestShortReadPassesEndlessOnes(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const ahead = 3
+		got, _ := runReads(append(slices.Repeat([]time.Duration{10 * timeout}, MostSlow+1+ahead), time.Millisecond))
+		if got != (outcome{stopped: ahead + 1}) {
+			t.Errorf("got %+v", got)
 		}
 	})
 }
