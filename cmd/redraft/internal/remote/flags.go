@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -26,11 +28,14 @@ type Flags struct {
 	user, password     string
 	addrFlag, addrText string // the name and the value of the flag of AddAddress
 	tls                tlsFlags
+
+	warnings io.Writer
+	warned   sync.Once
 }
 
 // AddFlags declares -h, -p, -s, -u, -a, --user and the flags for TLS.
 func AddFlags(flags *pflag.FlagSet) *Flags {
-	f := &Flags{set: flags, host: "127.0.0.1"}
+	f := &Flags{set: flags, host: "127.0.0.1", warnings: os.Stderr}
 	shared := pflag.NewFlagSet("Connection flags", pflag.ContinueOnError)
 	shared.VarP(&f.host, "host", "h", "`host` of a node")
 	shared.IntVarP(&f.port, "port", "p", 6379, "its `port` for clients")

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
+	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
 func parse(t *testing.T, line string) *Flags {
@@ -25,6 +26,30 @@ func parse(t *testing.T, line string) *Flags {
 		t.Fatal(err)
 	}
 	return f
+}
+
+func TestMalformedCAWarning(t *testing.T) {
+	bundle := authority.New(t).File
+	intact, err := os.ReadFile(bundle)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for extra, want := range map[string]int{"": 0, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n": 1} {
+		if err := os.WriteFile(bundle, append(intact, extra...), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var warnings strings.Builder
+		f := parse(t, "--tls --cacert "+bundle)
+		f.warnings = &warnings
+		for range 2 {
+			if _, err := f.Server(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if strings.Count(warnings.String(), bundle) != want {
+			t.Errorf("with %q: want %d warnings, got %q", extra, want, warnings.String())
+		}
+	}
 }
 
 func TestServer(t *testing.T) {

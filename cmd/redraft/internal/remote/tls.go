@@ -2,6 +2,7 @@ package remote
 
 import (
 	"crypto/tls"
+	"fmt"
 
 	"github.com/spf13/pflag"
 
@@ -26,13 +27,18 @@ func (s *tlsFlags) define(flags *pflag.FlagSet) {
 	flags.BoolVar(&s.insecure, "insecure", false, "accept any certificate")
 }
 
-// TLS returns the configuration for connections to host that use TLS.
+// TLS returns the configuration for connections to host that use TLS. The first call warns of malformed CA certificates.
 func (f *Flags) TLS(host string) (*tls.Config, error) {
 	s := f.tls
 	own, err := identity.Load(identity.Options{Own: identity.Pair{Cert: s.cert, Key: s.key}, CAFile: s.caFile, CADir: s.caDir})
 	if err != nil {
 		return nil, err
 	}
+	f.warned.Do(func() {
+		for _, file := range own.MalformedCAFiles() {
+			_, _ = fmt.Fprintf(f.warnings, "warning: %s has a malformed certificate, which is not trusted\n", file)
+		}
+	})
 	if s.serverName != "" {
 		host = s.serverName
 	}
