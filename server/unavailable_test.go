@@ -114,15 +114,19 @@ func TestUnavailableReplyKeepsOtherErrors(t *testing.T) {
 }
 
 // Closing a socket that has unread input resets the connection, and discards the replies that are still on their way.
-func TestUnavailableReplyDeliversEarlierReplies(t *testing.T) {
+func TestHangingUpDeliversEarlierReplies(t *testing.T) {
 	t.Parallel()
-	n := start(t, "unavailable-reply", "close")
-	c := n.dial()
-	n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-	c.write(request("PING"), request("INCR", "a"), strings.Repeat(request("ECHO", strings.Repeat("x", 1<<10)), 16<<10))
-	c.expectReplies("+PONG")
-	if _, err := c.in.ReadByte(); !errors.Is(err, io.EOF) {
-		t.Errorf("after the last reply: got %v, want EOF", err)
+	for mode, uncertain := range map[string]string{"close": request("INCR", "a"), "error": request("BLPOP", "a", "0")} {
+		t.Run(mode, func(t *testing.T) {
+			n := start(t, "unavailable-reply", mode, "request-timeout", "100")
+			c := n.dial()
+			n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+			c.write(request("PING"), uncertain, strings.Repeat(request("ECHO", strings.Repeat("x", 1<<10)), 16<<10))
+			c.expectReplies("+PONG")
+			if _, err := c.in.ReadByte(); !errors.Is(err, io.EOF) {
+				t.Errorf("after the last reply: got %v, want EOF", err)
+			}
+		})
 	}
 }
 

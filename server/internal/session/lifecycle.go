@@ -64,11 +64,21 @@ func (s *session) kill() {
 	})
 }
 
-// hangUp sends the replies so far and closes the connection. The current command gets no reply. Only the session calls it.
+// hangUp sends the replies so far and ends the connection. The current command gets no reply, and no further one starts. Only the session
+// calls it.
 func (s *session) hangUp() {
 	s.flush()
 	s.life.closing = true
-	s.kill()
+	if s.life.killed.Load() || s.conn.HasLeft() {
+		s.kill()
+		return
+	}
+	// Closing a socket with unread input resets the connection, which discards replies on their way. So only the output ends here.
+	s.life.drains = true
+	s.life.killed.Store(true)
+	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
+	s.turnLock.handOff()
+	s.conn.CloseWrite()
 }
 
 // killSoon is kill for callers that must not wait: ending millions of subscriptions takes seconds.

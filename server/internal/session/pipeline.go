@@ -165,13 +165,7 @@ func hangUpIfUnavailable(s *session, e *commands.Info, failure errs.Failure) {
 	s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a connection was closed because of unavailable-reply", "addr", s.conn.Remote,
 		"error", string(failure))
 	s.out.Truncate(s.out.Mark)
-	// Closing a socket with unread input resets the connection, which discards replies on their way. So only the output ends here.
-	s.flush()
-	s.life.closing, s.life.drains = true, true
-	s.life.killed.Store(true)
-	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
-	s.turnLock.handOff()
-	s.conn.CloseWrite()
+	s.hangUp()
 }
 
 // isForOperators reports whether a command administers or inspects the cluster. Operators and probes need its error during an outage.
