@@ -107,6 +107,8 @@ func (m *Machine) wantsBallast(first upload.Part) bool {
 func runPartsCommand(ctx *commandContext) {
 	whole, watched := ctx.state.uploads.Finish(string(ctx.Args[1])), watchedByUpload(ctx.Args)
 	switch {
+	case whole.Data == nil && ctx.state.Level >= call.LevelProduction:
+		ctx.Out.Error(incompleteUpload(string(ctx.Args[1])))
 	case whole.Data == nil:
 		ctx.Out.Error(UploadIncomplete)
 	case formatChecksum(whole.Checksum) != string(ctx.Args[2]):
@@ -117,6 +119,9 @@ func runPartsCommand(ctx *commandContext) {
 		ctx.runUpload(whole)
 	}
 }
+
+// incompleteUpload returns the error of a last item whose parts are missing. The ID sets it apart from the errors of an uploaded script.
+func incompleteUpload(id string) string { return UploadIncomplete + " (upload " + id + ")" }
 
 // runUpload runs the item that an upload contains.
 func (ctx *commandContext) runUpload(whole upload.Whole) {

@@ -26,21 +26,23 @@ const (
 // An Upload makes the items to propose instead of a long one: first Parts, in order, and then Last.
 //
 // A part answers OK or an error. It may be proposed again if its outcome is unknown. The last item applies the whole and answers for it.
-// It must not be proposed again unless it is certain that it was not applied. If a part is missing, it answers with UploadIncomplete, and
-// applies nothing. If it never comes, the parts are dropped after a minute, or by DropParts.
+// It must not be proposed again unless it is certain that it was not applied. If a part is missing, it applies nothing; see
+// IsIncomplete. If it never comes, the parts are dropped after a minute, or by DropParts.
 type Upload struct {
 	id       string
 	size     int
 	data     iter.Seq[[]byte]
 	class    string // empty below call.LevelSizes
 	checksum uint32 // of the parts so far
+	named    bool   // the error for missing parts is certain to name the ID
 }
 
 // NewUpload returns the Upload for an item, whose arguments must not change until the last part is made. The cluster must have
 // LevelMigration. id has at most 256 bytes, and must never be used for another item.
 func (m *Machine) NewUpload(id string, whole logitem.Draft) *Upload {
 	size := whole.Len()
-	return &Upload{id: id, size: size, data: whole.Parts(partBytes - partOverhead), class: m.uploadClass(&whole, size)}
+	return &Upload{id: id, size: size, data: whole.Parts(partBytes - partOverhead), class: m.uploadClass(&whole, size),
+		named: m.HasLevel(call.LevelProduction)}
 }
 
 // uploadClass returns the word that tells a leader whether to admit the parts of an item while it is short of something.
@@ -108,6 +110,12 @@ func (u *Upload) Last(watched []byte) []byte {
 		return item(nameRunParts, u.id, formatChecksum(u.checksum))
 	}
 	return item(nameRunParts, u.id, formatChecksum(u.checksum), u.class, string(watched))
+}
+
+// IsIncomplete reports whether an error of the last item says that parts were missing, so that nothing was applied. Below LevelProduction
+// that error is UploadIncomplete, which an uploaded script could also return. From that level on, the upload's ID follows the text.
+func (u *Upload) IsIncomplete(text string) bool {
+	return text == incompleteUpload(u.id) || !u.named && text == UploadIncomplete
 }
 
 func formatChecksum(sum uint32) string { return strconv.FormatUint(uint64(sum), 10) }

@@ -28,6 +28,53 @@ func TestScriptErrorIsNoFailure(t *testing.T) {
 	}
 }
 
+// The last item of an upload replies for its script, and also reports missing parts.
+func TestErrorOfUploadedScriptIsNoFailure(t *testing.T) {
+	t.Parallel()
+	origin, _ := startRelay(t)
+	const script = "redis.call('incr', KEYS[1]) return {err = ARGV[1]}"
+	for name, c := range map[string]*client{"one group": start(t).dial(), "relayed": origin.client} {
+		t.Run(name, func(t *testing.T) {
+			c.t = t
+			c.write(request("eval", script, "1", "foo", fsm.UploadIncomplete, largeValue[:1200_000]), request("incr", "foo"))
+			c.expectReplies("-"+fsm.UploadIncomplete, ":2")
+		})
+	}
+}
+
+// An uploaded script whose parts are gone has not run, so its error must keep later writes of the pipeline from running.
+func TestLostUploadOfScriptIsFailure(t *testing.T) {
+	t.Parallel()
+	n := startIntercepted(t, func(_ *node, proposal int, apply func()) error {
+		if proposal == 3 { // the last item, which removes the parts
+			apply()
+		}
+		return nil
+	})
+	c := n.dial()
+	c.write(request("eval", "return redis.call('incr', KEYS[1])", "1", "foo", largeValue[:1200_000]), request("incr", "foo"))
+	c.expectReplies("-"+fsm.UploadIncomplete, "-"+fsm.UploadIncomplete)
+}
+
+// Below level 12 a member may not mark the errors of scripts. The first command must not invite a retry of the script behind it.
+func TestRelayedScriptWithErrorMayHaveWritten(t *testing.T) {
+	t.Parallel()
+	member, spreadMember := startGroupsAtLevel(t, fsm.LevelOnce)
+	origin, spreadOrigin := startGroupsAtLevel(t, fsm.LevelOnce)
+	spreadMember()
+	spreadOrigin()
+	setCluster(origin.srv, relayingTo{origin, member.srv})
+	dropDataGroup(origin.srv, 2)
+	const source = `"redis.call('incr', KEYS[1]) return {err = ARGV[1]}"`
+	origin.client.do("SCRIPT LOAD " + source) // a new script would run alone
+	origin.client.expect("CONFIG SET request-timeout 500", "+OK")
+	origin.groups[1].set(func(f *fakeCluster) { f.propose = &fakeError{} })
+	origin.client.send("SET bar 1", fmt.Sprintf("EVAL %s 1 foo %q", source, errs.NoLeader))
+	origin.client.expectReplies("-" + errs.Failure(errs.NoLeader).NotApplied())
+	origin.client.read()
+	member.client.expect("GET foo", "1")
+}
+
 func TestRelayedScriptGetsFailureOfCluster(t *testing.T) {
 	t.Parallel()
 	origin, member := startRelay(t)

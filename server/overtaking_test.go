@@ -118,6 +118,31 @@ func TestSharedChangeIsAnsweredFromOwnLog(t *testing.T) {
 	}
 }
 
+// Below level 12 a follower waits for the entry of a script, which may have changed an index. If it is cut off, it waits only once.
+func TestCutOffFollowerWaitsOncePerProposal(t *testing.T) {
+	t.Parallel()
+	leader, spreadLeader := startGroupsAtLevel(t, fsm.LevelOnce)
+	follower, spreadFollower := startGroupsAtLevel(t, fsm.LevelOnce)
+	spreadLeader()
+	spreadFollower()
+	follower.client.expect("SELECT 1", "+OK") // group 0 has this database
+	const script = `EVAL "return redis.call('del', KEYS[1])" 1 k`
+	follower.client.expect(script, ":0") // a new script would run alone
+	follower.follows.Store(true)
+	follower.set(func(f *fakeCluster) {
+		f.peer = leader.srv
+		f.readIndex = &fakeError{}
+		f.read = nil
+	})
+	follower.client.send(script, script, script)
+	follower.client.expectReplies(":0", ":0", ":0")
+	follower.set(func(f *fakeCluster) {
+		if len(f.read) != 1 {
+			t.Errorf("the follower has made these waits: %q", f.read)
+		}
+	})
+}
+
 // The data group gets the feature level only after it has refused the token once.
 func TestNothingOvertakesRefusedToken(t *testing.T) {
 	t.Parallel()

@@ -62,9 +62,9 @@ func (t *copyTarget) takeReplies() {
 			}
 		case len(reply) == 0: // the leader's answer is damaged
 			call.fail(errs.Uncertain)
-		case t.upload != nil && output.ErrorText(reply) == fsm.UploadIncomplete:
+		case t.upload != nil && t.upload.items.IsIncomplete(output.ErrorText(reply)):
 			call.fail(fsm.UploadIncomplete)
-			if call.kind == scriptKind {
+			if call.kind == scriptKind && !t.client.node.Machine.HasLevel(fsm.LevelProduction) {
 				call.traits |= ambiguous
 			}
 		default:

@@ -20,6 +20,7 @@ type upload struct {
 	client *Client
 	copy   *groups.Copy
 	call   *Call
+	items  *fsm.Upload
 	id     string
 	shared bool   // with other attempts; see resume.go
 	sent   int    // bytes of the parts that are known to be applied
@@ -43,19 +44,19 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	}
 	whole = call.withToken(c, whole)
 	u.share(whole)
-	items := c.node.Machine.NewUpload(u.id, whole)
-	if !u.sendParts(items, rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
+	u.items = c.node.Machine.NewUpload(u.id, whole)
+	if !u.sendParts(rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
 		return
 	}
 	if !watchesLast {
-		u.last = items.Last(nil)
+		u.last = u.items.Last(nil)
 	} else if watched, same := t.vouch(call); same {
-		u.last = items.Last(watched)
+		u.last = u.items.Last(watched)
 	}
 }
 
 // sendParts reports whether all parts were applied.
-func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
+func (u *upload) sendParts(how rules) bool {
 	c, began := u.client, time.Now()
 	if !u.copy.Uploads.Begin() {
 		c.Delays.Add(began)
@@ -63,7 +64,7 @@ func (u *upload) sendParts(items *fsm.Upload, how rules) bool {
 		return false
 	}
 	defer u.copy.Uploads.End()
-	for part := range items.Parts {
+	for part := range u.items.Parts {
 		if u.isObsolete() {
 			u.call.fail(fsm.UploadIncomplete)
 			return false
