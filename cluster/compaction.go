@@ -109,6 +109,7 @@ func (s *snapshotter) compact() {
 	if err != nil || from <= first {
 		return
 	}
+	g.branch.Compacting(from - 1)
 	g.log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
 	_ = g.logs.DeleteRange(first, from-1)                       // an error ends the node
 }

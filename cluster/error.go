@@ -71,6 +71,9 @@ var (
 	errFenced   = fmt.Errorf("%w: one of the two nodes has an address that is not confirmed", link.ErrRemote)
 )
 
+// errDiverged stops a node whose log has branched off from the leader's; see package branch.
+var errDiverged = errors.New("this node's data has diverged from the leader's")
+
 // Reasons why a change of the membership is refused.
 var (
 	errMemberUnknown  = errors.New("no node with this id in the cluster")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
@@ -92,6 +93,7 @@ type group struct {
 	space       *spaceMonitor
 	undo        *groupUndo
 	committed   *committed.Storage // the stores as other nodes' messages see them
+	branch      *branch.Guard
 }
 
 // newGroup returns a group without its stores, its transport and Raft.

@@ -128,6 +128,7 @@ func (in *incarnation) askLeader(leader finding) bool {
 	g := in.group
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
+	last := in.claim().Last
 	var response memberResponse
 	err := g.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
 	switch {
@@ -137,6 +138,10 @@ func (in *incarnation) askLeader(leader finding) bool {
 		return false
 	case g.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
 		g.fatal(g.discardState("the directory is an old copy, from when this node was the only voter", 0))
+	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
+		// The leader has made that entry after the request. With an open gate, this node could depose the leader by its longer log.
+		g.stopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
+			response.Index, response.Term, last.Index, last.Term))
 	default:
 		in.confirmed(&response.Response)
 	}

@@ -112,6 +112,9 @@ func (n *Node) rootBase() groupBase {
 // group 0.
 func (n *Node) start(ctx context.Context) (err error) {
 	defer panics.Catch(n.fatal, &err)
+	if err := n.refuseDiverged(); err != nil {
+		return err
+	}
 	data, err := n.chooseFirstData()
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -37,6 +38,12 @@ func (l notifyingLog) StoreLogs(entries []*raft.Log) error {
 	return l.Log.StoreLogs(entries)
 }
 
+// guardedStorage is the stores as the transport uses them.
+type guardedStorage struct {
+	*committed.Storage
+	*branch.Guard
+}
+
 // openTransport starts the transport of a group whose stores are open.
 func (g *group) openTransport(lines hclog.Logger) {
 	g.voter = lease.NewVoter(g.options.LeaseClock, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
@@ -48,6 +55,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		BugInstallLate:     bug == bugLateSnapshot,
 		BugIgnoreChecksums: bug == bugDamagedLog,
 	})
+	g.branch = newBranchGuard(g)
 	g.transport = transport.New(transport.Options{
 		Streams:          g.node.link.GuardedStreams(g.number, g.admitsStream),
 		ID:               g.node.raftID(),
@@ -55,7 +63,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		HeartbeatTimeout: g.options.HeartbeatTimeout,
 		CommitDelay:      g.options.CommitTimeout,
 		Raft:             g.started.Load,
-		Storage:          g.committed,
+		Storage:          guardedStorage{g.committed, g.branch},
 		Fill:             g.logs.Fill,
 		Voter:            g.voter,
 		Confirmed: func() (term, index uint64) {

@@ -33,6 +33,7 @@
 //     does not refuse the vote because of it (ignoreSilentLeader). Nor does it refuse the vote because this node does not know yet
 //     that the candidate has one (ignoreMembership).
 //   - A commit index that came with the answer to a call is passed on to raft (Learn).
+//   - Entries of a leader whose log has branched off from this node's are refused (branchGuard).
 //   - What this node has, and knows to be committed, is neither compared nor replaced (Storage.SkipCommitted).
 //   - A snapshot is installed only if the node does not have its state (install).
 package transport
@@ -138,6 +139,14 @@ type Storage interface {
 	// in the meantime. If raft has answered, Install reports whether raft has refused the snapshot because the node has its state
 	// already, and whether the snapshot has replaced a log that reached beyond it.
 	Install(install func() (answered bool)) (had, diverged bool)
+}
+
+// branchGuard is a Storage that notices a leader whose log has branched off; see package cluster/internal/branch.
+type branchGuard interface {
+	// AddMark adds to an outgoing message what CheckBranch needs.
+	AddMark(*raft.AppendEntriesRequest)
+	// CheckBranch returns an error if raft must not get an incoming message.
+	CheckBranch(*raft.AppendEntriesRequest) error
 }
 
 // Transport implements raft.Transport. See the package comment.
@@ -272,6 +281,12 @@ func (t *Transport) Receive(rpc raft.RPC) {
 			t.receiveLater(rpc)
 			return
 		}
+		if guard, ok := t.storage.(branchGuard); ok {
+			if err := guard.CheckBranch(request); err != nil {
+				rpc.Respond(nil, err)
+				return
+			}
+		}
 		t.commits.announce(request)
 		t.storage.SkipCommitted(request)
 		t.Deliver(rpc)
@@ -341,6 +356,9 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	if err := t.prepare(args); err != nil {
 		return err
+	}
+	if guard, ok := t.storage.(branchGuard); ok && !isHeartbeat(args) {
+		guard.AddMark(args) // a pipeline needs no marks, because it follows a message that was accepted here
 	}
 	send := func() error {
 		*resp = raft.AppendEntriesResponse{}

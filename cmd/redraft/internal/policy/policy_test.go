@@ -312,6 +312,7 @@ func clusterImports() map[string][]string {
 	return map[string][]string{
 		"cluster":                     {"cluster/*", "snapshot/meter"},
 		"cluster/internal/clocks":     nil,
+		"cluster/internal/branch":     {"cluster/entry", "cluster/fileutil"},
 		"cluster/internal/fence":      nil,
 		"cluster/liblog":              nil,
 		"cluster/event":               nil,
