@@ -65,11 +65,7 @@ func (h *housekeeping) run() {
 		if g.clockMonitor != nil {
 			g.clockMonitor.startIfDue(now)
 		}
-		h.awake.tick(now)
-		if d := g.stores.hanging(); min(d, now.Sub(h.awake.since)) > g.options.diskTimeout {
-			g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
-				d.Round(time.Millisecond)))
-		}
+		h.checkDisk()
 		if now.Sub(lastStatus) >= statusInterval-housekeepingInterval/2 { // a timer may fire early
 			lastStatus = now
 			g.peers.requestAll()
@@ -79,5 +75,17 @@ func (h *housekeeping) run() {
 			g.applier.slow.check(now)
 			g.logs.TrimCache()
 		}
+	}
+}
+
+// checkDisk stops the node if a write has been hanging for too long while the process was awake.
+func (h *housekeeping) checkDisk() {
+	g := h.group
+	hanging := g.stores.hanging()
+	now := time.Now() // read last, so that tick sees every pause that hanging includes
+	h.awake.tick(now)
+	if min(hanging, now.Sub(h.awake.since)) > g.options.diskTimeout {
+		g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
+			hanging.Round(time.Millisecond)))
 	}
 }

@@ -29,6 +29,7 @@ type testMachine struct {
 	maxItems    int  // how many items of an entry Apply applies; 0 means all
 
 	applying, restoring waitlock.Mutex // while the test has locked one, Apply or Restore waits
+	housekeeping        waitlock.Mutex // while the test has locked it, UploadedBytes waits
 }
 
 type testState struct {
@@ -236,4 +237,11 @@ func (m *testMachine) Unload() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.unloads++
+}
+
+// UploadedBytes is called in each round of housekeeping.
+func (m *testMachine) UploadedBytes() int64 {
+	m.housekeeping.Lock()
+	defer m.housekeeping.Unlock()
+	return 0
 }
