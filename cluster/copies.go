@@ -28,6 +28,11 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 // hasOriginalAt reports whether another process with this node's ID answers at a cluster address.
 func (n *Node) hasOriginalAt(ctx context.Context, addr string) bool {
 	_, err := n.peerAt(ctx, addr)
+	return isOriginal(err)
+}
+
+// isOriginal reports whether an error of peerAt means that another process with this node's ID has answered.
+func isOriginal(err error) bool {
 	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && bug != bugCopiedMember
 }
 

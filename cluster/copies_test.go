@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -158,6 +160,22 @@ func TestCopyAnnouncesSameAddress(t *testing.T) {
 	})
 }
 
+// TestLeadingCopyAnnouncesSameAddress: the same, but the original starts only after the copy has been elected.
+func TestLeadingCopyAnnouncesSameAddress(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		original, voter := c.leader(), c.followers()[0]
+		c.stopAll()
+		o := c.copyOf(original)
+		o.Advertise = original.Addr()
+		c.restart(voter, nil)
+		clone := c.start(o)
+		c.leader(voter)
+		c.restart(original, nil)
+		clone.mustStop(errCopy)
+	})
+}
+
 // TestOriginalIsFenced: an old copy takes over while the original is paused with its connections open. From then on the original must
 // not complete a majority. It can take its place back when the copy is gone.
 func TestOriginalIsFenced(t *testing.T) {
@@ -214,6 +232,31 @@ func TestCopyElectsNobody(t *testing.T) {
 		c.net.heal(original.Addr())
 		original.mustStop(errReplaced)
 		c.expect("a", "1")
+	})
+}
+
+// TestOutdatedAcceptance: a fenced original returns at a new address, and a node that has missed the move accepts it. That must not
+// convince the third voter, because only the leader and the successor have a write.
+func TestOutdatedAcceptance(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		changesAddresses(t)
+		c := newTestCluster(t, 3, nil)
+		leader, original, third := c.leader(), c.followers()[0], c.followers()[1]
+		outdated := c.add(func(o *Options) { o.Replica = true })
+		c.checkEqual()
+		outdated.kill()
+		original.kill()
+		successor := c.start(c.copyOf(original))
+		successor.awaitConfirmed(0)
+		third.kill()
+		c.put("a=1")
+		leader.kill()
+		successor.kill()
+
+		c.restart(outdated, nil)
+		c.restart(third, nil)
+		c.restart(original, func(o *Options) { o.Listen = t.FreeAddr() })
+		expectNoLeader(t, 0, third, original)
 	})
 }
 
@@ -293,6 +336,72 @@ func TestManyDirectoriesMove(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestAcceptanceSurvivesRestart: two of three directories move, and both nodes restart when only one of the addresses is confirmed. The
+// other node is then the only possible copy, which no longer suffices to accept it.
+func TestAcceptanceSurvivesRestart(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		changesAddresses(t)
+		c := newTestCluster(t, 3, nil)
+		leader, behind, gone := c.leader(), c.followers()[0], c.followers()[1]
+		behind.kill()
+		c.put("a=1") // so only the leader's directory can win the election
+		leader.kill()
+		gone.kill()
+		c.net.joinWhileRunning = true
+		moved := c.sibling()
+		unconfirmed := moved.start(c.copyOf(behind))
+		unconfirmed.calls = withoutAnnouncements{unconfirmed.calls}
+		o := c.copyOf(leader)
+		o.Join = unconfirmed.contact
+		moved.start(o).awaitConfirmed(0)
+		if !unconfirmed.groups()[0].incarnation.isNewcomer() {
+			t.Fatal("both addresses are confirmed")
+		}
+		moved.stopAll()
+		moved.restart(moved.nodes[1], nil)
+		moved.restart(unconfirmed, func(o *Options) { o.Join = moved.nodes[1].contact })
+		unconfirmed.awaitConfirmed(0)
+		moved.expect("a", "1")
+	})
+}
+
+// contact is a function for Options.Join that finds this node.
+func (n *testNode) contact(context.Context, AskFunc) (string, error) { return n.Addr(), nil }
+
+// withoutAnnouncements loses the requests with which a node asks the leader for its address.
+type withoutAnnouncements struct{ caller }
+
+func (c withoutAnnouncements) Call(ctx context.Context, addr string, kind byte, group int, body []byte) ([]byte, error) {
+	if kind == callMember && bytes.Contains(body, []byte(`"`+join.KindAnnounce+`"`)) {
+		return nil, errors.New("the test has lost the request")
+	}
+	return c.caller.Call(ctx, addr, kind, group, body)
+}
+
+// TestDisplacedMember: while a member is down, another one has its address for a while. The membership then has no address for the
+// member, which has to ask for its old one again.
+func TestDisplacedMember(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		changesAddresses(t)
+		c := newTestCluster(t, 3, nil)
+		mover := c.followers()[0]
+		displaced := c.add(func(o *Options) { o.Replica = true })
+		c.checkEqual()
+		displaced.kill()
+		for _, addr := range []string{displaced.Addr(), mover.Addr()} {
+			mover.kill()
+			c.restart(mover, func(o *Options) { o.Listen = addr })
+			mover.awaitConfirmed(0)
+		}
+		leader := c.leader() // it remembers the address until it restarts
+		leader.kill()
+		c.restart(leader, nil)
+		c.put("a=1")
+		c.restart(displaced, nil)
+		c.checkAddresses()
+	})
 }
 
 // TestMissedMoves: a node returns after both others have moved, one of them twice.

@@ -118,8 +118,8 @@ func TestNewerCopyLeads(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		changesAddresses(t)
 		fork, older, newer := unevenFork{elections: 1, snapshot: true}.copies(t)
-		older[0].Join = func(context.Context, AskFunc) (string, error) { return newer.Listen, nil }
-		fork.start(newer, older[0])
+		older[0].Join = fork.start(newer).contact
+		fork.start(older[0])
 		fork.expect("a", "original")
 		fork.start(older[1])
 		fork.expect("a", "original")

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -22,6 +23,8 @@ const moveWarningAfter = 10 * time.Second
 type incarnation struct {
 	group  *group
 	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
+
+	reachedSelf bool // the announced address has led to this process
 }
 
 // isNewcomer reports whether no leader has confirmed this node's address yet.
@@ -64,8 +67,10 @@ func (in *incarnation) claim() fence.Claim {
 		claim.Last = confirmed
 	}
 	if claim.Newcomer {
+		id := g.dir.Identity()
 		claim.Vacated = g.dir.Vacated()
-		claim.Accepted = g.dir.Identity().Place.AcceptedAt == claim.Addr
+		claim.Accepted = id.Place.AcceptedAt == claim.Addr
+		claim.Former = append(slices.Clone(id.Place.Tried), id.ClusterAddr)
 	}
 	return claim
 }
@@ -210,10 +215,15 @@ func (in *incarnation) giveWay(found []finding) {
 }
 
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
-// cloned together with its configuration.
+// cloned together with its configuration. Silence proves nothing, so a leader repeats the check until it has reached itself.
 func (in *incarnation) checkOwnAddress() {
 	g, n := in.group, in.group.node
-	if g.number == 0 && n.addr != n.options.Listen && n.hasOriginalAt(g.ctx, n.addr) {
+	if g.number != 0 || n.addr == n.options.Listen {
+		return
+	}
+	_, err := n.peerAt(g.ctx, n.addr)
+	in.reachedSelf = errors.Is(err, link.ErrSelf)
+	if isOriginal(err) {
 		in.stopAsCopy(n.addr)
 	}
 }

@@ -60,6 +60,9 @@ func (s *memberSearch) run() {
 			g.incarnation.checkOwnAddress()
 			g.incarnation.giveWay(s.search())
 		case g.leadership.Load() != nil:
+			if !g.incarnation.reachedSelf {
+				g.incarnation.checkOwnAddress()
+			}
 			g.incarnation.giveWay(s.askAll(g.ctx, g.peers.rejecting()))
 		}
 		if leaderless >= 2 && g.number != 0 {

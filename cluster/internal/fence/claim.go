@@ -15,6 +15,9 @@ type Claim struct {
 	Vacated []string `json:"vacated,omitempty"`
 	// Accepted says that a node without a leader has accepted the newcomer. That node forgets this when it restarts.
 	Accepted bool `json:"accepted,omitempty"`
+	// Former lists all addresses at which the newcomer's directory, or the one that it was copied from, is known to have run. It includes
+	// Addr.
+	Former []string `json:"former,omitempty"`
 }
 
 // MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
@@ -92,7 +95,7 @@ func (c *Case) decideNewcomer() Verdict {
 		return Undecided
 	case c.incumbentRuns():
 		return Duplicate
-	case isCurrent || c.Claim.Accepted || c.hasNoOriginal():
+	case isCurrent || c.acceptanceHolds() || c.hasNoOriginal():
 		return Accepted
 	case 2*c.Copies >= c.Voters: // the other voters could never confirm the move
 		return Accepted
@@ -100,14 +103,22 @@ func (c *Case) decideNewcomer() Verdict {
 	return Undecided
 }
 
+// acceptanceHolds reports whether the newcomer was accepted before, and this node knows of no process that has replaced it. The node that has
+// accepted it may have missed that move.
+func (c *Case) acceptanceHolds() bool {
+	return c.Claim.Accepted && (slices.Contains(c.Claim.Former, c.Listed) || c.listedIsOutdated())
+}
+
 // hasNoOriginal reports whether the newcomer is known to be the only process that can count as the member.
 func (c *Case) hasNoOriginal() bool {
 	if c.Incumbent == Alias || slices.Contains(c.Claim.Vacated, c.Listed) {
 		return true
 	}
-	listedIsOutdated := c.Listed == "" || c.claimantIsAhead()
-	return len(c.Claim.Vacated) > 0 && listedIsOutdated
+	return len(c.Claim.Vacated) > 0 && c.listedIsOutdated()
 }
+
+// listedIsOutdated reports whether the claimant may have had addresses that this node does not know.
+func (c *Case) listedIsOutdated() bool { return c.Listed == "" || c.claimantIsAhead() }
 
 // decideConfirmed judges a process whose address a leader has confirmed at some time. That leader may belong to a copy of the cluster.
 func (c *Case) decideConfirmed() Verdict {

@@ -6,6 +6,9 @@ func TestDecide(t *testing.T) {
 	older, newer := Position{Term: 2, Index: 5}, Position{Term: 3, Index: 20}
 	newcomer := func(c *Case) { c.Claim.Newcomer = true }
 	vacated := func(addr string) func(*Case) { return func(c *Case) { c.Claim.Vacated = []string{addr} } }
+	accepted := func(former string) func(*Case) {
+		return func(c *Case) { c.Claim.Accepted, c.Claim.Former = true, []string{former, "new"} }
+	}
 	incumbent := func(i Incumbent) func(*Case) { return func(c *Case) { c.Incumbent = i } }
 	ends := func(p Position) func(*Case) { return func(c *Case) { c.Claim.Last = p } }
 	led := func(c *Case) { c.HasLeader = true }
@@ -26,7 +29,8 @@ func TestDecide(t *testing.T) {
 		{"a fenced original that moves", facts{newcomer, vacated("older")}, Undecided},
 		{"a second move that was missed", facts{newcomer, vacated("between"), ends(newer)}, Accepted},
 		{"most have moved", facts{newcomer, many}, Accepted},
-		{"accepted before a restart", facts{newcomer, func(c *Case) { c.Claim.Accepted = true }}, Accepted},
+		{"accepted before a restart", facts{newcomer, accepted("old")}, Accepted},
+		{"accepted by a node that has missed a move", facts{newcomer, accepted("older")}, Undecided},
 		{"most are copies", facts{newcomer, many, incumbent(Running)}, Duplicate},
 		{"no recruiting from a leader", facts{newcomer, many, led}, Undecided},
 		{"nor from another node's leader", facts{newcomer, many, reported}, Undecided},
