@@ -51,11 +51,11 @@ func (s *memberSearch) run() {
 		if _, leader := g.leader(); leader != "" {
 			leaderless = 0
 		}
-		pause := periodic.UntilNextRun(statusInterval)
+		interval := statusInterval
 		switch {
 		case g.incarnation.isNewcomer():
 			g.incarnation.advance(s.search())
-			pause = registrationInterval
+			interval = registrationInterval
 		case leaderless >= 2: // an election alone needs no search
 			g.incarnation.checkOwnAddress()
 			g.incarnation.giveWay(s.search())
@@ -68,7 +68,7 @@ func (s *memberSearch) run() {
 		if leaderless >= 2 && g.number != 0 {
 			g.askIfRemoved(g.ctx)
 		}
-		if !pauseUnlessDone(g.ctx, pause) {
+		if !pauseUnlessDone(g.ctx, periodic.UntilNextRun(interval)) {
 			return
 		}
 	}
