@@ -9,7 +9,7 @@ import (
 
 // This file says where the members of a group are, and which process counts as each of them. Package fence has the protocol.
 
-// address returns the cluster address of the current incarnation of a member.
+// address returns the current cluster address of a member.
 func (g *group) address(s raft.Server) string { return g.gate.Address(string(s.ID), string(s.Address)) }
 
 // addressOf returns the cluster address of a member of group 0. ok is false if none is known.
@@ -42,8 +42,8 @@ func (g *group) located() []datadir.Member {
 	return list
 }
 
-// recognizes reports whether this node takes part in the group, and knows no other incarnation of a peer. A peer of an earlier version
-// does not say which incarnation it is.
+// recognizes reports whether this node takes part in the group, and knows no other address for a peer. A peer of an earlier version
+// does not name its address.
 func (g *group) recognizes(p link.Peer) bool {
 	switch {
 	case bug == bugCopiedMember:

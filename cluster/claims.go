@@ -119,7 +119,7 @@ func (c *claims) facts(member raft.Server) fence.Case {
 	if !isPlaceholder(member) {
 		facts.Listed, facts.Committed = string(member.Address), g.members.isCommitted(member)
 	}
-	c.noteClaim(g.node.id, g.incarnation.claim())
+	c.noteClaim(g.node.id, g.claimant.claim())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	facts.LeaderReported = c.leaderReported
@@ -132,8 +132,8 @@ func (c *claims) facts(member raft.Server) fence.Case {
 	return facts
 }
 
-// probeIncumbent finds out what answers at the address of a member, whose place the process at the address claimant wants.
-func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimant string) fence.Incumbent {
+// probeIncumbent finds out what answers at the address of a member, whose place a process wants. claimed is that process's address.
+func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
 	addr := g.address(member)
 	if addr == placeholderAddr(member) || bug == bugCopiedMember {
 		return fence.Silent
@@ -142,7 +142,7 @@ func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimant
 	if there.ID != string(member.ID) {
 		return fence.Silent
 	}
-	if there.Addr == claimant {
+	if there.Addr == claimed {
 		return fence.Alias
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)

@@ -13,7 +13,7 @@
 //	firstdata.go how a cluster begins with data
 //	newcluster.go why no cluster begins at the address of a member of a running one
 //	rollback     how the others notice that a node was started with an old copy of its directory
-//	fence        why only one process counts as a member, even if its directory was copied; incarnation.go, how a node moves
+//	fence        why only one process counts as a member, even if its directory was copied; claimant.go, how a node moves
 //	branch       how a node notices that the leader's log contradicts its own; diverged.go, how it stops then
 //	committed    why messages that arrive late destroy nothing
 //	entry        the bytes of an entry

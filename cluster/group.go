@@ -61,18 +61,18 @@ type group struct {
 	leaderTime        leaderTime
 
 	// The other nodes.
-	members   *membership
-	changes   *memberChanges
-	newcomers newcomers
-	replacer  *replacer // nil without Options.Discovery
-	peers     *peers
-	positions *rollback.Detector
+	members    *membership
+	changes    *memberChanges
+	newMembers newMembers
+	replacer   *replacer // nil without Options.Discovery
+	peers      *peers
+	positions  *rollback.Detector
 
 	// Which process counts as each member.
-	gate        fence.Gate
-	incarnation *incarnation
-	claims      *claims
-	search      *memberSearch
+	gate     fence.Gate
+	claimant *claimant
+	claims   *claims
+	search   *memberSearch
 
 	// Writes and reads.
 	proposer *proposal.Proposer
@@ -113,7 +113,7 @@ func newGroup(base groupBase) *group {
 	g.changes = &memberChanges{group: g}
 	g.replacer = newReplacer(g)
 	g.peers = newPeers(g)
-	g.incarnation = &incarnation{group: g}
+	g.claimant = &claimant{group: g}
 	g.claims = newClaims(g)
 	g.search = &memberSearch{group: g}
 	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}

@@ -24,7 +24,7 @@ func (e *originalRuns) Error() string {
 // Unwrap returns errMemberRunning.
 func (e *originalRuns) Unwrap() error { return errMemberRunning }
 
-// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another incarnation, because any other node
+// handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node
 // already votes and acknowledges entries. A node of an earlier version does not say which it is.
 func (g memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)

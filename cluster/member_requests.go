@@ -184,7 +184,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 		return err
 	}
 	response.Added = !known
-	g.newcomers.joined(request.ID, response)
+	g.newMembers.joined(request.ID, response)
 	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
 		g.logRecovery(request)
 	}

@@ -21,7 +21,7 @@ import (
 //     membership, those that other nodes name, and the one that Options.Join finds.
 //  2. It sends each node that it finds a join.KindCheck with its fence.Claim.
 //  3. The receiver judges the claim (claims.go), and answers with its verdict and with the addresses that it knows.
-//  4. The sender acts on the verdicts (incarnation.go).
+//  4. The sender acts on the verdicts (claimant.go).
 
 const (
 	// searchTimeout limits a search, and maxNamed how many addresses it remembers that other nodes have named.
@@ -46,24 +46,24 @@ type finding struct {
 // run searches whenever that is needed, until the group stops.
 func (s *memberSearch) run() {
 	g := s.group
-	g.incarnation.checkOwnAddress()
+	g.claimant.checkOwnAddress()
 	for leaderless := 0; ; leaderless++ {
 		if _, leader := g.leader(); leader != "" {
 			leaderless = 0
 		}
 		interval := statusInterval
 		switch {
-		case g.incarnation.isNewcomer():
-			g.incarnation.advance(s.search())
+		case g.claimant.isNewcomer():
+			g.claimant.advance(s.search())
 			interval = registrationInterval
 		case leaderless >= 2: // an election alone needs no search
-			g.incarnation.checkOwnAddress()
-			g.incarnation.giveWay(s.search())
+			g.claimant.checkOwnAddress()
+			g.claimant.giveWay(s.search())
 		case g.leadership.Load() != nil:
-			if !g.incarnation.reachedSelf {
-				g.incarnation.checkOwnAddress()
+			if !g.claimant.reachedSelf {
+				g.claimant.checkOwnAddress()
 			}
-			g.incarnation.giveWay(s.askAll(g.ctx, g.peers.rejecting()))
+			g.claimant.giveWay(s.askAll(g.ctx, g.peers.rejecting()))
 		}
 		if leaderless >= 2 && g.number != 0 {
 			g.askIfRemoved(g.ctx)
@@ -194,7 +194,7 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 
 // sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
 func (g *group) sendClaim(ctx context.Context, to, kind string, response *memberResponse) error {
-	claim := g.incarnation.claim()
+	claim := g.claimant.claim()
 	body, err := json.Marshal(&memberRequest{Request: *g.joiner.NewRequest(kind, g.progress.index()), Claim: &claim})
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ func (g positionsGroup) State() rollback.State {
 		Applied:       g.progress.index(),
 		Term:          g.raft.CurrentTerm(),
 	}
-	if !g.incarnation.isNewcomer() {
+	if !g.claimant.isNewcomer() {
 		state.Addr = g.node.addr
 	}
 	return state

@@ -17,7 +17,7 @@ import (
 const registrationInterval = 200 * time.Millisecond
 
 // registration makes the cluster know what has changed with the start of this node. It tells the leader this node's address for
-// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see incarnation.
+// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see claimant.
 type registration struct{ *group }
 
 // run returns when all is done, or the group stops.
@@ -39,7 +39,7 @@ func (g registration) run() {
 // step takes the next step, and reports whether it was the last.
 func (g registration) step() bool {
 	n := g.node
-	if g.incarnation.isNewcomer() {
+	if g.claimant.isNewcomer() {
 		return false
 	}
 	id := g.dir.Identity()

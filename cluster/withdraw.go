@@ -23,7 +23,7 @@ import (
 // withdrawTimeout limits steps 2 and 3.
 const withdrawTimeout = 3 * time.Second
 
-var errNotNewcomer = errors.New("the leader has changed since the node has joined, or the node has joined again")
+var errNotNewMember = errors.New("the leader has changed since the node has joined, or the node has joined again")
 
 // unfitSettings is an error of Options.CheckJoinSettings. It refuses a node for good.
 type unfitSettings struct{ error }
@@ -40,15 +40,15 @@ func (g memberRequests) checkSettings(request *join.Request) error {
 	return nil
 }
 
-// newcomers has the result of step 1. The zero value is empty.
-type newcomers struct {
+// newMembers has the result of step 1. The zero value is empty.
+type newMembers struct {
 	mu      sync.Mutex
 	term    uint64
 	entries map[string]uint64 // by node id: an index in term
 }
 
 // joined records the response to a join.
-func (c *newcomers) joined(id string, response *join.Response) {
+func (c *newMembers) joined(id string, response *join.Response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.term != response.Term {
@@ -62,7 +62,7 @@ func (c *newcomers) joined(id string, response *join.Response) {
 }
 
 // has reports whether a node has become a member with the entry at an index and in a term.
-func (c *newcomers) has(id string, term, index uint64) bool {
+func (c *newMembers) has(id string, term, index uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return index != 0 && c.term == term && c.entries[id] == index
@@ -70,8 +70,8 @@ func (c *newcomers) has(id string, term, index uint64) bool {
 
 // handleWithdraw takes step 3.
 func (g memberRequests) handleWithdraw(ctx context.Context, request *join.Request) error {
-	if !g.newcomers.has(request.ID, g.raft.CurrentTerm(), request.Applied) {
-		return errNotNewcomer
+	if !g.newMembers.has(request.ID, g.raft.CurrentTerm(), request.Applied) {
+		return errNotNewMember
 	}
 	if err := g.options.MayRemove(request.ID); err != nil {
 		return err

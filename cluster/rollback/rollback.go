@@ -167,7 +167,7 @@ func (d *Detector) lostSince(was position) string {
 	switch {
 	case d.IgnoreLoss || was.StoresCreated < now.StoresCreated:
 		return ""
-	case was.StoresCreated > now.StoresCreated && elsewhere: // a later incarnation: this node keeps its data, and stops when it is told
+	case was.StoresCreated > now.StoresCreated && elsewhere: // its successor: this node keeps its data, and stops when it is told
 		return ""
 	case was.StoresCreated > now.StoresCreated:
 		return "a log that was begun later than the one it has"

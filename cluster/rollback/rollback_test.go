@@ -115,8 +115,8 @@ func TestPositionsNeverDecrease(t *testing.T) {
 	}
 }
 
-// TestLaterIncarnation: a fenced original must keep its data when it hears how far its successor is.
-func TestLaterIncarnation(t *testing.T) {
+// TestSuccessor: a fenced original must keep its data when it hears how far its successor is.
+func TestSuccessor(t *testing.T) {
 	for addr, wantLoss := range map[string]bool{"old": false, "new": true, "": true} {
 		nodes := newTestNodes()
 		a := nodes["a"]

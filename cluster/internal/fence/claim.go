@@ -45,7 +45,7 @@ const (
 	Duplicate Verdict = "duplicate" // another process is the member, and the claimant has to stop
 )
 
-// Incumbent says what answers at the address of a member's current incarnation, if a claimant has another address.
+// Incumbent says what answers at the current address of a member, if a claimant has another address.
 type Incumbent int
 
 // The states of an incumbent.
@@ -127,13 +127,13 @@ func (c *Case) decideConfirmed() Verdict {
 	}
 	listedElsewhere := c.Listed != "" && c.Listed != c.Claim.Addr
 	switch {
-	case listedElsewhere && c.Committed && c.Last.After(c.Claim.Last): // an older incarnation
+	case listedElsewhere && c.Committed && c.Last.After(c.Claim.Last): // a fenced original
 		return Duplicate
 	case listedElsewhere && c.HasLeader && c.Incumbent == Following: // a member of a copied cluster
 		return Duplicate
 	case c.incumbentRuns():
 		return Undecided
-	case c.Listed == "" && !c.claimantIsAhead(): // the membership no longer says which incarnation was the last
+	case c.Listed == "" && !c.claimantIsAhead(): // the membership no longer says which address was the last
 		return Displaced
 	case !listedElsewhere:
 		return Accepted

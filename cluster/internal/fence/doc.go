@@ -8,13 +8,13 @@
 // Nothing in a directory tells a copy from a node that has really moved, and silence proves nothing, because the original may be paused
 // or cut off. So every start at a new address is treated as if the original could still be running.
 //
-// # Incarnations
+// # Addresses
 //
-// An incarnation is a member at one cluster address. It begins with the entry that writes this address to the membership, so the log
-// orders the incarnations of a member. Both ends of a connection name their addresses in the handshake. A Gate lets the messages of a
-// group pass only to and from the current incarnation of each member.
+// The process that counts as a member is the one at the member's current cluster address. An address becomes current with the entry that
+// writes it to the membership, so the log orders the addresses of a member. Both ends of a connection name their addresses in the
+// handshake. A Gate lets the messages of a group pass only to and from the current address of each member.
 //
-// A restart at the same address continues the incarnation. (Package proposal uses the word for something else: one start of a process.)
+// So a restart at the same address needs no confirmation.
 //
 // # A move
 //

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 )
 
-// Gate knows the address of the current incarnation of each member of a group. That is the address in the membership, unless Accept or
+// Gate knows the current address of each member of a group. That is the address in the membership, unless Accept or
 // Reserve has named another one. The zero value is an open Gate. Its methods may be called from any goroutine.
 type Gate struct {
 	closed atomic.Bool
@@ -27,7 +27,7 @@ func (g *Gate) Open() { g.closed.Store(false) }
 // IsOpen reports whether this node takes part in the group.
 func (g *Gate) IsOpen() bool { return !g.closed.Load() }
 
-// Address returns the address of the current incarnation of a member. listed is its address in the membership.
+// Address returns the current address of a member. listed is its address in the membership.
 func (g *Gate) Address(id, listed string) string {
 	g.mu.RLock()
 	defer g.mu.RUnlock()

@@ -18,9 +18,9 @@ import (
 // moveWarningAfter is how long a newcomer waits before it tells the operator why.
 const moveWarningAfter = 10 * time.Second
 
-// incarnation is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
+// claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
 // process is the member. isNewcomer and claim may be called from any goroutine, and the other methods only from memberSearch.run.
-type incarnation struct {
+type claimant struct {
 	group  *group
 	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
 
@@ -28,16 +28,16 @@ type incarnation struct {
 }
 
 // isNewcomer reports whether no leader has confirmed this node's address yet.
-func (in *incarnation) isNewcomer() bool {
-	id := in.group.dir.Identity()
-	return id.ClusterAddr != in.group.node.addr || len(id.Place.Tried) > 0
+func (c *claimant) isNewcomer() bool {
+	id := c.group.dir.Identity()
+	return id.ClusterAddr != c.group.node.addr || len(id.Place.Tried) > 0
 }
 
 // begin records where the directory runs. It is called before Raft starts.
-func (in *incarnation) begin() error {
-	g := in.group
-	if in.isNewcomer() {
-		return in.becomeNewcomer()
+func (c *claimant) begin() error {
+	g := c.group
+	if c.isNewcomer() {
+		return c.becomeNewcomer()
 	}
 	if lock := g.dir.LockID(); g.dir.Identity().Place.Lock != lock {
 		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
@@ -47,10 +47,10 @@ func (in *incarnation) begin() error {
 
 // becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its
 // old address, it would otherwise be taken for a fenced original.
-func (in *incarnation) becomeNewcomer() error {
-	g := in.group
+func (c *claimant) becomeNewcomer() error {
+	g := c.group
 	g.gate.Close()
-	in.warnAt = time.Now().Add(moveWarningAfter)
+	c.warnAt = time.Now().Add(moveWarningAfter)
 	return g.dir.Save(func(id *datadir.Identity) {
 		if !slices.Contains(id.Place.Tried, g.node.addr) {
 			id.Place.Tried = append(slices.Clone(id.Place.Tried), g.node.addr)
@@ -59,9 +59,9 @@ func (in *incarnation) becomeNewcomer() error {
 }
 
 // claim returns what this node tells the others about itself.
-func (in *incarnation) claim() fence.Claim {
-	g := in.group
-	claim := fence.Claim{Addr: g.node.addr, Newcomer: in.isNewcomer()}
+func (c *claimant) claim() fence.Claim {
+	g := c.group
+	claim := fence.Claim{Addr: g.node.addr, Newcomer: c.isNewcomer()}
 	claim.Last.Index, claim.Last.Term = g.lastEntry()
 	if confirmed := fence.Position(g.dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
@@ -76,24 +76,24 @@ func (in *incarnation) claim() fence.Claim {
 }
 
 // advance takes the next step of a newcomer, with the answers of a search.
-func (in *incarnation) advance(found []finding) {
-	g := in.group
+func (c *claimant) advance(found []finding) {
+	g := c.group
 	for _, f := range found {
-		if (f.Leads || f.isEarlierVersion()) && in.askLeader(f) {
+		if (f.Leads || f.isEarlierVersion()) && c.askLeader(f) {
 			return
 		}
 	}
 	if g.leadership.Load() != nil {
-		in.confirmAsLeader()
+		c.confirmAsLeader()
 		return
 	}
 	if i := slices.IndexFunc(found, func(f finding) bool { return f.HasLeader }); i >= 0 {
-		in.lookForOriginal(found[i].Members)
+		c.lookForOriginal(found[i].Members)
 	} else {
-		in.followVerdicts(found)
+		c.followVerdicts(found)
 	}
-	if !in.warnAt.IsZero() && time.Now().After(in.warnAt) {
-		in.warnAt = time.Time{}
+	if !c.warnAt.IsZero() && time.Now().After(c.warnAt) {
+		c.warnAt = time.Time{}
 		g.log.Warn("this node has a new address, and waits for a leader"+event.Of(g.number)+" to confirm it: start the other voters, and "+
 			"name one with --join if they have moved too. If they are gone for good, see docs/moving.md", event.Membership.Attr(),
 			"old_address", g.dir.Identity().ClusterAddr)
@@ -102,22 +102,22 @@ func (in *incarnation) advance(found []finding) {
 
 // lookForOriginal stops a newcomer if its original answers where another node lists it. No leader can tell the newcomer that if the
 // original itself leads, because two processes with one ID do not talk to each other.
-func (in *incarnation) lookForOriginal(members []datadir.Member) {
-	n := in.group.node
+func (c *claimant) lookForOriginal(members []datadir.Member) {
+	n := c.group.node
 	for _, m := range members {
-		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(in.group.ctx, m.Addr) {
-			in.stopAsCopy(m.Addr)
+		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(c.group.ctx, m.Addr) {
+			c.stopAsCopy(m.Addr)
 		}
 	}
 }
 
 // followVerdicts stops a newcomer or opens its gate, as nodes without a leader have decided.
-func (in *incarnation) followVerdicts(found []finding) {
-	g := in.group
+func (c *claimant) followVerdicts(found []finding) {
+	g := c.group
 	accepted := false
 	for _, f := range found {
 		if f.Verdict == fence.Duplicate {
-			in.stopAsCopy(f.Incumbent)
+			c.stopAsCopy(f.Incumbent)
 			return
 		}
 		accepted = accepted || f.Verdict == fence.Accepted || f.isEarlierVersion()
@@ -129,16 +129,16 @@ func (in *incarnation) followVerdicts(found []finding) {
 }
 
 // askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
-func (in *incarnation) askLeader(leader finding) bool {
-	g := in.group
+func (c *claimant) askLeader(leader finding) bool {
+	g := c.group
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
-	last := in.claim().Last
+	last := c.claim().Last
 	var response memberResponse
 	err := g.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
 	switch {
 	case response.Verdict == fence.Duplicate:
-		in.stopAsCopy(response.Incumbent)
+		c.stopAsCopy(response.Incumbent)
 	case !(registration{g}).granted(join.KindAnnounce, &response.Response, err):
 		return false
 	case g.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
@@ -148,26 +148,26 @@ func (in *incarnation) askLeader(leader finding) bool {
 		g.stopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
 			response.Index, response.Term, last.Index, last.Term))
 	default:
-		in.confirmed(&response.Response)
+		c.confirmed(&response.Response)
 	}
 	return true
 }
 
 // confirmAsLeader confirms the address of a newcomer that has been elected.
-func (in *incarnation) confirmAsLeader() {
-	g := in.group
+func (c *claimant) confirmAsLeader() {
+	g := c.group
 	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
 	defer cancel()
 	var response join.Response
 	err := memberRequests{g}.handleMove(ctx, g.joiner.NewRequest(join.KindAnnounce, 0), &response)
 	if (registration{g}).granted(join.KindAnnounce, &response, err) {
-		in.confirmed(&response)
+		c.confirmed(&response)
 	}
 }
 
 // confirmed records the leader's confirmation, and opens the gate.
-func (in *incarnation) confirmed(leader *join.Response) {
-	g := in.group
+func (c *claimant) confirmed(leader *join.Response) {
+	g := c.group
 	err := g.dir.Save(func(id *datadir.Identity) {
 		id.ClusterAddr, id.ClientAddr = g.node.addr, g.options.ClientAddr
 		id.Place = datadir.Place{Lock: g.dir.LockID()}
@@ -185,8 +185,8 @@ func (in *incarnation) confirmed(leader *join.Response) {
 
 // stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the
 // original, which will stop.
-func (in *incarnation) stopAsCopy(original string) {
-	if g := in.group; g.number == 0 {
+func (c *claimant) stopAsCopy(original string) {
+	if g := c.group; g.number == 0 {
 		g.fatal(g.node.markRejected(datadir.Place{CopyOf: original}))
 	}
 }
@@ -195,8 +195,8 @@ func (in *incarnation) stopAsCopy(original string) {
 // nodes of a copied cluster would reject this node too.
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
-func (in *incarnation) giveWay(found []finding) {
-	g := in.group
+func (c *claimant) giveWay(found []finding) {
+	g := c.group
 	for _, f := range found {
 		member, ok := g.members.find(f.id)
 		if !ok || g.address(member) != f.addr {
@@ -207,7 +207,7 @@ func (in *incarnation) giveWay(found []finding) {
 			g.fatal(g.node.markRejected(datadir.Place{ReplacedBy: f.Incumbent}))
 			return
 		case f.Verdict == fence.Duplicate || f.Verdict == fence.Displaced:
-			if err := in.becomeNewcomer(); err != nil {
+			if err := c.becomeNewcomer(); err != nil {
 				g.fatal(err)
 			}
 		}
@@ -216,14 +216,14 @@ func (in *incarnation) giveWay(found []finding) {
 
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
 // cloned together with its configuration. Silence proves nothing, so a leader repeats the check until it has reached itself.
-func (in *incarnation) checkOwnAddress() {
-	g, n := in.group, in.group.node
+func (c *claimant) checkOwnAddress() {
+	g, n := c.group, c.group.node
 	if g.number != 0 || n.addr == n.options.Listen {
 		return
 	}
 	_, err := n.peerAt(g.ctx, n.addr)
-	in.reachedSelf = errors.Is(err, link.ErrSelf)
+	c.reachedSelf = errors.Is(err, link.ErrSelf)
 	if isOriginal(err) {
-		in.stopAsCopy(n.addr)
+		c.stopAsCopy(n.addr)
 	}
 }
