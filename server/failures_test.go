@@ -1,11 +1,16 @@
 package server
 
 import (
+	"bytes"
+	"context"
 	"fmt"
+	"net"
+	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server/internal/errs"
+	"github.com/redraftdb/redraft/server/internal/output"
 )
 
 func TestScriptErrorIsNoFailure(t *testing.T) {
@@ -56,6 +61,22 @@ func TestLostUploadOfScriptIsFailure(t *testing.T) {
 	c.expectReplies("-"+fsm.UploadIncomplete, "-"+fsm.UploadIncomplete)
 }
 
+// relayingToEarlierVersion is relayingTo with a member that does not mark the errors of scripts. It overwrites the mark with "CL", which
+// keeps the length of the message.
+type relayingToEarlierVersion struct{ relayingTo }
+
+func (c relayingToEarlierVersion) DialSession(context.Context, string) (net.Conn, error) {
+	origin, member := net.Pipe()
+	go c.member.HandleSession("n2", unmarking{member})
+	return origin, nil
+}
+
+type unmarking struct{ net.Conn }
+
+func (c unmarking) Write(b []byte) (int, error) {
+	return c.Conn.Write(bytes.ReplaceAll(b, output.MarkScriptError([]byte("-")), []byte("-CL")))
+}
+
 // Below level 12 a member may not mark the errors of scripts. The first command must not invite a retry of the script behind it.
 func TestRelayedScriptWithErrorMayHaveWritten(t *testing.T) {
 	t.Parallel()
@@ -63,15 +84,14 @@ func TestRelayedScriptWithErrorMayHaveWritten(t *testing.T) {
 	origin, spreadOrigin := startGroupsAtLevel(t, fsm.LevelOnce)
 	spreadMember()
 	spreadOrigin()
-	setCluster(origin.srv, relayingTo{origin, member.srv})
+	setCluster(origin.srv, relayingToEarlierVersion{relayingTo{origin, member.srv}})
 	dropDataGroup(origin.srv, 2)
 	const source = `"redis.call('incr', KEYS[1]) return {err = ARGV[1]}"`
 	origin.client.do("SCRIPT LOAD " + source) // a new script would run alone
 	origin.client.expect("CONFIG SET request-timeout 500", "+OK")
 	origin.groups[1].set(func(f *fakeCluster) { f.propose = &fakeError{} })
-	origin.client.send("SET bar 1", fmt.Sprintf("EVAL %s 1 foo %q", source, errs.NoLeader))
-	origin.client.expectReplies("-" + errs.Failure(errs.NoLeader).NotApplied())
-	origin.client.read()
+	origin.client.send("SET bar 1", fmt.Sprintf("EVAL %s 1 foo %q", source, strings.TrimPrefix(errs.NoLeader, "CL")))
+	origin.client.expectReplies("-"+errs.Failure(errs.NoLeader).NotApplied(), "-"+errs.NoLeader)
 	member.client.expect("GET foo", "1")
 }
 
