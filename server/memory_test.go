@@ -105,3 +105,29 @@ func TestLimitOfVoter(t *testing.T) {
 		c.expect("set c 1", "+OK")
 	})
 }
+
+// startWithRoom starts a leader whose other voter has room for so many more bytes.
+func startWithRoom(t testing.TB, room int64, settings ...string) *node {
+	n := startLoading(t, settings...)
+	cluster := &limitedCluster{fakeCluster: n.cluster}
+	cluster.limit.Store(n.cluster.m.Used() + room)
+	n.srv.Attach(cluster)
+	n.srv.Ready()
+	time.Sleep(time.Second)
+	return n
+}
+
+// TestLargestWritesAreLimited: a write gets its limit even if that makes the proposal longer than max-item-bytes.
+func TestLargestWritesAreLimited(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startWithRoom(t, 4<<20, "max-item-bytes", smallItems).dial()
+		for _, below := range []int{100, 40, 0} {
+			c.write(request("setrange", "k", "9000000", strings.Repeat("x", 1<<20-below)))
+			if got := c.read(); !strings.HasPrefix(got, "-"+errs.OOM) {
+				t.Errorf("with a value of 1 MiB less %d bytes: got %s, want OOM", below, got)
+			}
+			c.do("del k")
+		}
+	})
+}

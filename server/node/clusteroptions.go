@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
+	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/node/internal/firstdata"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
@@ -42,7 +43,7 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 		LeaseClock:       o.LeaseClock,
 		WrapConn:         socket.Of,
 		LogStore:         store,
-		MaxItemBytes:     int(c.Int("max-item-bytes")),
+		MaxItemBytes:     core.LargestProposal,
 		QueueBytes:       int(c.Int("queue-bytes")),
 		SnapshotEntries:  uint64(c.Int("snapshot-entries")),
 		SnapshotBytes:    c.Int("snapshot-bytes"),

@@ -67,8 +67,8 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	p.forwarded, p.rejection, p.encoded = true, nil, p.Frame.Append(p.encoded[:0])
 }
 
-// admitHere checks that the sender of the items knew the present users, and that the group has the replicas, the memory and the disk space
-// for them.
+// admitHere checks that the sender of the items knew the present users, that the group has the replicas, the memory and the disk space
+// for them, and that they are within max-item-bytes.
 func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	p.Frame.Group, p.forwarded, p.rejection = g.Number, false, nil
 	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
@@ -85,9 +85,19 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 		p.rejection = &forward.Answer{Outcome: forward.RefusedMemory, Replies: resp.AppendError(nil, p.leftOut.First())}
 	case g.TooFewReplicas() && g.node.AsksReplicas(p.Frame.Items):
 		p.rejection = &forward.Answer{Outcome: forward.RefusedReplicas}
+	case sizeOf(p.Frame.Items) > g.node.Settings.MaxItem:
+		p.rejection = &forward.Answer{Outcome: forward.RefusedLarge}
 	case p.leftOut != nil && g.Machine.HasLevel(fsm.LevelFailover):
 		p.admitted, p.leftOut = withRefusalItems(p.admitted, p.leftOut), nil
 	}
+}
+
+// sizeOf returns the bytes of items.
+func sizeOf(items [][]byte) (size int) {
+	for _, item := range items {
+		size += len(item)
+	}
+	return size
 }
 
 // Start submits the items. It does not wait.

@@ -39,7 +39,7 @@ func (r Refusals) First() string {
 }
 
 // admitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
-// this node, which leads, is out of memory, or the disks are out of space.
+// this node, which leads, is out of memory, or the disks are out of space. The result may exceed max-item-bytes; see core.LargestProposal.
 func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
 	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
 	text := ""
@@ -53,10 +53,6 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 	}
 	taken = make([][]byte, 0, len(items))
 	limit, tokenLimit := g.Capacity.growthLimit(), g.Capacity.tokenLimit()
-	spare := g.node.Settings.MaxItem // the wrappers must not make the proposal too large
-	for _, item := range items {
-		spare -= len(item)
-	}
 	for i, item := range items {
 		if text != "" {
 			item = g.Machine.AdmitShort(item, full)
@@ -69,10 +65,7 @@ func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, 
 			continue
 		}
 		if g.Machine.NeedsLimit(items[i]) {
-			limited := fsm.LimitedWithTokens(item, limit, tokenLimit, text)
-			if spare -= len(limited) - len(items[i]); spare >= 0 {
-				item = limited
-			}
+			item = fsm.LimitedWithTokens(item, limit, tokenLimit, text)
 		}
 		taken = append(taken, item)
 	}

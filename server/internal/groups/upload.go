@@ -63,17 +63,14 @@ func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (inde
 
 // proposeEvictions proposes items of any size on this node, which leads. They pass although memory is short.
 func (u Uploads) proposeEvictions(ctx context.Context, items [][]byte) error {
-	node, size := u.copy.node, 0
+	node := u.copy.node
 	propose := func(items ...[]byte) error {
 		ctx, cancel := context.WithTimeout(ctx, node.Settings.RequestTimeout())
 		defer cancel()
 		_, err := node.Cluster().Propose(ctx, u.copy.Number, items, nil)
 		return err
 	}
-	for _, item := range items {
-		size += len(item)
-	}
-	if !node.NeedsParts(size) || !node.Machine.HasLevel(fsm.LevelMigration) {
+	if !node.NeedsParts(sizeOf(items)) || !node.Machine.HasLevel(fsm.LevelMigration) {
 		return propose(items...)
 	}
 	for _, item := range items {
