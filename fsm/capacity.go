@@ -49,6 +49,7 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  2. The other writes of a script are checked from time to time (allowsCall).
 //  3. An upload needs room for its copy (runUpload).
 //  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.NeedRoom).
+//  5. From level 12 on, keys that a move or a migration brings are indexed only within the limit (indexRoom). They are always stored.
 //
 // Nor can the leader know the length of the reply that a token keeps; see tokenRefusal.
 type growth struct {
@@ -78,8 +79,19 @@ func (m *Machine) NeedsLimit(item []byte) bool {
 	case spec.Is(command.Amplifies) || hooksOf(spec).carriesShortage:
 		return m.HasLevel(call.LevelSizes)
 	}
-	needsRoom := spec.InModule() && spec.IsWrite() || m.indexed.Load() && search.WritesDocuments(spec)
+	needsRoom := spec.InModule() && spec.IsWrite() || m.mayGrowIndexes(spec)
 	return needsRoom && m.HasLevel(call.LevelProduction)
+}
+
+// mayGrowIndexes reports whether a command may add to the search indexes. It does not lock the machine.
+func (m *Machine) mayGrowIndexes(spec *command.Spec) bool {
+	switch {
+	case spec.Is(command.Internal):
+		return hooksOf(spec).bringsKeys // an index may be defined before the item is applied, or by it
+	case m.building.Load() && search.WritesAnyKey(spec):
+		return true // even a new TTL makes an incomplete index try a key that it has left out
+	}
+	return m.indexed.Load() && search.WritesDocuments(spec)
 }
 
 // Limited wraps an item, so that its commands get OOM if they would make the data larger than limit bytes, as Used counts them. refusal,
@@ -164,10 +176,9 @@ func (g *growth) add(bytes int64) bool {
 // unlimitedRoom is the room without a limit. A size can be added to it without overflow.
 const unlimitedRoom = 1 << 61
 
-// room returns by how many bytes the data may grow under rule 4. It may be negative. There is no limit for commands that a migration
-// replicates from its source: refusing one would lose data.
+// room returns by how many bytes the data may grow under rule 4. It may be negative.
 func (g *growth) room(st *state) int64 {
-	if g.limit == 0 || st.Level < call.LevelProduction || st.Foreign {
+	if g.limit == 0 || st.Level < call.LevelProduction {
 		return unlimitedRoom
 	}
 	return min(g.limit-g.needed(st), unlimitedRoom)

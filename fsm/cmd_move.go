@@ -40,6 +40,7 @@ func moveCommands() []*command.Spec {
 		return &command.Spec{Name: name, Usage: "step", Group: "server", Level: call.LevelGroups, Summary: summary, Flags: flags,
 			Handler: handler(do.handle), Hooks: internalHooks{unlimited: true}}
 	}
+	page := internalHooks{unlimited: true, bringsKeys: true, countsAs: command.Write | command.DenyOOM}
 	return []*command.Spec{
 		step(nameLeave, "Begin an attempt to move slots away", leaveStep),
 		step(nameFreeze, "Refuse writes to the slots that leave", plainStep((*Ownership).Freeze)),
@@ -55,13 +56,13 @@ func moveCommands() []*command.Spec {
 			Flags:   flags, Handler: handler(fenceCommand), Hooks: internalHooks{unlimited: true}},
 		{Name: nameMoveKeys, Usage: "head file access", Group: "server", Level: call.LevelGroups,
 			Summary: "Store keys of slots that arrive",
-			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: page},
 		{Name: nameMoveRecords, Usage: "head file access records", Group: "server", Level: call.LevelSizes,
 			Summary: "Store keys, pieces of keys and effects of slots that arrive",
-			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: page},
 		{Name: nameMoveTokens, Usage: "head file access records tokens", Group: "server", Level: call.LevelOnce,
 			Summary: "Store keys, records and tokens of slots that arrive",
-			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: internalHooks{unlimited: true, countsAs: command.Write | command.DenyOOM}},
+			Flags:   flags, Handler: handler(moveKeysCommand), Hooks: page},
 		{Name: nameSeal, Group: "server", Level: call.LevelGroups, Summary: "Refuse all slots for ever", Flags: flags,
 			Handler: handler(sealCommand), Hooks: internalHooks{unlimited: true}},
 	}

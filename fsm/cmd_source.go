@@ -35,7 +35,7 @@ func sourceCommands() []*command.Spec {
 			Handler: stepHandler(sourceLoadCommand)},
 		{Name: nameSourceApply, Usage: "generation offset end db [item [item ...]]", Summary: "Apply commands of the source",
 			Handler: stepHandler(sourceApplyCommand),
-			Hooks: internalHooks{check: (*Machine).checkSourceApply,
+			Hooks: internalHooks{check: (*Machine).checkSourceApply, bringsKeys: true,
 				items: func(args [][]byte) [][]byte { return args[firstSourceItem:] }}},
 		{Name: nameSourceStream, Usage: "generation offset next begin db skipped id", Summary: "Go on with the stream of the source",
 			Handler: stepHandler(sourceStreamCommand)},

@@ -12,6 +12,7 @@ import (
 //
 //   - No key or field has expired, and a deadline in the past is stored. The other server sends DEL or HDEL when its own clock says so.
 //   - ACL rules, maxmemory and max-command-work do not apply.
+//   - The leader's limit on memory applies only to search indexes (Machine.indexRoom).
 //   - A script still has the limits lua-max-steps and lua-max-memory, because one that never ends would stop every node.
 
 // RunForeign runs the next command of a stream at the newest feature level. The machine must not have applied entries of a cluster
@@ -41,6 +42,7 @@ func (m *Machine) RunForeign(f *ForeignStream, now int64, args [][]byte) error {
 func (m *Machine) applyForeign(items [][]byte, seed uint64) error {
 	ctx, out := m.foreign, new(reply.ErrorCatcher)
 	m.state.Foreign = true
+	m.growth.limit = 0 // refusing a command would lose data
 	defer func() {
 		m.state.Foreign = false
 		ctx.end()

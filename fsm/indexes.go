@@ -67,7 +67,7 @@ func buildIndexesCommand(ctx *commandContext) {
 		ctx.Out.Null()
 		return
 	}
-	stall := ctx.advanceIndexes(ctx.machine.growth.room(ctx.state), skip...)
+	stall := ctx.advanceIndexes(ctx.machine.indexRoom(), skip...)
 	if stall != nil {
 		ctx.Out.Error(fmt.Sprintf("%s%q has no room for the key %.1000q", errStalled, stall.Index, stall.Key))
 		return
@@ -114,6 +114,10 @@ func (st *state) indexLimits(room int64) catalog.Limits {
 	return catalog.Limits{Room: room, CountsOverhead: true}
 }
 
+// indexRoom returns by how many bytes the running item may let the indexes grow. It may be negative. The limit also holds for a move or a
+// migration, whose commands must not be refused: a key that does not fit is stored, and only makes the index incomplete.
+func (m *Machine) indexRoom() int64 { return m.indexing.room(m.state) - m.growth.upload }
+
 // updateIndexes indexes the keys that have changed, and returns its work.
 func (st *state) updateIndexes(room int64) int64 {
 	return st.indexes.Update(st.Databases[0], st.indexLimits(room))
@@ -122,7 +126,7 @@ func (st *state) updateIndexes(room int64) int64 {
 // updateIndexes indexes the keys that the command has changed.
 func (ctx *commandContext) updateIndexes() {
 	const slack = 1 << 20 // bytes; a small error in the estimate of affordIndexing must not make an index incomplete
-	ctx.Overspend(ctx.state.updateIndexes(ctx.machine.growth.room(ctx.state) + slack))
+	ctx.Overspend(ctx.state.updateIndexes(ctx.machine.indexRoom() + slack))
 }
 
 // advanceIndexes indexes the keys that have changed, and then takes a step in building the incomplete indexes that skip does not name. It
@@ -141,7 +145,7 @@ func (ctx *commandContext) advanceIndexes(room int64, skip ...string) *catalog.S
 // beginBuilding takes the first step of a build. The item may have no limit, so large keys are left to BuildIndexes.
 func (ctx *commandContext) beginBuilding() {
 	const most = 4 << 20 // bytes
-	ctx.advanceIndexes(min(most, ctx.machine.growth.room(ctx.state)))
+	ctx.advanceIndexes(min(most, ctx.machine.indexRoom()))
 }
 
 // affordIndexing stops a write if updating the indexes would probably pass the limit of work or memory.

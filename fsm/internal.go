@@ -36,6 +36,8 @@ type internalHooks struct {
 	script bool
 	// carriesShortage is set if the item may be proposed although the leader is short of memory or disk space; see AdmitShort.
 	carriesShortage bool
+	// bringsKeys is set if the item stores keys of another group or server. Its limit (Limited) applies only to search indexes.
+	bringsKeys bool
 	// countsAs are the flags that HasFlag reports for the item.
 	countsAs command.Flags
 	// standsFor is countsAs for an item whose arguments decide.

@@ -56,6 +56,7 @@ type Machine struct {
 	firstRun firstRun        // see cmd_once.go
 	shortage shortage        // what the leader was short of when it proposed the present item
 	growth   growth          // how large the present item may make the data
+	indexing growth          // growth as the item began, whose limit is never lifted; see indexRoom
 	unsent   unsent          // what the present command has changed, for replicas
 	refusals refusals        // see guard.go
 	pipeline pipeline        // see pipeline.go
@@ -245,6 +246,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		}
 		item, m.growth = unwrapGrowth(item)
 		m.growth.indexesBefore = m.state.indexes.Bytes()
+		m.indexing = m.growth
 		item, m.shortage = unwrapShortage(item)
 		m.flushed.running, m.flushed.sink = i, out
 		m.timing.start(out)
@@ -266,7 +268,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 		m.refusals = refusals{}
 	}
 	m.pipeline, m.flushed.sink = pipeline{}, nil
-	m.growth, m.shortage = growth{}, noShortage // a restored machine begins the next entry without them
+	m.growth, m.indexing, m.shortage = growth{}, growth{}, noShortage // a restored machine begins the next entry without them
 	m.feed.EndEntry(&m.state.feed, m.state.parameters.feed)
 	switchFeed(m.state, seed)
 	m.writer.end()

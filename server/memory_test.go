@@ -1,7 +1,10 @@
 package server
 
 import (
+	"bufio"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -128,6 +131,40 @@ func TestLargestWritesAreLimited(t *testing.T) {
 				t.Errorf("with a value of 1 MiB less %d bytes: got %s, want OOM", below, got)
 			}
 			c.do("del k")
+		}
+	})
+}
+
+// TestMigrationLimitsIndexes: the leader gives the steps of a migration its limit.
+func TestMigrationLimitsIndexes(t *testing.T) {
+	t.Parallel()
+	var text strings.Builder
+	for i := range 20_000 {
+		fmt.Fprint(&text, " w", i)
+	}
+	stream := request("FT.CREATE", "i", "SCHEMA", "text", "TEXT", "NOSTEM") + request("HSET", "doc", "text", text.String())
+	simulate(t, func(t testing.TB) {
+		source := fakeAddress(t, func(conn net.Conn) {
+			for lines := bufio.NewScanner(conn); lines.Scan(); {
+				switch lines.Text() {
+				case "INFO", "REPLCONF":
+					_, _ = io.WriteString(conn, "+OK\r\n")
+				case "PSYNC":
+					_, _ = io.WriteString(conn, "+CONTINUE\r\n"+stream)
+				}
+			}
+		})
+		const room = 1 << 20 // the key and the tables of slots take most of it
+		n := startWithRoom(t, room)
+		n.cluster.set(func(f *fakeCluster) {
+			f.index++
+			f.applyLocked([][]byte{fsm.FollowSource(strings.Replace(source, " ", ":", 1))}, nil)
+		})
+		n.finishLoad()
+		time.Sleep(time.Second)
+		n.dial().expect("exists doc", ":1")
+		if used := n.cluster.m.Used(); used > room || !n.cluster.m.BuildsIndexes() {
+			t.Errorf("the data takes %d bytes, and building is %t", used, n.cluster.m.BuildsIndexes())
 		}
 	})
 }

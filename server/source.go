@@ -32,6 +32,7 @@ func (s *Server) newMigrator() *migrator.Migrator {
 			if err := s.groups.Root.Capacity.Err(); err != nil && s.node.Machine.NeedsSpace(item) {
 				return err
 			}
+			item = s.groups.Root.Capacity.Limit(item)
 			_, err := s.node.Cluster().Propose(ctx, core.RootGroup, [][]byte{item}, []any{out})
 			return err
 		},

@@ -78,6 +78,14 @@ func (c *Capacity) growthLimit() int64 {
 	}
 }
 
+// Limit returns an item in the form for the log. It is for the leader's own items that bypass Proposal.Admit.
+func (c *Capacity) Limit(item []byte) []byte {
+	if !c.copy.Machine.NeedsLimit(item) {
+		return item
+	}
+	return fsm.Limited(item, c.growthLimit(), "")
+}
+
 // tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. They may
 // use the room below maxmemory, and a margin, because a cache that evicts keys never has room. The groups of a node divide both, since
 // they admit writes at the same time.

@@ -47,6 +47,9 @@ func WritesDocuments(spec *command.Spec) bool {
 	return false
 }
 
+// WritesAnyKey reports whether a command changes keys of any type, as EXPIRE does.
+func WritesAnyKey(spec *command.Spec) bool { return spec.Group == groupKeys && spec.IsWrite() }
+
 // copiesKey reports whether a command gives its last key the value of its first, possibly in another database.
 func copiesKey(spec *command.Spec) bool {
 	return spec.Group == groupKeys && spec.IsWrite() && (spec.LastKey() == 2 || spec.Spread.CrossesDatabase0 != nil)
