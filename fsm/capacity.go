@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/redraftdb/redraft/fsm/arena"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -50,6 +51,8 @@ const limitedHead = "\x00\x04\x0fredraft-limited"
 //  3. An upload needs room for its copy (runUpload).
 //  4. From level 12 on, commands ask for their working memory, and for what they add to search indexes (call.NeedRoom).
 //  5. From level 12 on, keys that a move or a migration brings are indexed only within the limit (indexRoom). They are always stored.
+//  6. From level 12 on, the replies to JSON reads and queries count until the entry ends (call.KeepReply). In a script they become values of
+//     Lua on every node, so the memory of a script is limited too (scriptRoom).
 //
 // Nor can the leader know the length of the reply that a token keeps; see tokenRefusal.
 type growth struct {
@@ -197,6 +200,28 @@ func (g *growth) fits(st *state, bytes int64) bool {
 	}
 	g.size = g.needed(st) + bytes
 	return false
+}
+
+// scriptRoom returns how many bytes of memory the leader's limit leaves for a script. That is half of the room, because the script may also
+// store as much. A script always gets a minimum, so that it can still delete keys when memory is full.
+func scriptRoom(ctx *commandContext) int64 {
+	const least = 8 << 20 // bytes
+	if !ctx.Writing {
+		return math.MaxInt64
+	}
+	room := ctx.machine.growth.room(ctx.state)
+	if room == unlimitedRoom {
+		return math.MaxInt64
+	}
+	return max(room/2, least)
+}
+
+// MemoryError returns the error for a script that has run out of memory. It is empty if the limit was lua-max-memory.
+func (h *scripting) MemoryError() string {
+	if h.room == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s Reason: the script needs too much memory, and the nodes have room for %d bytes", errOOM, h.room)
 }
 
 // allowsCall reports whether a script may call a command that needs memory. It checks the first call, and then one in 64 KiB.

@@ -25,7 +25,8 @@ type commandContext struct {
 	abandoned   bool        // see Call.Abandoned
 	script      *scripting  // kept for the next script; nil before the first
 
-	reader     reader // for Read
+	caller     *commandContext // of the script that calls the command; nil for none
+	reader     reader          // for Read
 	prefetcher keyspace.Prefetcher
 }
 

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"cmp"
+
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/module"
 	"github.com/redraftdb/redraft/fsm/keyspace"
@@ -55,10 +57,18 @@ func (h host) Grow(bytes int64) bool { return h.ctx.machine.growth.add(bytes) }
 // Fits implements call.Limiter.
 func (h host) Fits(bytes int64) bool { return h.ctx.machine.growth.fits(h.ctx.state, bytes) }
 
-// FitsLocally implements call.Limiter.
-func (h host) FitsLocally(bytes int64) bool {
-	fits := h.ctx.machine.readFits
-	return fits == nil || fits(bytes)
+// ReserveLocally implements call.Limiter.
+func (h host) ReserveLocally(bytes, allocated int64) bool {
+	ctx := cmp.Or(h.ctx.caller, h.ctx)
+	return ctx.reader.reserve(bytes, allocated)
+}
+
+// ReplyBytes implements call.Limiter.
+func (h host) ReplyBytes() *int64 {
+	if h.ctx.Writing {
+		return &h.ctx.machine.replies
+	}
+	return &h.ctx.reader.replies
 }
 
 // Follow implements call.Host.

@@ -295,7 +295,7 @@ func TestStalledIndexIsLeftOut(t *testing.T) {
 func TestReadsNeedLocalRoom(t *testing.T) {
 	t.Parallel()
 	l := newPartsLog(t)
-	l.m.LimitReadMemory(func(bytes int64) bool { return bytes < 1<<20 })
+	l.m.LimitReadMemory(&freeBytes{free: 1<<20 - 1})
 	l.says("OK", "JSON.SET k $ "+strings.Repeat("[", 20)+`"`+strings.Repeat("x", 100_000)+`"`+strings.Repeat("]", 20))
 	l.says("xxx", "JSON.GET k $")
 	l.says(errReadMemory, "JSON.GET k $..*")

@@ -50,6 +50,7 @@ type Machine struct {
 	// The entry that is applied.
 	applying atomic.Bool     // there is one
 	worked   int64           // its work so far, in units
+	replies  int64           // bytes; see call.KeepReply
 	writer   *commandContext // for its items; reused because of its buffers
 	inner    *commandContext // for items that are arguments of other items, and for blocking commands that are served
 	foreign  *commandContext // for commands of another server
@@ -71,7 +72,7 @@ type Machine struct {
 	added          []func(key []byte)                   // for each database, a function that reports new keys to the observer
 	access         func(earlier, now *Access)
 	tracker        Tracker
-	readFits       func(bytes int64) bool // see LimitReadMemory
+	readMemory     ReadMemory // nil for no limit
 	deliver        func(p Publication) int
 	replaced       func() // called when a snapshot has replaced the state
 	onMap          func(*clustermap.Map)
@@ -226,7 +227,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	m.worked, m.watchers.Budget = m.state.updateIndexes(unlimitedRoom), watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
-	m.timing.stale, m.flushed = true, flushNote{}
+	m.timing.stale, m.flushed, m.replies = true, flushNote{}, 0
 	applied = len(items)
 	for i, item := range items {
 		overBudget := m.pipeline.next()

@@ -15,6 +15,8 @@ type reader struct {
 	place    turns.Place     // among the large reads
 	failure  string          // the error of all pending commands, if the reader got no place or has lost it
 	unloaded bool            // Unload has stopped the running command
+	reserved int64           // bytes of Machine.readMemory, until close
+	replies  int64           // bytes; see call.KeepReply
 }
 
 // newReader takes the read lock, for a large command after waiting for its turn. The caller defers close, so that a panic leaves nothing
@@ -31,11 +33,14 @@ func (m *Machine) newReader(large bool) *reader {
 	return &ctx.reader
 }
 
-// close releases the locks and the view.
+// close releases the locks, the view and the reserved memory.
 func (r *reader) close() {
 	m := r.ctx.machine
 	place := r.place // r may be reused before the function returns
 	defer place.Release()
+	if r.reserved > 0 {
+		m.readMemory.Unreserve(r.reserved)
+	}
 	if r.view == nil {
 		m.mu.RUnlock()
 		r.pending = nil
@@ -47,6 +52,18 @@ func (r *reader) close() {
 		m.releaseDatabase(db)
 	}
 	r.view.databases, r.view.state.Databases = nil, nil // the garbage collection after Unload may come before this goroutine returns
+}
+
+// reserve implements call.Limiter.ReserveLocally. Contexts that no reader is using, as in Machine.Check, have no limit.
+func (r *reader) reserve(bytes, allocated int64) bool {
+	if r.pending == nil || r.ctx.machine.readMemory == nil || bytes <= r.reserved {
+		return true
+	}
+	granted := r.ctx.machine.readMemory.Reserve(bytes-r.reserved, allocated)
+	if granted {
+		r.reserved = bytes
+	}
+	return granted
 }
 
 // read runs commands, which share one budget, and returns how many were answered. It stops at a command that is refused. Unless they

@@ -100,9 +100,18 @@ func (m *Machine) SetReadTimeout(after func(fraction float64) <-chan time.Time) 
 	m.large.After = after
 }
 
-// LimitReadMemory makes JSON reads and searches call fits before they allocate much memory. They get OOM if it returns false. fits is called
-// from any goroutine, and must not lock the machine. LimitReadMemory must be called before the first read.
-func (m *Machine) LimitReadMemory(fits func(bytes int64) bool) { m.readFits = fits }
+// ReadMemory is the free memory of a node, which its reads share. Its methods are called from any goroutine, and must not lock the machine.
+type ReadMemory interface {
+	// Reserve sets so many more bytes aside, and reports whether they were free. The caller already uses allocated bytes of all that it
+	// has then reserved.
+	Reserve(bytes, allocated int64) bool
+	// Unreserve gives back reserved bytes.
+	Unreserve(bytes int64)
+}
+
+// LimitReadMemory makes JSON reads and searches reserve memory before they allocate much, and get OOM if that fails. It must be called
+// before the first read.
+func (m *Machine) LimitReadMemory(memory ReadMemory) { m.readMemory = memory }
 
 // A readBatch contains the commands of one call of Read, and its progress.
 type readBatch struct {

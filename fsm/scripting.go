@@ -24,6 +24,7 @@ type scripting struct {
 	readOnly bool     // the script must not write
 	shortage shortage // what the leader is short of: the first write must not need it
 	wrote    bool     // the script has called a command that writes
+	room     int64    // bytes that the leader's limit leaves for the script, if that is less than lua-max-memory; otherwise 0
 
 	// Stopping a script that only reads; see overdue.
 	waited int64 // the time at which the script first found that an entry waits for it; 0 for never
@@ -69,7 +70,11 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 	engine := ctx.machine.engines.Get().(*lua.Engine)
 	defer ctx.machine.engines.Put(engine)
 	keys, args := ctx.Args[3:3+numkeys], ctx.Args[3+numkeys:]
-	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: ctx.scriptLimits(), Seed: ctx.Random.Uint64(), ReuseArgs: true})
+	limits := ctx.scriptLimits()
+	if room := scriptRoom(ctx); room < limits.Memory {
+		h.room, limits.Memory = room, room
+	}
+	outcome := do(engine, lua.Call{Keys: keys, Args: args, Host: h, Limits: limits, Seed: ctx.Random.Uint64(), ReuseArgs: true})
 	h.inner.end()
 	if ctx.bounded() {
 		ctx.Budget -= engine.StepsUsed() // may be a little more than was left
@@ -206,6 +211,7 @@ func onlyWaits(spec *command.Spec) bool {
 // execute runs a command that has passed the checks.
 func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandReply) {
 	ctx := h.inner
+	ctx.caller = h.ctx
 	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out, Imports: h.ctx.Access.Imports}, h.ctx.Random.Uint64())
 	ctx.Writing, ctx.Elapsed, ctx.user = h.ctx.Writing, h.ctx.Elapsed, h.ctx.user
 	ctx.Scripted, ctx.Access.Time, ctx.Access.NoTouch = true, h.ctx.Access.Time, h.ctx.Access.NoTouch

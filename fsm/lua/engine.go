@@ -31,6 +31,12 @@ type arityChecker interface {
 	WrongArity(args [][]byte) bool
 }
 
+// memoryExplainer is a Host that may have set Limits.Memory to less than lua-max-memory.
+type memoryExplainer interface {
+	// MemoryError returns the whole error for a run that has exceeded Limits.Memory, or "" for the usual one.
+	MemoryError() string
+}
+
 // CommandReply receives the reply to a command that a script calls.
 type CommandReply interface {
 	reply.Sink
@@ -239,6 +245,8 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 		return Abandoned
 	case e.halted == broken:
 		panic(e.panicked)
+	case failed != nil && e.memoryError() != "":
+		out.Error(e.memoryError())
 	case failed != nil:
 		text := e.errorText(failed.Object, name)
 		e.reportRepeated(failed.Object, text)

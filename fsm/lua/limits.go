@@ -147,6 +147,14 @@ func (e *Engine) haltText() string {
 	return ""
 }
 
+// memoryError returns the Host's own error if the run was stopped for lack of memory, or "".
+func (e *Engine) memoryError() string {
+	if h, ok := e.host.(memoryExplainer); ok && e.halted == tooLarge {
+		return h.MemoryError()
+	}
+	return ""
+}
+
 // stepsExceeded returns the end of the error for too many steps.
 func (e *Engine) stepsExceeded() string {
 	if !e.limits.Large {

@@ -1,6 +1,7 @@
 package lua
 
 import (
+	"cmp"
 	"strings"
 
 	lua "github.com/yuin/gopher-lua"
@@ -22,7 +23,7 @@ func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	if e.countReply(v, 0) {
 		e.writeValue(v, 0, out)
 	} else {
-		out.Error("ERR " + e.haltText())
+		out.Error(cmp.Or(e.memoryError(), "ERR "+e.haltText()))
 	}
 }
 

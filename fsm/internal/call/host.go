@@ -49,6 +49,9 @@ type Limiter interface {
 	Grow(bytes int64) bool
 	// Fits reports whether there is room for so many bytes beside the data. It counts nothing, and is true below LevelProduction.
 	Fits(bytes int64) bool
-	// FitsLocally reports whether this node can allocate so many more bytes. Nodes differ in that, so no entry may depend on it.
-	FitsLocally(bytes int64) bool
+	// ReserveLocally reserves so many bytes of this node's memory until the read ends, including those that it has reserved before. It
+	// reports whether they were free. allocated of them are in use already. Nodes differ in that, so no entry may depend on it.
+	ReserveLocally(bytes, allocated int64) bool
+	// ReplyBytes returns the counter of KeepReply. It belongs to the entry, or to the reads that run together.
+	ReplyBytes() *int64
 }

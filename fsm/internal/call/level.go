@@ -62,7 +62,8 @@ const (
 	//   - A JSON path with a filter needs read access in scripts too.
 	//   - The leader's limit also covers the growth and the definitions of search indexes, and the working memory of JSON commands and queries.
 	//     Matching keys against the prefixes of indexes counts as work, and so does emptying indexes.
-	//   - Keys that a move or a migration brings are indexed only within the leader's limit.
+	//   - Keys that a move or a migration brings are indexed only within the leader's limit. That also covers the memory of scripts, and the
+	//     sum of an entry's replies to JSON reads and queries.
 	//   - The records of the change feed identify their history (changefeed.History).
 	//   - A write in parts also needs room for the copies that the change feed makes (fsm/parts.go).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.

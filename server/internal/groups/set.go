@@ -69,7 +69,7 @@ func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	m.SetReadTimeout(func(fraction float64) <-chan time.Time {
 		return time.After(time.Duration(fraction * float64(s.node.Settings.RequestTimeout())))
 	})
-	m.LimitReadMemory(func(bytes int64) bool { return s.node.Memory.Fits(bytes) })
+	m.LimitReadMemory(s.node.Memory)
 	m.OnAway(g.announceReturn)
 	m.OnUnawaited(g.endIfOwn)
 	m.OnOwnership(g.ownershipChanged)

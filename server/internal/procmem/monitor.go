@@ -52,6 +52,7 @@ type Monitor struct {
 	percent  int64 // see SetPercent
 	limit    int64 // of the cgroup; 0 for none
 	outside  int64 // what the cgroup uses outside Go's runtime
+	reserved int64 // see Reserve
 	nextRead time.Time
 	last     measurement
 	schedule schedule
@@ -143,14 +144,28 @@ func (m *Monitor) Short() bool {
 	return m.last.counted > m.ceiling.Load() && time.Since(m.last.at) < recheckAfter || m.measure() < 0
 }
 
-// Fits reports whether the process can allocate so many bytes for a short time. Unlike Room, it allows the whole limit of the cgroup, so
-// that reads still work while writes are refused.
-func (m *Monitor) Fits(bytes int64) bool {
-	if m.ceiling.Load() == Unlimited {
-		return true
+// Reserve sets so many more bytes aside for a short time, and reports whether they were free. allocated bytes of the caller's reservations
+// are in use already, and so are part of the needed memory. What other callers have allocated may count twice.
+//
+// Unlike Room, Reserve allows the whole limit of the cgroup, so that reads still work while writes are refused.
+func (m *Monitor) Reserve(bytes, allocated int64) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.limit != 0 && m.percent != 0 {
+		m.measure()
+		if m.outside+m.last.needed+m.reserved+bytes-allocated > m.limit {
+			return false
+		}
 	}
-	limit, needed := m.Usage()
-	return limit == 0 || bytes <= limit-needed
+	m.reserved += bytes
+	return true
+}
+
+// Unreserve gives back bytes that Reserve has set aside.
+func (m *Monitor) Unreserve(bytes int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.reserved -= bytes
 }
 
 // Usage returns the limit of the cgroup and the needed memory, in bytes. Both are 0 if there is no limit.

@@ -80,6 +80,30 @@ func TestRoom(t *testing.T) {
 	})
 }
 
+// TestReserve: reservations share the whole limit of the cgroup, and do not take room from writes.
+func TestReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := (&process{cgroupLimit: 1000, others: 100, soft: math.MaxInt64}).start(false)
+		p.data = 700
+		if !p.Reserve(150*mb, 0) || p.Reserve(60*mb, 0) || p.Room() != 100*mb {
+			t.Errorf("of 200 MB, %d bytes are reserved, and the room is %d", p.reserved, p.Room())
+		}
+		p.uncounted = 75
+		p.collect()
+		if !p.Reserve(50*mb, 75*mb) {
+			t.Error("what the caller has allocated counts twice")
+		}
+		p.Unreserve(200 * mb)
+		if !p.Reserve(125*mb, 0) {
+			t.Error("the memory is still reserved")
+		}
+		p.SetPercent(0)
+		if !p.Reserve(2000*mb, 0) {
+			t.Error("a limit that is to be ignored counts")
+		}
+	})
+}
+
 // TestOtherSettingsStay: a Monitor does not raise GOMEMLIMIT, and does nothing to the process of another program.
 func TestOtherSettingsStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

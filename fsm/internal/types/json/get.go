@@ -175,10 +175,12 @@ func printPaths(ctx *call.Context, p *document.Printer, root document.Node, path
 // answerTyped answers with an array of values for each path. As in Redis, an invalid path has no values.
 func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
 	var selected [][]document.Node
+	var unprinted int64
 	_ = printReply(ctx, p, func() error {
-		selected = o.selectTyped(ctx, p, root, paths)
+		selected, unprinted = o.selectTyped(ctx, p, root, paths)
 		return nil
 	})
+	call.KeepReply(ctx, unprinted)
 	if err := o.refusal(ctx, p); err != nil {
 		return err
 	}
@@ -193,7 +195,9 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 }
 
 // selectTyped returns the values for answerTyped, and counts the work of writing them. They are incomplete if p.Measuring is true afterwards.
-func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) [][]document.Node {
+// It also returns the size in bytes of the values that it has not printed to p.
+func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) ([][]document.Node, int64) {
+	var unprinted int64
 	selected, work, memory := make([][]document.Node, len(paths)), int64(0), footprint(0)
 	for i, path := range paths {
 		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
@@ -201,6 +205,7 @@ func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root do
 			if o.format != formatShallow || !isShallowText(n) {
 				work += call.WorkVisit + workOfReply(ctx, n)
 				memory.grow(ctx, matchBytes+n.Size())
+				unprinted += int64(n.Size())
 				continue
 			}
 			from := p.Len()
@@ -215,7 +220,7 @@ func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root do
 		}
 	}
 	ctx.Spend(work)
-	return selected
+	return selected, unprinted
 }
 
 func mgetCommand(ctx *call.Context) error {

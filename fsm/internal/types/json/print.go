@@ -23,11 +23,11 @@ func printReply(ctx *call.Context, p *document.Printer, fill func() error) error
 	before := ctx.Meter
 	err := fill()
 	ctx.Scratch = p.Text
-	if err != nil || !p.Measuring() || p.Overflowed() {
+	if err != nil || p.Overflowed() {
 		return err
 	}
-	call.GrowWorkingMemory(ctx, 0, int64(p.Len()))
-	if ctx.Out == reply.Discard {
+	call.KeepReply(ctx, int64(p.Len()))
+	if !p.Measuring() || ctx.Out == reply.Discard {
 		return nil
 	}
 	counted := ctx.Meter

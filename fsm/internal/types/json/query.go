@@ -57,7 +57,9 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 		results[i], work = result{n, true}, work+workOfReply(ctx, n)
 		memory.grow(ctx, matchBytes+n.Size())
 	}
-	switch ctx.Spend(work); {
+	ctx.Spend(work)
+	call.KeepReply(ctx, int64(memory))
+	switch {
 	case !legacy:
 		answerEach(ctx, results, q.answer)
 	case len(results) == 0:

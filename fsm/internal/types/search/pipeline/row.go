@@ -55,8 +55,11 @@ type Budget struct {
 	memory memoryLimiter // meter, if it implements the interface
 }
 
-// A memoryLimiter is a meter that may also stop a request for lack of memory, as call.GrowWorkingMemory does.
-type memoryLimiter interface{ GrowWorkingMemory(from, to int64) }
+// A memoryLimiter is a meter that may also stop a request for lack of memory, as the functions of package call do.
+type memoryLimiter interface {
+	GrowWorkingMemory(from, to int64)
+	KeepReply(bytes int64)
+}
 
 // NewBudget returns a budget that passes its work on to m.
 func NewBudget(m module.Meter) *Budget {
@@ -93,6 +96,13 @@ func (b *Budget) Room(bytes int) error {
 		b.peak = total
 	}
 	return nil
+}
+
+// KeepReply asks for room for so many bytes of the reply, which outlives the request. It may panic like Spend.
+func (b *Budget) KeepReply(bytes int) {
+	if b.memory != nil {
+		b.memory.KeepReply(int64(bytes))
+	}
 }
 
 // Set reserves the memory for v, and stores it in a row. The slot must have been reserved.

@@ -31,13 +31,19 @@ func (d *documents) answer(out reply.Sink) error {
 		contents[row.Key] = row.Values[0]
 	}
 	var all []expr.Value
+	size := 0
 	for _, key := range d.matching.InKeys { // which may repeat
 		content := contents[string(key)]
 		if err := d.budget.Reserve(content.Size()); err != nil {
 			return err
 		}
 		all = append(all, content)
+		size += content.Size()
 	}
+	for _, row := range r.Rows { // finish has counted each document once
+		size -= row.Values[0].Size()
+	}
+	d.budget.KeepReply(max(0, size))
 	writeValue(out, expr.List(all))
 	return nil
 }

@@ -90,6 +90,9 @@ type commandMeter struct{ *call.Context }
 // GrowWorkingMemory lets pipeline.Budget ask for room.
 func (m commandMeter) GrowWorkingMemory(from, to int64) { call.GrowWorkingMemory(m.Context, from, to) }
 
+// KeepReply lets pipeline.Budget ask for room.
+func (m commandMeter) KeepReply(bytes int64) { call.KeepReply(m.Context, bytes) }
+
 // run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and writes
 // an error to out. steps must count all its work before it writes a reply.
 func (c Command) run(args [][]byte, out reply.Sink, m meter, steps func(job) error) {

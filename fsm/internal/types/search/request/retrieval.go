@@ -101,7 +101,7 @@ func (r *retrieval) finish() (result, error) {
 	return r.resultOf(r.plan.Run(rows[:min(len(rows), r.nearest)], r.budget))
 }
 
-// resultOf completes the table that the plan has returned, and counts the work of answering with it.
+// resultOf completes the table that the plan has returned, and counts the work and the memory of answering with it.
 func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 	if err == nil && r.loader != nil {
 		err = r.loader.complete(t.Rows)
@@ -114,5 +114,14 @@ func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 		names += len(c.Name)
 	}
 	r.budget.Spend(int64(len(t.Rows)) * int64(1+len(columns)) * call.WorkVisit)
-	return result{t, columns}, r.budget.Reserve(len(t.Rows) * names)
+	size := len(t.Rows) * names
+	err = r.budget.Reserve(size)
+	if err != nil {
+		return result{}, err
+	}
+	for _, row := range t.Rows {
+		size += row.Size()
+	}
+	r.budget.KeepReply(size)
+	return result{t, columns}, nil
 }

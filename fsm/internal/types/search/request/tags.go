@@ -37,6 +37,7 @@ func (v *tagValues) answer(out reply.Sink) error {
 		size += len(tag)
 	}
 	v.budget.SpendSorting(len(v.tags), size)
+	v.budget.KeepReply(size)
 	slices.Sort(v.tags)
 	tags := slices.Compact(v.tags)
 	out.Set(len(tags))
