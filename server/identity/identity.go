@@ -165,6 +165,7 @@ func (i *Identity) ClientConfig(host string) *tls.Config {
 }
 
 // verify checks the certificate of a server. There is one, or the handshake would have failed.
+// Its error has the same type as that of the check in crypto/tls.
 func (i *Identity) verify(state tls.ConnectionState) error {
 	intermediates := x509.NewCertPool()
 	for _, c := range state.PeerCertificates[1:] {
@@ -172,7 +173,10 @@ func (i *Identity) verify(state tls.ConnectionState) error {
 	}
 	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: i.authorities, Intermediates: intermediates,
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
-	return err
+	if err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+	}
+	return nil
 }
 
 // config returns what both configurations have in common.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -84,7 +85,7 @@ func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 		}
 		reason := obstacle(&c)
 		if err != nil {
-			reason = err.Error()
+			reason = describe(err)
 		}
 		switch {
 		case o.Wait == 0 || reason == "" || isPermanent(err):
@@ -102,6 +103,15 @@ func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 		case <-time.After(min(pollInterval, time.Until(deadline))):
 		}
 	}
+}
+
+// describe returns the text of an error without the local address of its connection, which differs for each attempt.
+func describe(err error) string {
+	op, ok := errors.AsType[*net.OpError](err)
+	if !ok || op.Source == nil {
+		return err.Error()
+	}
+	return strings.Replace(err.Error(), op.Source.String()+"->", "", 1)
 }
 
 // isPermanent reports whether waiting does not help against an error.

@@ -3,8 +3,10 @@ package status
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
+	"net"
 	"os"
 	"regexp"
 	"strings"
@@ -13,6 +15,8 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
+	"github.com/redraftdb/redraft/server/identity"
+	"github.com/redraftdb/redraft/server/identity/authority"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
@@ -40,6 +44,9 @@ func TestExitStatusAndWaiting(t *testing.T) {
 		away     = look{err: io.EOF}
 		denied   = look{err: client.Error("WRONGPASS no")}
 	)
+	broken := func(localPort int) look {
+		return look{err: &net.OpError{Op: "read", Source: &net.TCPAddr{Port: localPort}, Addr: &net.TCPAddr{Port: 9}, Err: io.EOF}}
+	}
 	for i, test := range []struct {
 		looks      []look
 		wait, took time.Duration
@@ -56,6 +63,7 @@ func TestExitStatusAndWaiting(t *testing.T) {
 		{[]look{away, refusing, moving, moving, warning}, time.Minute, time.Second, 0, "waiting: EOF\nwaiting: full\nwaiting: moves\n"},
 		{[]look{moving}, time.Second, time.Second, 4, "waiting: moves\ngave up after 1s: moves\n"},
 		{[]look{away}, time.Second, time.Second, 0, "waiting: EOF\ngave up after 1s: EOF\n"},
+		{[]look{broken(1), broken(2), well}, time.Minute, time.Second / 2, 0, "waiting: read :9: EOF\n"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var progress strings.Builder
@@ -66,6 +74,25 @@ func TestExitStatusAndWaiting(t *testing.T) {
 				t.Errorf("case %d: got %d, %v after %v, with %q", i, exit, err, took, progress.String())
 			}
 		})
+	}
+}
+
+// TestRejectedCertificate: --wait stops at a certificate that fails the check against --cacert.
+func TestRejectedCertificate(t *testing.T) {
+	ca := authority.New(t)
+	own, err := identity.Load(identity.Options{CAFile: ca.File})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for issuer, until := range map[*authority.Authority]time.Time{authority.New(t): {}, ca: time.Now().Add(-time.Hour)} {
+		pair, err := tls.LoadX509KeyPair(issuer.Issue(authority.Leaf{Name: "node", Until: until}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = own.ClientConfig("").VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}})
+		if !isPermanent(err) {
+			t.Errorf("it keeps waiting after %v", err)
+		}
 	}
 }
 
