@@ -1,12 +1,14 @@
 package identity
 
 import (
-	"bytes"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"github.com/redraftdb/redraft/fsm/command"
 )
 
 // loadAuthorities returns the certificates in a file and in all files of a directory. It returns nil if neither is named.
@@ -53,10 +55,11 @@ func (i *Identity) readDirectory(dir string) (trusted []*x509.Certificate, err e
 // readBundle returns the certificates in a PEM file. It accepts the same blocks as x509.CertPool, which cannot list its content.
 // It notes the file in i.malformed if it skips a certificate.
 func (i *Identity) readBundle(path string) ([]*x509.Certificate, error) {
-	text, err := readText(path)
+	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
+	text := []byte(command.PlainText(string(content)))
 	var encoded [][]byte
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
@@ -64,16 +67,18 @@ func (i *Identity) readBundle(path string) ([]*x509.Certificate, error) {
 		}
 	}
 	list := parseAll(encoded)
-	if len(list) < countCertificates(text) {
+	if len(list) < countCertificates(string(content)) {
 		i.malformed = append(i.malformed, path)
 	}
 	return list, nil
 }
 
-// countCertificates returns how many certificates begin in a PEM text, including damaged ones that pem.Decode silently skips.
-func countCertificates(text []byte) (n int) {
-	for line := range bytes.Lines(text) {
-		if bytes.HasPrefix(bytes.TrimSpace(line), []byte("-----BEGIN CERTIFICATE-")) {
+// countCertificates returns how many certificates begin in the content of a file. It includes damaged ones that pem.Decode silently
+// skips, and those whose encoding differs from the rest of the file.
+func countCertificates(content string) (n int) {
+	narrow := strings.NewReplacer("\x00", "", "\xfe", "", "\xff", "").Replace(content) // turns ASCII in UTF-16 into plain ASCII
+	for line := range strings.Lines(command.PlainText(narrow)) {
+		if strings.HasPrefix(strings.TrimSpace(line), "-----BEGIN CERTIFICATE-") {
 			n++
 		}
 	}
