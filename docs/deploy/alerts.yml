@@ -53,13 +53,18 @@ groups:
           summary: "Cluster {{ $labels.job }} has more voters than Prometheus has targets."
           description: Look for a pod that is pending, or add the missing node to the job.
 
+      # Data groups count only while group 0 does not have two voters itself, so that a cluster of two nodes gets a single alert.
       - alert: RedraftTwoVoters
-        expr: max by (job) (redraft_raft_voters) == 2
+        expr: |
+          max by (job) (redraft_raft_voters) == 2
+          or on (job) (max by (job, group) (redraft_group_voters) == 2 and max by (job, group) (redraft_group_slots) > 0)
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.job }} has only two voters, and stops if either one fails."
-          description: Add a third voter.
+          summary: >-
+            {{ with $labels.group }}Group {{ . }} of cluster{{ else }}Cluster{{ end }} {{ $labels.job }} has only two voters,
+            and stops if either one fails.
+          description: Add a third voter. A data group needs three nodes that are neither drained nor replicas.
 
       - alert: RedraftCertificateExpiring
         expr: redraft_tls_certificate_expiry_timestamp_seconds - time() > 0 < 30 * 86400

@@ -319,6 +319,31 @@ tests:
         exp_samples:
           - {labels: '{alertname="RedraftTwoVoters", job="redraft"}', value: 1}
 
+  - name: Data group 1 has two voters. Groups 2 and 3 pass through two voters in turn, group 4 moves, and group 5 has no slots.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_raft_voters{job="redraft", instance="a"}', values: 3x30}
+      - {series: 'redraft_group_voters{job="redraft", instance="a", group="1"}', values: 2x30}
+      - {series: 'redraft_group_voters{job="redraft", instance="a", group="2"}', values: 2x10 3x20}
+      - {series: 'redraft_group_voters{job="redraft", instance="a", group="3"}', values: 1x9 2x12 3x8}
+      - {series: 'redraft_group_voters{job="redraft", instance="a", group="4"}', values: 3 4x25 3x4}
+      - {series: 'redraft_group_voters{job="redraft", instance="a", group="5"}', values: 2x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="1"}', values: 4096x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="2"}', values: 4096x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="3"}', values: 4096x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="4"}', values: 4096x30}
+      - {series: 'redraft_group_slots{job="redraft", instance="a", group="5"}', values: 0x30}
+      # A cluster of two nodes gets one alert, not one for each group.
+      - {series: 'redraft_raft_voters{job="redraft-small", instance="b"}', values: 2x30}
+      - {series: 'redraft_group_voters{job="redraft-small", instance="b", group="1"}', values: 2x30}
+      - {series: 'redraft_group_slots{job="redraft-small", instance="b", group="1"}', values: 16384x30}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing", alertname="RedraftTwoVoters"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftTwoVoters", job="redraft", group="1"}', value: 1}
+          - {labels: '{alertname="RedraftTwoVoters", job="redraft-small"}', value: 1}
+
   - name: Certificates expire in 29 and in 31 days. One has expired and broken the scrapes, one was renewed, and one belongs to a removed node.
     interval: 1m
     input_series:
