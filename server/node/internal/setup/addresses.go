@@ -2,6 +2,7 @@ package setup
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -19,9 +20,27 @@ type Addresses struct {
 	Client    string // where clients reach it
 }
 
-// findAddresses derives the addresses from the configuration. The node listens for other nodes at the first address of bind. If
+// skipMissing returns bound without the optional addresses at its start on which the node cannot listen. It always keeps the last
+// address, because the cluster port needs one.
+func (o *Options) skipMissing(bound []bind.Address) []bind.Address {
+	listen := new(net.ListenConfig).Listen
+	if o.Network != nil {
+		listen = o.Network.Listen
+	}
+	for len(bound) > 1 && bound[0].Optional {
+		l, err := listen(context.Background(), bound[0].Network(), net.JoinHostPort(bound[0].Host, "0"))
+		if err == nil {
+			_ = l.Close()
+			break
+		}
+		bound = bound[1:]
+	}
+	return bound
+}
+
+// findAddresses derives the addresses from the configuration. The node listens for other nodes at the first address of bound. If
 // other machines can reach that address, there must be a cluster secret or certificates.
-func findAddresses(o *Options) (Addresses, error) {
+func findAddresses(o *Options, bound []bind.Address) (Addresses, error) {
 	c := o.Config
 	port, nodePort := c.AnnouncedPort(), c.Int("raft-port")
 	if nodePort == 0 {
@@ -37,7 +56,6 @@ func findAddresses(o *Options) (Addresses, error) {
 	if err := checkPlainPort(o, nodePort); err != nil {
 		return Addresses{}, err
 	}
-	bound := bind.Parse(c.Get("bind"))
 	host := bound[0].Host
 	if !isLoopback(host) && len(o.Secret) == 0 && !c.Bool("tls-cluster") {
 		return Addresses{}, missingSecret(o)

@@ -13,8 +13,7 @@ import (
 //
 // Up to version 0.2.0, a wildcard opened both families. So a member may be known at an address of the family that bind lacks, and
 // closing that family would cut it off. In that case chooseFamilies opens both, and sets BindWarning.
-func (o *Options) chooseFamilies() {
-	bound := bind.Parse(o.Config.Get("bind"))
+func (o *Options) chooseFamilies(bound []bind.Address) {
 	family := onlyFamily(bound)
 	announced, _, _ := net.SplitHostPort(o.Addresses.Advertise)
 	if family == bind.Any || o.machine.isReachable(announced, family) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/bind"
 )
 
 // Network opens listeners and connections, as net.ListenConfig and net.Dialer do.
@@ -55,11 +56,12 @@ func (o *Options) Complete() (err error) {
 	if o.machine == nil {
 		o.machine = thisMachine()
 	}
-	o.Addresses, err = findAddresses(o)
+	bound := o.skipMissing(bind.Parse(o.Config.Get("bind")))
+	o.Addresses, err = findAddresses(o, bound)
 	if err != nil {
 		return err
 	}
-	o.chooseFamilies()
+	o.chooseFamilies(bound)
 	return nil
 }
 

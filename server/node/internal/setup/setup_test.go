@@ -65,3 +65,19 @@ func TestAddresses(t *testing.T) {
 		}
 	}
 }
+
+// TestOptionalAddress: the cluster port skips optional addresses that the machine lacks.
+func TestOptionalAddress(t *testing.T) {
+	for value, want := range map[string]string{
+		"-192.0.2.9 0.0.0.0":              "tcp4 0.0.0.0:16379",
+		"-192.0.2.9 -192.0.2.8 127.0.0.1": "tcp 127.0.0.1:16379",
+		"-127.0.0.1 0.0.0.0":              "tcp 127.0.0.1:16379",
+		"192.0.2.9 0.0.0.0":               "tcp 192.0.2.9:16379",
+		"-192.0.2.9":                      "tcp 192.0.2.9:16379",
+	} {
+		o := complete(t, "--bind", value, "--cluster-secret", "s", "--announce-host", "127.0.0.1")
+		if got := o.ListenNetwork + " " + o.Addresses.Listen; got != want {
+			t.Errorf("bind %s: got %s, want %s", value, got, want)
+		}
+	}
+}
