@@ -64,8 +64,8 @@ func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (an
 			return leaders.YesOrNo(s.node.ClusterMode != nil), nil
 		case groups.AskUnready:
 			return leaders.YesOrNo(!s.node.ServesClients()), nil
-		case health.AskExpired:
-			return []byte(s.health.ExpiredCertificate()), nil
+		case health.AskCertificates:
+			return []byte(s.health.CertificateProblem()), nil
 		case survey.AskReport:
 			return s.survey.Answer(ctx)
 		case leaders.AskLost:

@@ -86,7 +86,8 @@ func (o Options) Check() (warnings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return scheduleWarnings(s.Config), cmp.Or(s.CheckServing(), server.CheckUsers(s.Config))
+	warnings = append(scheduleWarnings(s.Config), s.CertificateWarnings()...)
+	return warnings, cmp.Or(s.CheckServing(), server.CheckUsers(s.Config))
 }
 
 // withDefaults returns options that have a log, and a Config of their own.

@@ -1,9 +1,7 @@
 package certs
 
 import (
-	"crypto/ed25519"
 	"crypto/rand"
-	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
@@ -28,17 +26,13 @@ func check(t *testing.T, err error) {
 
 // issue returns a certificate for each word of the form subject/issuer/year of expiry. Equal names have equal keys.
 func issue(t *testing.T, words string) (list []*x509.Certificate) {
-	key := func(name string) ed25519.PrivateKey {
-		seed := sha256.Sum256([]byte(name))
-		return ed25519.NewKeyFromSeed(seed[:])
-	}
 	for word := range strings.FieldsSeq(words) {
 		parts := strings.Split(word, "/")
 		until, err := time.Parse("06", parts[2])
 		check(t, err)
 		subject := &x509.Certificate{Subject: pkix.Name{CommonName: parts[0]}, NotAfter: until, IsCA: true, BasicConstraintsValid: true}
 		issuer := &x509.Certificate{Subject: pkix.Name{CommonName: parts[1]}}
-		der, err := x509.CreateCertificate(rand.Reader, subject, issuer, key(parts[0]).Public(), key(parts[1]))
+		der, err := x509.CreateCertificate(rand.Reader, subject, issuer, keyOf(parts[0]).Public(), keyOf(parts[1]))
 		check(t, err)
 		c, err := x509.ParseCertificate(der)
 		check(t, err)
@@ -98,7 +92,7 @@ func TestReload(t *testing.T) {
 	expect(time.Minute, true, "")
 
 	check(t, os.Rename(authority.New(t).File, ca.File))
-	expect(time.Minute, true, "")
+	expect(time.Minute, false, "unknown authority")
 }
 
 // TestMalformedCA: the rest of the bundle is used, and the log names the file once, whether a start or a reload finds the damage.

@@ -1,11 +1,12 @@
-// Package certs holds the TLS configuration of a running node. It reloads the files when they change, and warns before they expire.
+// Package certs holds the TLS configuration of a running node. It reloads the files when they change, and warns of certificates
+// that expire or that peers would reject.
 //
-// TLS checks a certificate only during the handshake, and connections between nodes stay open for months. So an expired certificate
-// goes unnoticed until a node restarts, unless the nodes watch the dates themselves.
+// TLS checks a certificate only during the handshake, and connections between nodes stay open for months. So an expired or invalid
+// certificate goes unnoticed until a node restarts, unless each node checks its own certificates.
 package certs
 
 import (
-	"crypto/x509"
+	"bytes"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -29,6 +30,7 @@ type Store struct {
 	// These belong to Check.
 	lastReload time.Time
 	warned     map[string]warning // the last one for each parameter
+	lastDefect string             // the last result of Defect
 }
 
 // state is the result of reading the files. It is replaced, never changed.
@@ -57,6 +59,20 @@ func (s *Store) Current() *config.TLS { return s.state.Load().tls }
 // Expiries returns when the certificates in use expire, the earliest first. The caller must not change the result.
 func (s *Store) Expiries() []Expiry { return s.state.Load().expiries }
 
+// Defect returns why peers would reject the certificates in use, or an empty string. It is also empty while a certificate has expired,
+// because Expiries reports that.
+func (s *Store) Defect(now time.Time) string {
+	current := s.state.Load()
+	if current.tls == nil || current.expiries[0].Stage(now) == Expired {
+		return ""
+	}
+	err := Verify(current.tls, now)
+	if err != nil {
+		return err.Error()
+	}
+	return ""
+}
+
 // ReloadError returns why automatic reloads are failing, or an empty string.
 func (s *Store) ReloadError() string {
 	if s.interval() == 0 {
@@ -70,6 +86,7 @@ func (s *Store) interval() time.Duration {
 }
 
 // Load reads the files that the parameters name. After an error nothing has changed. It is called at the start, and by CONFIG SET.
+// Like Redis, it accepts certificates that peers would reject. Check logs those.
 func (s *Store) Load() error {
 	next, err := s.config.TLS()
 	if err != nil {
@@ -102,12 +119,18 @@ func (s *Store) use(t *config.TLS) {
 	s.state.Store(next)
 }
 
-// Check reloads the files if that is due, and logs certificates that expire. It may wait for the disk. Calls must not overlap.
+// Check reloads the files if that is due, and logs certificates that expire or are invalid. It may wait for the disk.
+// Calls must not overlap.
 func (s *Store) Check(now time.Time) {
 	if interval := s.interval(); interval > 0 && now.Sub(s.lastReload) >= interval {
 		s.lastReload = now
 		s.reload(now)
 	}
+	defect := s.Defect(now)
+	if defect != "" && defect != s.lastDefect {
+		s.log.Error("a TLS certificate is invalid, so new connections fail: replace it before you restart any node", "error", defect)
+	}
+	s.lastDefect = defect
 	for _, e := range s.Expiries() {
 		w := warning{e.Stage(now), e.At.Unix()}
 		if s.warned[e.Parameter] == w {
@@ -124,8 +147,8 @@ func (s *Store) Check(now time.Time) {
 	}
 }
 
-// reload switches to the files if their certificates have changed. It compares contents, because tools that swap links or copy files
-// may preserve modification times. Keeping an unchanged configuration keeps its session tickets valid.
+// reload switches to the files if their certificates have changed and pass Verify. It compares contents, because tools that swap links
+// or copy files may preserve modification times. Keeping an unchanged configuration keeps its session tickets valid.
 func (s *Store) reload(now time.Time) {
 	s.changing.Lock()
 	defer s.changing.Unlock()
@@ -135,9 +158,9 @@ func (s *Store) reload(now time.Time) {
 	}
 	next, err := s.config.TLS()
 	s.warnOfMalformed(next)
-	changed := err == nil && !slices.EqualFunc(certificates(current.tls), certificates(next), (*x509.Certificate).Equal)
+	changed := err == nil && !slices.EqualFunc(certificates(current.tls), certificates(next), bytes.Equal)
 	if changed {
-		err = checkDates(next, now)
+		err = Verify(next, now)
 	}
 	switch {
 	case err != nil:
@@ -153,21 +176,12 @@ func (s *Store) reload(now time.Time) {
 	}
 }
 
-func certificates(t *config.TLS) []*x509.Certificate {
-	own, client, trusted := t.Identity.Certificates()
-	return slices.Concat(own, client, trusted)
-}
-
-// checkDates returns an error if a certificate that the node would present has expired, or is not valid yet.
-func checkDates(t *config.TLS, now time.Time) error {
-	own, client, _ := t.Identity.Certificates()
-	for _, chain := range [][]*x509.Certificate{own, client} {
-		if len(chain) == 0 {
-			continue
-		}
-		if c := chain[0]; now.Before(c.NotBefore) || now.After(c.NotAfter) {
-			return fmt.Errorf("the certificate %q is only valid from %s to %s", c.Subject, date(c.NotBefore), date(c.NotAfter))
-		}
+// certificates returns all certificates of a configuration, in DER.
+func certificates(t *config.TLS) [][]byte {
+	list := slices.Concat(presented(t))
+	_, _, trusted := t.Identity.Certificates()
+	for _, c := range trusted {
+		list = append(list, c.Raw)
 	}
-	return nil
+	return list
 }

@@ -12,26 +12,29 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// AskExpired is the request for server.Server.HandleAsk that calls ExpiredCertificate.
-const AskExpired = 'T'
+// AskCertificates is the request for server.Server.HandleAsk that calls CertificateProblem.
+const AskCertificates = 'T'
 
-// ExpiredCertificate returns the name of a parameter whose certificate has expired at this node, or an empty string.
-func (ch *Checker) ExpiredCertificate() string {
-	for _, e := range ch.Node.Settings.TLS.Expiries() {
-		if e.Stage(time.Now()) == certs.Expired {
-			return e.Parameter
+// CertificateProblem returns why the certificates that this node has loaded do not work for new connections, or an empty string.
+func (ch *Checker) CertificateProblem() string {
+	store, now := ch.Node.Settings.TLS, time.Now()
+	for _, e := range store.Expiries() {
+		if e.Stage(now) == certs.Expired {
+			return "a certificate in " + e.Parameter + " has expired"
 		}
 	}
-	return ""
+	return store.Defect(now)
 }
 
-// checkCertificates returns an error if a certificate has expired at this node or, with tls-cluster, at any member. The open connections
-// still work, but this node could not open them again after a restart.
+// checkCertificates returns an error if a certificate has expired or is invalid at this node or, with tls-cluster, at any member. The open
+// connections still work, but this node could not open them again after a restart. It also returns an error if the automatic reload
+// rejects this node's files, because a restart would read them.
 //
 // It skips members that do not answer: an earlier version cannot tell, and a node that is down is left to the check of the majorities.
 func (ch *Checker) checkCertificates(ctx context.Context) error {
-	if parameter := ch.ExpiredCertificate(); parameter != "" {
-		return expiredError{"this node", parameter}
+	problem := cmp.Or(ch.CertificateProblem(), ch.Node.Settings.TLS.ReloadError())
+	if problem != "" {
+		return certificateError{"this node", problem}
 	}
 	if !ch.Node.Config.Bool("tls-cluster") {
 		return nil
@@ -47,9 +50,9 @@ func (ch *Checker) checkCertificates(ctx context.Context) error {
 			continue
 		}
 		asking.Go(panics.Guard(ch.Node.Fatal, func() {
-			parameter, err := c.Ask(ctx, core.RootGroup, m.ID, []byte{AskExpired})
-			if err == nil && len(parameter) > 0 {
-				failures[i] = expiredError{cmp.Or(ch.Node.ClientAddr(m.ID), m.Addr), string(parameter)}
+			answer, err := c.Ask(ctx, core.RootGroup, m.ID, []byte{AskCertificates})
+			if err == nil && len(answer) > 0 {
+				failures[i] = certificateError{cmp.Or(ch.Node.ClientAddr(m.ID), m.Addr), string(answer)}
 			}
 		}))
 	}
@@ -57,12 +60,14 @@ func (ch *Checker) checkCertificates(ctx context.Context) error {
 	return cmp.Or(failures...)
 }
 
-// expiredError says that the certificate in a parameter of a node has expired.
-type expiredError struct{ node, parameter string }
+// certificateError says why a node cannot use a certificate.
+type certificateError struct{ node, problem string }
 
-func (e expiredError) Error() string {
-	return fmt.Sprintf("a certificate in %s of %s has expired: renew and reload it", e.parameter, e.node)
+func (e certificateError) Error() string {
+	return fmt.Sprintf("%s has an unusable TLS certificate (%s): renew and reload it", e.node, e.problem)
 }
 
 // Summary returns the text for clients that have not authenticated.
-func (expiredError) Summary() string { return "a TLS certificate has expired: renew and reload it" }
+func (certificateError) Summary() string {
+	return "a TLS certificate has expired or is invalid: renew and reload it"
+}

@@ -63,6 +63,7 @@ func (s *Survey) describeCertificates(r record) {
 	first := expiries[0]
 	r["certificate"] = string(first.Stage(time.Now()))
 	r["certificate_parameter"], r["certificate_expiry"] = first.Parameter, first.Date()
+	r["certificate_error"] = s.Node.Settings.TLS.Defect(time.Now())
 	r["certificate_reload_error"] = s.Node.Settings.TLS.ReloadError()
 }
 

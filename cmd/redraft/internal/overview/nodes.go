@@ -149,7 +149,7 @@ func checkPresence(j *judgement, n *Node) {
 
 func anyReady(j *judgement) bool { return j.nodes.find("ready", "1") != nil }
 
-// checkCertificates warns of a node whose TLS certificates expire, or cannot be reloaded.
+// checkCertificates warns of a node whose TLS certificates expire, are invalid, or cannot be reloaded.
 func checkCertificates(j *judgement, n *Node) {
 	r := j.node(n.ID)
 	subject := fmt.Sprintf("A certificate in %s of %s", r["certificate_parameter"], n.Name())
@@ -160,6 +160,10 @@ func checkCertificates(j *judgement, n *Node) {
 	case "expired":
 		j.warn("certificate-expired", n.ID, fmt.Sprintf("%s expired at %s, so new connections fail. %s Don't restart any node until then.",
 			subject, r["certificate_expiry"], advice))
+	}
+	if reason := r["certificate_error"]; reason != "" {
+		j.warn("certificate-invalid", n.ID, fmt.Sprintf("%s has an invalid certificate (%s), so new connections fail. %s "+
+			"Don't restart any node until then.", n.Name(), reason, advice))
 	}
 	if reason := r["certificate_reload_error"]; reason != "" {
 		j.warn("certificate-reload-failed", n.ID, fmt.Sprintf("%s cannot reload its TLS files: %s. Fix them before the node restarts.",

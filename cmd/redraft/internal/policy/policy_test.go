@@ -278,7 +278,7 @@ func nodeImports() map[string][]string {
 	return map[string][]string{
 		"server/node": {"cluster", "cluster/event", "cluster/link", "cmd/redraft/backup", "cmd/redraft/console", "fsm", "fsm/acl", "server",
 			"fsm/command", "server/*", "server/internal/core", "server/internal/credentials", "snapshot"},
-		setup: {"cluster/datadir", "fsm/command", "server/config", "server/internal/bind"},
+		setup: {"cluster/datadir", "fsm/command", "server/config", "server/internal/bind", "server/internal/certs"},
 		"server/node/internal/firstdata": {setup, "cluster", "cmd/redraft/backup", "cmd/redraft/datafile", "fsm", "server", "server/config",
 			"snapshot/meter"},
 		"cmd/redraft/observe":                 {"cmd/redraft/internal/overview", "server/resp/client"},

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/bind"
+	"github.com/redraftdb/redraft/server/internal/certs"
 )
 
 // Network opens listeners and connections, as net.ListenConfig and net.Dialer do.
@@ -72,6 +73,22 @@ func (o *Options) CheckServing() error {
 	}
 	_, err := o.Config.TLS()
 	return err
+}
+
+// CertificateWarnings returns the problems of the TLS files that do not prevent a start. CheckServing reports the others.
+func (o *Options) CertificateWarnings() (warnings []string) {
+	t, err := o.Config.TLS()
+	if err != nil || t == nil {
+		return nil
+	}
+	for _, file := range t.Identity.MalformedCAFiles() {
+		warnings = append(warnings, file+" has a malformed certificate, which is not trusted")
+	}
+	err = certs.Verify(t, time.Now())
+	if err != nil {
+		warnings = append(warnings, "TLS connections will fail: "+err.Error())
+	}
+	return warnings
 }
 
 // checkDiscovery returns an error if bootstrap-expect does not fit the other options.

@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -87,4 +88,34 @@ func testCertificateExpiry(t *harness.T) {
 	nodes[2].Start().Ready()
 	time.Sleep(3 * time.Second)
 	harness.LogOnce(t, nodes[:1], "a TLS certificate has expired", "the TLS files cannot be reloaded", "the TLS files were reloaded")
+}
+
+// TestUntrustedCertificate: a node is not safe to stop while it has a certificate from an unknown CA on its disk. Once CONFIG SET has
+// loaded that certificate, no node is.
+func TestUntrustedCertificate(t *testing.T) { harness.AlwaysSimulated(t, testUntrustedCertificate) }
+
+func testUntrustedCertificate(t *harness.T) {
+	ca, until := authority.New(t), time.Now().AddDate(1, 0, 0)
+	nodes := certifiedCluster(t, ca, until)
+	cert, key := ca.Issue(authority.Leaf{Name: "node0", Until: until})
+	badCert, badKey := authority.New(t).Issue(authority.Leaf{Name: "node0", Until: until})
+	if err := errors.Join(os.Rename(badCert, cert), os.Rename(badKey, key)); err != nil {
+		t.Fatal(err)
+	}
+	nodes[0].Must("CONFIG", "SET", "tls-auto-reload-interval", "1")
+	awaitProblems(nodes[1], "certificate-reload-failed")
+	nodes[0].AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
+	nodes[1].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
+
+	nodes[0].Must("CONFIG", "SET", "tls-cert-file", cert)
+	awaitProblems(nodes[1], "certificate-invalid")
+	for _, p := range nodes {
+		p.AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
+	}
+	time.Sleep(3 * time.Second)
+	harness.LogOnce(t, nodes[:1], "a TLS certificate is invalid")
+
+	ca.Issue(authority.Leaf{Name: "node0", Until: until})
+	awaitProblems(nodes[1])
+	nodes[0].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
 }
