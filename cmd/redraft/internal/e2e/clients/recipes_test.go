@@ -27,7 +27,8 @@ func securityRecipes() []recipe {
 			"CLUSTER SLOTS, RAFT CONSISTENCY stale, RAFT ONCE t INCR k"
 		administration = "FLUSHALL, FLUSHDB, RAFT ONCE t FLUSHALL, ACL SETUSER default +@all, CONFIG SET maxmemory 1, SHUTDOWN, " +
 			"DEBUG SLEEP 0, REPLICAOF NO ONE, RAFT REMOVE n, CLUSTER FLUSHSLOT 1, CLIENT KILL ID 1, CLIENT PAUSE 1, MONITOR, SYNC"
-		risky = "KEYS *, SORT k, SWAPDB 0 1, RESTORE k 0 v, FT.DROPINDEX i, RAFT CHANGES NOW, FUNCTION FLUSH, SCRIPT FLUSH"
+		risky = "KEYS *, SORT k, SWAPDB 0 1, RESTORE k 0 v, FT.DROPINDEX i, RAFT CHANGES NOW, FUNCTION FLUSH, SCRIPT FLUSH, " +
+			"MIGRATE 127.0.0.1 1 k 0 1"
 	)
 	return []recipe{
 		{"security.md", "SETUSER admin", "", application + ", " + administration + ", " + risky, ""},
