@@ -13,23 +13,30 @@ import (
 
 const testReadTimeout = 10 * time.Second
 
-// newBusyLog returns a machine on which no further read can pass on its turn.
-func newBusyLog(t *testing.T) *testLog {
+// newTimedLog returns a machine whose long reads wait for testReadTimeout.
+func newTimedLog(t *testing.T) *testLog {
 	l := newLog(t)
 	l.m.SetReadTimeout(func(fraction float64) <-chan time.Time {
 		return time.After(time.Duration(fraction * float64(testReadTimeout)))
 	})
-	for range turns.MostSlow {
-		place := l.m.large.Wait()
-		place.Yield()
-	}
 	return l
+}
+
+// addSlowReads takes places for slow reads. They last until the caller releases them.
+func (l *testLog) addSlowReads(n int) []turns.Place {
+	places := make([]turns.Place, n)
+	for i := range places {
+		places[i] = l.m.large.Wait()
+		places[i].Yield()
+	}
+	return places
 }
 
 func TestWaitForTurnTimesOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newBusyLog(t)
+		l := newTimedLog(t)
+		l.addSlowReads(turns.MostSlow)
 		l.m.large.Wait()
 		var out reply.Recorder
 		for _, calls := range slowReads(l, &out) {
@@ -44,11 +51,11 @@ func TestWaitForTurnTimesOut(t *testing.T) {
 	})
 }
 
-// TestEndlessReadIsDisplaced: when all places are taken, the newest slow read gives way to a read that has waited long.
+// TestEndlessReadIsDisplaced: when all places are taken, the oldest slow read gives way to a read that has waited long.
 func TestEndlessReadIsDisplaced(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l := newBusyLog(t)
+		l := newTimedLog(t)
 		long, path := longRead(l), "$"+strings.Repeat("..*", 10)+".none"
 		l.ask("JSON.SET", "d", "$", strings.Repeat("[", 100)+strings.Repeat("]", 100))
 		var out reply.Recorder
@@ -64,8 +71,12 @@ func TestEndlessReadIsDisplaced(t *testing.T) {
 				})
 			})
 			synctest.Wait()
+			others := l.addSlowReads(turns.MostSlow)
 			got := l.ask(long...)
 			endless.Wait()
+			for i := range others {
+				others[i].Release()
+			}
 			if got != ":1000\n" || strings.Count(out.String(), errReadDisplaced) != len(calls) {
 				t.Errorf("form %d: got %q, and the endless read got %q", form, got, &out)
 			}

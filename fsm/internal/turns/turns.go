@@ -2,13 +2,16 @@
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
 //  2. A read that proves slow passes on the turn, and runs beside the next one. At most MostSlow reads do so; a further one keeps the turn.
-//  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. A slow read
-//     that has kept the turn then loses it, and must stop. That does not count as an advance for the reads that are still waiting, so they
-//     can displace further endless reads in time.
+//  3. A read is urgent if it has waited for nine tenths of the timeout, and the queue has stood still for half of the timeout. If a slow read
+//     has kept the turn, one of the running reads must then stop. That does not count as an advance for the reads that are still waiting, so
+//     they can displace further endless reads in time.
 //  4. A read that has waited for the whole timeout gives up.
 //
-// Without rule 3, MostSlow+1 endless reads would make all others time out. It stops the slow read that began last, which loses the least work.
-// It spares a queue that advances, because in a burst of finite reads each would otherwise stop the one before it.
+// Without rule 3, MostSlow+1 endless reads would make all others time out. It spares a queue that advances, because in a burst of finite
+// reads each would otherwise stop the one before it.
+//
+// Rule 3 stops the oldest read if that has run for as long as the queue has stood still. Otherwise endless reads would keep their places for
+// good, and finite ones would fight over the last. If all running reads are newer, it stops the newest, which loses the least work.
 //
 // Only reads on one node take turns, so nothing here affects replicated state.
 package turns
@@ -30,12 +33,12 @@ type Queue struct {
 	// while the Queue is in use.
 	After func(fraction float64) <-chan time.Time
 
-	mu       Locker    // guards the following fields, and the waiters
-	withTurn int       // 1 while the turn is taken
-	kept     bool      // by a slow read
-	ticket   uint64    // changes whenever the turn is passed on
-	slow     int       // reads that have passed on the turn
-	waiting  []*waiter // oldest first
+	mu       Locker  // guards the following fields, and those of the reads
+	started  uint64  // number of reads that have got the turn
+	withTurn *read   // nil while the turn is free
+	kept     bool    // withTurn is slow
+	slow     []*read // have passed on the turn; oldest first
+	waiting  []*read // oldest first
 }
 
 // A Locker is a mutex. The machine provides it, because all locks of the state machine are created in one file.
@@ -44,15 +47,18 @@ type Locker interface {
 	Unlock()
 }
 
-// A waiter is a read in the queue.
-type waiter struct {
-	turn   chan uint64 // receives the ticket when the read gets the turn
-	waited int         // ticks
-	stood  int         // ticks since the queue last advanced
-	final  bool        // stood is no longer reset
+// A read waits in the queue, and then runs.
+type read struct {
+	turn    chan struct{} // closed when the read gets the turn
+	number  uint64        // Queue.started when it got the turn
+	waited  int           // ticks
+	stood   int           // ticks since the queue last advanced
+	stoodAt uint64        // Queue.started at that time
+	final   bool          // stood and stoodAt are no longer reset
+	stopped bool          // by rule 3
 }
 
-func (w *waiter) urgent() bool { return w.waited >= ticks-1 && w.stood >= ticks/2 }
+func (r *read) urgent() bool { return r.waited >= ticks-1 && r.stood >= ticks/2 }
 
 // New returns a Queue in which all places are free. Nothing else may use mu.
 func New(mu Locker) *Queue {
@@ -63,89 +69,100 @@ func New(mu Locker) *Queue {
 func (q *Queue) Running() (withTurn, slow int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.withTurn, q.slow
+	if q.withTurn == nil {
+		return 0, len(q.slow)
+	}
+	return 1, len(q.slow)
 }
 
 // Wait waits for the turn. After the timeout it returns the zero Place.
 func (q *Queue) Wait() Place {
-	w := q.join()
+	r := q.join()
 	for {
 		select {
-		case ticket := <-w.turn:
-			return Place{queue: q, ticket: ticket}
+		case <-r.turn:
+			return Place{queue: q, read: r}
 		case <-q.After(1.0 / ticks):
 		}
-		expired := q.tick(w)
+		expired := q.tick(r)
 		if expired {
 			return Place{}
 		}
 	}
 }
 
-func (q *Queue) join() *waiter {
+func (q *Queue) join() *read {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	w := &waiter{turn: make(chan uint64, 1)}
-	q.waiting = append(q.waiting, w)
-	if q.withTurn == 0 {
+	r := &read{turn: make(chan struct{}), stoodAt: q.started}
+	q.waiting = append(q.waiting, r)
+	if q.withTurn == nil {
 		q.passTurn()
 	}
-	return w
+	return r
 }
 
-// tick counts a step of a wait. At the timeout it removes w from the queue, unless w has just got the turn.
-func (q *Queue) tick(w *waiter) (expired bool) {
+// tick counts a step of a wait. At the timeout it removes r from the queue, unless r has just got the turn.
+func (q *Queue) tick(r *read) (expired bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	w.waited++
-	w.stood++
-	if w.urgent() {
+	r.waited++
+	r.stood++
+	if r.urgent() {
 		q.displace()
 	}
-	if w.waited < ticks {
+	if r.waited < ticks {
 		return false
 	}
-	i := slices.Index(q.waiting, w)
+	i := slices.Index(q.waiting, r)
 	if i >= 0 {
 		q.waiting = slices.Delete(q.waiting, i, i+1)
 	}
 	return i >= 0
 }
 
-// displace applies rule 3. The slow read learns of it at its next Yield, which on a busy node may come after the timeout. q.mu is locked.
+// displace applies rule 3. The stopped read learns of it at its next Yield, which on a busy node may come after the timeout. q.mu is locked.
 func (q *Queue) displace() {
-	if !q.kept || q.slow < MostSlow || !slices.ContainsFunc(q.waiting, (*waiter).urgent) {
+	urgent := slices.IndexFunc(q.waiting, (*read).urgent)
+	if !q.kept || len(q.slow) < MostSlow || urgent < 0 {
 		return
 	}
-	for _, w := range q.waiting {
-		w.final = true
+	if oldest := q.slow[0]; oldest.number <= q.waiting[urgent].stoodAt {
+		oldest.stopped = true
+		q.slow = append(slices.Delete(q.slow, 0, 1), q.withTurn)
+	} else {
+		q.withTurn.stopped = true
+	}
+	for _, r := range q.waiting {
+		r.final = true
 	}
 	q.passTurn()
 }
 
-// passTurn gives the turn to the oldest waiter, or frees it. q.mu is locked.
+// passTurn gives the turn to the oldest waiting read, or frees it. q.mu is locked.
 func (q *Queue) passTurn() {
-	q.ticket++
 	q.kept = false
 	if len(q.waiting) == 0 {
-		q.withTurn = 0
+		q.withTurn = nil
 		return
 	}
-	q.withTurn = 1
-	q.waiting[0].turn <- q.ticket
+	q.started++
+	q.withTurn = q.waiting[0]
+	q.withTurn.number = q.started
+	close(q.withTurn.turn)
 	q.waiting = slices.Delete(q.waiting, 0, 1)
-	for _, w := range q.waiting {
-		if !w.final {
-			w.stood = 0
+	for _, r := range q.waiting {
+		if !r.final {
+			r.stood = 0
+			r.stoodAt = q.started
 		}
 	}
 }
 
 // A Place lets one read run. The zero Place is not held, and its methods change nothing.
 type Place struct {
-	queue  *Queue
-	ticket uint64 // differs from Queue.ticket once the read has passed on the turn or lost it
-	slow   bool
+	queue *Queue
+	read  *read
 }
 
 // Held reports whether the read has the turn, or runs beside it.
@@ -153,24 +170,22 @@ func (p *Place) Held() bool { return p.queue != nil }
 
 // Yield passes on the turn if the rules allow it. A slow read calls it from time to time. If it returns true, the read has lost its place.
 func (p *Place) Yield() (displaced bool) {
-	if !p.Held() || p.slow {
+	if !p.Held() {
 		return false
 	}
 	q := p.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
-	case p.ticket != q.ticket:
-	case q.slow < MostSlow:
-		q.slow++
-		p.slow = true
+	case q.withTurn != p.read:
+	case len(q.slow) < MostSlow:
+		q.slow = append(q.slow, p.read)
 		q.passTurn()
-		return false
 	default:
 		q.kept = true
 		q.displace()
 	}
-	if p.ticket != q.ticket {
+	if p.read.stopped {
 		*p = Place{}
 	}
 	return !p.Held()
@@ -184,10 +199,10 @@ func (p *Place) Release() {
 	q := p.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if p.slow {
-		q.slow--
-	} else if p.ticket == q.ticket {
+	if q.withTurn == p.read {
 		q.passTurn()
+	} else if i := slices.Index(q.slow, p.read); i >= 0 {
+		q.slow = slices.Delete(q.slow, i, i+1)
 	}
 	*p = Place{}
 }

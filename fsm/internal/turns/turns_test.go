@@ -9,7 +9,10 @@ import (
 	"time"
 )
 
-const timeout = 10 * time.Second
+const (
+	timeout = 10 * time.Second
+	endless = 10 * timeout // the length of a read that counts as endless
+)
 
 func newQueue() *Queue {
 	q := New(new(sync.Mutex))
@@ -18,13 +21,17 @@ func newQueue() *Queue {
 }
 
 // outcome counts the reads that have failed.
-type outcome struct{ timedOut, stopped int32 }
+type outcome struct {
+	timedOut  int32
+	displaced int32 // endless reads that were stopped
+	stopped   int32 // other reads that were stopped
+}
 
 // runReads starts reads of the given lengths, a millisecond apart. It also returns the longest wait.
 func runReads(lengths []time.Duration) (_ outcome, longest time.Duration) {
 	q := newQueue()
 	var reads sync.WaitGroup
-	var timedOut, stopped atomic.Int32
+	var timedOut, displaced, stopped atomic.Int32
 	waits := make([]time.Duration, len(lengths))
 	for i, length := range lengths {
 		time.Sleep(time.Millisecond)
@@ -44,13 +51,17 @@ func runReads(lengths []time.Duration) (_ outcome, longest time.Duration) {
 				}
 				time.Sleep(step)
 			}
-			if !place.Held() {
+			switch {
+			case place.Held():
+			case length == endless:
+				displaced.Add(1)
+			default:
 				stopped.Add(1)
 			}
 		})
 	}
 	reads.Wait()
-	return outcome{timedOut.Load(), stopped.Load()}, slices.Max(waits)
+	return outcome{timedOut.Load(), displaced.Load(), stopped.Load()}, slices.Max(waits)
 }
 
 // TestBurstOfFiniteReads: a read finishes if its turn comes within the timeout. The others give up in time, and stop nobody.
@@ -79,7 +90,7 @@ func TestBurstOfFiniteReads(t *testing.T) {
 func TestEndlessReadsDoNotAddUp(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		_, longest := runReads(slices.Repeat([]time.Duration{10 * timeout, time.Millisecond}, 30))
+		_, longest := runReads(slices.Repeat([]time.Duration{endless, time.Millisecond}, 30))
 		if longest > timeout {
 			t.Errorf("a read has waited for %v", longest)
 		}
@@ -91,28 +102,39 @@ func TestShortReadPassesEndlessOnes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const ahead = 3
-		got, _ := runReads(append(slices.Repeat([]time.Duration{10 * timeout}, MostSlow+1+ahead), time.Millisecond))
-		if got != (outcome{stopped: ahead + 1}) {
+		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MostSlow+1+ahead), time.Millisecond))
+		if got != (outcome{displaced: ahead + 1}) {
 			t.Errorf("got %+v", got)
 		}
 	})
 }
 
-// TestUrgentReadNeedsNoYield: a slow read loses the turn in time even if it calls Yield rarely.
+// TestEndlessReadsLoseTheirPlaces: a slow read finishes, although further endless reads follow it.
+func TestEndlessReadsLoseTheirPlaces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		got, _ := runReads(append(slices.Repeat([]time.Duration{endless}, MostSlow+1), timeout/2, endless, endless))
+		if got != (outcome{displaced: 3}) {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
+
+// TestUrgentReadNeedsNoYield: a slow read loses its place in time even if it calls Yield rarely.
 func TestUrgentReadNeedsNoYield(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		q := newQueue()
-		var newest Place
-		for range MostSlow + 1 {
-			newest = q.Wait()
-			newest.Yield()
+		var running [MostSlow + 1]Place
+		for i := range running {
+			running[i] = q.Wait()
+			running[i].Yield()
 		}
 		urgent := q.Wait()
-		displaced := newest.Yield()
-		newest.Release()
-		if withTurn, _ := q.Running(); !urgent.Held() || !displaced || withTurn != 1 {
-			t.Errorf("held is %t, displaced is %t, and %d reads have the turn", urgent.Held(), displaced, withTurn)
+		displaced := running[0].Yield()
+		running[0].Release()
+		if withTurn, slow := q.Running(); !urgent.Held() || !displaced || withTurn != 1 || slow != MostSlow {
+			t.Errorf("held is %t, displaced is %t, %d reads have the turn, and %d are slow", urgent.Held(), displaced, withTurn, slow)
 		}
 	})
 }
