@@ -137,6 +137,18 @@ func TestLongWritesNeedLevel(t *testing.T) {
 	c.expectReplies("-"+errs.ItemLength, "+OK", "-"+errs.ItemLength, "-"+errs.ExecAbort, "+OK", "+OK")
 }
 
+// A node that restarts is at a low feature level until it has applied its log. It must not give a valid command a permanent error.
+func TestStartingNodeIgnoresItsLevel(t *testing.T) {
+	t.Parallel()
+	settings := config.New()
+	if err := settings.Set("max-item-bytes", "2mb"); err != nil {
+		t.Fatal(err)
+	}
+	c := startAtLevel(t, settings, 1).dial()
+	c.write(request("set", "k", largeValue), request("zrank", "z", "m", "withscore"))
+	c.expectReplies("-"+errs.Loading, "-"+errs.Loading)
+}
+
 func TestEvictLongName(t *testing.T) {
 	t.Parallel()
 	n := start(t)

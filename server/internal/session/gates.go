@@ -26,11 +26,11 @@ func gates(clusterGates ...gate) []gate {
 		authGate,
 		multiGate,
 		aclGate,
-		sizeGate,
 		busyGate,
 		subscriberGate,
 		removedGate,
 		startGate,
+		sizeGate, // it depends on replicated state, which a starting node may not have applied yet
 	}, clusterGates, []gate{
 		spreadGate,
 		monitorGate,
@@ -55,6 +55,9 @@ func (s *session) passGates(e *commands.Info, args [][]byte) string {
 func arityGate(s *session, e *commands.Info, args [][]byte) string {
 	if s.node.Machine.Accepts(e.Spec, len(args)) || e.Spec.Container() {
 		return ""
+	}
+	if !s.node.Ready.Load() && e.Spec.Accepts(len(args)) { // the machine may not have the present level yet
+		return s.node.Start.Explain(errs.Loading)
 	}
 	return errs.Arity(e.Name)
 }
