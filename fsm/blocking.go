@@ -336,7 +336,7 @@ func (m *Machine) deleteIfExpired(key blocked.Key) {
 		st.Level >= call.LevelMigration && !st.onlySourceMayWrite() {
 		m.keyChanged(key.DB, name, call.Expired)
 		db.Delete(ref)
-		m.worked += st.updateIndexes(unlimitedRoom)
+		m.worked += st.updateIndexes(roomWithoutLimit)
 		endSentItem(m)
 	}
 }

@@ -118,6 +118,10 @@ func (st *state) indexLimits(room int64) catalog.Limits {
 // migration, whose commands must not be refused: a key that does not fit is stored, and only makes the index incomplete.
 func (m *Machine) indexRoom() int64 { return m.indexing.room(m.state) - m.growth.upload }
 
+// roomWithoutLimit is by how many bytes the indexes may grow where no limit of the leader applies: when keys and fields expire, and when an
+// index is defined. A key that needs more is left to BuildIndexes.
+const roomWithoutLimit = 4 << 20
+
 // updateIndexes indexes the keys that have changed, and returns its work.
 func (st *state) updateIndexes(room int64) int64 {
 	return st.indexes.Update(st.Databases[0], st.indexLimits(room))
@@ -142,10 +146,9 @@ func (ctx *commandContext) advanceIndexes(room int64, skip ...string) *catalog.S
 	return stall
 }
 
-// beginBuilding takes the first step of a build. The item may have no limit, so large keys are left to BuildIndexes.
+// beginBuilding takes the first step of a build. The item may have no limit.
 func (ctx *commandContext) beginBuilding() {
-	const most = 4 << 20 // bytes
-	ctx.advanceIndexes(min(most, ctx.machine.indexRoom()))
+	ctx.advanceIndexes(min(roomWithoutLimit, ctx.machine.indexRoom()))
 }
 
 // affordIndexing stops a write if updating the indexes would probably pass the limit of work or memory.

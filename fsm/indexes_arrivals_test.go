@@ -94,3 +94,17 @@ func TestLeftOutKeyStaysOut(t *testing.T) {
 	}
 	l.expectLeftOut(limit)
 }
+
+// An entry removes expired fields before its items, so no limit of the leader applies.
+func TestExpiringFieldLeavesKeyOut(t *testing.T) {
+	t.Parallel()
+	l := newPartsLog(t)
+	l.ask("HSET", "doc", "text", uniqueWords(0, 40_000), "other", "1")
+	l.ask("HPEXPIRE", "doc", "1000", "FIELDS", "1", "other")
+	limit := l.dataBytes() + 100_000
+	l.admit(item("FT.CREATE", "i", "SCHEMA", "text", "TEXT", "NOSTEM"), limit)
+	l.stamp += 2000
+	l.apply(nil)
+	l.says(":1", "HLEN doc")
+	l.expectLeftOut(limit)
+}

@@ -224,7 +224,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.state.sweeping {
 		m.sweep()
 	}
-	m.worked, m.watchers.Budget = m.state.updateIndexes(unlimitedRoom), watchesPerEntry
+	m.worked, m.watchers.Budget = m.state.updateIndexes(roomWithoutLimit), watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
 	m.timing.stale, m.flushed, m.replies = true, flushNote{}, 0

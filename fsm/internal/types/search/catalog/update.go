@@ -25,6 +25,12 @@ type scan struct {
 	visited uint64 // number of keys
 }
 
+// willVisit reports whether the scan has yet to reach a key.
+func (s scan) willVisit(db *keyspace.Database, key []byte) bool {
+	ref, found := db.Find(key)
+	return s.running && found && ref.Cursor() >= s.cursor
+}
+
 // Limits are the rules for a call of Update or Build. They must be the same on all nodes.
 type Limits struct {
 	Room int64 // bytes by which the indexes may grow
@@ -77,7 +83,7 @@ func (c *Catalog) updateWithin(db *keyspace.Database, l Limits, maxWork int64) (
 				break
 			}
 			fits := p.update(x, key)
-			if !fits {
+			if !fits && !x.scan.willVisit(db, key) {
 				x.scan = scan{running: true}
 			}
 		}

@@ -50,3 +50,34 @@ func TestUpdateIsBounded(t *testing.T) {
 		}
 	}
 }
+
+// TestScanKeepsItsProgress: a key that does not fit restarts the scan only if the scan has passed it. Otherwise a large key that changes
+// often could keep the scan from ever reaching it.
+func TestScanKeepsItsProgress(t *testing.T) {
+	def, err := schema.Parse(bytes.Fields([]byte("i SCHEMA t TEXT")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	db := keyspace.New(1)
+	for i := range 200 {
+		h := value.NewHash(db.Memory())
+		h.Set([]byte("t"), []byte("some words"), value.HashLimits{})
+		db.PutHash(fmt.Append(nil, "{tag", i%2, "}", i), h, 0)
+	}
+	midway := scan{running: true}
+	passed := map[string]bool{}
+	for len(passed) < 50 {
+		midway.cursor = db.ScanStored(midway.cursor, func(ref keyspace.Ref) { passed[string(db.Key(ref))] = true })
+	}
+	var c Catalog
+	c.Create(def)
+	for i := range 200 {
+		key := fmt.Append(nil, "{tag", i%2, "}", i)
+		c.Named("i").scan = midway
+		c.KeyChanged(key)
+		c.Update(db, Limits{})
+		if restarted := c.Named("i").scan != midway; restarted != passed[string(key)] {
+			t.Errorf("%s: passed is %t, and restarted is %t", key, passed[string(key)], restarted)
+		}
+	}
+}
