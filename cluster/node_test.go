@@ -298,7 +298,7 @@ func TestAbandonedProposal(t *testing.T) {
 func TestLargestItem(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		if testing.Short() {
-			t.Skip("skipped with -short: writes 48 MB")
+			t.Skip("skipped with -short: writes 49 MB")
 		}
 		c := newTestCluster(t, 1, func(o *Options) { o.MaxItemBytes = itemLimitMax })
 		n := c.leader()

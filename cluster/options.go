@@ -48,7 +48,7 @@ type Options struct {
 	WrapConn func(net.Conn) net.Conn
 	// LogStore is "wal" or "boltdb". If it is empty, it is the one that Dir has, or "wal".
 	LogStore string
-	// MaxItemBytes is the limit for all items of one proposal taken together. 0 means 16 MiB, and 48 MiB is the maximum.
+	// MaxItemBytes is the limit for all items of one proposal taken together. 0 means 16 MiB, and 49 MiB is the maximum.
 	MaxItemBytes int
 	// QueueBytes is the limit for the proposals that wait to be sent. 0 means 64 MiB.
 	QueueBytes int
@@ -223,7 +223,7 @@ type AskFunc func(ctx context.Context, clusterAddr string) (clientAddr string, e
 // Limits and defaults of the options.
 const (
 	itemLimitDefault = 16 << 20 // MaxItemBytes
-	itemLimitMax     = 48 << 20
+	itemLimitMax     = 49 << 20
 	queueDefault     = 64 << 20 // QueueBytes
 
 	heartbeatMin           = 20 * time.Millisecond
@@ -244,7 +244,7 @@ func (o *Options) setDefaults() error {
 		return fmt.Errorf("log store %q: want %s or %s", o.LogStore, storage.WAL, storage.BoltDB)
 	}
 	if o.MaxItemBytes < 0 || o.MaxItemBytes > itemLimitMax {
-		return fmt.Errorf("max-item-bytes is at most %d", itemLimitMax)
+		return fmt.Errorf("cluster: MaxItemBytes is at most %d", itemLimitMax)
 	}
 	if o.HeartbeatTimeout != 0 && o.HeartbeatTimeout < heartbeatMin {
 		return fmt.Errorf("a heartbeat timeout of %v: at least %v", o.HeartbeatTimeout, heartbeatMin)

@@ -14,9 +14,9 @@ const (
 	SmallItem = 1 << 20
 	// wholeItem is the usual ItemLimit. It leaves room for the key of a value of 1 MiB.
 	wholeItem = SmallItem + 64<<10
-	// LargestProposal is what the cluster must accept in one proposal, in bytes. It is the highest value of max-item-bytes. The server checks
-	// that parameter itself, before the leader adds its limits to the items.
-	LargestProposal = 48 << 20
+	// LargestProposal is what the cluster must accept in one proposal, in bytes. It is the highest value of max-item-bytes, plus room for the
+	// limits that the leader adds to the items. The server checks that parameter itself, before it adds them.
+	LargestProposal = 48<<20 + 64<<10
 	// slowBytes is how many bytes of a large write a slow node handles in a second.
 	slowBytes = 2 << 20
 )
