@@ -51,6 +51,9 @@ func (c *claimant) becomeNewcomer() error {
 	g := c.group
 	g.gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
+	if g.number == 0 {
+		g.node.showWait("the node has a new address, which no leader has confirmed", unconfirmedAddress{})
+	}
 	return g.dir.Save(func(id *datadir.Identity) {
 		if !slices.Contains(id.Place.Tried, g.node.addr) {
 			id.Place.Tried = append(slices.Clone(id.Place.Tried), g.node.addr)
@@ -66,8 +69,11 @@ func (c *claimant) claim() fence.Claim {
 	if confirmed := fence.Position(g.dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
 	}
+	id, lock := g.dir.Identity(), g.dir.LockID()
+	if !claim.Newcomer || id.Place.Lock == lock {
+		claim.Lock = lock
+	}
 	if claim.Newcomer {
-		id := g.dir.Identity()
 		claim.Vacated = g.dir.Vacated()
 		claim.Accepted = id.Place.AcceptedAt == claim.Addr
 		claim.Former = append(slices.Clone(id.Place.Tried), id.ClusterAddr)
@@ -181,6 +187,9 @@ func (c *claimant) confirmed(leader *join.Response) {
 		return
 	}
 	g.gate.Open()
+	if g.number == 0 {
+		g.node.showWait("", nil)
+	}
 }
 
 // stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the

@@ -65,6 +65,7 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 	if !ok || id == g.node.id || claim.Newcomer && g.checkRootAddress(id, claim.Addr) != nil {
 		return fence.Undecided
 	}
+	claim = claim.CheckedAgainst(g.locks.last(id))
 	c.noteClaim(id, claim)
 	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
 		return fence.Undecided
@@ -85,6 +86,9 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 	if verdict == fence.Accepted && current != claim.Addr {
 		g.log.Info("a member was found at a new address", "node", g.names.of(member), "cluster_address", claim.Addr)
 		g.gate.Accept(id, string(member.Address), claim.Addr)
+	}
+	if verdict == fence.Accepted && !claim.Newcomer {
+		g.locks.record(id, claim.Lock)
 	}
 	return verdict
 }

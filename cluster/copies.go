@@ -25,6 +25,29 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 	return nil
 }
 
+// detectEarlyCopy records a loss if the directory is a copy from when this node was the only member, and Options.Join finds a member with a
+// newer log. Such a copy needs no votes, so it would elect itself before any leader could answer it.
+func (n *Node) detectEarlyCopy(ctx context.Context) error {
+	id := n.dir.Identity()
+	if id.ClusterAddr == n.addr || !id.IsOnlyMember() || id.Loss != nil {
+		return nil
+	}
+	found := map[string]*Survivor{}
+	n.surveyContact(ctx, found)
+	for _, other := range found {
+		var own Survivor
+		_, err := n.surveyOwn(id, &own)
+		if err != nil {
+			return err
+		}
+		if len(own.members) == 1 && other.Compare(&own) > 0 { // a member that was removed has an older log
+			_, err := n.dir.RecordLoss("the directory is an old copy, from when this node was the only member", 0)
+			return err
+		}
+	}
+	return nil
+}
+
 // hasOriginalAt reports whether another process with this node's ID answers at a cluster address.
 func (n *Node) hasOriginalAt(ctx context.Context, addr string) bool {
 	_, err := n.peerAt(ctx, addr)

@@ -73,6 +73,7 @@ type group struct {
 	claimant *claimant
 	claims   *claims
 	search   *memberSearch
+	locks    *memberLocks
 
 	// Writes and reads.
 	proposer *proposal.Proposer
@@ -116,6 +117,7 @@ func newGroup(base groupBase) *group {
 	g.claimant = &claimant{group: g}
 	g.claims = newClaims(g)
 	g.search = &memberSearch{group: g}
+	g.locks = &memberLocks{group: g}
 	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
 	g.clockMonitor = newClockMonitor(g)
 	g.positions = newDetector(g)

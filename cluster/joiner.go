@@ -98,7 +98,7 @@ func (n *Node) ensureMembership(ctx context.Context) error {
 		err := n.joiner.Check(ctx)
 		stop()
 		if errors.Is(err, link.ErrCluster) {
-			return n.giveUpCluster(err)
+			return n.giveUpCluster(&otherCluster{dir: n.dir.Path(), cause: err})
 		}
 		return err
 	case known:

@@ -3,11 +3,13 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -33,6 +35,10 @@ const (
 type memberSearch struct {
 	group *group
 
+	// Only findContact uses these.
+	contact string // the last address from Options.Join whose cluster is known
+	warned  bool   // see warnIfForeign
+
 	mu    sync.Mutex
 	named []string // addresses that other nodes have named, the oldest first
 }
@@ -50,6 +56,9 @@ func (s *memberSearch) run() {
 	for leaderless := 0; ; leaderless++ {
 		if _, leader := g.leader(); leader != "" {
 			leaderless = 0
+		}
+		if !g.claimant.isNewcomer() {
+			g.locks.tell()
 		}
 		interval := statusInterval
 		switch {
@@ -109,9 +118,28 @@ func (s *memberSearch) findContact(ctx context.Context) string {
 	}
 	addr, err := g.joiner.Find(ctx)
 	if err != nil {
+		s.warnIfForeign(err)
 		return ""
 	}
+	if addr != s.contact {
+		_, err = g.node.peerAt(ctx, addr)
+		s.warnIfForeign(err)
+		if err == nil || s.warned {
+			s.contact = addr
+		}
+	}
 	return addr
+}
+
+// warnIfForeign warns once if an error says that the node in Options.Join belongs to another cluster. A node that learns this during its
+// start exits instead.
+func (s *memberSearch) warnIfForeign(err error) {
+	if s.warned || !errors.Is(err, link.ErrCluster) {
+		return
+	}
+	s.warned = true
+	s.group.log.Warn("the node in --join belongs to another cluster: name a member of this node's cluster. If both nodes are copies, stop "+
+		"them and run `redraft fork` with the same name on each", event.Membership.Attr())
 }
 
 // known returns the addresses at which members may be, each once.

@@ -129,6 +129,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 		if err := n.ensureMembership(ctx); err != nil {
 			return err
 		}
+		if err := n.detectEarlyCopy(ctx); err != nil {
+			return err
+		}
 		if err := n.joiner.Recover(ctx); err != nil {
 			return err
 		}

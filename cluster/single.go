@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
@@ -17,6 +18,20 @@ import (
 
 // errClusterGivenUp is why a node has to start again after giveUpCluster.
 var errClusterGivenUp = errors.New("this node was the only member of a cluster that held nothing, and joins another one")
+
+// otherCluster gives a short text to an error of join.Client.Check that includes link.ErrCluster.
+type otherCluster struct {
+	dir   string
+	cause error
+}
+
+// Error names the directory.
+func (e *otherCluster) Error() string {
+	return fmt.Sprintf("directory %s %v than the node in --join", e.dir, join.ErrOtherCluster)
+}
+
+// Unwrap returns the error of Check.
+func (e *otherCluster) Unwrap() error { return e.cause }
 
 // maxEmptySnapshot is the size in bytes up to which a snapshot may be one of a Machine that holds nothing.
 const maxEmptySnapshot = 1 << 20
@@ -32,8 +47,9 @@ func (n *Node) giveUpCluster(refusal error) error {
 	case id.Loss != nil:
 		return refusal
 	case !id.IsOnlyMember():
-		return fmt.Errorf("%w. If that cluster has replaced this node's (redraft recover), start with an empty directory. "+
-			"Otherwise give --join a member of this node's cluster. Do not leave out --join: a replaced cluster could go on beside the new one", refusal)
+		return fmt.Errorf("%w. Give --join a member of this node's own cluster. After `redraft fork`, that is another copy, forked with the same "+
+			"name. Only if `redraft recover` has replaced this node's cluster, start with an empty directory. Do not leave out --join: "+
+			"a replaced cluster could go on beside the new one", refusal)
 	}
 	damage, err := storage.FindDamage(n.dir.Stores(), n.storageOptions())
 	if err != nil {

@@ -32,8 +32,8 @@ type Place struct {
 // anyLock is the Place.Lock that every directory matches.
 const anyLock = "any"
 
-// LockID identifies the lock file until the machine restarts. A copy of the directory has another LockID, unless it is a clone of the
-// disk that has taken over the device number. It is empty if the system does not identify its boots.
+// LockID identifies the lock file and its path until the machine restarts. A copy of the directory has another LockID, unless it is a clone
+// of the disk that has taken over the device number and the path. It is empty if the system does not identify its boots.
 func (d *Dir) LockID() string {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -43,11 +43,16 @@ func (d *Dir) LockID() string {
 	if err := syscall.Fstat(int(d.lock.Fd()), &file); err != nil {
 		return ""
 	}
-	return fmt.Sprintf("%s/%d/%d", strings.TrimSpace(string(boot)), file.Dev, file.Ino)
+	path, err := filepath.Abs(d.path)
+	if err != nil {
+		return ""
+	}
+	sum := sha256.Sum256([]byte(path))
+	return fmt.Sprintf("%s/%d/%d/%x", strings.TrimSpace(string(boot)), file.Dev, file.Ino, sum[:8])
 }
 
 // Vacated returns the addresses at which this very directory has run. No process uses it there any longer, because this one holds its
-// lock. The result is nil if the directory may be a copy.
+// lock. A copy of it may have run there since, which only other nodes can know. The result is nil if the directory may be a copy.
 func (d *Dir) Vacated() []string {
 	id := d.Identity()
 	same := id.Place.Lock != "" && id.Place.Lock == d.LockID()

@@ -10,8 +10,9 @@ type Claim struct {
 	Last Position `json:"last"`
 	// Newcomer says that no leader has confirmed Addr yet.
 	Newcomer bool `json:"newcomer,omitempty"`
-	// Vacated lists addresses at which the newcomer's own directory has run, so that no original can be running there. It is empty if
-	// the directory may be a copy.
+	// Lock identifies its directory. A newcomer names it only as the evidence for Vacated.
+	Lock string `json:"lock,omitempty"`
+	// Vacated lists addresses at which the newcomer's own directory has run, and no longer runs. It is empty if the directory may be a copy.
 	Vacated []string `json:"vacated,omitempty"`
 	// Accepted says that a node without a leader has accepted the newcomer. That node forgets this when it restarts.
 	Accepted bool `json:"accepted,omitempty"`
@@ -22,6 +23,16 @@ type Claim struct {
 
 // MayBeCopy reports whether the claimant is a newcomer whose original may still be running.
 func (c *Claim) MayBeCopy() bool { return c.Newcomer && len(c.Vacated) == 0 }
+
+// CheckedAgainst returns the claim as far as it can be believed. lock is the Lock with which the member has last run, or "" if that is not
+// known. If the member has continued with another directory, the claimant's directory is no better than a copy.
+func (c *Claim) CheckedAgainst(lock string) Claim {
+	checked := *c
+	if c.Lock != "" && lock != "" && c.Lock != lock {
+		checked.Vacated, checked.Accepted = nil, false
+	}
+	return checked
+}
 
 // Position names an entry of the log.
 type Position struct {
