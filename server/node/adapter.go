@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/controller"
 	"github.com/redraftdb/redraft/server/internal/core"
+	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/topology"
 )
 
@@ -24,22 +25,27 @@ type member struct {
 	*cluster.Node
 	incarnation uint64
 	caughtUp    atomic.Bool
+	wait        *joining.Wait
 }
 
 var (
-	_ server.Cluster   = (*member)(nil)
-	_ server.Poller    = (*member)(nil)
-	_ core.SlowAsker   = (*member)(nil)
-	_ core.DataLimiter = (*member)(nil)
+	_ server.Cluster    = (*member)(nil)
+	_ server.Poller     = (*member)(nil)
+	_ core.SlowAsker    = (*member)(nil)
+	_ core.DataLimiter  = (*member)(nil)
+	_ core.MoveReporter = (*member)(nil)
 
 	_ cluster.FlushReporter = (*fsm.Machine)(nil)
 )
 
-func newMember(n *cluster.Node) *member {
+func newMember(n *cluster.Node, wait *joining.Wait) *member {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
-	return &member{Node: n, incarnation: binary.BigEndian.Uint64(b[:])}
+	return &member{Node: n, incarnation: binary.BigEndian.Uint64(b[:]), wait: wait}
 }
+
+// Moving implements core.MoveReporter.
+func (m *member) Moving() bool { return m.wait.Moving() }
 
 // randomHex returns n random bytes in hexadecimal.
 func randomHex(n int) string {

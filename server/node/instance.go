@@ -163,7 +163,7 @@ func (in *instance) listen() error {
 
 // becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
 func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
-	member, wasAlone := newMember(in.node), isAlone(in.node)
+	member, wasAlone := newMember(in.node, &in.wait), isAlone(in.node)
 	in.awaitMaster(ctx, member)
 	if err := ctx.Err(); err != nil {
 		return err

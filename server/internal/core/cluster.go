@@ -201,6 +201,12 @@ type DataLimiter interface {
 	DataLimit(group int) (bytes int64, voter string)
 }
 
+// A MoveReporter is a Cluster whose nodes can move to other addresses.
+type MoveReporter interface {
+	// Moving reports whether this node has a new address, which no leader of group 0 has confirmed yet.
+	Moving() bool
+}
+
 // A SlowAsker is a Cluster that can send requests whose answers may be large or take long.
 type SlowAsker interface {
 	// AskSlow is like Cluster.Ask in group 0.

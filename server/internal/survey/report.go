@@ -31,6 +31,9 @@ func (s *Survey) report(ctx context.Context) report {
 	defer cancel()
 	counted := s.counter.start(s.Node, s.Groups)
 	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
+	if c, ok := s.Node.Cluster().(core.MoveReporter); ok { // before CheckReady, so that own_addr is not older than the confirmation
+		r.Node["moving"] = flag(c.Moving())
+	}
 	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
 		r.Node["ready"], r.Node["not_ready"] = flag(false), err.Error()
@@ -49,6 +52,7 @@ func (s *Survey) report(ctx context.Context) report {
 		r.Node["removed"], r.Node["busy"] = flag(c.Removed(core.RootGroup)), flag(s.Node.Overdue() != nil)
 		r.Node["demoted"], r.Node["rejoins"] = flag(c.Status(core.RootGroup).Demoted), flag(s.Node.Config.Int("bootstrap-expect") > 0)
 		r.Node["console"] = s.consoleURL()
+		r.Node["own_addr"] = s.Node.ClientAddr(s.Node.ID)
 		s.addCopies(&r, counts)
 	}
 	return r

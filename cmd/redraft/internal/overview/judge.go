@@ -78,6 +78,8 @@ func pending(j *judgement) string {
 			return n.Name() + " is down"
 		case !n.Ready:
 			return n.Name() + " is not ready"
+		case hasOldAddress(j, &n):
+			return n.Name() + " has a new address"
 		case lacksVote(j, &n):
 			return n.Name() + " has no vote"
 		}

@@ -170,3 +170,21 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// TestMoves: the advice for a node with a new address, and that the cluster is not settled while it knows an old address.
+func TestMoves(t *testing.T) {
+	const leaderless = unready + "copy0:role=follower node1:moving=1 "
+	for _, test := range []struct{ changes, problems, advice, pending string }{
+		{leaderless + downC, "move-unconfirmed node-down", "Start c:1", "a:1 is not ready"},
+		{leaderless + downA + downC, "move-unconfirmed node-down node-down", "--join", "a:1 is down"},
+		{leaderless, "move-unconfirmed", "check the network", "a:1 is not ready"},
+		{"node2:moving=1", "node-moving", "new address", "c:1 has a new address"},
+		{"node2:own_addr=d:1", "", "", "c:1 has a new address"},
+		{"node2:own_addr=c:1", "", "", ""},
+	} {
+		c := mustParse(t, test.changes)
+		if kinds(c) != test.problems || c.Pending != test.pending || test.advice != "" && !strings.Contains(c.Problems[0].Text, test.advice) {
+			t.Errorf("%s: got %q, %+v", test.changes, c.Pending, c.Problems)
+		}
+	}
+}

@@ -101,6 +101,12 @@ func isBehind(j *judgement, n *Node) bool {
 	return false
 }
 
+// hasOldAddress reports whether the asked node may still know a node by the address that it had before a move.
+func hasOldAddress(j *judgement, n *Node) bool {
+	r := j.node(n.ID)
+	return r.is("moving") || r["own_addr"] != "" && r["own_addr"] != n.Addr
+}
+
 // isDemoted reports whether a node stays without a vote until the operator promotes it. A spread cluster chooses its voters itself.
 func isDemoted(j *judgement, n *Node) bool {
 	return j.Mode == Single && !n.Voter && j.node(n.ID).is("demoted")
@@ -131,6 +137,8 @@ func checkPresence(j *judgement, n *Node) {
 		j.warn("node-down", n.ID, fmt.Sprintf("%s does not answer. Start it, or check the network to %s. "+
 			"If it is gone for good, use `redraft member replace`.", name, n.ClusterAddr))
 	case !j.Writable && !anyReady(j): // a critical problem says why
+	case r.is("moving"):
+		j.warn("node-moving", n.ID, name+" has a new address, which the leader has not confirmed yet. If that lasts, read its log.")
 	case !n.Ready:
 		j.warn("node-not-ready", n.ID, fmt.Sprintf("%s is not ready: %s. If that lasts, read its log.", name,
 			cmp.Or(r["not_ready"], "it is starting or stopping")))

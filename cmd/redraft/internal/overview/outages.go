@@ -24,6 +24,10 @@ func checkMembership(j *judgement) bool {
 
 // checkLeaders adds a problem for each group that clients need, and that has no leader.
 func checkLeaders(j *judgement) {
+	if j.self().is("moving") && j.root().Leader == "" {
+		j.fail("move-unconfirmed", "This node has a new address, which no leader has confirmed", moveAdvice(j))
+		return
+	}
 	for _, g := range j.Groups {
 		if !g.isNeeded() || g.Leader != "" && !g.Abandoned {
 			continue
@@ -45,6 +49,18 @@ func checkLeaders(j *judgement) {
 			j.fail("no-leader", headline, subject+" is electing a leader. If that lasts, check the network between the cluster ports.")
 		}
 	}
+}
+
+// moveAdvice says what to do if the asked node has a new address, and there is no leader.
+func moveAdvice(j *judgement) string {
+	const rule = "A majority of the voters, not counting this node, must confirm its new address. "
+	root := j.root()
+	down := votersDown(j, &root)
+	if down == "" {
+		return rule + "If that lasts, check the network between the cluster ports, and see docs/moving.md."
+	}
+	return rule + "Start " + down + ". If the other nodes have moved too, restart this node with --join and the new address of one of " +
+		"them. If they are lost for good, see docs/moving.md."
 }
 
 func leaderlessHeadline(j *judgement) string {

@@ -60,8 +60,12 @@ func summary(c *overview.Cluster) string {
 		}
 		keys += max(0, g.Keys)
 	}
-	return fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %d\n", up, len(c.Nodes), c.MayFail, figure(keys),
-		c.FeatureLevel)
+	level := c.FeatureLevel
+	if level == 0 && !c.Writable { // a node applies its log only when it has a leader
+		level = overview.Unknown
+	}
+	return fmt.Sprintf("Nodes up: %d of %d   May fail: %d   Keys: %s   Feature level: %s\n", up, len(c.Nodes), c.MayFail, figure(keys),
+		figure(level))
 }
 
 func nodeTable(c *overview.Cluster) string {

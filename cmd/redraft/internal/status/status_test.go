@@ -169,3 +169,12 @@ func TestJSONNames(t *testing.T) {
 		}
 	}
 }
+
+// TestUnknownFeatureLevel: a node that has had no leader since its start does not know the level.
+func TestUnknownFeatureLevel(t *testing.T) {
+	c := example()
+	c.FeatureLevel = 0
+	if got := screen(&c); !strings.Contains(got, "Feature level: -\n") {
+		t.Errorf("got\n%s", got)
+	}
+}
