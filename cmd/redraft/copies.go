@@ -1,8 +1,11 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/spf13/pflag"
 
@@ -33,14 +36,27 @@ func defineFork(flags *pflag.FlagSet) cli.Run {
 		if len(args) == 0 {
 			return errors.New("give the fork a name, such as staging")
 		}
+		before := clusterIDOf(*dir)
 		id, err := datadir.Fork(*dir, args[0])
 		if err != nil {
 			return err
+		}
+		if id == before {
+			fmt.Printf("%s already belongs to cluster %s, the fork with this name. Nothing has changed.\n", *dir, id)
+			return nil
 		}
 		fmt.Printf("%s now belongs to cluster %s. Fork the other copies with the same name, and start each with --join and the address "+
 			"of another copy.\n", *dir, id)
 		return nil
 	}
+}
+
+// clusterIDOf returns the cluster ID in a data directory, or "" if it cannot be read.
+func clusterIDOf(dir string) string {
+	raw, _ := os.ReadFile(filepath.Join(dir, "node.json"))
+	var id datadir.Identity
+	_ = json.Unmarshal(raw, &id) // datadir.Fork reports what is wrong
+	return id.ClusterID
 }
 
 func confirmMoveCommand() cli.Command {
@@ -64,7 +80,13 @@ func defineConfirmMove(flags *pflag.FlagSet) cli.Run {
 		if err := datadir.ConfirmMove(*dir, *force); err != nil {
 			return err
 		}
-		fmt.Printf("The node in %s may take its member's place. Start it now.\n", *dir)
+		if *force {
+			fmt.Printf("The node in %s may take its member's place, and vote before a leader has confirmed its address. Start it now, "+
+				"and never start the original again.\n", *dir)
+			return nil
+		}
+		fmt.Printf("The node in %s may ask for its member's place. Start it now. A majority of the voters, not counting this node, must "+
+			"confirm the move.\n", *dir)
 		return nil
 	}
 }
