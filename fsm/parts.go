@@ -160,7 +160,7 @@ func copiesOfUpload(st *state, becomesValue bool) (copies int64) {
 		copies++
 	}
 	if st.feed.On && st.Level >= call.LevelProduction {
-		copies += 2 // the feed collects the command, and divides it among its keys
+		copies += 2 // the feed collects the command's short arguments, and lists its words and keys
 	}
 	return copies
 }

@@ -162,7 +162,8 @@ func (ctx *commandContext) handleAndRecord(do call.Handler, size int) (ended boo
 	ctx.UpdateSizes() // announces the changes in place
 	c := move.Cause{Clock: ctx.Now, Work: budget - ctx.Budget}
 	if ended && !ctx.Result.Effects.Incomplete {
-		if c.Stated = ctx.Result.Effects.Items; ctx.Random == random {
+		c.Stated = ctx.Result.Effects.Commands
+		if ctx.Random == random {
 			c.Command = ctx.Args
 		}
 	}

@@ -71,6 +71,7 @@ const (
 	// AllGroups: changes something that all groups of a spread cluster share. Only group 0 runs it (FUNCTION LOAD).
 	AllGroups
 	// Amplifies: may store far more bytes than its arguments have, so it checks first that there is room for them (COPY, SETRANGE).
+	// A command that needs as much only while it runs has the flag too (LMOVE, SPOP).
 	Amplifies
 )
 

@@ -1,9 +1,6 @@
 package call
 
-import (
-	"github.com/redraftdb/redraft/fsm/command"
-	"github.com/redraftdb/redraft/fsm/logitem"
-)
+import "github.com/redraftdb/redraft/fsm/command"
 
 // Effects collects what a command does to each of its keys, for moves of slots (package move) and the change feed (package capture).
 //
@@ -11,14 +8,15 @@ import (
 // A command with one key that draws no random number is its own effect. Other commands may state theirs with Context.Effect.
 // A key that has changed without an effect is sent again as a whole, which is always right, but slow for a large key.
 type Effects struct {
-	Wanted     bool     // the machine collects effects; otherwise the handler need not prepare any
-	Incomplete bool     // the handler has changed more than its effects say
-	Items      [][]byte // the effects, in the encoding of package logitem
+	Wanted     bool // the machine collects effects; otherwise the handler need not prepare any
+	Incomplete bool // the handler has changed more than its effects say
+	Commands   Commands
 }
 
-// Effect states an effect of the command. Call it only if ctx.Result.Effects.Wanted is set. It copies the arguments.
+// Effect states an effect of the command. Call it only if ctx.Result.Effects.Wanted is set. A long argument must not change until
+// the command has ended; see Commands.
 func (ctx *Context) Effect(name string, args ...[]byte) {
-	ctx.Result.Effects.Items = append(ctx.Result.Effects.Items, logitem.Append(nil, 0, append([][]byte{[]byte(name)}, args...)))
+	ctx.Result.Effects.Commands.Append(name, args...)
 }
 
 // HasEffects reports whether a command works on keys itself. Others, such as scripts and transactions, only run commands that do.

@@ -65,6 +65,8 @@ const (
 	//   - Keys that a move or a migration brings are indexed only within the leader's limit. That also covers the memory of scripts, and the
 	//     sum of an entry's replies to JSON reads and queries.
 	//   - The records of the change feed identify their history (changefeed.History).
+	//   - The change feed records what one command does to many elements as several changes (Sent.Early).
+	//   - LMOVE and its relatives need room for the copies of a long element, and SPOP for those of many members.
 	//   - A write in parts also needs room for the copies that the change feed makes (fsm/parts.go).
 	//   - When group 0 refuses an item because of its slots, it also refuses the rest of the proposal.
 	LevelProduction = 12

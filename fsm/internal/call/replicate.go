@@ -6,8 +6,8 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/value"
 )
 
 // A replica must arrive at the same data as the cluster, although it has another clock, other random numbers, and perhaps another
@@ -30,29 +30,82 @@ type Replicator func(ctx *Context)
 
 // Sent collects what the running command sends, for the change feed (package capture).
 type Sent struct {
-	Wanted    bool
-	Whole     bool // the values of the command's keys take the place of the commands
-	Commands  changefeed.Commands
+	Wanted   bool
+	Whole    bool     // the values of the command's keys take the place of the commands
+	Commands Commands // that are not recorded yet
+	// Early takes the commands whenever they are many, so that they need not be in memory at once. It is nil below LevelProduction.
+	Early EarlyRecorder
+
+	total     int  // bytes that count toward maxSent
 	exclusive bool // the replicas get nothing at present; see Receivers
 }
 
-// maxSent limits Sent.Commands, in bytes. A command may send its key, which may be long, for each of millions of elements.
-const maxSent = 64 << 20
+// An EarlyRecorder records Sent.Commands while the command is still running. At least one more command follows them.
+type EarlyRecorder interface{ RecordEarly(ctx *Context) }
+
+const (
+	// maxSent limits what the feed gets for one command, in bytes. A command may send its key, which may be long, for each of millions of elements.
+	maxSent = 64 << 20
+	// sentAtOnce is the size in bytes from which Sent.Early gets the commands.
+	sentAtOnce = 64 << 10
+)
+
+// add adds a command for the feed, and returns its size in bytes.
+func (s *Sent) add(ctx *Context, name string, args [][]byte) (size int) {
+	if s.Early != nil && s.Commands.Size() >= sentAtOnce {
+		s.Early.RecordEarly(ctx)
+		s.Commands.Clear(4 * sentAtOnce)
+	}
+	before := s.Commands.Size()
+	s.Commands.Append(name, args...)
+	return s.Commands.Size() - before
+}
 
 // Sends reports whether anybody gets what the command sends. If not, a handler need not prepare it.
 func (st *State) Sends() bool { return st.Sent.Wanted || st.Replicating() }
 
-// Send sends a command for the selected database to the replicas and to the change feed, as far as they are on.
+// Send sends a command for the selected database to the replicas and to the change feed, as far as they are on. A long argument must not
+// change until the running command has ended; see Commands.
 func (ctx *Context) Send(name string, args ...[]byte) {
 	sent := &ctx.State.Sent
-	if sent.Wanted && len(sent.Commands) > maxSent {
+	if sent.Wanted && sent.total > maxSent {
 		sent.Whole = true
 	} else if sent.Wanted {
-		sent.Commands = sent.Commands.Append(name, args...)
+		sent.total += sent.add(ctx, name, args)
 	}
 	if !sent.exclusive {
 		ctx.State.Replication.Command(ctx.DBNumber, name, args...)
 	}
+}
+
+// SendElements is Context.Send for a command that has a key and any number of elements, such as SREM. version comes from Receivers.
+//
+// From LevelProduction on, the feed gets many elements as several commands. These do not count toward maxSent, because the elements of each
+// are longer than the key that it repeats.
+func SendElements(ctx *Context, version int, name string, key []byte, elements []value.Value) {
+	sent := &ctx.State.Sent
+	if version != ChangeFeed || sent.Early == nil {
+		ctx.Send(name, KeyAndElements(key, elements)...)
+		return
+	}
+	args, size := [][]byte{key}, 0
+	for i, v := range elements {
+		args = append(args, v.Bytes(nil))
+		size += v.Len() + 1
+		if size >= max(sentAtOnce, len(key)) || i == len(elements)-1 {
+			sent.add(ctx, name, args)
+			args, size = args[:1], 0
+		}
+	}
+}
+
+// KeyAndElements returns a key and elements as the arguments of a command.
+func KeyAndElements(key []byte, elements []value.Value) [][]byte {
+	args := append(make([][]byte, 0, 1+len(elements)), key)
+	for _, v := range elements {
+		args = append(args, v.Bytes(nil))
+	}
+	return args
 }
 
 // ChangeFeed is the version that Receivers yields for the change feed. It is above every version of Redis.

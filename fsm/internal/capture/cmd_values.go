@@ -1,7 +1,6 @@
 package capture
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 	"strconv"
@@ -42,7 +41,7 @@ type valueWriter struct {
 type stream = func(emit func([]byte))
 
 // replacesValue reports whether commands begin with a SET, whose result does not depend on what the key has had.
-func replacesValue(c changefeed.Commands) bool { return bytes.HasPrefix(c, []byte("\x03\x03SET")) }
+func replacesValue(c *call.Commands) bool { return c.HasPrefix([]byte("\x03\x03SET")) }
 
 // deleted writes that a key does not exist.
 func (w *valueWriter) deleted(kind changefeed.Kind, db int, key []byte) {

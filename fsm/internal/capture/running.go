@@ -6,7 +6,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
@@ -19,6 +18,8 @@ type running struct {
 	deadline int64 // of that key before the command
 	// expiringFields says that the key had both a deadline and fields with deadlines before the command.
 	expiringFields bool
+	// early has the keys for which RecordEarly has recorded commands, unless single is set.
+	early map[string]bool
 }
 
 type changedKey struct {
@@ -78,7 +79,11 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 	}
 	c := &r.running
 	ctx.State.Sent.Wanted, c.single, c.deadline, c.expiringFields = true, hasOneKey(ctx.Spec), 0, false
-	if ctx.Result.Effects.Wanted = !c.single; !c.single {
+	if ctx.State.Level >= call.LevelProduction {
+		ctx.State.Sent.Early = r
+	}
+	ctx.Result.Effects.Wanted = !c.single
+	if !c.single {
 		return
 	}
 	if c.key = ctx.Args[ctx.Spec.FirstKey()]; ctx.DB.Expires() > 0 {
@@ -86,6 +91,43 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 		c.deadline = ref.Deadline()
 		c.expiringFields = c.deadline != 0 && ctx.DB.FieldDeadlines(ref) > 0
 	}
+}
+
+// RecordEarly implements call.EarlyRecorder. The commands are right even if the end of the command records whole values, which replace
+// whatever a consumer has.
+func (r *Recorder) RecordEarly(ctx *call.Context) {
+	c, sent := &r.running, &ctx.State.Sent
+	if c.single {
+		r.writeCommands(ctx.DBNumber, c.key, sent.Commands)
+		return
+	}
+	e, ok := divide(r.Table, sent.Commands)
+	if !ok {
+		sent.Whole = true
+		return
+	}
+	if c.early == nil {
+		c.early = map[string]bool{}
+	}
+	for _, key := range e.keys {
+		r.writeCommands(ctx.DBNumber, key, e.byKey[string(key)]...)
+		c.early[bigcopy.String(key)] = true
+	}
+}
+
+// writeCommands records one change of a key. It streams long words into the frames.
+func (r *Recorder) writeCommands(db int, key []byte, parts ...call.Commands) {
+	change := changefeed.Record{Kind: changefeed.Write, DB: db, Key: key}
+	if flat, ok := parts[0].Flat(); ok && len(parts) == 1 {
+		change.Commands = flat
+		r.write(&change)
+		return
+	}
+	r.writeStreamed(&change, func(emit func([]byte)) {
+		for _, part := range parts {
+			part.Stream(emit)
+		}
+	})
 }
 
 // EndCommand records what the command has changed. replicated says that it has ended, and that its call.Replicator has run.
@@ -99,7 +141,9 @@ func (r *Recorder) EndCommand(ctx *call.Context, replicated bool) {
 		} else {
 			r.endWithKeys(ctx, complete)
 		}
-		*sent = call.Sent{Commands: emptied(sent.Commands)}
+		sent.Commands.Clear(maxBuffer)
+		*sent = call.Sent{Commands: sent.Commands}
+		r.running.early = nil
 	}
 	r.WriteChanged(changefeed.Write)
 }
@@ -110,8 +154,8 @@ const maxRenewed = 16 << 10
 
 // endWithOneKey records the commands that were sent, or leaves the key to WriteChanged.
 func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
-	c, commands := &r.running, ctx.State.Sent.Commands
-	if len(commands) == 0 || !complete && len(c.changed) > 0 {
+	c, commands := &r.running, &ctx.State.Sent.Commands
+	if commands.Size() == 0 || !complete && len(c.changed) > 0 {
 		c.key = nil
 		return
 	}
@@ -124,10 +168,10 @@ func (r *Recorder) endWithOneKey(ctx *call.Context, complete bool) {
 		}
 		// At a late consumer the hash may have expired with its last field. Then the commands create it again, without a deadline.
 		if c.expiringFields && ref.Deadline() == c.deadline {
-			commands = commands.Append("PEXPIREAT", c.key, call.Decimal(c.deadline))
+			commands.Append("PEXPIREAT", c.key, call.Decimal(c.deadline))
 		}
 	}
-	r.write(&changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: c.key, Commands: commands})
+	r.writeCommands(ctx.DBNumber, c.key, *commands)
 	c.forget()
 }
 
@@ -140,7 +184,7 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 	c := &r.running
 	whole := c.changed[:0]
 	for _, k := range c.changed {
-		if !complete || effects.byKey[string(k.name)] == nil {
+		if !complete || effects.byKey[string(k.name)] == nil && !c.wasRecordedEarly(ctx, k.name) {
 			whole = append(whole, k)
 			delete(effects.byKey, bigcopy.String(k.name))
 		}
@@ -150,49 +194,72 @@ func (r *Recorder) endWithKeys(ctx *call.Context, complete bool) {
 		switch _, found := ctx.DB.Find(key); {
 		case effects.byKey[string(key)] == nil:
 		case found:
-			r.write(&changefeed.Record{Kind: changefeed.Write, DB: ctx.DBNumber, Key: key, Commands: effects.byKey[string(key)]})
+			r.writeCommands(ctx.DBNumber, key, effects.byKey[string(key)]...)
 		default:
 			r.values.deleted(changefeed.Write, ctx.DBNumber, key)
 		}
 	}
 }
 
-// effects are commands by their keys.
-type effects struct {
-	keys  [][]byte // in the order of their first commands
-	byKey map[string]changefeed.Commands
-}
-
-// add adds a command, and reports whether it names one key.
-func (e *effects) add(table *command.Table, args [][]byte) bool {
-	key, spec, ok := call.KeyOfEffect(table, args)
-	if !ok || spec.Spread.NamesDatabases {
+// wasRecordedEarly reports whether RecordEarly has recorded commands for a key that still exists. A key that is gone needs a DEL.
+func (c *running) wasRecordedEarly(ctx *call.Context, key []byte) bool {
+	if !c.early[string(key)] {
 		return false
 	}
-	if e.byKey == nil {
-		e.byKey = map[string]changefeed.Commands{}
+	_, found := ctx.DB.Find(key)
+	return found
+}
+
+// effects are commands by their keys. They share the memory of the call.Commands that they were taken from.
+type effects struct {
+	keys  [][]byte                   // in the order of their first commands
+	byKey map[string][]call.Commands // each element is a series of consecutive commands
+}
+
+// divide divides commands among their keys. It leaves out those that do not name exactly one key, and ok is false then.
+func divide(table *command.Table, commands call.Commands) (e effects, ok bool) {
+	var series call.Commands  // from the first command of the present series on
+	var parts []call.Commands // of its key; nil between two series
+	var seriesKey []byte
+	ok = true
+	for args, rest := commands.Next(nil); args != nil; args, rest = rest.Next(args[:0]) {
+		key, spec, found := call.KeyOfEffect(table, args)
+		switch {
+		case !found || spec.Spread.NamesDatabases:
+			ok, parts = false, nil
+		case parts != nil && bytes.Equal(key, seriesKey):
+			parts[len(parts)-1] = series.Before(rest)
+		default:
+			series, seriesKey = commands, key
+			parts = e.add(key, series.Before(rest))
+		}
+		commands = rest
 	}
-	if e.byKey[string(key)] == nil {
+	return e, ok
+}
+
+// add adds a series of commands, and returns all series of its key.
+func (e *effects) add(key []byte, series call.Commands) []call.Commands {
+	if e.byKey == nil {
+		e.byKey = map[string][]call.Commands{}
+	}
+	parts := append(e.byKey[string(key)], series)
+	if len(parts) == 1 {
 		e.keys = append(e.keys, key)
 	}
-	e.byKey[bigcopy.String(key)] = e.byKey[string(key)].Append(string(args[0]), args[1:]...)
-	return true
+	e.byKey[bigcopy.String(key)] = parts
+	return parts
 }
 
 // effectsOf returns the commands that were sent if each names one key, and otherwise the effects that the handler has stated.
-func (r *Recorder) effectsOf(ctx *call.Context) (e effects) {
-	args, rest := ctx.State.Sent.Commands.Next(nil)
-	for args != nil && e.add(r.Table, args) {
-		args, rest = rest.Next(args[:0])
-	}
-	if args == nil {
+func (r *Recorder) effectsOf(ctx *call.Context) effects {
+	e, ok := divide(r.Table, ctx.State.Sent.Commands)
+	if ok {
 		return e
 	}
-	if e = (effects{}); !ctx.Result.Effects.Incomplete {
-		for _, item := range ctx.Result.Effects.Items {
-			_, args, _ = logitem.Read(item, args[:0])
-			e.add(r.Table, args)
-		}
+	if ctx.Result.Effects.Incomplete || r.running.early != nil { // the stated effects would repeat what is recorded already
+		return effects{}
 	}
+	e, _ = divide(r.Table, ctx.Result.Effects.Commands)
 	return e
 }

@@ -84,10 +84,10 @@ func (r *Recorder) Changed(key []byte) {
 type Cause struct {
 	State      *call.State
 	Parameters *call.Parameters
-	Clock      int64    // at which the effects run
-	Work       int64    // in units
-	Command    [][]byte // the command, if it may be its own effect
-	Stated     [][]byte // call.Effects.Items, which take precedence
+	Clock      int64         // at which the effects run
+	Work       int64         // in units
+	Command    [][]byte      // the command, if it may be its own effect
+	Stated     call.Commands // call.Effects.Commands, which take precedence
 }
 
 // End adds an effect for each key that has changed since Begin, or lets the key be sent anew.
@@ -113,11 +113,10 @@ func (r *Recorder) effectsOf(c *Cause) map[string][]arguments {
 			found[string(key)] = append(found[string(key)], args)
 		}
 	}
-	for _, item := range c.Stated {
-		_, args, _ := logitem.Read(item, nil)
+	for args, rest := c.Stated.Next(nil); args != nil; args, rest = rest.Next(nil) {
 		add(args)
 	}
-	if len(c.Stated) == 0 {
+	if c.Stated.Size() == 0 {
 		add(c.Command)
 	}
 	return found

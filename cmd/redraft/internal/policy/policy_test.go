@@ -69,9 +69,9 @@ func allowedImports() map[string][]string {
 	all := map[string][]string{
 		"fsm/internal/call": {"fsm/blocked", "fsm/command", "fsm/eviction", "fsm/glob", "fsm/keyspace", "fsm/logitem", "fsm/random", "fsm/replication",
 			"fsm/changefeed", "fsm/internal/dialect", "fsm/internal/module", "fsm/reply", "fsm/value", "fsm/value/number", "fsm/value/stream",
-			"snapshot"},
+			"snapshot", "snapshot/bigcopy"},
 		"fsm/changefeed":             {"fsm/clustermap", "fsm/wire"},
-		"fsm/internal/capture":       family("fsm/changefeed", "fsm/clustermap", "fsm/internal/module", "fsm/logitem", "fsm/wire", "snapshot"),
+		"fsm/internal/capture":       family("fsm/changefeed", "fsm/clustermap", "fsm/internal/module", "fsm/wire", "snapshot"),
 		"fsm/internal/dialect":       {"fsm/value/number"},
 		"fsm/internal/idempotence":   {"snapshot"},
 		"fsm/internal/move":          family("fsm/blocked", "fsm/internal/module", "fsm/logitem", "fsm/slots", "fsm/wire", "snapshot"),

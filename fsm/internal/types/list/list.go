@@ -66,12 +66,13 @@ func listCommands() []*command.Spec {
 			Summary: "Remove all elements outside a range", Flags: command.Write, Keys: remove, Handler: call.Handler(ltrimCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "lmove", Usage: "source destination wherefrom=<LEFT | RIGHT> whereto=<LEFT | RIGHT>", Group: "list", Since: "6.2.0",
-			Complexity: "O(1)", Summary: "Move an element from one end of a list to one end of another, and return it", Flags: w,
-			Keys: command.Keys(pop, command.KeyAt(2, command.RW|command.Insert)), Handler: call.Handler(lmoveCommand),
+			Complexity: "O(1)", Summary: "Move an element from one end of a list to one end of another, and return it",
+			Flags: w | command.Amplifies,
+			Keys:  command.Keys(pop, command.KeyAt(2, command.RW|command.Insert)), Handler: call.Handler(lmoveCommand),
 			Replicate: call.Replicator(call.AsIs)},
 		{Name: "rpoplpush", Usage: "source destination", Group: "list", Since: "1.2.0", Complexity: "O(1)", Deprecated: "6.2.0",
 			ReplacedBy: "`LMOVE` with the `RIGHT` and `LEFT` arguments",
-			Summary:    "Move the last element of a list to the head of another, and return it", Flags: w,
+			Summary:    "Move the last element of a list to the head of another, and return it", Flags: w | command.Amplifies,
 			Keys: command.Keys(pop, command.KeyAt(2, command.RW|command.Insert)), Handler: call.Handler(rpoplpushCommand),
 			Replicate: call.Replicator(call.AsIs)},
 	}
@@ -316,6 +317,9 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	v, _ := l.At(at)
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
+	if ctx.Waiting.Ready == nil { // otherwise the limit is that of another command, which has just stored the element
+		call.GrowWorkingMemory(ctx, 0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
+	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])
 	ctx.Out.Bulk(ctx.Scratch)
 	if into.Found() && into.Same(ref) {

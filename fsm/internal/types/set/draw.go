@@ -34,9 +34,21 @@ func popMember(ctx *call.Context) {
 	spendSearches(ctx, &s, 2)
 	v := s.Nth(ctx.Random.IntN(s.Len()))
 	ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
-	sendRemoved(ctx, key, v)
+	if v.Len() >= call.LongWord {
+		v = lasting(&s, v)
+	}
+	sendRemoved(ctx, key, s.Len() == 1, v)
 	s.Remove(v)
 	popped(ctx, key, s, ref, 1)
+}
+
+// lasting returns a member of s in a form that outlasts removals, which may overwrite the bytes of any member. Only the long members of a hash
+// table need no copy for that.
+func lasting(s *value.Set, v value.Value) value.Value {
+	if s.Large() != nil && v.Len() >= call.LongWord {
+		return v
+	}
+	return value.Text(v.AppendValue(nil))
 }
 
 // popped stores a set from which n members were popped, and publishes the events.
@@ -50,6 +62,9 @@ func popped(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int)
 // spopRebuildRatio is how many times as many members SPOP must remove as it leaves, so that it copies the remaining
 // members to a new set.
 const spopRebuildRatio = 5
+
+// pickedBytes is about the memory that SPOP needs to draw a member and list it, without the member's bytes.
+const pickedBytes = 32
 
 // popMembers is SPOP with a count.
 func popMembers(ctx *call.Context) {
@@ -74,16 +89,18 @@ func popMembers(ctx *call.Context) {
 	if renews {
 		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
 	}
+	copied := min(ctx.DB.Size(ref)/int64(s.Len()), call.LongWord) // bytes of an average member; see lasting
+	call.GrowWorkingMemory(ctx, 0, int64(n)*(pickedBytes+copied))
 	picked := random.Sample(&ctx.Random, s.Len(), n, s.Nth, s.Each)
 	ctx.Out.Set(n)
 	for i, v := range picked {
 		ctx.Out.Bulk(ctx.Long(v.Bytes(ctx.Digits[:])))
-		picked[i] = value.Text(v.AppendValue(nil)) // a removal may overwrite the bytes of another member
+		picked[i] = lasting(&s, v)
 	}
 	for _, v := range picked {
 		s.Remove(v)
 	}
-	sendRemoved(ctx, key, picked...)
+	sendRemoved(ctx, key, s.Len() == 0, picked...)
 	at := ref.Deadline()
 	popped(ctx, key, s, ref, n)
 	if renews && s.Len() > 0 {
@@ -174,16 +191,14 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	}
 }
 
-// sendRemoved sends SREM for members of the set at key, to replicas and as an effect.
-func sendRemoved(ctx *call.Context, key []byte, members ...value.Value) {
-	if !ctx.State.Sends() && !ctx.Result.Effects.Wanted {
-		return
+// sendRemoved sends SREM for members of the set at key, to all receivers and as an effect. emptied says that no member is left.
+func sendRemoved(ctx *call.Context, key []byte, emptied bool, members ...value.Value) {
+	for version := range call.Receivers(ctx) {
+		if version != call.ChangeFeed || !emptied { // the feed records DEL for a key that is gone
+			call.SendElements(ctx, version, "SREM", key, members)
+		}
 	}
-	args := append(make([][]byte, 0, 1+len(members)), key)
-	for _, v := range members {
-		args = append(args, v.Bytes(nil))
-	}
-	if ctx.Send("SREM", args...); ctx.Result.Effects.Wanted {
-		ctx.Effect("SREM", args...)
+	if ctx.Result.Effects.Wanted {
+		ctx.Effect("SREM", call.KeyAndElements(key, members)...)
 	}
 }

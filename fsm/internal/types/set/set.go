@@ -29,7 +29,7 @@ func setCommands() []*command.Spec {
 			Keys:    command.Keys(command.OneKey(command.RW|command.Access|command.Delete), command.KeyAt(2, command.RW|command.Insert)),
 			Handler: call.Handler(smoveCommand), Replicate: call.Replicator(call.AsIs)},
 		{Name: "spop", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
-			Summary: "Remove and return random members", Flags: w | f,
+			Summary: "Remove and return random members", Flags: w | f | command.Amplifies,
 			Keys: command.OneKey(command.RW | command.Access | command.Delete), Handler: call.Handler(spopCommand),
 			Replicate: call.Replicator(call.ByHandler)},
 		{Name: "srandmember", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
