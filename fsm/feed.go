@@ -83,11 +83,12 @@ func (f ChangeFeed) Position() changefeed.Position {
 // Page copies about count of the keys that wants accepts, from a place on. It reads a view, so entries do not wait for it. ok is false if
 // the place is not in this group, or the machine is unloaded.
 func (f ChangeFeed) Page(from changefeed.Place, count int, wants changefeed.Chooser) (p changefeed.Page, ok bool) {
-	return f.PageBySize(from, count, func(key []byte, _ int64) (bool, bool) { return wants(key) })
+	return f.PageBySize(from, count, wants, func([]byte, int64) bool { return true })
 }
 
 // PageBySize is Page for a caller that must know the size of a key before it is copied.
-func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefeed.SizeChooser) (p changefeed.Page, ok bool) {
+func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefeed.Chooser,
+	fits changefeed.SizeChooser) (p changefeed.Page, ok bool) {
 	var view *keyspace.View
 	var db *keyspace.Database
 	m, now := f.machine, int64(0)
@@ -101,7 +102,9 @@ func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefee
 		return p, false
 	}
 	defer m.releaseDatabase(view)
-	if p.Frames, from.Cursor = capture.CopyKeys(db, from, count, now, wants); from.Cursor != 0 {
+	var more bool
+	p.Frames, from.Cursor, more = capture.CopyKeys(db, from, count, now, wants, fits)
+	if more {
 		p.Next = from
 	}
 	return p, true

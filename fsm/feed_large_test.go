@@ -73,3 +73,35 @@ func TestLargeWriteNeedsRoomForTheFeed(t *testing.T) {
 		}
 	}
 }
+
+// TestPageIsMeasuredFirst: a page takes no more memory than the caller was asked for, and ends before a key that does not fit. The test is not
+// parallel, because it measures allocations.
+func TestPageIsMeasuredFirst(t *testing.T) {
+	const size = 8 << 20
+	l := newLog(t)
+	l.apply(nil, SetLevel(NewestLevel), item("SETRANGE", "large", "8388608", "x"), item("MSET", "a", "1", "b", "2", "c", "3", "d", "4"))
+	var asked int64
+	page := func(from changefeed.Place, room int64) changefeed.Page {
+		asked = 0
+		p, _ := ChangeFeedOf(l.m).PageBySize(from, 10, func([]byte) (bool, bool) { return true, true }, func(_ []byte, size int64) bool {
+			asked += size
+			return asked <= room
+		})
+		return p
+	}
+	first := page(changefeed.Place{}, size)
+	if again := page(first.Next, size); len(again.Frames) > 0 || again.Next != first.Next {
+		t.Fatalf("a page without room has %d bytes, and leads from %v to %v", len(again.Frames), first.Next, again.Next)
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	second := page(first.Next, 2*size)
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; asked != int64(len(second.Frames)) || asked < size || allocated > size*5/4 {
+		t.Errorf("a page of %d bytes has asked for %d, and allocated %d", len(second.Frames), asked, allocated)
+	}
+	third := page(second.Next, size)
+	if keys := len(recordsIn(t, first.Frames)) + len(recordsIn(t, second.Frames)) + len(recordsIn(t, third.Frames)); keys != 5 {
+		t.Errorf("the pages have %d keys, want 5", keys)
+	}
+}

@@ -69,5 +69,5 @@ type Page struct {
 // A Chooser says whether a key belongs into a Page. If more is false, the page ends as soon as it can.
 type Chooser func(key []byte) (wanted, more bool)
 
-// A SizeChooser is a Chooser that also gets the memory that the key takes, in bytes.
-type SizeChooser func(key []byte, size int64) (wanted, more bool)
+// A SizeChooser says whether a Page has room for a key whose frames have size bytes. If not, the page ends before that key, and may be empty.
+type SizeChooser func(key []byte, size int64) (fits bool)

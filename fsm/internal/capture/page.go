@@ -3,6 +3,7 @@ package capture
 import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // A page ends when it has so many bytes, or has looked at so many keys.
@@ -11,28 +12,73 @@ const (
 	pageVisits = 100_000
 )
 
-// CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor behind them, which is 0 at the end of
-// the database. The page ends before a slot of another group. A key that has expired is included as long as its deletion is still to come.
-func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.SizeChooser) (frames []byte, next uint64) {
-	var out changefeed.Writer
-	values := valueWriter{write: func(change *changefeed.Record, rest stream) {
-		change.Time = now
-		out.WriteStreamed(change, rest)
-	}}
+// CopyKeys returns the frames of a page with about count of the keys that wants accepts, and the cursor behind them. more is false at the end
+// of the database. The page ends before a slot of another group, and before a key that does not fit. A key that has expired is included as
+// long as its deletion is still to come.
+func CopyKeys(db *keyspace.Database, from changefeed.Place, count int, now int64, wants changefeed.Chooser,
+	fits changefeed.SizeChooser) (frames []byte, next uint64, more bool) {
+	page := newPageWriter(db, from.DB, now)
+	refused := false
 	visit := func(ref keyspace.Ref) {
-		wanted, more := wants(db.Key(ref), db.Size(ref))
+		wanted, more := wants(db.Key(ref))
 		if !more {
 			count = 0
 		}
-		if wanted {
-			values.whole(changefeed.Copy, from.DB, db, ref)
+		if !wanted || refused {
+			return
+		}
+		size := page.measure(ref)
+		refused = !fits(db.Key(ref), size)
+		if !refused {
+			page.add(ref, size)
 			count--
 		}
 	}
 	for at, visits := from.Cursor, 1; ; at, visits = next, visits+1 {
+		before := len(page.out.Frames)
 		next = db.ScanToHidden(at, 1, visit)
-		if next == 0 || next == at || count <= 0 || visits == pageVisits || len(out.Frames) >= pageBytes {
-			return out.Frames, next
+		if refused { // no cursor lies between the keys of one step
+			return page.out.Frames[:before], at, true
+		}
+		if next == 0 || next == at || count <= 0 || visits == pageVisits || len(page.out.Frames) >= pageBytes {
+			return page.out.Frames, next, next != 0
 		}
 	}
+}
+
+// A pageWriter collects the frames of a page. It measures each key first, because the memory that a key takes is only an estimate of
+// its frames.
+type pageWriter struct {
+	db     *keyspace.Database
+	number int
+
+	out, discarded   changefeed.Writer
+	values, measured valueWriter // write to out and to discarded
+}
+
+func newPageWriter(db *keyspace.Database, number int, now int64) *pageWriter {
+	to := func(out *changefeed.Writer) valueWriter {
+		return valueWriter{write: func(change *changefeed.Record, rest stream) {
+			change.Time = now
+			out.WriteStreamed(change, rest)
+		}}
+	}
+	w := &pageWriter{db: db, number: number}
+	w.discarded.Spill = func(uint64, []byte) {}
+	w.values, w.measured = to(&w.out), to(&w.discarded)
+	return w
+}
+
+// measure returns the size of a key's frames, in bytes.
+func (w *pageWriter) measure(ref keyspace.Ref) int64 {
+	start := w.discarded.End()
+	w.measured.whole(changefeed.Copy, w.number, w.db, ref)
+	w.discarded.Flush()
+	return int64(w.discarded.End() - start)
+}
+
+// add adds a key whose frames have size bytes. The page grows only once for that.
+func (w *pageWriter) add(ref keyspace.Ref, size int64) {
+	w.out.Frames = bigcopy.Grow(w.out.Frames, int(size)+changefeed.MaxFrame)
+	w.values.whole(changefeed.Copy, w.number, w.db, ref)
 }

@@ -57,9 +57,12 @@ func (b *batch) nextChunk() []byte {
 
 // add implements reader.Reader.Emit.
 func (b *batch) add(id reader.ID, change *changefeed.Record) {
-	const fields = 6
+	const fields, maxFields = 6, 256 // the second is in bytes, without the key and the commands
 	var room [48]byte
 	w, name := &b.changes, room[:0]
+	if len(w.Buf) > maxKept { // a large collection comes as many changes, and append would leave several times its size as garbage
+		w.Buf = bigbuf.Grow(w.Buf, maxFields+len(change.Key)+len(change.Commands)+reader.Framing(change.Commands))
+	}
 	if b.count++; id.Copy {
 		name = append(name, "copy-"...)
 	}

@@ -36,6 +36,7 @@ type Service struct {
 	upkeep  upkeep
 	budget  budget
 	batches sync.Pool // of *batch
+	paging  sync.Map  // for each *router.Client that is reading a page, its *pageMemory
 	down    sync.Map  // the numbers of the groups that are being probed
 
 	mu      sync.Mutex

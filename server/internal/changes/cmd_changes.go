@@ -87,7 +87,8 @@ func (s *Service) changesCommand(caller session.Caller, args [][]byte, out reply
 		err = from.collect(cursor, o)
 	}
 	if err != nil {
-		out.Error(err.Error())
+		from.batch.memory.cancel()
+		out.Error(from.batch.memory.explain(err).Error())
 		return
 	}
 	from.batch.writeTo(caller.Out(), cursor.Text(s.cluster))

@@ -1,7 +1,10 @@
 package changes
 
 import (
+	"errors"
+	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/procmem"
@@ -13,23 +16,34 @@ import (
 //  1. A reply reserves memory before it grows.
 //  2. It ends early once it has a small share of the room that is left. So each further consumer that stalls holds less.
 //  3. The reservation lasts until the server's next tick. By then the reply has been sent, or counts as the memory of its client.
+//  4. A change that finds no room gets TRYAGAIN if garbage or other replies were in its way, and otherwise OOM; see explain.
 type budget struct {
 	monitor  monitor
 	reserved atomic.Int64 // bytes
 	finished atomic.Int64 // the part of them whose replies are complete
+
+	mu          sync.Mutex // held during a collection; guards the rest
+	collectedAt time.Time
+	cleanRoom   int64 // the ceiling after that collection
 }
 
 // monitor is what a budget needs of a procmem.Monitor.
 type monitor interface {
 	LastRoom() int64
 	Usage() (limit, needed int64)
+	Release()
 }
 
 const (
 	copiesInReply = 3         // a change is joined from its frames, encoded, and moved to the client's output
 	reserveStep   = 256 << 10 // bytes; every reply may take one step without a reservation
 	sharesOfRoom  = 16
+
+	collectEvery = 5 * time.Second // limits the garbage collections for changes that find no room
 )
+
+// memoryFor returns how many bytes a reply needs for a change or a page whose frames have so many.
+func memoryFor(bytes int64) int64 { return bytes + (copiesInReply-1)*min(bytes, reader.MovedFrom) }
 
 // tick ends the reservations of complete replies.
 func (b *budget) tick() { b.reserved.Add(-b.finished.Swap(0)) }
@@ -38,7 +52,8 @@ func (b *budget) tick() { b.reserved.Add(-b.finished.Swap(0)) }
 type reservation struct {
 	budget         *budget
 	share          int64 // see step 2
-	ceiling        int64 // for the reservations of all replies; measured before this one becomes large
+	ceiling        int64 // for the reservations of all replies; see measure
+	measured       bool
 	used, reserved int64
 }
 
@@ -58,15 +73,47 @@ func (b *budget) ceiling() int64 {
 	return (b.monitor.LastRoom() + limit - needed) / 2 // Usage has measured again
 }
 
+// roomWithoutGarbage is the ceiling after a recent garbage collection. The buffers of earlier replies count as needed until one has run.
+func (b *budget) roomWithoutGarbage() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if time.Since(b.collectedAt) < collectEvery {
+		return max(b.cleanRoom, b.ceiling())
+	}
+	b.monitor.Release()
+	b.collectedAt, b.cleanRoom = time.Now(), b.ceiling()
+	return b.cleanRoom
+}
+
+// measure sets the ceiling, unless it is set. That must happen before the reply becomes large, or its memory would count twice.
+func (r *reservation) measure() {
+	if !r.measured {
+		r.ceiling, r.measured = r.budget.ceiling(), true
+	}
+}
+
+// explain returns the error for a consumer. For a reader.NoRoom that is TRYAGAIN if the change would fit on its own, and otherwise OOM, so
+// that the consumer does not retry forever. Other errors stay as they are.
+func (r *reservation) explain(err error) error {
+	change, ok := errors.AsType[*reader.NoRoom](err)
+	if !ok {
+		return err
+	}
+	needed, room := memoryFor(change.Bytes)+change.Extra, r.budget.roomWithoutGarbage()
+	others := r.budget.reserved.Load() - r.reserved
+	if needed <= room+others {
+		return reader.ErrMemory
+	}
+	return change.Lasting(needed, room)
+}
+
 // Reserve implements reader.Memory.
 func (r *reservation) Reserve(bytes int64) error { return r.ReserveOnce(copiesInReply * bytes) }
 
 // ReserveOnce implements reader.Memory.
 func (r *reservation) ReserveOnce(bytes int64) error {
 	if missing := r.used + bytes - r.reserved - reserveStep; missing > 0 {
-		if r.reserved == 0 {
-			r.ceiling = r.budget.ceiling()
-		}
+		r.measure()
 		step := max(missing, reserveStep)
 		all := r.budget.reserved.Add(step)
 		if all > r.ceiling {
@@ -82,4 +129,11 @@ func (r *reservation) ReserveOnce(bytes int64) error {
 // Scarce implements reader.Memory.
 func (r *reservation) Scarce() bool { return r.used >= r.share }
 
+// end ends the reservation at the next tick.
 func (r *reservation) end() { r.budget.finished.Add(r.reserved) }
+
+// cancel ends the reservation of a reply that has failed, at once. Otherwise a quick retry would take it for that of another consumer.
+func (r *reservation) cancel() {
+	r.budget.reserved.Add(-r.reserved)
+	r.used, r.reserved = 0, 0
+}

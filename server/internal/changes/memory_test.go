@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
@@ -9,7 +10,9 @@ import (
 const mib = 1 << 20
 
 // A container has 200 MiB, and rejects writes from 180 MiB on.
-type container struct{ needed int64 }
+type container struct{ needed, garbage int64 } // needed includes the garbage
+
+func (c *container) Release() { c.needed, c.garbage = c.needed-c.garbage, 0 }
 
 func (c *container) LastRoom() int64              { return 180*mib - c.needed }
 func (c *container) Usage() (limit, needed int64) { return 200 * mib, c.needed }
@@ -56,5 +59,36 @@ func TestStalledConsumersLeaveRoomForWrites(t *testing.T) {
 	}
 	if c.LastRoom() <= 0 {
 		t.Errorf("the node needs %d bytes", c.needed)
+	}
+}
+
+// TestChangeThatCanNeverFit: a consumer is told to retry only if garbage or another reply is in its way.
+func TestChangeThatCanNeverFit(t *testing.T) {
+	t.Parallel()
+	b := &budget{monitor: &container{needed: 170 * mib, garbage: 70 * mib}}
+	expect := func(bytes int64, want string) {
+		t.Helper()
+		if got := b.begin().explain(reader.NewNoRoom([]byte("big\n"), bytes)).Error(); !strings.HasPrefix(got, want) {
+			t.Errorf("%d bytes: got %q, want %q", bytes, got, want)
+		}
+	}
+	expect(20*mib, "TRYAGAIN")
+	expect(78*mib, `OOM the next change, of the key "big\n", needs 132120576 bytes of memory, and the container of the node has 94371840 left`)
+	other := b.begin()
+	if err := other.Reserve(20 * mib); err != nil {
+		t.Fatal(err)
+	}
+	expect(45*mib, "TRYAGAIN") // the other reply may be a part of the needed memory
+	other.cancel()
+	expect(45*mib, "OOM")
+}
+
+// TestLargePageIsReservedOnce: beyond a fixed amount, a key of a copy needs only its own size.
+func TestLargePageIsReservedOnce(t *testing.T) {
+	t.Parallel()
+	b := &budget{monitor: &container{needed: 70 * mib}}
+	page := pageMemory{reply: b.begin()}
+	if !page.growTo(60*mib) || !page.growTo(60*mib) || page.growTo(80*mib) {
+		t.Errorf("the page has reserved %d bytes", page.reply.reserved)
 	}
 }

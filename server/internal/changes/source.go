@@ -2,11 +2,13 @@ package changes
 
 import (
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/wire"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 	"github.com/redraftdb/redraft/server/internal/changes/reader"
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
@@ -90,7 +92,11 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err error) {
 	args := slices.Clone(s.args)
 	args[cursorArg] = appendNumbers(nil, uint64(from.DB), from.Cursor, uint64(count))
-	reply := s.caller.Client().RunTask(s.caller.Command(), from.DB, int(from.Cursor>>32), args)
+	c, memory := s.caller.Client(), &pageMemory{reply: s.batch.memory}
+	memory.reply.measure()
+	s.paging.Store(c, memory)
+	reply := c.RunTask(s.caller.Command(), from.DB, int(from.Cursor>>32), args)
+	s.paging.Delete(c)
 	if text := output.ErrorText(reply); text != "" {
 		return p, reader.Error(text)
 	}
@@ -100,7 +106,29 @@ func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err 
 	if r.Failed() {
 		return p, reader.ErrUnreachable
 	}
+	if size := int64(len(p.Frames)); !memory.growTo(size) { // another node has made the page
+		return p, reader.NewNoRoom(nil, size)
+	}
 	return p, nil
+}
+
+// A pageMemory is the part of a reservation that is for one page. A page becomes a reply by being moved, so if one node makes both, they
+// share the reservation.
+type pageMemory struct {
+	reply *reservation
+	bytes int64 // of the page
+}
+
+// growTo reserves what a page of so many bytes needs, and reports whether there is room.
+func (m *pageMemory) growTo(bytes int64) bool {
+	if bytes <= m.bytes {
+		return true
+	}
+	if err := m.reply.ReserveOnce(memoryFor(bytes) - memoryFor(m.bytes)); err != nil {
+		return false
+	}
+	m.bytes = bytes
+	return true
 }
 
 // readPage is the router.Task of the command.
@@ -116,19 +144,9 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 	if err == nil {
 		err = s.restrict(&o.filter, c, call.Spec, call.Args)
 	}
-	memory := s.budget.begin()
-	defer memory.end()
 	page, ok := changefeed.Page{}, false
 	if err == nil {
-		page, ok = fsm.ChangeFeedOf(g.Machine).PageBySize(from, count, func(key []byte, size int64) (wanted, more bool) {
-			if err == nil {
-				wanted, err = o.filter.Key(from.DB, key)
-			}
-			if wanted {
-				err = memory.Reserve(size)
-			}
-			return wanted && err == nil, err == nil && !o.filter.Spent() && !memory.Scarce()
-		})
+		page, ok, err = s.copyKeys(c, g, from, count, &o.filter)
 	}
 	switch {
 	case err != nil:
@@ -137,7 +155,52 @@ func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, 
 		out.RefuseSlot()
 	default:
 		head := appendNumbers(nil, uint64(page.Group), page.Offset, uint64(page.Next.DB), page.Next.Cursor)
-		out.BulkPieces(len(head)+len(page.Frames), slices.Values([][]byte{head, page.Frames}))
+		out.BulkPieces(len(head)+len(page.Frames), movedPieces(head, page.Frames))
+	}
+}
+
+// copyKeys is fsm.ChangeFeed.Page within the memory that is left. A key that finds no room ends the page, and is an error only if it is first.
+func (s *Service) copyKeys(c *router.Client, g *groups.Copy, from changefeed.Place, count int,
+	filter *reader.Filter) (page changefeed.Page, ok bool, err error) {
+	shared, _ := s.paging.Load(c)
+	memory, local := shared.(*pageMemory)
+	if !local {
+		memory = &pageMemory{reply: s.budget.begin()}
+		defer memory.reply.end()
+	}
+	var noRoom *reader.NoRoom
+	wants := func(key []byte) (wanted, more bool) {
+		if err == nil {
+			wanted, err = filter.Key(from.DB, key)
+		}
+		return wanted && err == nil, err == nil && !filter.Spent() && !memory.reply.Scarce()
+	}
+	fits := func(key []byte, size int64) bool {
+		size += memory.bytes
+		if !memory.growTo(size) {
+			noRoom = reader.NewNoRoom(key, size)
+		}
+		return noRoom == nil
+	}
+	page, ok = fsm.ChangeFeedOf(g.Machine).PageBySize(from, count, wants, fits)
+	if err == nil && noRoom != nil && len(page.Frames) == 0 {
+		err = memory.reply.explain(noRoom)
+	}
+	return page, ok, err
+}
+
+// movedPieces yields a head and then frames, which it frees meanwhile. So a large page is not in memory twice.
+func movedPieces(head, frames []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if !yield(head) {
+			return
+		}
+		for piece := range slices.Chunk(frames, bigbuf.Large) {
+			if !yield(piece) {
+				return
+			}
+			bigbuf.Free(piece)
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -272,6 +273,19 @@ func TestFatalReplies(t *testing.T) {
 	}
 	expectError(t, "--pass", startNode(t, "-NOAUTH\r\n"))
 	expectError(t, "protocol", startNode(t, "HTTP/1.1 400\r\n"))
+}
+
+// TestChangeThatIsTooLarge: the command tries the other nodes, and does not retry forever.
+func TestChangeThatIsTooLarge(t *testing.T) {
+	t.Parallel()
+	full := step{"c1", "-OOM the next change needs 9 bytes; give the node more memory, or leave out the key with MATCH\r\n"}
+	larger := startNode(t, members("a"), step{"c1", reply("c2", "current", "k")})
+	expectOutput(t, line("k", "c2", "current"), startNode(t, members("a", larger), full), "--cursor", "c1")
+
+	path := fileWith(t, "c1")
+	expectError(t, "needs 9 bytes. No node could return it. Give a node more memory, or leave out the key with --match",
+		startNode(t, members("a"), slices.Repeat([]step{full}, shortageRounds)...), "--cursor-file", path, "--timeout", "1s")
+	expectFile(t, path, "c1")
 }
 
 func TestRefusedStarts(t *testing.T) {

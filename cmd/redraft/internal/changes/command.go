@@ -179,6 +179,10 @@ func advise(err error, file *cursorFile) error {
 		}
 		return &cli.ExitError{Status: exitLost, Err: fmt.Errorf("changes: %s. %s, and start with --copy. "+
 			"changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid", cause, steps)}
+	case code(err) == "OOM":
+		cause, _, _ := strings.Cut(err.Error(), "; give the node") // that advice is for callers of RAFT CHANGES
+		return fmt.Errorf("%s. No node could return it. Give a node more memory, or leave out the key with --match, "+
+			"and continue at the same cursor", cause)
 	case code(err) == "ERR" && file.cursor != "" && strings.Contains(err.Error(), "cursor"):
 		return fmt.Errorf("cannot continue at the cursor in %s: %w", file.path, err)
 	}

@@ -20,6 +20,10 @@ const (
 	blockFor    = time.Second // how long a node waits for a change before it answers
 	retryPause  = 100 * time.Millisecond
 	remindEvery = time.Minute // while a node keeps failing
+
+	// shortageRounds is how often each node is asked, during --timeout, for a change that is too large for its memory. Another node may have
+	// more, and memory may be freed, so that error is not final at once.
+	shortageRounds = 5
 )
 
 // source gets the changes from one node until that fails, and then from the next.
@@ -43,7 +47,7 @@ func newSource(o options, notes io.Writer) *source {
 // next returns the reply for a cursor. It tries the nodes in turn, until ctx ends or an error shows that trying again cannot help.
 func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	reported := map[string]time.Time{} // when the failure of each node was last reported
-	for refusals := 0; ; {
+	for refusals, shortages := 0, 0; ; {
 		addr := s.contacts.current()
 		if err = s.connect(ctx, addr); err == nil {
 			b, err = s.requestInDatabase(cursor)
@@ -65,14 +69,19 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 		if refusals++; !isRefusal(err) {
 			refusals = 0
 		}
-		if refusals >= s.contacts.rotate() {
+		nodes, pause := s.contacts.rotate(), retryPause
+		if code(err) == "OOM" {
+			shortages++
+			pause = s.o.timeout / time.Duration(shortageRounds*nodes)
+		}
+		if refusals >= nodes || shortages >= shortageRounds*nodes {
 			return b, err
 		}
 		if time.Since(reported[addr]) >= remindEvery {
 			reported[addr] = time.Now()
 			s.note("cannot go on at %s, still trying: %s", addr, reason(err))
 		}
-		sleep(ctx, retryPause)
+		sleep(ctx, pause)
 	}
 }
 

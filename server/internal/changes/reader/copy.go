@@ -3,6 +3,7 @@ package reader
 import (
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/keyspace"
+	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
 // maxPages limits the pages of one reply. Those of a filter that matches few keys are empty.
@@ -44,25 +45,71 @@ func (r *Reader) copyPage() (done bool, err error) {
 	if done, err := r.readUpTo(g, page.Offset, false); !done || g.offset != page.Offset {
 		return false, err
 	}
-	in := records{frames: page.Frames, memory: r.Memory, fetch: func(uint64) ([]byte, error) { return nil, ErrMissing }}
-	var changes []changefeed.Record // all or none are emitted
-	for len(in.frames) > 0 {
-		var change changefeed.Record
-		err := in.begin(&change)
-		if err == nil {
-			err = in.finish(&change)
+	changes, ok := joinInPlace(page.Frames)
+	if !ok {
+		return false, ErrUnreachable
+	}
+	if err := r.reserveFraming(changes, len(page.Frames)); err != nil { // all or none are emitted
+		return false, err
+	}
+	unfreed := page.Frames
+	for i := range changes {
+		place := r.placeOf(&changes[i].Record)
+		r.Emit(ID{Copy: true, Group: place.DB, Offset: place.Cursor}, &changes[i].Record)
+		unfreed = bigbuf.FreeBefore(unfreed, changes[i].following)
+	}
+	r.emitted += len(changes)
+	r.read += uint64(len(page.Frames))
+	c.place = page.Next
+	return true, nil
+}
+
+// A pageChange is a record that lies within its page.
+type pageChange struct {
+	changefeed.Record
+	following []byte // the frames behind it
+}
+
+// joinInPlace returns the records of a page. It overwrites the frames of each with their joined pieces, so it needs no copy. ok is false if
+// the page is invalid.
+func joinInPlace(frames []byte) (changes []pageChange, ok bool) {
+	var joined []byte // nil between two records
+	for len(frames) > 0 {
+		f, size := changefeed.NextFrame(frames)
+		if size == 0 || f.First != (joined == nil) {
+			return nil, false
 		}
-		if err == ErrMissing {
-			return false, ErrUnreachable
-		} else if err != nil {
-			return false, err
+		frames = frames[size:]
+		if f.First {
+			joined = f.Piece
+		} else {
+			joined = append(joined, f.Piece...) // its capacity is the rest of the page
+		}
+		if !f.Last {
+			continue
+		}
+		change := pageChange{following: frames}
+		if !change.Decode(joined) {
+			return nil, false
 		}
 		changes = append(changes, change)
+		joined = nil
 	}
+	return changes, joined == nil
+}
+
+// reserveFraming reserves the memory by which the changes of a page grow in the reply. Source.Page has reserved the rest.
+func (r *Reader) reserveFraming(changes []pageChange, pageBytes int) error {
+	const overhead = 96 // bytes, for the other fields of a change
+	var framing int64
 	for i := range changes {
-		place := r.placeOf(&changes[i])
-		r.Emit(ID{Copy: true, Group: place.DB, Offset: place.Cursor}, &changes[i])
+		framing += int64(overhead + Framing(changes[i].Commands))
 	}
-	r.emitted, r.read, c.place = r.emitted+len(changes), r.read+in.offset, page.Next
-	return true, nil
+	err := r.Memory.ReserveOnce(framing)
+	if err == ErrMemory && len(changes) > 0 {
+		e := NewNoRoom(changes[len(changes)-1].Key, int64(pageBytes)) // a large key ends its page
+		e.Extra = framing
+		return e
+	}
+	return err
 }

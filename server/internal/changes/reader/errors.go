@@ -2,6 +2,8 @@ package reader
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -30,9 +32,36 @@ const (
 	ErrSwitchedOff Error = lost + "the change feed is off; set changes-keep-bytes" + advice
 
 	ErrUnreachable Error = "TRYAGAIN the nodes that may have the changes at the cursor do not answer"
-	ErrMemory      Error = "TRYAGAIN the next change is too large for the memory that is left in the container of the node"
+	ErrMemory      Error = "TRYAGAIN the memory in the container of the node is in use at the moment"
 	ErrChanging    Error = "TRYAGAIN slots are moving, or not all groups have switched the change feed on yet"
 )
+
+// A NoRoom is ErrMemory with the size of the change. From that the caller can tell whether a retry may succeed.
+type NoRoom struct {
+	Key   []byte // a copy of at most the first shownKey bytes; nil if the key is not known
+	Bytes int64  // of the change's frames
+	Extra int64  // bytes that the reply needs beyond those for any change of this size
+}
+
+const shownKey = 100
+
+// NewNoRoom returns the error for a change whose frames have so many bytes. key may be nil.
+func NewNoRoom(key []byte, bytes int64) *NoRoom {
+	return &NoRoom{Key: slices.Clone(key[:min(len(key), shownKey)]), Bytes: bytes}
+}
+
+func (e *NoRoom) Error() string { return string(ErrMemory) }
+func (e *NoRoom) Unwrap() error { return ErrMemory }
+
+// Lasting returns the error for a change that needs more memory than the node has, whatever other consumers do. The sizes are in bytes.
+func (e *NoRoom) Lasting(needed, free int64) Error {
+	what := "the next change"
+	if e.Key != nil {
+		what += fmt.Sprintf(", of the key %q,", e.Key)
+	}
+	return Error(fmt.Sprintf("OOM %s needs %d bytes of memory, and the container of the node has %d left for it; "+
+		"give the node more memory, or leave out the key with MATCH", what, needed, max(0, free)))
+}
 
 // Errors of Source.Head that consumers do not see.
 var (

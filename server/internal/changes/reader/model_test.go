@@ -2,6 +2,7 @@ package reader
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -214,7 +215,7 @@ func (c *counter) read(w *world, confirm bool) Status {
 	r := Reader{Source: w, Memory: w, Cursor: cursor, Filter: Filter{DB: AllDatabases},
 		Count: 1 + w.rnd.IntN(20), Databases: 1, Confirm: confirm, Emit: c.emit}
 	status, _, err := r.Read()
-	if err == ErrUnreachable || err == ErrMemory {
+	if err == ErrUnreachable || errors.Is(err, ErrMemory) {
 		return Behind
 	}
 	maps.DeleteFunc(before, func(key string, value int64) bool {

@@ -18,13 +18,14 @@ type Source interface {
 	Position(group int) (changefeed.Position, error)
 	// Frames returns at least one intact frame from an offset on. They are valid until the next call.
 	Frames(group int, offset uint64) ([]byte, error)
-	// Page returns about count keys that pass the consumer's filter, from a place on.
+	// Page returns about count keys that pass the consumer's filter, from a place on. It reserves memory for them, as for one change
+	// of the page's size. The caller may overwrite and free the frames.
 	Page(from changefeed.Place, count int) (changefeed.Page, error)
 }
 
 // Memory limits the size of one reply.
 type Memory interface {
-	// Reserve is called before more bytes of changes are kept. After an error the reply ends, even within a unit.
+	// Reserve is called before more bytes of changes are kept. The error is ErrMemory. After it the reply ends, even within a unit.
 	Reserve(bytes int64) error
 	// ReserveOnce is Reserve for bytes that are moved instead of copied, so that they are in memory only once.
 	ReserveOnce(bytes int64) error

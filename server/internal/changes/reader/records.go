@@ -6,9 +6,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/bigbuf"
 )
 
-// movedFrom is the size in bytes beyond which the commands of a change are reserved only once. The copies that are reserved up to that size
+// MovedFrom is the size in bytes beyond which the commands of a change are reserved only once. The copies that are reserved up to that size
 // cover the buffers that are too small for package bigbuf to free.
-const movedFrom = 24 << 20
+const MovedFrom = 24 << 20
 
 // records reads consecutive records. For each, the caller calls begin, and then finish or skip. So a large value takes memory only if the
 // consumer wants it.
@@ -19,12 +19,14 @@ type records struct {
 	fetch   func(offset uint64) ([]byte, error) // returns at least one frame, or an error
 	memory  Memory
 
+	start  uint64 // the offset of the present record
 	joined []byte // the pieces of the present record, if it has several
 	more   bool   // that record has further frames
 }
 
 // begin reads a record at least up to the end of its key. The record is valid until the next call of fetch.
 func (s *records) begin(r *changefeed.Record) error {
+	s.start = s.offset
 	f, frame, err := s.nextFrame(true)
 	if err != nil {
 		return err
@@ -36,7 +38,7 @@ func (s *records) begin(r *changefeed.Record) error {
 	}
 	for !valid && s.more {
 		if err := s.joinNext(false); err != nil {
-			return err
+			return s.explain(err, nil, 2*len(s.joined))
 		}
 		valid = r.Decode(s.joined)
 	}
@@ -52,16 +54,34 @@ func (s *records) finish(r *changefeed.Record) error {
 	err := s.memory.Reserve(int64(overhead + len(r.Key) + len(r.Commands)))
 	moved := false
 	for err == nil && s.more {
-		moved = r.Kind != changefeed.Copy && len(s.joined)-len(r.Key) >= movedFrom // the page of a copy stays in memory too
+		moved = len(s.joined)-len(r.Key) >= MovedFrom
 		err = s.joinNext(moved)
 	}
 	if s.joined != nil {
 		r.Decode(s.joined) // begin has found it valid
 	}
+	framing := 0
 	if err == nil && moved {
-		err = s.memory.ReserveOnce(int64(Framing(r.Commands)))
+		framing = Framing(r.Commands)
+		err = s.memory.ReserveOnce(int64(framing))
 	}
-	return err
+	return s.explain(err, r.Key, framing+2*len(r.Key))
+}
+
+// explain turns ErrMemory into a NoRoom for the present record, and returns any other error as it is. extra is for NoRoom.Extra; it includes
+// two more copies of the key, which is never moved.
+func (s *records) explain(err error, key []byte, extra int) error {
+	if err != ErrMemory {
+		return err
+	}
+	e := NewNoRoom(key, 0)
+	bigbuf.Free(s.joined)
+	s.joined = nil
+	if err := s.skip(); err != nil {
+		return err
+	}
+	e.Bytes, e.Extra = int64(s.offset-s.start), int64(extra)
+	return e
 }
 
 // Framing returns an upper bound for the number of bytes by which commands grow when they are encoded in RESP.
