@@ -95,6 +95,15 @@ func (s *Service) storeOf(group int) *store.Store {
 	return nil
 }
 
+// readApplied is store.Store.Read, but only as far as this node has applied the group's entries. What the files have beyond that may be from
+// a history that a rollback of the disks has undone. The caller has checked that mayStillGet is false.
+func (s *Service) readApplied(st *store.Store, group int, offset uint64, buf []byte) ([]byte, error) {
+	if h, ok := s.localHead(group); ok {
+		buf = buf[:min(uint64(len(buf)), max(h.End, offset)-offset)]
+	}
+	return st.Read(offset, buf)
+}
+
 // nextChange returns a channel that is closed when a head changes. To miss nothing, call it before looking at the heads.
 func (s *Service) nextChange() <-chan struct{} {
 	s.mu.Lock()
@@ -118,10 +127,13 @@ type sink struct {
 	service *Service
 	group   int
 	head    changefeed.Head // guarded by the service's lock
+	// checked says that the files are known to be from the machine's history, up to its head. The machine's lock guards it.
+	checked bool
 }
 
 // Append implements changefeed.Sink.
 func (k *sink) Append(segment, offset uint64, frames []byte) {
+	k.checked = true // if the files were not checked yet, the machine has no earlier record. The store compares all that it gets from here on
 	if d := k.service.dir.Load(); d != nil {
 		d.Of(k.group).Append(segment, offset, frames)
 	}
@@ -130,12 +142,32 @@ func (k *sink) Append(segment, offset uint64, frames []byte) {
 // Publish implements changefeed.Sink.
 func (k *sink) Publish(h changefeed.Head) {
 	if d := k.service.dir.Load(); d != nil && h.On {
-		d.Of(k.group) // for upkeep, if the head comes from a snapshot
+		k.checkFiles(d.Of(k.group), h) // upkeep needs the store too, if the head comes from a snapshot
 	}
 	k.service.mu.Lock()
 	defer k.service.mu.Unlock()
 	k.head = h
 	k.service.signal()
+}
+
+// checkFiles discards the files unless they lead to the head of the snapshot with which the machine has started. Without it:
+//
+//  1. All disks are rolled back, but this node keeps files of the lost history.
+//  2. It stores the leader's snapshot, and crashes before SkipFrom.
+//  3. It starts with that snapshot, so it never applies the entries that would contradict the files.
+//
+// The files are synced before a node completes a snapshot of its own, so they usually do lead to the head. If they end before it, nothing shows
+// where they come from, and they are fetched again from other nodes too.
+func (k *sink) checkFiles(st *store.Store, h changefeed.Head) {
+	if k.checked || h.Start == h.End {
+		return
+	}
+	k.checked = true
+	if size, _ := st.Usage(); size == 0 || h.History == 0 || st.LeadsTo(h) {
+		return
+	}
+	k.service.node.Log.Info("the files of the change feed do not match the snapshot, so this node gets them again from other nodes", "group", k.group)
+	st.DropFrom(0)
 }
 
 // SkipFrom is called before the machine loads the leader's snapshot, with the end of what it has applied. What the files have beyond that
@@ -144,6 +176,7 @@ func (k *sink) SkipFrom(offset uint64) {
 	if st := k.service.storeOf(k.group); st != nil {
 		st.DropFrom(offset)
 	}
+	k.checked = true
 }
 
 // Sync implements changefeed.Sink.

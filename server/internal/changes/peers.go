@@ -57,17 +57,17 @@ func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 // answerFrames returns the first offset at or after the given one that this node has, and the frames if the two are equal.
 func (s *Service) answerFrames(group int, offset uint64) ([]byte, error) {
 	const offsetSize = 8
+	if s.mayStillGet(group, offset) {
+		return nil, errNoCopy
+	}
 	next := uint64(math.MaxUint64)
 	if st := s.storeOf(group); st != nil {
 		answer := make([]byte, offsetSize+chunkBytes)
 		binary.LittleEndian.PutUint64(answer, offset)
-		if frames, err := st.Read(offset, answer[offsetSize:]); err != nil || len(frames) > 0 {
+		if frames, err := s.readApplied(st, group, offset, answer[offsetSize:]); err != nil || len(frames) > 0 {
 			return answer[:offsetSize+len(frames)], err
 		}
 		_, next = st.Gap(offset)
-	}
-	if s.mayStillGet(group, offset) {
-		return nil, errNoCopy
 	}
 	return binary.LittleEndian.AppendUint64(nil, next), nil
 }

@@ -72,8 +72,9 @@ func (s *source) Position(group int) (changefeed.Position, error) {
 
 // Frames implements reader.Source.
 func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
-	if st := s.storeOf(group); st != nil {
-		if frames, err = st.Read(offset, s.batch.nextChunk()); len(frames) > 0 {
+	if st := s.storeOf(group); st != nil && !s.mayStillGet(group, offset) {
+		frames, err = s.readApplied(st, group, offset, s.batch.nextChunk())
+		if len(frames) > 0 {
 			return frames, nil
 		}
 		if st.IsWithinFrame(offset, s.batch.chunk) {

@@ -119,8 +119,16 @@ func (s *Store) dropOtherHistory() {
 	}
 }
 
-// DropFrom discards what the files have from an offset on.
+// DropFrom discards what the files have from an offset on, durably.
 func (s *Store) DropFrom(offset uint64) {
+	s.truncate(offset)
+	s.Sync()
+	if err := fileutil.SyncDir(s.dir); !errors.Is(err, fs.ErrNotExist) { // for the files that were deleted
+		s.warn(err)
+	}
+}
+
+func (s *Store) truncate(offset uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.flush()
@@ -205,7 +213,7 @@ func (s *Store) removeIfEmpty(f *file) bool {
 }
 
 // Read returns intact frames from an offset on, or none if the store lacks them. It reads them into buf, which must have room for
-// changefeed.MaxFrame bytes. An error says that the frames may be there.
+// changefeed.MaxFrame bytes unless a frame is known to end with it. An error says that the frames may be there.
 func (s *Store) Read(offset uint64, buf []byte) ([]byte, error) {
 	f, end, n := s.locate(offset, buf)
 	if f == nil {

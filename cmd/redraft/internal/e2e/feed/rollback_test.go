@@ -138,6 +138,32 @@ func TestSnapshotReplacesNewerFiles(t *testing.T) {
 }
 
 func testSnapshotReplacesNewerFiles(t *harness.T) {
+	before, uneven := rollBackUnevenly(t)
+	before.verify(uneven.Start().Ready())
+}
+
+// TestCrashAfterSnapshotReplacesNewerFiles: that node crashes when the leader's snapshot is on its disk, and the files are still there.
+func TestCrashAfterSnapshotReplacesNewerFiles(t *testing.T) {
+	harness.Simulated(t, testCrashAfterSnapshotReplacesNewerFiles)
+}
+
+func testCrashAfterSnapshotReplacesNewerFiles(t *harness.T) {
+	before, uneven := rollBackUnevenly(t)
+	files := uneven.Dir() + "/changes"
+	if err := os.CopyFS(uneven.Dir()+".lost", os.DirFS(files)); err != nil {
+		t.Fatal(err)
+	}
+	uneven.Start().Ready().MustAll("GET k0")
+	uneven.Kill()
+	if err := errors.Join(os.RemoveAll(files), os.Rename(uneven.Dir()+".lost", files)); err != nil {
+		t.Fatal(err)
+	}
+	before.verify(uneven.Start().Ready())
+}
+
+// rollBackUnevenly returns a consumer from before a rollback, and a node that is down. That node has the files of the lost history, and can
+// catch up only by a snapshot.
+func rollBackUnevenly(t *harness.T) (*consumer, *harness.Node) {
 	nodes := t.StartCluster(3, feedOn("--repl-backlog-size", "16kb")...)
 	p, uneven := nodes[0], nodes[2]
 	before := newConsumer(p, "NOW")
@@ -156,5 +182,5 @@ func testSnapshotReplacesNewerFiles(t *harness.T) {
 		p.Must("SAVE")
 		nodes[1].Must("SAVE")
 	}
-	before.verify(uneven.Start().Ready())
+	return before, uneven
 }

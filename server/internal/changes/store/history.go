@@ -1,0 +1,62 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/redraftdb/redraft/fsm/changefeed"
+)
+
+// LeadsTo reports whether the files have the last record before a head, and that record is from the head's history. A record without a
+// history is accepted. The head must keep at least one record.
+func (s *Store) LeadsTo(h changefeed.Head) bool {
+	starts := s.startsBefore(h.End)
+	for files := 1; len(starts) > 0; files *= 2 { // a record may span many files
+		files = min(files, len(starts))
+		history, found, err := s.historyAt(starts[files-1], h.End)
+		if found {
+			return history == 0 || history == h.History
+		}
+		if err != nil || files == len(starts) {
+			break
+		}
+	}
+	return false
+}
+
+// startsBefore returns the starts of the files that have the bytes before an offset without a gap, the newest first.
+func (s *Store) startsBefore(offset uint64) (starts []uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := s.after(offset-1) - 1; i >= 0 && s.files[i].end >= offset; i-- {
+		offset = s.files[i].start
+		starts = append(starts, offset)
+	}
+	return starts
+}
+
+// historyAt reads the frames between two offsets, and returns the history behind them. found is false if no record begins among them. It is
+// an error if they cannot be read, or no record ends with them.
+func (s *Store) historyAt(from, end uint64) (h changefeed.History, found bool, err error) {
+	buf := make([]byte, tailBytes)
+	var f changefeed.Frame
+	for from < end {
+		frames, err := s.Read(from, buf[:min(end-from, tailBytes)])
+		if len(frames) == 0 {
+			return 0, false, cmp.Or(err, errDamaged)
+		}
+		from += uint64(len(frames))
+		for size := 0; len(frames) > 0; frames = frames[size:] {
+			f, size = changefeed.NextFrame(frames)
+			if f.First {
+				var r changefeed.Record
+				r.Decode(f.Piece) // the first piece has the history
+				h, found = r.History, true
+			}
+			h = h.After(frames[:size])
+		}
+	}
+	if !f.Last {
+		return 0, false, errDamaged
+	}
+	return h, found, nil
+}
