@@ -3,4 +3,8 @@
 // A limit that has a parameter is lowered, unless the test runs as in `make test-timed`. The real sizes need 15 GB of memory:
 //
 //	REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 go test -v -timeout 30m ./cmd/redraft/internal/e2e/limits
+//
+// TestContainer runs a node in a cgroup with a real memory limit, under loads that once exceeded it. It needs the right to create a cgroup:
+//
+//	REDRAFT_NIGHTLY=1 go test -v -run TestContainer ./cmd/redraft/internal/e2e/limits
 package limits
