@@ -165,6 +165,7 @@ func TestSelectsOnlyIfNeeded(t *testing.T) {
 	expectOutput(t, line("a", "c1", "current"), addr, "--db", "1")
 	expectError(t, "access database", startNode(t, members("a"), denied, selected, denied), "--db", "1")
 	expectError(t, "'select'", startNode(t, members("a"), denied, step{"SELECT 1", "-NOPERM no 'select'\r\n"}), "--db", "1")
+	expectError(t, "with --db", startNode(t, members("a"), step{"NOW", "-NOPERM No permissions to access database\r\n"}))
 }
 
 func TestInvisibleCharactersAreEscaped(t *testing.T) {
@@ -244,6 +245,17 @@ func TestOutputBeginsOnANewLine(t *testing.T) {
 			t.Error(err)
 		}
 		expectFile(t, path, kept+line("b", "c1", "behind")+line("c", "c2", "current"))
+	}
+}
+
+// TestAdviceOnRetention: the limits of the feed are mentioned only if they may be the cause.
+func TestAdviceOnRetention(t *testing.T) {
+	t.Parallel()
+	for cause, want := range map[string]bool{"is too old": true, "is from another history": false, "is of another cluster": false} {
+		got := advise(client.Error("CHANGESLOST the cursor "+cause), new(cursorFile)).Error()
+		if strings.Contains(got, "changes-keep-bytes") != want {
+			t.Errorf("got %q", got)
+		}
 	}
 }
 

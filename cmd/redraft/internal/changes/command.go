@@ -169,16 +169,7 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 func advise(err error, file *cursorFile) error {
 	switch {
 	case code(err) == "CHANGESLOST" || errors.Is(err, errOtherCluster):
-		cause, _, _ := strings.Cut(err.Error(), "; begin again") // that advice is for callers of RAFT CHANGES
-		steps := "To begin again"
-		if strings.Contains(cause, "another cluster") {
-			steps = "If this is the right cluster"
-		}
-		if steps += ", empty what you have built from the changes"; file.cursor != "" {
-			steps += ", remove " + file.path
-		}
-		return &cli.ExitError{Status: exitLost, Err: fmt.Errorf("changes: %s. %s, and start with --copy. "+
-			"changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid", cause, steps)}
+		return &cli.ExitError{Status: exitLost, Err: adviseOnLoss(err, file)}
 	case code(err) == "OOM":
 		cause, _, _ := strings.Cut(err.Error(), "; give the node") // that advice is for callers of RAFT CHANGES
 		return fmt.Errorf("%s. No node could return it. Give a node more memory, or leave out the key with --match, "+
@@ -187,4 +178,22 @@ func advise(err error, file *cursorFile) error {
 		return fmt.Errorf("cannot continue at the cursor in %s: %w", file.path, err)
 	}
 	return remote.Advise(err)
+}
+
+// adviseOnLoss says how to go on after the cursor is lost.
+func adviseOnLoss(err error, file *cursorFile) error {
+	cause, _, _ := strings.Cut(err.Error(), "; begin again") // that advice is for callers of RAFT CHANGES
+	steps := "To begin again"
+	if strings.Contains(cause, "another cluster") {
+		steps = "If this is the right cluster"
+	}
+	steps += ", empty what you have built from the changes"
+	if file.cursor != "" {
+		steps += ", remove " + file.path
+	}
+	steps += ", and start with --copy"
+	if strings.Contains(cause, "too old") {
+		steps += ". changes-keep-bytes and changes-keep-seconds say how long a cursor stays valid"
+	}
+	return fmt.Errorf("changes: %s. %s", cause, steps)
 }

@@ -153,8 +153,11 @@ func (s *source) disconnect() {
 // select that in advance, because other users need no right to SELECT, and cluster mode rejects the command.
 func (s *source) requestInDatabase(cursor string) (batch, error) {
 	b, err := s.request(cursor)
-	if s.o.db == "" || code(err) != "NOPERM" || !strings.HasSuffix(err.Error(), "database") {
+	if code(err) != "NOPERM" || !strings.HasSuffix(err.Error(), "database") {
 		return b, err
+	}
+	if s.o.db == "" {
+		return b, fmt.Errorf("%w: choose a database that this user may access with --db", err)
 	}
 	if err := s.send("SELECT", s.o.db); err != nil {
 		return b, err
