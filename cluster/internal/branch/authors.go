@@ -77,15 +77,19 @@ func (g *Guard) has(p position) bool {
 	return e != nil && e.Term == p.term
 }
 
-// lastCommand returns the last command up to an index. If the log has no such command, it returns the author in the file.
+// lookBack is the most entries that lastCommand reads. Raft's own entries rarely follow each other, but nothing limits their number.
+const lookBack = 16
+
+// lastCommand returns the last command up to an index. If the log has no such command within lookBack entries, it returns the author in
+// the file.
 func (g *Guard) lastCommand(index uint64) mark {
-	for ; index > 0; index-- {
-		e := g.read(index)
+	for at := index; at > 0 && index-at < lookBack; at-- {
+		e := g.read(at)
 		if e == nil {
 			break
 		}
 		if e.Type == raft.LogCommand {
-			return mark{index: index, author: authorOf(e)}
+			return mark{index: at, author: authorOf(e)}
 		}
 	}
 	return mark{author: *g.kept.Load()}

@@ -15,7 +15,7 @@ type testNode struct {
 	entries          []*raft.Log
 	snapshot, commit uint64
 	term             uint64
-	stops            int
+	stops, reads     int
 }
 
 // parseLog reads entries such as "2a", a command of term 2 from process a, and "3-", an entry of the library.
@@ -34,6 +34,7 @@ func (n *testNode) Compacted() uint64 { return n.snapshot }
 func (n *testNode) Durable() uint64   { return uint64(len(n.entries)) }
 
 func (n *testNode) ReadCommitted(index uint64, e *raft.Log) error {
+	n.reads++
 	if index <= n.snapshot || index > n.Durable() {
 		return raft.ErrLogNotFound
 	}
@@ -123,5 +124,14 @@ func TestMarkFormat(t *testing.T) {
 	}
 	if got := decodeMark([]byte("a-long-host-name.without-a-mark.example:6380")); got != (mark{}) {
 		t.Errorf("an address was taken for the mark %v", got)
+	}
+}
+
+// TestMarkReadsFewEntries: a follower that catches up gets a mark with each message, so its cost must not grow with the log.
+func TestMarkReadsFewEntries(t *testing.T) {
+	leader := &testNode{entries: parseLog("1a" + strings.Repeat(" 1-", 1000)), term: 1}
+	leader.start(t.TempDir()).AddMark(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 1000, PrevLogTerm: 1})
+	if leader.reads > lookBack {
+		t.Errorf("the leader has read %d entries", leader.reads)
 	}
 }
