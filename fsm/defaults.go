@@ -25,7 +25,7 @@ func isEarlierDefault(name, value string) bool { return value != "" && value == 
 // withRaisedDefaults returns the parameters with the present defaults in place of the earlier ones.
 func (p parameters) withRaisedDefaults() parameters {
 	p.values = slices.Clone(p.values)
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		if isEarlierDefault(d.Name, p.values[i]) {
 			p.values[i] = d.Default
 		}

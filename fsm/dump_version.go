@@ -15,7 +15,7 @@ import (
 
 // isExplicitDefault reports whether value is the default of a parameter with the flag parameter.Explicit.
 func isExplicitDefault(name, value string) bool {
-	return slices.ContainsFunc(Parameters(), func(d *parameter.Spec) bool {
+	return slices.ContainsFunc(declaredParameters, func(d *parameter.Spec) bool {
 		return d.Name == name && d.Is(parameter.Explicit) && d.Default == value
 	})
 }
@@ -23,7 +23,7 @@ func isExplicitDefault(name, value string) bool {
 // withoutDefaults returns the parameters in which those with the flag parameter.Explicit are not set if they have their default.
 func (p parameters) withoutDefaults() parameters {
 	p.values = slices.Clone(p.values)
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		if d.Is(parameter.Explicit) && p.values[i] == d.Default {
 			p.values[i] = notSet
 		}
@@ -37,6 +37,6 @@ func (p parameters) withoutDefaults() parameters {
 // of a value other than the default.
 func (m *Machine) WasSet(name string) bool {
 	p := m.parameters.Load()
-	i := slices.IndexFunc(Parameters(), func(d *parameter.Spec) bool { return d.Name == name })
+	i := slices.IndexFunc(declaredParameters, func(d *parameter.Spec) bool { return d.Name == name })
 	return i >= 0 && p.values[i] != notSet && (m.HasLevel(call.LevelSafeguards) || !isExplicitDefault(name, p.values[i]))
 }

@@ -174,13 +174,16 @@ type parameters struct {
 	pingPeriod, backlogTTL int64 // seconds
 }
 
+// declaredParameters is the result of Parameters, which is too expensive to build for each lookup. Nothing changes it.
+var declaredParameters = Parameters()
+
 // Setting is the name and the value of a parameter.
 type Setting struct{ Name, Value string }
 
 // defaultParameters returns the parameters of an empty machine, which has feature level 0.
 func defaultParameters() parameters {
 	p := parameters{}
-	for _, d := range Parameters() {
+	for _, d := range declaredParameters {
 		value := cmp.Or(earlierDefault(d.Name), d.Default)
 		if d.Is(parameter.OwnFirst) || d.Is(parameter.Explicit) {
 			value = notSet
@@ -197,7 +200,7 @@ func (p *parameters) set(name, value string) error { return p.setAt(NewestLevel,
 // setAt is set at a feature level. It treats parameters of higher levels as unknown, because members that run an older version do
 // not know them.
 func (p *parameters) setAt(level uint64, name, value string) error {
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		if d.Level > level || !d.Named(name) {
 			continue
 		}
@@ -216,7 +219,7 @@ func (p *parameters) setAt(level uint64, name, value string) error {
 
 // derive calculates the fields that commands read from p.values.
 func (p *parameters) derive() {
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		n, _ := strconv.ParseInt(p.inForce(i, d), 10, 64) // 0 for text
 		switch d.Name {
 		case ParamDatabases:
@@ -300,7 +303,7 @@ func (p *parameters) inForce(i int, d *parameter.Spec) string {
 // settings returns what snapshots and the shared state have of the parameters at a feature level, in the order of Parameters.
 func (p *parameters) settings(level uint64) []Setting {
 	var settings []Setting
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		value := p.values[i]
 		if level < call.LevelSafeguards {
 			value = p.inForce(i, d)
@@ -317,7 +320,7 @@ func (p *parameters) settings(level uint64) []Setting {
 func (m *Machine) Settings() []Setting {
 	var settings []Setting
 	p := m.parameters.Load()
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		if value := p.inForce(i, d); value != notSet {
 			settings = append(settings, Setting{d.Name, value})
 		}
@@ -330,7 +333,7 @@ func (m *Machine) Settings() []Setting {
 func (m *Machine) Setting(name string) (value string, ok bool) { return m.parameters.Load().get(name) }
 
 func (p *parameters) get(name string) (value string, ok bool) {
-	for i, d := range Parameters() {
+	for i, d := range declaredParameters {
 		if d.Name == name && p.inForce(i, d) != notSet {
 			return p.inForce(i, d), true
 		}

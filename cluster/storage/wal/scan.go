@@ -8,7 +8,7 @@ import (
 )
 
 // readSize is how many bytes of a segment are read at once.
-const readSize = 1 << 20
+const readSize = 128 << 10
 
 // segmentEnd says how far a segment can be read. Offsets are in bytes.
 type segmentEnd struct {

@@ -27,7 +27,7 @@ func Parse(line string) (Line, error) {
 func (n *node) fold() error {
 	choice := n.choice()
 	for i, row := range n.alts {
-		var out []node
+		out := row[:0] // it never gets longer than the part of row that has been read
 		for j, r := range row {
 			if !r.repeat {
 				if err := r.fold(); err != nil {
