@@ -133,16 +133,25 @@ func TestOutstanding(t *testing.T) {
 	}
 }
 
+// awaitRequests waits until n further requests have arrived. A fixed time might not be enough for any on a busy machine.
+func awaitRequests(seen chan string, n int) error {
+	for range len(seen) + n {
+		<-seen
+	}
+	return nil
+}
+
 func TestErrorsDoNotCount(t *testing.T) {
 	t.Parallel()
-	addr, _ := listen(t, map[string]string{"SET": "-OOM\r\n", "GET": "$2\r\nab\r\n", "WAIT": ":2\r\n"})
-	o := Options{Addrs: []string{addr}, Connections: 5, Pipeline: 1, Mix: []Share{{Get, 1}, {Set, 1}}, Keys: 10, Duration: 100 * time.Millisecond, Replicas: 1}
+	addr, seen := listen(t, map[string]string{"SET": "-OOM\r\n", "GET": "$2\r\nab\r\n", "WAIT": ":2\r\n"})
+	o := Options{Addrs: []string{addr}, Connections: 5, Pipeline: 1, Mix: []Share{{Get, 1}, {Set, 1}}, Keys: 10, Replicas: 1}
+	o.While = func() error { return awaitRequests(seen, 200) }
 	r, err := Run(o)
 	if err != nil || r.Commands == 0 || r.Errors["OOM"] == 0 || r.Latency.Total != uint64(r.Commands) {
 		t.Fatalf("the result is %+v, %v, want successful commands, OOM errors, and a latency for each success", r, err)
 	}
 	o.Mix, o.Replicas = []Share{{Incr, 1}}, 3
-	addr, _ = listen(t, map[string]string{"INCR": ":1\r\n", "WAIT": ":2\r\n"})
+	addr, seen = listen(t, map[string]string{"INCR": ":1\r\n", "WAIT": ":2\r\n"})
 	o.Addrs = []string{addr}
 	if r, err = Run(o); err != nil || r.Commands != 0 || r.Errors["WAIT: too few replicas"] == 0 {
 		t.Errorf("the result is %+v, %v, want only errors about too few replicas", r, err)
