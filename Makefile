@@ -167,23 +167,32 @@ test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
 # RACE_REST are the packages in which the race detector has little to find. fsm has no goroutines, and the others test the process, the
-# source, the manual and earlier versions.
-RACE_REST := /fsm($$|/)|/policy$$|/e2e/(operations|program|upgrade)$$
+# source, the manual, earlier versions, file formats and the tools for tests.
+RACE_REST := /fsm($$|/)|/snapshot($$|/)|/policy$$|/datafile$$|/cmd/(bench|faults)|/e2e/(interop|operations|program|undo|upgrade|versions)$$
+
+# RACE_SLOW are tests that move a lot of data or try many cases, which the race detector makes very slow. CI runs them without it, and
+# race-rest runs them with it.
+RACE_SLOW_TESTS := BackupStartsOver CatchUpWithLargeEntries EveryCommandInEveryPhase EvictionBoundsMemory HotPathDoesNotAllocate \
+  LargeReplies ListingWithExpensivePattern LogBounded LongReadsWhileSlotMoves ManyArguments OnceOfDeletedUser RandomOperations ShortDisks
+RACE_SLOW := '^Test($(subst $() ,|,$(RACE_SLOW_TESTS)))$$'
 
 # With several processors, the race detector of Go 1.26 crashes now and then under testing/synctest: the timers of a bubble share one
 # context of the detector (golang/go#78156). Hence -cpu 1.
 RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -cpu 1 -short -p 3 -parallel 2 -timeout 30m
 
+RACE_PACKAGES = $$($(GO) list $(SLOW_FIRST) | grep -vE '$(RACE_REST)')
+
 .PHONY: race
-race: ## server, cluster, whole nodes and the tools under the race detector, without the longest tests
-	$(RACE_TEST) $$($(GO) list $(SLOW_FIRST) | grep -vE '$(RACE_REST)')
+race: ## server, cluster, whole nodes and the subcommands under the race detector, without the longest tests
+	$(RACE_TEST) -skip $(RACE_SLOW) $(RACE_PACKAGES)
 
 # Under the race detector, this test keeps its limit on latency only on an idle machine. So test-timed runs it.
 RACE_TIMED := '^TestNeverReading$$'
 
 .PHONY: race-rest
-race-rest: ## the same for all other packages
+race-rest: ## the same for the packages and tests that race leaves out
 	$(RACE_TEST) -skip $(RACE_TIMED) $$($(GO) list $(SLOW_FIRST) | grep -E '$(RACE_REST)')
+	$(RACE_TEST) -run $(RACE_SLOW) $(RACE_PACKAGES)
 
 .PHONY: race-fsm
 race-fsm: ## the same for fsm alone
