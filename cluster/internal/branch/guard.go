@@ -179,3 +179,5 @@ func (g *Guard) checkMark(message *raft.AppendEntriesRequest) error {
 	}
 	return fmt.Errorf("the leader has other commands up to entry %d than this node", previous.index)
 }
+
+//lint:file-ignore SA1019 The mark travels in the field Leader precisely because Raft no longer reads it.

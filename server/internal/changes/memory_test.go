@@ -88,7 +88,13 @@ func TestLargePageIsReservedOnce(t *testing.T) {
 	t.Parallel()
 	b := &budget{monitor: &container{needed: 70 * mib}}
 	page := pageMemory{reply: b.begin()}
-	if !page.growTo(60*mib) || !page.growTo(60*mib) || page.growTo(80*mib) {
-		t.Errorf("the page has reserved %d bytes", page.reply.reserved)
+	for _, step := range []struct {
+		size int64
+		fits bool
+	}{{60 * mib, true}, {60 * mib, true}, {80 * mib, false}} {
+		fits := page.growTo(step.size)
+		if fits != step.fits {
+			t.Errorf("growing to %d bytes: got %t, with %d bytes reserved", step.size, fits, page.reply.reserved)
+		}
 	}
 }
