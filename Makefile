@@ -166,14 +166,17 @@ test-operations: ## stock clients through failovers, the tutorial, the handbook,
 test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
-# RACE_REST are the packages in which the race detector has little to find. fsm has no goroutines, and the others test the process, the
-# source, the manual, earlier versions, file formats and the tools for tests.
-RACE_REST := /fsm($$|/)|/snapshot($$|/)|/policy$$|/datafile$$|/cmd/(bench|faults)|/e2e/(interop|operations|program|undo|upgrade|versions)$$
+# RACE_REST are the packages that only the nightly run checks with the race detector. fsm has no goroutines, and others test file formats,
+# the source or the tools for tests. Of the tests of whole nodes, CI checks those of the paths that commands take: cluster, feed, routing
+# and spread.
+RACE_REST_E2E := clients|interop|kubernetes|limits|membership|monitoring|operations|program|undo|upgrade|versions
+RACE_REST     := /fsm($$|/)|/snapshot($$|/)|/policy$$|/datafile$$|/cmd/(bench|faults)|/e2e/($(RACE_REST_E2E))$$
 
 # RACE_SLOW are tests that move a lot of data or try many cases, which the race detector makes very slow. CI runs them without it, and
 # race-rest runs them with it.
 RACE_SLOW_TESTS := BackupStartsOver CatchUpWithLargeEntries EveryCommandInEveryPhase EvictionBoundsMemory HotPathDoesNotAllocate \
-  LargeReplies ListingWithExpensivePattern LogBounded LongReadsWhileSlotMoves ManyArguments OnceOfDeletedUser RandomOperations ShortDisks
+  LargeBusyKeyCancelsTheMoveOfItsSlot LargeMoveIsCutAndLargeKeysGoInParts LargeReplies ListingWithExpensivePattern LogBounded \
+  LongReadsWhileSlotMoves ManyArguments OnceOfDeletedUser RandomOperations ShortDisks
 RACE_SLOW := '^Test($(subst $() ,|,$(RACE_SLOW_TESTS)))$$'
 
 # With several processors, the race detector of Go 1.26 crashes now and then under testing/synctest: the timers of a bubble share one
