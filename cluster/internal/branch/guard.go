@@ -96,7 +96,7 @@ func (g *Guard) checkCommitted(message *raft.AppendEntriesRequest) error {
 	committed := min(g.options.CommitIndex(), g.options.Log.Durable())
 	snapshotIndex, snapshotTerm := g.options.Snapshot()
 	theirs := lastUpTo(message, max(committed, snapshotIndex))
-	agrees := true
+	var agrees bool
 	switch {
 	case theirs == position{} || theirs == *g.matched.Load():
 		return nil
