@@ -13,7 +13,7 @@ end
   begin
     client.sadd?(key, n)
     puts "#{n} #{began} #{Time.now.to_f}"
-  rescue Redis::BaseError => e
+  rescue Redis::BaseError, Errno::ECONNRESET => e # version 4.8 passes on a reset while it connects to a dying node
     warn e.inspect
   end
   sleep 0.05
