@@ -51,7 +51,7 @@ func checkLeaders(j *judgement) {
 	}
 }
 
-// moveAdvice says what to do if the asked node has a new address, and there is no leader.
+// moveAdvice says what to do if the node that was asked has a new address and finds no leader.
 func moveAdvice(j *judgement) string {
 	const rule = "A majority of the voters, not counting this node, must confirm its new address. "
 	root := j.root()
