@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // lockKeyPrefix and the ID of another member are the key of that member's lock ID in the group's stable store.
@@ -18,10 +19,13 @@ const lockKeyPrefix = "redraft-lock-"
 type memberLocks struct {
 	group *group
 	told  sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
+
+	saving waitlock.Mutex // held while a lock ID is compared and saved
 }
 
-// tell presents this node's claim to the members that have not accepted it yet. It does not wait for the answers. Only memberSearch.run
-// may call it.
+// tell presents this node's claim to the members that have not accepted it yet. It does not wait for the answers. A member that is down,
+// or whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
+// memberSearch.run may call tell.
 func (l *memberLocks) tell() {
 	g := l.group
 	for _, member := range g.members.all() {
@@ -41,6 +45,9 @@ func (l *memberLocks) tellMember(member raft.Server) {
 	defer cancel()
 	var response memberResponse
 	err := g.sendClaim(ctx, g.locate(member), join.KindCheck, &response)
+	if err == nil && response.Lock != "" {
+		l.recordIfUnknown(string(member.ID), response.Lock)
+	}
 	if err != nil || response.Verdict != fence.Accepted {
 		l.told.Delete(member.ID)
 	}
@@ -52,11 +59,27 @@ func (l *memberLocks) last(id string) string {
 	return string(lock)
 }
 
-// record saves the lock ID of another member, unless the group is stopping.
+// record saves the lock ID from another member's claim.
 func (l *memberLocks) record(id, lock string) {
-	if lock == l.last(id) {
-		return
+	l.saving.Lock()
+	defer l.saving.Unlock()
+	if lock != l.last(id) {
+		l.save(id, lock)
 	}
+}
+
+// recordIfUnknown saves the lock ID from another member's answer. A node that was emptied needs that, because the others tell it their IDs
+// only once. An answer replaces no ID, because it may arrive after the claim of the member's next process.
+func (l *memberLocks) recordIfUnknown(id, lock string) {
+	l.saving.Lock()
+	defer l.saving.Unlock()
+	if l.last(id) == "" {
+		l.save(id, lock)
+	}
+}
+
+// save writes a member's lock ID to the stable store, unless the group is stopping.
+func (l *memberLocks) save(id, lock string) {
 	done := make(chan struct{})
 	spawned := l.group.spawn(func() { // so the store stays open meanwhile
 		defer close(done)

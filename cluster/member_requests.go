@@ -43,6 +43,7 @@ type memberResponse struct {
 	Leads     bool          `json:"leads,omitempty"`
 	HasLeader bool          `json:"has_leader,omitempty"`
 	Named     []string      `json:"named,omitempty"` // further addresses at which members may be
+	Lock      string        `json:"lock,omitempty"`  // the receiver's own lock ID, unless it is a newcomer
 }
 
 // isEarlierVersion reports whether the answer to a check comes from a version that ignores claims.

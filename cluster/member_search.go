@@ -244,6 +244,9 @@ func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim,
 	if member, ok := g.members.find(id); ok && response.Verdict == fence.Duplicate {
 		response.Incumbent = g.address(member)
 	}
+	if !g.claimant.isNewcomer() {
+		response.Lock = g.dir.LockID()
+	}
 	_, leader := g.leader()
 	response.HasLeader, response.Leads = leader != "", g.leadership.Load() != nil
 	if leader == "" {

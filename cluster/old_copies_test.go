@@ -20,14 +20,18 @@ import (
 func TestOldDiskElectsNobody(t *testing.T) {
 	t.Parallel()
 	changesAddresses(t)
-	for name, renamed := range map[string]bool{"the third node has met the copy": false, "the old directory is renamed": true} {
+	for name, test := range map[string]struct{ renamed, emptied bool }{
+		"the third node has met the copy":  {},
+		"the third node was emptied since": {emptied: true},
+		"the old directory is renamed":     {renamed: true},
+	} {
 		t.Run(name, func(t *testing.T) {
-			simtest.Run(t, func(t *simtest.T) { testOldDisk(t, renamed) })
+			simtest.Run(t, func(t *simtest.T) { testOldDisk(t, test.renamed, test.emptied) })
 		})
 	}
 }
 
-func testOldDisk(t *simtest.T, renamed bool) {
+func testOldDisk(t *simtest.T, renamed, emptied bool) {
 	c := newTestCluster(t, 3, nil)
 	leader, member, third := c.leader(), c.followers()[0], c.followers()[1]
 	c.put("a=0")
@@ -43,6 +47,13 @@ func testOldDisk(t *simtest.T, renamed bool) {
 	}
 	copyDir(t, old.Dir, newDisk)
 	c.restart(member, func(o *Options) { o.Dir = newDisk })
+	if emptied {
+		time.Sleep(2 * statusInterval)
+		third.empty()
+		c.replaceNode(third, <-c.reopen(third, func(o *Options) { o.Join = leader.contact }))
+		c.checkEqual()
+		c.awaitMembersSaved(third)
+	}
 	if !renamed {
 		time.Sleep(2 * statusInterval)
 		third.kill()

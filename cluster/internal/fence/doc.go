@@ -43,7 +43,7 @@
 //
 // A newcomer that was accepted like this opens its Gate, and takes steps 2 to 5 once there is a leader. It may then be part of M, so the proof
 // above does not apply. That is safe if it has no original. If it is one of many possible copies, nothing proves that their originals have
-// stopped; docs/moving.md describes that limit.
+// stopped; docs/reference/copy-limits.md describes that limit.
 //
 // # The same directory
 //
@@ -53,7 +53,7 @@
 //	F stops, and continues at the same address with a copy of its directory. L and F acknowledge a write, and crash. The old directory
 //	starts at another address, and elects a leader with the third node.
 //
-// So after each start, a member tells the others its lock ID, and they save it. They take a newcomer with another lock ID for a possible copy
-// (Claim.CheckedAgainst). The ID also covers the directory's path, so a directory that was renamed to make room for its copy proves nothing.
-// The schedule remains possible if the old directory has kept its path, and the third node has never heard from the copy.
+// So after each start, a member and the others exchange their lock IDs, and save them. A newcomer with another lock ID counts as a possible
+// copy (Claim.CheckedAgainst). The ID also covers the directory's path, so a directory that was renamed to make room for its copy proves
+// nothing. The schedule remains possible if the old directory has kept its path, and the third node has never heard from the copy.
 package fence
