@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -111,6 +112,53 @@ func TestNewerCopyJoinsLate(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestNewerCopyOfDataGroup: one copy is newer only in a data group, and has a snapshot of entries that the others lack. The whole node stops.
+func TestNewerCopyOfDataGroup(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		g := newTestGroup(t, 1, c.nodes...)
+		g.put(c, "a=old")
+		for _, n := range c.nodes {
+			g.expect(n, "a", "old")
+		}
+		c.stopAll()
+		older := []Options{c.copyOf(c.nodes[0]), c.copyOf(c.nodes[1])}
+		newer := c.copyOf(c.nodes[2])
+		c.restartAll()
+		for _, n := range c.nodes {
+			g.mustOpen(n, false)
+		}
+		for range laterWrites {
+			g.put(c, "a=original")
+		}
+		g.expect(c.nodes[2], "a", "original")
+		check(t, c.nodes[2].TakeSnapshot(testContext(t), 1))
+		c.stopAll()
+		groupDir := filepath.Join(newer.Dir, "group-1")
+		check(t, os.RemoveAll(groupDir))
+		copyDir(t, g.path(c.nodes[2]), groupDir)
+		older[0].Listen, older[1].Listen, newer.Listen = c.nodes[0].Addr(), c.nodes[1].Addr(), c.nodes[2].Addr()
+
+		restored := c.sibling()
+		restored.start(older...)
+		for _, n := range restored.nodes {
+			g.mustOpen(n, false)
+		}
+		for range 2 * laterWrites {
+			g.put(restored, "a=restored")
+		}
+		late := restored.start(newer)
+		g.mustOpen(late, false)
+		late.mustStop(errDiverged)
+		if err := late.fatalErrors()[0]; !strings.Contains(err.Error(), "in group 1") {
+			t.Errorf("the node stopped with %q, which does not name the data group", err)
+		}
+		restored.mustRefuse(newer, errDiverged)
+		g.put(restored, "b=later")
+		g.expect(restored.nodes[0], "a", "restored")
+	})
 }
 
 // TestNewerCopyLeads: the newer copy takes part in the first election, and the others fetch its writes.
