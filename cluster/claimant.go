@@ -52,7 +52,7 @@ func (c *claimant) becomeNewcomer() error {
 	g.gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
 	if g.number == 0 {
-		g.node.showWait("the node has a new address, which no leader has confirmed", unconfirmedAddress{})
+		g.node.showWait("the node has a new address, which no leader has confirmed", nil)
 	}
 	return g.dir.Save(func(id *datadir.Identity) {
 		if !slices.Contains(id.Place.Tried, g.node.addr) {

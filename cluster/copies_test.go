@@ -280,6 +280,9 @@ func TestCopyInDataGroup(t *testing.T) {
 		g.mustOpen(third, false)
 		g.mustOpen(successor, false)
 		expectNoLeader(t, 1, third, successor)
+		if root, data := successor.Status(0).Moving, successor.Status(1).Moving; root || !data {
+			t.Errorf("Moving is %v in group 0 and %v in the data group, want false and true", root, data)
+		}
 
 		c.restart(leader, nil)
 		g.mustOpen(leader, false)

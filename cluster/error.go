@@ -71,15 +71,6 @@ var (
 	errFenced   = fmt.Errorf("%w: one of the two nodes has an address that is not confirmed", link.ErrRemote)
 )
 
-// unconfirmedAddress is the cause that a newcomer passes to Options.OnWait.
-type unconfirmedAddress struct{}
-
-// Error says what the node waits for.
-func (unconfirmedAddress) Error() string { return "no leader has confirmed this node's address" }
-
-// Moving returns true.
-func (unconfirmedAddress) Moving() bool { return true }
-
 // errDiverged stops a node whose log has branched off from the leader's; see package branch.
 var errDiverged = errors.New("this node's data has diverged from the leader's")
 

@@ -19,6 +19,8 @@ type Status struct {
 	Voter, Removed bool
 	// Joining says that this node is new, and has not got its first vote yet. A node that was demoted does not ask for a vote again.
 	Joining bool
+	// Moving says that this node has a new address, which no leader of the group has confirmed yet.
+	Moving bool
 	// Replica says that this node was started with Options.Replica. It is set only for group 0.
 	Replica bool
 	// Term is this node's current term.
@@ -102,6 +104,7 @@ func (n *Node) Status(number int) Status {
 		Role:          roleName(g.raft.State()),
 		Replica:       g.options.Replica,
 		Joining:       g.dir.Identity().Joining,
+		Moving:        g.claimant.isNewcomer(),
 		Removed:       g.members.removed.Load(),
 		Term:          g.raft.CurrentTerm(),
 		LeaderChanges: g.reporter.leaders.Load(),

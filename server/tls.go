@@ -31,3 +31,10 @@ func CertificateExpiry(s *Server) map[string]time.Time {
 	}
 	return expiry
 }
+
+// CertificateProblems reports whether peers would reject a loaded certificate that has not expired, and whether the automatic reload of
+// the TLS files is failing.
+func CertificateProblems(s *Server) (invalid, reloadFailing bool) {
+	store := s.node.Settings.TLS
+	return store.Defect(time.Now()) != "", store.ReloadError() != ""
+}

@@ -82,6 +82,22 @@ groups:
           summary: "A certificate in {{ $labels.parameter }} of {{ $labels.instance }} has expired, so new connections fail."
           description: Renew the certificate, and reload it. Do not restart any node until then.
 
+      - alert: RedraftCertificateInvalid
+        expr: redraft_tls_certificate_invalid == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has an invalid certificate, so new connections fail."
+          description: redraft status gives the reason. Replace the certificate, and reload it. Do not restart any node until then.
+
+      - alert: RedraftCertificateReloadFailing
+        expr: redraft_tls_reload_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reload its TLS files, and still uses the previous certificates."
+          description: redraft status gives the reason. Fix the files before the node restarts.
+
       - alert: RedraftNodeNotReady
         expr: redraft_ready == 0 unless on (job, instance) redraft_migration_stage{stage="loading"} == 1
         for: 10m

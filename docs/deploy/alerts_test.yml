@@ -361,3 +361,17 @@ tests:
           - {labels: '{alertname="RedraftCertificateExpiring", job="redraft", instance="a", parameter="p"}', value: 1}
           - {labels: '{alertname="RedraftCertificateExpired", job="redraft", instance="c", parameter="p"}', value: 1}
           - {labels: '{alertname="RedraftNodeDown", job="redraft", instance="c"}', value: 1}
+
+  - name: One certificate is invalid, and one node cannot reload its files. At a third node, the key arrives a minute after the certificate.
+    interval: 1m
+    input_series:
+      - {series: 'redraft_tls_certificate_invalid{job="redraft", instance="a"}', values: 1x30}
+      - {series: 'redraft_tls_certificate_invalid{job="redraft", instance="b"}', values: 0x30}
+      - {series: 'redraft_tls_reload_failing{job="redraft", instance="b"}', values: 1x30}
+      - {series: 'redraft_tls_reload_failing{job="redraft", instance="c"}', values: 0x18 1 1 0x10}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RedraftCertificateInvalid", job="redraft", instance="a"}', value: 1}
+          - {labels: '{alertname="RedraftCertificateReloadFailing", job="redraft", instance="b"}', value: 1}

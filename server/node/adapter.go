@@ -45,7 +45,7 @@ func newMember(n *cluster.Node, wait *joining.Wait) *member {
 }
 
 // Moving implements core.MoveReporter.
-func (m *member) Moving() bool { return m.wait.Moving() }
+func (m *member) Moving(group int) bool { return m.Node.Status(group).Moving }
 
 // randomHex returns n random bytes in hexadecimal.
 func randomHex(n int) string {

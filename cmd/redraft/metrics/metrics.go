@@ -113,8 +113,10 @@ type sample struct {
 	safe    bool // to stop
 	version string
 
-	migration    server.MigrationFigures
-	certificates map[string]time.Time // when they expire, by parameter
+	migration server.MigrationFigures
+
+	certificates                      map[string]time.Time // when they expire, by parameter
+	certificateInvalid, reloadFailing bool
 
 	attached bool // the following fields are set
 	raft     cluster.Status
@@ -131,6 +133,7 @@ func (m *Metrics) sample() *sample {
 	s.safe = <-safe
 	s.Figures, s.migration = m.server.Figures(s.machine), server.MigrationOf(m.server)
 	s.certificates = server.CertificateExpiry(m.server)
+	s.certificateInvalid, s.reloadFailing = server.CertificateProblems(m.server)
 	if node := m.node.Load(); node != nil {
 		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)
 	}

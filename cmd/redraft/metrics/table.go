@@ -231,5 +231,9 @@ func certificateMetrics() []metric {
 					out.add(float64(at.Unix()), parameter)
 				}
 			}},
+		boolean("tls_certificate_invalid", "1 if peers would reject a loaded certificate that has not expired.",
+			func(s *sample) bool { return s.certificateInvalid }),
+		boolean("tls_reload_failing", "1 while tls-auto-reload-interval finds files that cannot be read, or are invalid.",
+			func(s *sample) bool { return s.reloadFailing }),
 	}
 }

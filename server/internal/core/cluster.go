@@ -203,8 +203,8 @@ type DataLimiter interface {
 
 // A MoveReporter is a Cluster whose nodes can move to other addresses.
 type MoveReporter interface {
-	// Moving reports whether this node has a new address, which no leader of group 0 has confirmed yet.
-	Moving() bool
+	// Moving reports whether this node has a new address, which no leader of a group has confirmed yet.
+	Moving(group int) bool
 }
 
 // A SlowAsker is a Cluster that can send requests whose answers may be large or take long.

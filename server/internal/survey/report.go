@@ -31,9 +31,7 @@ func (s *Survey) report(ctx context.Context) report {
 	defer cancel()
 	counted := s.counter.start(s.Node, s.Groups)
 	r := report{Node: record{"ready": flag(true), "detailed": flag(true), "replica": flag(s.Node.Config.Bool("replica"))}}
-	if c, ok := s.Node.Cluster().(core.MoveReporter); ok { // before CheckReady, so that own_addr is not older than the confirmation
-		r.Node["moving"] = flag(c.Moving())
-	}
+	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // before CheckReady, so that own_addr is not older than the confirmation
 	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
 		r.Node["ready"], r.Node["not_ready"] = flag(false), err.Error()
@@ -56,6 +54,12 @@ func (s *Survey) report(ctx context.Context) report {
 		s.addCopies(&r, counts)
 	}
 	return r
+}
+
+// isMoving reports whether this node has a new address, which no leader of a group has confirmed yet.
+func (s *Survey) isMoving(group int) bool {
+	c, ok := s.Node.Cluster().(core.MoveReporter)
+	return ok && c.Moving(group)
 }
 
 // describeCertificates adds the certificate that expires first, if the node uses TLS.
@@ -107,6 +111,9 @@ func (s *Survey) describeCopy(g *groups.Copy, count keyCount) record {
 		"current": flag(s.Node.Ready.Load() && s.Groups.Hosted(g.Number) == g && !g.Machine.Unloaded())}
 	if count.known {
 		r["keys"] = decimal(count.keys)
+	}
+	if s.isMoving(g.Number) {
+		r["moving"] = flag(true)
 	}
 	if g.Leads() {
 		r["refuses"] = refusal(g, count)

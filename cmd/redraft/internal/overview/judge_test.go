@@ -174,10 +174,14 @@ func FuzzParse(f *testing.F) {
 // TestMoves: the advice for a node with a new address, and that the cluster is not settled while it knows an old address.
 func TestMoves(t *testing.T) {
 	const leaderless = unready + "copy0:role=follower node1:moving=1 "
+	const leaderlessDataGroup = spread + secondVoter + "member2:group=1,node=b,voter=1 copy5:group=1,node=b,current=1 " +
+		"copy3 group1:leader= " + downC
 	for _, test := range []struct{ changes, problems, advice, pending string }{
 		{leaderless + downC, "move-unconfirmed node-down", "Start c:1", "a:1 is not ready"},
 		{leaderless + downA + downC, "move-unconfirmed node-down node-down", "--join", "a:1 is down"},
 		{leaderless, "move-unconfirmed", "check the network", "a:1 is not ready"},
+		{leaderlessDataGroup, "no-leader node-down", "is electing", "c:1 is down"},
+		{leaderlessDataGroup + "copy4:moving=1", "move-unconfirmed node-down", "a:1 cannot vote", "c:1 is down"},
 		{"node2:moving=1", "node-moving", "new address", "c:1 has a new address"},
 		{"node2:own_addr=d:1", "", "", "c:1 has a new address"},
 		{"node2:own_addr=c:1", "", "", ""},

@@ -39,12 +39,16 @@ func checkLeaders(j *judgement) {
 		if g.Number != 0 {
 			lastResort = "RAFT ABANDON"
 		}
-		switch headline := leaderlessHeadline(j); {
+		headline, moved := leaderlessHeadline(j), movedVoter(j, &g)
+		switch {
 		case g.Abandoned:
 			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
 		case g.votersUp() < g.majority():
 			j.fail("no-majority", headline, fmt.Sprintf("%s needs %d of its %d voters, and this node reaches %d. Start %s, or check the "+
 				"network. If they are lost for good, see %s.", subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g), lastResort))
+		case moved != "" && g.votersUp() < g.voters():
+			j.fail("move-unconfirmed", headline, fmt.Sprintf("%s has no leader, and %s cannot vote until a majority of the other voters has "+
+				"confirmed its new address. Start %s. If they are lost for good, see docs/moving.md.", subject, moved, votersDown(j, &g)))
 		default:
 			j.fail("no-leader", headline, subject+" is electing a leader. If that lasts, check the network between the cluster ports.")
 		}
@@ -61,6 +65,16 @@ func moveAdvice(j *judgement) string {
 	}
 	return rule + "Start " + down + ". If the other nodes have moved too, restart this node with --join and the new address of one of " +
 		"them. If they are lost for good, see docs/moving.md."
+}
+
+// movedVoter names a voter whose new address no leader of a group has confirmed, or returns "".
+func movedVoter(j *judgement, g *Group) string {
+	for _, m := range g.Members {
+		if m.Voter && j.copyAt(m.ID, g.Number).is("moving") {
+			return j.Name(m.ID)
+		}
+	}
+	return ""
 }
 
 func leaderlessHeadline(j *judgement) string {

@@ -14,14 +14,11 @@ import (
 // Wait keeps the reason why a node waits for other nodes. The zero value has none. Any goroutine may call its methods.
 type Wait struct {
 	reason atomic.Pointer[string]
-	moving atomic.Bool
 }
 
 // Set implements cluster.Options.OnWait. Anybody may read the reason without a password, so it takes no text from cause, which has
 // addresses and the replies of other servers.
 func (w *Wait) Set(what string, cause error) {
-	move, ok := cause.(interface{ Moving() bool })
-	w.moving.Store(ok && move.Moving())
 	if what == "" {
 		w.reason.Store(nil)
 		return
@@ -39,9 +36,6 @@ func (w *Wait) Reason() string {
 	}
 	return ""
 }
-
-// Moving reports whether the node waits for a leader to confirm its new address.
-func (w *Wait) Moving() bool { return w.moving.Load() }
 
 // describeCause names the kind of a failure, or returns "". If several nodes were asked, a mistake in the setup wins over a node that is
 // down.

@@ -104,11 +104,13 @@ func testUntrustedCertificate(t *harness.T) {
 	}
 	nodes[0].Must("CONFIG", "SET", "tls-auto-reload-interval", "1")
 	awaitProblems(nodes[1], "certificate-reload-failed")
+	nodes[0].AwaitMetrics(harness.Metrics{"tls_reload_failing": 1, "tls_certificate_invalid": 0})
 	nodes[0].AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
 	nodes[1].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
 
 	nodes[0].Must("CONFIG", "SET", "tls-cert-file", cert)
 	awaitProblems(nodes[1], "certificate-invalid")
+	nodes[0].AwaitMetrics(harness.Metrics{"tls_reload_failing": 0, "tls_certificate_invalid": 1})
 	for _, p := range nodes {
 		p.AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
 	}
@@ -117,5 +119,6 @@ func testUntrustedCertificate(t *harness.T) {
 
 	ca.Issue(authority.Leaf{Name: "node0", Until: until})
 	awaitProblems(nodes[1])
+	nodes[0].AwaitMetrics(harness.Metrics{"tls_reload_failing": 0, "tls_certificate_invalid": 0})
 	nodes[0].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
 }
