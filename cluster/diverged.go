@@ -62,5 +62,6 @@ func (n *Node) divergedPath() string { return filepath.Join(n.dir.Path(), diverg
 func (n *Node) divergence(reason string) error {
 	return fmt.Errorf("%w: %s. The cluster was probably started from copies of directories that were made at different moments. "+
 		"The data in %s is kept. To fetch the leader's data, start with an empty directory, --join and --node-id %s. To keep this data "+
-		"instead, see docs/moving.md; the node does not start while %s exists", errDiverged, reason, n.dir.Path(), n.id, n.divergedPath())
+		"instead, see docs/reference/copy-limits.md; the node does not start while %s exists",
+		errDiverged, reason, n.dir.Path(), n.id, n.divergedPath())
 }

@@ -22,7 +22,7 @@ func forkCommand() cli.Command {
 		Name: "fork", Usage: "--dir DIR NAME", MaxArgs: 1,
 		Summary: "turn copies of a cluster's data directories into a separate cluster",
 		Details: "Run it on each copy before you start the nodes, with the same NAME for all of them. It cannot be undone, so never run it on " +
-			"an original. Running it again with the same NAME changes nothing. docs/moving.md describes the steps.",
+			"an original. Running it again with the same NAME changes nothing. docs/copies.md describes the steps.",
 		Define: defineFork,
 	}
 }
@@ -64,7 +64,7 @@ func confirmMoveCommand() cli.Command {
 		Name: "confirm-move", Usage: "--dir DIR [--force]",
 		Summary: "let a copied data directory take the place of its original",
 		Details: "A node that was refused as a copy, or whose place another process has taken, does not take part again until you run this " +
-			"command. Stop the other process first. docs/moving.md describes the steps.",
+			"command. Stop the other process first. docs/copies.md describes the steps.",
 		Define: defineConfirmMove,
 	}
 }
