@@ -41,11 +41,12 @@ func (s *Server) updateListeners() error {
 	if !s.listeners.Started() {
 		return nil
 	}
-	endpoints := listen.Endpoints(s.node.Config)
-	s.listeners.Retain(endpoints)
+	// This comes first. If the files are unusable, a closed listener could not be opened again when CONFIG SET restores the old values.
 	if err := s.node.Settings.TLS.Load(); err != nil {
 		return err
 	}
+	endpoints := listen.Endpoints(s.node.Config)
+	s.listeners.Retain(endpoints)
 	return s.listeners.Open(endpoints, fs.FileMode(s.node.Config.Int("unixsocketperm")))
 }
 

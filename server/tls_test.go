@@ -369,6 +369,28 @@ func TestTLSSwitchPorts(t *testing.T) {
 	at.dial().expect("ping", "+PONG")
 }
 
+// TestRefusedPortKeepsListener: a change of the port is refused because the TLS files are unusable. The old port must stay open.
+func TestRefusedPortKeepsListener(t *testing.T) {
+	t.Parallel()
+	ca := authority.New(t)
+	cert, key := ca.Issue(authority.Leaf{Name: "server"})
+	addr := redistest.FreeAddr(t)
+	host, port, _ := net.SplitHostPort(addr)
+	n := start(t, "port", "0", "tls-port", port, "bind", host, "tls-auth-clients", "no", "tls-cert-file", cert, "tls-key-file", key)
+	if err := n.srv.Listen(); err != nil {
+		t.Fatal(err)
+	}
+	at := &tlsNode{node: &node{t: t}, ca: ca, secure: addr}
+	admin := at.dialTLS(at.config())
+	if err := os.Remove(key); err != nil {
+		t.Fatal(err)
+	}
+	if got := admin.do("config set tls-port 1"); !strings.Contains(got, "Unable to update TLS configuration") {
+		t.Errorf("got %q, want a refusal", got)
+	}
+	at.dialTLS(at.config()).expect("ping", "+PONG")
+}
+
 // TestTLSHandshakeTakesTooLong: a client that does not complete the handshake must be disconnected, and must not delay other
 // clients.
 func TestTLSHandshakeTakesTooLong(t *testing.T) {

@@ -142,7 +142,9 @@ func (c *Config) Revert(changes []Change) error {
 			errs = append(errs, fmt.Errorf("%s: %w", ch.Parameter.Name, err))
 		}
 	}
-	for _, f := range c.together(changes) {
+	// A parameter that was set to its old value, as for a reload of the TLS files, has nothing to restore.
+	changed := slices.DeleteFunc(slices.Clone(changes), func(ch Change) bool { return ch.Value == ch.old })
+	for _, f := range c.together(changed) {
 		errs = append(errs, f.many())
 	}
 	return errors.Join(errs...)

@@ -73,6 +73,7 @@ func TestApply(t *testing.T) {
 		{"maxmemory 100", "", ""}, // replicated parameters have no functions
 		{"port 9 TIMEOUT 13", "timeout 6->13, timeout 6->6, ports 8 7", failed("TIMEOUT", "unlucky")},
 		{"timeout 7 tls-port 10 port 13", "timeout 6->7, ports 13 10, timeout 7->6, ports 8 7", failed("tls-port", "unlucky port")},
+		{"port 8 timeout 13", "timeout 6->13, timeout 6->6", failed("timeout", "unlucky")}, // the ports have nothing to restore
 		{"timeout 7 port x", "", failed("port", "argument couldn't be parsed into an integer")},
 		{"timeout 7 timeout 8", "", failed("timeout", "duplicate parameter")},
 		{"dir . timeout 6", "timeout 6->6", ""},
