@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -156,6 +157,10 @@ func TestNewerCopyOfDataGroup(t *testing.T) {
 			t.Errorf("the node stopped with %q, which does not name the data group", err)
 		}
 		restored.mustRefuse(newer, errDiverged)
+		newer.Machine = newTestMachine()
+		if _, err := TakeSurvey(testContext(t), newer); !errors.Is(err, errDiverged) {
+			t.Errorf("TakeSurvey returned %v, although the node cannot be recovered yet", err)
+		}
 		g.put(restored, "b=later")
 		g.expect(restored.nodes[0], "a", "restored")
 	})

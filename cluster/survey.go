@@ -81,6 +81,9 @@ func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	if id.ClusterID == "" {
 		return nil, fmt.Errorf("directory %s %w", n.dir.Path(), errNoCluster)
 	}
+	if err := n.refuseDiverged(); err != nil { // the recovery would fail too
+		return nil, err
+	}
 	if err := n.bind(); err != nil {
 		return nil, err
 	}
