@@ -88,7 +88,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has an invalid certificate, so new connections fail."
-          description: redraft status gives the reason. Replace the certificate, and reload it. Do not restart any node until then.
+          description: Its log gives the reason. Replace the certificate, and reload it. Do not restart any node until then.
 
       - alert: RedraftCertificateReloadFailing
         expr: redraft_tls_reload_failing == 1

@@ -95,6 +95,26 @@ func TestReload(t *testing.T) {
 	expect(time.Minute, false, "unknown authority")
 }
 
+// TestRestoredFiles: the log says when a reload works again, even if the certificates are the same as before.
+func TestRestoredFiles(t *testing.T) {
+	ca, now := authority.New(t), time.Now()
+	cert, key := ca.Issue(authority.Leaf{Name: "node"})
+	c, err := config.FromMap(map[string]string{"tls-cluster": "yes", "tls-cert-file": cert, "tls-key-file": key, "tls-ca-cert-file": ca.File,
+		"tls-auto-reload-interval": "60"})
+	check(t, err)
+	var log strings.Builder
+	s := NewStore(c, new(sync.Mutex), slog.New(slog.NewTextHandler(&log, nil)))
+	check(t, s.Load())
+	check(t, os.Rename(key, key+".old"))
+	s.Check(now)
+	check(t, os.Rename(key+".old", key))
+	s.Check(now.Add(time.Minute))
+	s.Check(now.Add(2 * time.Minute))
+	if strings.Count(log.String(), "the TLS files were reloaded") != 1 {
+		t.Errorf("want one line about the reload, got %q", log.String())
+	}
+}
+
 // TestMalformedCA: the rest of the bundle is used, and the log names the file once, whether a start or a reload finds the damage.
 func TestMalformedCA(t *testing.T) {
 	const begin, end = "-----BEGIN CERTIFICATE-----\n", "-----END CERTIFICATE-----\n"

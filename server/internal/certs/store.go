@@ -168,11 +168,9 @@ func (s *Store) reload(now time.Time) {
 			s.log.Warn("the TLS files cannot be reloaded, so the previous certificates stay in use", "error", err)
 		}
 		s.state.Store(&state{current.tls, current.expiries, err.Error()})
-	case changed:
+	case changed || current.reloadError != "":
 		s.use(next)
 		s.log.Info("the TLS files were reloaded", "expiry", s.Expiries()[0].Date())
-	default:
-		s.state.Store(&state{tls: current.tls, expiries: current.expiries})
 	}
 }
 

@@ -32,9 +32,11 @@ func (ch *Checker) CertificateProblem() string {
 //
 // It skips members that do not answer: an earlier version cannot tell, and a node that is down is left to the check of the majorities.
 func (ch *Checker) checkCertificates(ctx context.Context) error {
-	problem := cmp.Or(ch.CertificateProblem(), ch.Node.Settings.TLS.ReloadError())
-	if problem != "" {
+	if problem := ch.CertificateProblem(); problem != "" {
 		return certificateError{"this node", problem}
+	}
+	if problem := ch.Node.Settings.TLS.ReloadError(); problem != "" {
+		return reloadError(problem)
 	}
 	if !ch.Node.Config.Bool("tls-cluster") {
 		return nil
@@ -71,3 +73,13 @@ func (e certificateError) Error() string {
 func (certificateError) Summary() string {
 	return "a TLS certificate has expired or is invalid: renew and reload it"
 }
+
+// reloadError says why this node's TLS files cannot be reloaded.
+type reloadError string
+
+func (e reloadError) Error() string {
+	return fmt.Sprintf("this node cannot reload its TLS files (%s): fix them", string(e))
+}
+
+// Summary returns the text for clients that have not authenticated.
+func (reloadError) Summary() string { return "this node cannot reload its TLS files: fix them" }

@@ -45,10 +45,11 @@ func checkLeaders(j *judgement) {
 			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
 		case g.votersUp() < g.majority():
 			j.fail("no-majority", headline, fmt.Sprintf("%s needs %d of its %d voters, and this node reaches %d. Start %s, or check the "+
-				"network. If they are lost for good, see %s.", subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g), lastResort))
+				"network. If a node runs at a new address, ask it for its status. If they are lost for good, see %s.",
+				subject, g.majority(), g.voters(), g.votersUp(), votersDown(j, &g), lastResort))
 		case moved != "" && g.votersUp() < g.voters():
 			j.fail("move-unconfirmed", headline, fmt.Sprintf("%s has no leader, and %s cannot vote until a majority of the other voters has "+
-				"confirmed its new address. Start %s. If they are lost for good, see docs/moving.md.", subject, moved, votersDown(j, &g)))
+				"confirmed its new address. Start %s. If a voter is lost for good, see docs/moving.md.", subject, moved, votersDown(j, &g)))
 		default:
 			j.fail("no-leader", headline, subject+" is electing a leader. If that lasts, check the network between the cluster ports.")
 		}
@@ -64,7 +65,7 @@ func moveAdvice(j *judgement) string {
 		return rule + "If that lasts, check the network between the cluster ports, and see docs/moving.md."
 	}
 	return rule + "Start " + down + ". If the other nodes have moved too, restart this node with --join and the new address of one of " +
-		"them. If they are lost for good, see docs/moving.md."
+		"them. If a voter is lost for good, see docs/moving.md."
 }
 
 // movedVoter names a voter whose new address no leader of a group has confirmed, or returns "".

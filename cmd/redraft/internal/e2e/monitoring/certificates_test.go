@@ -105,7 +105,7 @@ func testUntrustedCertificate(t *harness.T) {
 	nodes[0].Must("CONFIG", "SET", "tls-auto-reload-interval", "1")
 	awaitProblems(nodes[1], "certificate-reload-failed")
 	nodes[0].AwaitMetrics(harness.Metrics{"tls_reload_failing": 1, "tls_certificate_invalid": 0})
-	nodes[0].AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
+	nodes[0].AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "cannot reload its TLS files")
 	nodes[1].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
 
 	nodes[0].Must("CONFIG", "SET", "tls-cert-file", cert)
