@@ -61,13 +61,19 @@ func newHosts(t *harness.T, n int) []*host {
 	return hosts
 }
 
-// hostTimeout limits a script on a host. It is long enough to compile the program.
-const hostTimeout = 10 * time.Minute
+// hostTimeout returns the limit for a script on a host. It is long enough to compile the program. In the nightly run, some scripts compile
+// it without the build cache, while other targets compete for the processors.
+func hostTimeout() time.Duration {
+	if harness.Nightly() {
+		return 30 * time.Minute
+	}
+	return 10 * time.Minute
+}
 
 // run runs a shell script in the repository, up to its first command that fails. It returns both outputs. Every question of the script is
 // answered with Enter.
 func (h *host) run(script string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), hostTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), hostTimeout())
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", fmt.Sprint(h.pid), "--mount", "--net", "--pid",
 		"sh", "-ec", `cd "$0"; PATH=/usr/local/sbin:/usr/local/bin:$PATH; unset MAKEFLAGS MAKELEVEL`+"\n"+script, h.source)
