@@ -447,9 +447,10 @@ func TestCopiedClusterRecruitsNobody(t *testing.T) {
 		copies := c.copyAll()[:2]
 		c.restartAll()
 		c.put("a=original")
+		var reunions []func()
 		for _, n := range c.nodes {
 			for _, o := range copies {
-				c.net.separate(n.Addr(), o.Listen)
+				reunions = append(reunions, c.net.separate(n.Addr(), o.Listen))
 			}
 		}
 		other := c.sibling()
@@ -460,7 +461,9 @@ func TestCopiedClusterRecruitsNobody(t *testing.T) {
 			check(t, other.leader().TransferLeadership(testContext(t), 0, ""))
 		}
 		term, leader := c.leader().Status(0).Term, other.leader()
-		c.net.reunite()
+		for _, reunite := range reunions {
+			reunite()
+		}
 		leader.mustStop(errReplaced)
 		time.Sleep(settleTime)
 		c.expect("a", "original")

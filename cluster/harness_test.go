@@ -114,11 +114,8 @@ func openTestNode(t testing.TB, network *testNet, o Options) (*testNode, error) 
 		defer n.fatal.mu.Unlock()
 		n.fatal.errs = append(n.fatal.errs, err)
 	}
-	if network != nil {
-		var addr atomic.Pointer[string]
-		addr.Store(new(o.Listen)) // a node that is called may dial before OnBound
-		o.Network = nodeNet{network, func() string { return *addr.Load() }}
-		o.OnBound = func(a string) { addr.Store(&a) }
+	if network != nil && network.memory != nil {
+		o.Network = network.memory.Host(o.Listen)
 	}
 	n.options = o
 	if o.Join != nil && (network == nil || !network.joinWhileRunning) {

@@ -134,7 +134,7 @@ func TestInterruptedInstalls(t *testing.T) {
 			leader.put(fmt.Sprintf("large%d=%s", i, strings.Repeat("x", 1<<18)))
 		}
 		c.requireSnapshot(f)
-		c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
+		c.net.slowDown(f.Addr(), 2<<20)
 		for range 4 {
 			c.net.heal(f.Addr())
 			redistest.Eventually(t, "the leader to send a snapshot", c.sendingSnapshot)
@@ -208,7 +208,7 @@ func TestLeaderStopsInMidSnapshot(t *testing.T) {
 		}
 		c.requireSnapshot(f)
 		leader := c.leader(f)
-		c.net.slowDown(f.Addr(), 32*time.Millisecond) // a MiB takes about half a second
+		c.net.slowDown(f.Addr(), 2<<20)
 		c.net.heal(f.Addr())
 		redistest.Eventually(t, "a part of the snapshot to arrive", func() bool { return f.groups()[0].snapshots.Written() > 0 })
 		c.net.holdBack(leader.Addr(), holdAll)

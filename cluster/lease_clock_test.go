@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/lease"
+	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -34,7 +35,11 @@ func (c *testCluster) checkReadsAskVoters() {
 // TestSystemClock: a leader must use leases if the system's clock counts sleep, and only then. It runs in real time, with TCP and the
 // real size of the disk, because it is about the defaults.
 func TestSystemClock(t *testing.T) {
-	c := newTestCluster(simtest.RealTime(t), 2, func(o *Options) {
+	inRealTime := simtest.RealTime(t)
+	if !lease.CountsSleep() {
+		inRealTime.Network = memnet.New() // for the cut
+	}
+	c := newTestCluster(inRealTime, 2, func(o *Options) {
 		avoidElections(o)
 		o.statVolume = nil
 	})

@@ -1,30 +1,23 @@
 package cluster
 
 import (
-	"bytes"
-	"context"
-	"fmt"
-	"net"
 	"sync"
-	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
 )
 
-// testNet is the network between the nodes of a test. It can disconnect a node, hold back its traffic, limit its bandwidth,
-// and damage messages.
+// testNet injects faults into the network of a test. The host of a node is named after its cluster address.
 type testNet struct {
-	Network // without faults
+	memory *memnet.Network // nil with TCP, which has no faults
 
-	mu           sync.Mutex
-	change       sync.Cond
-	disconnected map[string]bool          // by cluster address
-	separated    map[[2]string]bool       // by the cluster addresses of two nodes
-	heldBack     map[string]hold          // by cluster address
-	slow         map[string]time.Duration // by cluster address: how long 64 KiB take
-	conns        map[*testConn]struct{}
-	damaged      []byte // see damage
+	mu     sync.Mutex
+	faults map[faultName][]func() // the functions that end the faults
 
 	joinWhileRunning bool // Options.Join may be called after the start; see onlyAtStart
 }
+
+// faultName identifies faults that end together.
+type faultName struct{ kind, addr string }
 
 // hold says which traffic of a node is held back.
 type hold int
@@ -35,198 +28,64 @@ const (
 	holdAll
 )
 
-type testConn struct {
-	net.Conn
-	net      *testNet
-	from, to string
-
-	// net.mu guards the fields below.
-	closed       bool
-	allowedReads int // how many reads may return although reads are held back
-	appends      int // messages to append entries, without heartbeats
-}
-
-// isAppend reports whether b is such a message: its previous entry is not 0.
-func isAppend(b []byte) bool {
-	_, value, found := bytes.Cut(b, []byte("PrevLogEntry"))
-	return found && len(value) > 0 && value[0] != 0
-}
-
 func newTestNet(network Network) *testNet {
-	n := &testNet{Network: network, disconnected: map[string]bool{}, heldBack: map[string]hold{}, slow: map[string]time.Duration{},
-		separated: map[[2]string]bool{}, conns: map[*testConn]struct{}{}}
-	n.change.L = &n.mu
-	return n
+	memory, _ := network.(*memnet.Network)
+	return &testNet{memory: memory, faults: map[faultName][]func(){}}
 }
 
-// nodeNet is a testNet as one node sees it.
-type nodeNet struct {
-	*testNet
-	from func() string // returns the address of the node
-}
-
-func (n nodeNet) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	if err := n.connected(addr, n.from()); err != nil {
-		return nil, err
-	}
-	conn, err := n.Network.DialContext(ctx, network, addr)
-	if err != nil {
-		return nil, err
-	}
-	c := &testConn{Conn: conn, net: n.testNet, from: n.from(), to: addr}
-	n.mu.Lock()
-	n.conns[c] = struct{}{}
-	n.mu.Unlock()
-	if err := n.connected(c.to, c.from); err != nil { // cut did not see a connection that was just being opened
-		_ = c.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
-// connected returns an error if the test has disconnected one of the two nodes.
-func (n *testNet) connected(to, from string) error {
+// replace begins faults, and then ends the earlier ones with the same name.
+func (n *testNet) replace(name faultName, faults ...memnet.Fault) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.disconnected[to] || n.disconnected[from] || n.separated[[2]string{to, from}] {
-		return fmt.Errorf("the test has disconnected %s or this node", to)
+	var ends []func()
+	for _, f := range faults {
+		ends = append(ends, n.memory.Inject(f))
 	}
-	return nil
-}
-
-func (c *testConn) Close() error {
-	c.net.mu.Lock()
-	delete(c.net.conns, c)
-	c.closed = true
-	c.net.change.Broadcast()
-	c.net.mu.Unlock()
-	return c.Conn.Close()
-}
-
-// wait blocks while the connection's reads or writes are held back. It returns how long 64 KiB must take.
-func (c *testConn) wait(read bool) time.Duration {
-	c.net.mu.Lock()
-	defer c.net.mu.Unlock()
-	for !c.closed && c.isHeldBack(read) {
-		if read && c.allowedReads > 0 {
-			c.allowedReads--
-			break
-		}
-		c.net.change.Wait()
+	for _, end := range n.faults[name] {
+		end()
 	}
-	return max(c.net.slow[c.from], c.net.slow[c.to])
+	n.faults[name] = ends
 }
 
-// isHeldBack reports whether the connection's reads or writes are held back. The caller holds net.mu.
-func (c *testConn) isHeldBack(read bool) bool {
-	from, to := c.net.heldBack[c.from], c.net.heldBack[c.to]
-	return from == holdAll || to == holdAll || (read && from == holdAnswers)
-}
-
-// Read waits for data, and then until reads are not held back.
-func (c *testConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	c.wait(true)
-	return n, err
-}
-
-func (c *testConn) Write(b []byte) (int, error) {
-	b = c.net.withDamage(b)
-	for done := 0; ; {
-		pause := c.wait(false)
-		piece := b[done:min(len(b), done+64<<10)]
-		if isAppend(piece) {
-			c.net.mu.Lock()
-			c.appends++
-			c.net.mu.Unlock()
-		}
-		n, err := c.Conn.Write(piece)
-		if done += n; err != nil || done == len(b) {
-			return done, err
-		}
-		time.Sleep(pause)
-	}
+// bothWays returns a fault for what the node at addr sends, and the same for what it receives.
+func bothWays(addr string, f memnet.Fault) []memnet.Fault {
+	from, to := f, f
+	from.From, to.To = addr, addr
+	return []memnet.Fault{from, to}
 }
 
 // damage flips one bit in each write that contains text. damage("") stops that.
 func (n *testNet) damage(text string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.damaged = []byte(text)
-}
-
-// withDamage returns the bytes that arrive when b is sent. It does not change b, which other goroutines may be reading.
-func (n *testNet) withDamage(b []byte) []byte {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if at := bytes.Index(b, n.damaged); at >= 0 && len(n.damaged) > 0 {
-		b = bytes.Clone(b)
-		b[at] ^= 1
-	}
-	return b
+	n.replace(faultName{kind: "damage"}, memnet.Fault{Damage: text})
 }
 
 // holdBack sets which traffic of the node at addr is held back from now on.
 func (n *testNet) holdBack(addr string, what hold) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.heldBack[addr] = what
-	n.change.Broadcast()
+	var faults []memnet.Fault
+	switch what {
+	case holdAnswers:
+		faults = []memnet.Fault{{To: addr, OnlyReplies: true, Stall: true}}
+	case holdAll:
+		faults = bothWays(addr, memnet.Fault{Stall: true})
+	}
+	n.replace(faultName{"hold", addr}, faults...)
 }
 
-// admitOneAnswer lets one read return on each connection over which the node at addr replicates its log, although reads are held back.
-func (n *testNet) admitOneAnswer(addr string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	busiest := map[string]*testConn{} // by the address of the follower
-	for c := range n.conns {
-		if b := busiest[c.to]; c.from == addr && (b == nil || b.appends < c.appends) {
-			busiest[c.to] = c
-		}
-	}
-	for _, c := range busiest {
-		c.allowedReads = 1
-	}
-	n.change.Broadcast()
-}
-
-// slowDown makes every 64 KiB to or from the node at addr take the given time. 0 removes the limit.
-func (n *testNet) slowDown(addr string, pause time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.slow[addr] = pause
+// slowDown limits the connections of the node at addr to a rate. 0 removes the limit.
+func (n *testNet) slowDown(addr string, bytesPerSecond int) {
+	n.replace(faultName{"slow", addr}, bothWays(addr, memnet.Fault{BytesPerSecond: bytesPerSecond})...)
 }
 
 // cut closes all connections of the node at addr, and prevents new ones.
 func (n *testNet) cut(addr string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.disconnected[addr] = true
-	for c := range n.conns {
-		if c.from == addr || c.to == addr {
-			_ = c.Conn.Close()
-		}
-	}
+	n.replace(faultName{"cut", addr}, memnet.Fault{To: addr, Refuse: true})
+	n.memory.Reset(addr)
 }
 
 // heal allows connections of the node at addr again.
-func (n *testNet) heal(addr string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.disconnected, addr)
-}
+func (n *testNet) heal(addr string) { n.replace(faultName{"cut", addr}) }
 
-// separate prevents new connections between two nodes.
-func (n *testNet) separate(a, b string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.separated[[2]string{a, b}] = true
-	n.separated[[2]string{b, a}] = true
-}
-
-// reunite undoes all calls of separate.
-func (n *testNet) reunite() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	clear(n.separated)
+// separate prevents new connections between two nodes, until reunite is called.
+func (n *testNet) separate(a, b string) (reunite func()) {
+	return n.memory.Inject(memnet.Fault{From: a, To: b, Refuse: true})
 }

@@ -46,9 +46,10 @@ func TestNoStaleReadFromDelayedAnswers(t *testing.T) {
 // runStaleReadSchedule runs the schedule once with reads of redraft, and checks their results. It returns the result of
 // VerifyLeader, where nil means that a stale read would be allowed.
 func runStaleReadSchedule(t *simtest.T) error {
-	c, disks := newDiskCluster(t, 3, nil)
+	gates := map[string]*answerGate{}
+	c, disks := newDiskCluster(t, 3, func(o *Options) { gates[o.Listen] = newAnswerGate(o) })
 	old := c.leaderWithLease()
-	g := old.groups()[0]
+	g, gate := old.groups()[0], gates[old.Addr()]
 	old.put("a=1")
 	disks[old].Hang()
 	var hung sync.WaitGroup
@@ -56,7 +57,7 @@ func runStaleReadSchedule(t *simtest.T) error {
 		_ = g.raft.Barrier(2 * time.Second).Error()
 	})
 	redistest.Eventually(t, "the disk write to hang", func() bool { return g.logs.Hanging() > heartbeatDefault/3 })
-	c.net.holdBack(old.Addr(), holdAnswers)
+	gate.setShut(true)
 	time.Sleep(2 * idlePause) // more requests are sent and answered in this time; there is no condition to wait for
 	c.net.holdBack(old.Addr(), holdAll)
 	c.leader(old).put("a=2")
@@ -82,11 +83,12 @@ func runStaleReadSchedule(t *simtest.T) error {
 		defer g.reads.voterQueries.mu.Unlock()
 		return g.reads.voterQueries.running
 	})
-	c.net.admitOneAnswer(old.Addr())
+	gate.admitOne()
 	time.Sleep(5 * time.Millisecond) // the answer is read in this time; there is no condition to wait for
 	disks[old].GoOn()
 	redistest.Eventually(t, "the disk write to complete", func() bool { return g.logs.Hanging() == 0 })
 	time.Sleep(5 * time.Millisecond) // the main loop handles the read in this time; there is no condition to wait for
+	gate.setShut(false)
 	c.net.holdBack(old.Addr(), holdNothing)
 	for range cap(answers) {
 		if a := <-answers; a.err == nil && a.value != "2" {

@@ -9,6 +9,9 @@ import (
 
 // conn is one end of a connection. It is the reader of one pipe, and the writer of another.
 type conn struct {
+	host          *Host
+	peer          string // the name of the other end's host
+	dialed        bool   // by this end
 	in, out       *pipe
 	local, remote *net.TCPAddr
 }
@@ -22,6 +25,7 @@ func (c *conn) Read(b []byte) (int, error) {
 // Write waits only while the buffer is full.
 func (c *conn) Write(b []byte) (int, error) {
 	n, err := c.out.write(b)
+	c.resetIfAbandoned()
 	return n, c.wrap("write", err)
 }
 
@@ -30,8 +34,37 @@ func (c *conn) CloseWrite() error { return c.wrap("close", c.out.change(&c.out.w
 
 // Close closes both directions. The other end can still read what was written.
 func (c *conn) Close() error {
+	c.forget()
 	_ = c.out.change(&c.out.writer, c.out.closeWriter) // the other direction has the same error
 	return c.wrap("close", c.in.change(&c.in.reader, c.in.closeReader))
+}
+
+// forget removes this end from the open connections of the network.
+func (c *conn) forget() {
+	n := c.host.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	delete(n.conns, c)
+}
+
+// reset makes all reads and writes of both ends fail.
+func (c *conn) reset() {
+	c.in.reset()
+	c.out.reset()
+}
+
+// abandon closes this end, and does not tell the other.
+func (c *conn) abandon() {
+	c.forget()
+	_ = c.out.change(&c.out.writer, c.out.abandonWriter) // it may be closed already
+	_ = c.in.change(&c.in.reader, c.in.abandonReader)
+}
+
+// resetIfAbandoned resets the connection if data of this end have reached a host that no longer knows it.
+func (c *conn) resetIfAbandoned() {
+	if c.out.isRejected() {
+		c.reset()
+	}
 }
 
 // LocalAddr implements net.Conn.

@@ -10,10 +10,10 @@ const backlog = 4096
 
 // listener is a net.Listener on a Network.
 type listener struct {
-	network *Network
+	host    *Host
 	addr    *net.TCPAddr
 	family  string     // see familyOf
-	pending chan *conn // dialed and not accepted; whoever sends to it or closes it holds network.mu
+	pending chan *conn // dialed and not accepted; whoever sends to it or closes it holds the mutex of the Network
 }
 
 // Addr returns the address that was bound.
@@ -30,17 +30,25 @@ func (l *listener) Accept() (net.Conn, error) {
 
 // Close frees the address, and closes the connections that were not accepted.
 func (l *listener) Close() error {
-	n := l.network
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	i := slices.Index(n.listeners, l)
-	if i < 0 {
+	if !l.remove() {
 		return &net.OpError{Op: "close", Net: "tcp", Addr: l.addr, Err: net.ErrClosed}
 	}
-	n.listeners = slices.Delete(n.listeners, i, i+1)
-	close(l.pending)
 	for c := range l.pending {
 		_ = c.Close()
 	}
 	return nil
+}
+
+// remove frees the address. It reports false if that was done before.
+func (l *listener) remove() bool {
+	n := l.host.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	i := slices.Index(n.listeners, l)
+	if i < 0 {
+		return false
+	}
+	n.listeners = slices.Delete(n.listeners, i, i+1)
+	close(l.pending)
+	return true
 }

@@ -3,12 +3,15 @@
 // A Network is like one host that has every IP address. The only name that it knows is "localhost". Addresses are *net.TCPAddr, errors
 // are those of package net, and connections have deadlines, bounded buffers, and a method CloseWrite.
 //
+// A test that injects faults gives each node a [Host], and calls [Network.Inject] with the names of hosts.
+//
 // The package blocks only in ways that testing/synctest sees, so time passes in a bubble while a goroutine waits for the network. A
 // Network that is used in a bubble must not be used outside of it.
 package memnet
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"os"
@@ -33,7 +36,10 @@ type Network struct {
 
 	mu        sync.Mutex
 	listeners []*listener
-	chosen    int // how many ports freePort has tried
+	chosen    int               // how many ports freePort has tried
+	owners    map[string]string // the name of the host that has last listened at each address
+	conns     map[*conn]bool    // the open ends that belong to hosts with names
+	faults    []*Fault
 }
 
 // New returns a network without listeners, with a Latency of half a millisecond.
@@ -42,25 +48,40 @@ func New() *Network { return &Network{Latency: defaultLatency} }
 // Listen is like net.ListenConfig.Listen for TCP. With port 0 it chooses a free port. Without a host, or with an unspecified address,
 // it listens on all addresses; the networks "tcp4" and "tcp6" restrict that to one family.
 func (n *Network) Listen(_ context.Context, network, addr string) (net.Listener, error) {
+	return n.listen(n.Host(""), network, addr)
+}
+
+// DialContext is like net.Dialer.DialContext for TCP. The connection comes from the loopback address.
+func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	return n.dial(ctx, n.Host(""), network, addr)
+}
+
+func (n *Network) listen(h *Host, network, addr string) (net.Listener, error) {
 	at, err := resolve(network, addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Err: err}
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if h.closed {
+		return nil, &net.OpError{Op: "listen", Net: network, Addr: at, Err: net.ErrClosed}
+	}
 	if at.Port == 0 {
 		at.Port = n.freePort()
 	}
 	if at.Port == 0 || n.listenerAt(at, familyOf(network, at.IP)) != nil {
 		return nil, &net.OpError{Op: "listen", Net: network, Addr: at, Err: os.NewSyscallError("bind", syscall.EADDRINUSE)}
 	}
-	l := &listener{network: n, addr: at, family: familyOf(network, at.IP), pending: make(chan *conn, backlog)}
+	l := &listener{host: h, addr: at, family: familyOf(network, at.IP), pending: make(chan *conn, backlog)}
 	n.listeners = append(n.listeners, l)
+	if n.owners == nil {
+		n.owners, n.conns = map[string]string{}, map[*conn]bool{}
+	}
+	n.owners[at.String()] = h.name
 	return l, nil
 }
 
-// DialContext is like net.Dialer.DialContext for TCP. The connection comes from the loopback address.
-func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+func (n *Network) dial(ctx context.Context, h *Host, network, addr string) (net.Conn, error) {
 	to, err := resolve(network, addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
@@ -68,23 +89,58 @@ func (n *Network) DialContext(ctx context.Context, network, addr string) (net.Co
 	if to.IP.IsUnspecified() {
 		to.IP = loopback(to.IP)
 	}
-	select {
-	case <-time.After(n.Latency):
-	case <-ctx.Done():
+	family := familyOf(network, to.IP)
+	pause, redial := n.Latency, firstRedial
+	for {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: err}
+		}
+		c, err := n.connect(h, to, family)
+		switch {
+		case err == nil:
+			return c, nil
+		case !errors.Is(err, errLost):
+			return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: err}
+		}
+		pause, redial = redial, min(2*redial, maxRetransmission)
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: err}
-	}
+}
+
+// errLost says that a fault has dropped a dial or its answer.
+var errLost = errors.New("the packet was lost")
+
+// connect makes one attempt to connect a host with an address.
+func (n *Network) connect(h *Host, to *net.TCPAddr, family string) (*conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l := n.listenerAt(to, familyOf(network, to.IP))
-	if l == nil || len(l.pending) == backlog {
-		return nil, &net.OpError{Op: "dial", Net: network, Addr: to, Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+	l, peer := n.listenerAt(to, family), n.owners[to.String()]
+	if l != nil {
+		peer = l.host.name
+	}
+	there, back := n.between(h.name, peer, false), n.between(peer, h.name, true)
+	switch {
+	case h.closed:
+		return nil, net.ErrClosed
+	case there.Cut || back.Cut:
+		return nil, errLost
+	case there.Refuse || back.Refuse || l == nil || len(l.pending) == backlog:
+		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
 	from := &net.TCPAddr{IP: loopback(to.IP), Port: n.freePort()}
-	up, down := newPipe(n.Latency), newPipe(n.Latency)
-	l.pending <- &conn{in: up, out: down, local: to, remote: from}
-	return &conn{in: down, out: up, local: from, remote: to}, nil
+	up, down := newPipe(n.Latency, there), newPipe(n.Latency, back)
+	dialed := &conn{host: h, peer: peer, dialed: true, in: down, out: up, local: from, remote: to}
+	accepted := &conn{host: l.host, peer: h.name, in: up, out: down, local: to, remote: from}
+	for _, c := range []*conn{dialed, accepted} {
+		if c.host.name != "" {
+			n.conns[c] = true
+		}
+	}
+	l.pending <- accepted
+	return dialed, nil
 }
 
 // listenerAt returns a listener whose address overlaps with addr, or nil. The caller holds mu.

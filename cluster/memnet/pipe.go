@@ -19,12 +19,18 @@ type pipe struct {
 
 	mu             sync.Mutex
 	changed        sync.Cond
+	fault          Fault // the sum of those that affect it
 	reader, writer end
 	buffer         bytes.Buffer // written and not read
 	arrived        int          // how many bytes of buffer may be read
 	inTransit      []segment    // the rest of buffer, oldest first
 	writing        bool         // a write is under way; others wait, so that their data do not mix
+	busyUntil      time.Time    // when a link with a limited rate has sent what was written
 	finished       bool         // nothing more can be written
+	ended          bool         // the end of the data has arrived
+	wasReset       bool
+	abandoned      bool // the reader has vanished
+	unanswered     bool // data were written since then
 }
 
 // end is the reader or the writer of a pipe.
@@ -33,14 +39,17 @@ type end struct {
 	closed   bool
 }
 
-// segment is a number of bytes that arrive together.
+// segment is a number of bytes that arrive together. One without bytes ends the data.
 type segment struct {
 	size    int
-	arrival time.Time
+	arrival time.Time // unless a fault holds it, or the segment before it is later
 }
 
-func newPipe(latency time.Duration) *pipe {
-	p := &pipe{latency: latency}
+// maxSlowSegment is the size of the segments on a link with a limited rate.
+const maxSlowSegment = 16 << 10
+
+func newPipe(latency time.Duration, fault Fault) *pipe {
+	p := &pipe{latency: latency, fault: fault}
 	p.changed.L = &p.mu
 	return p
 }
@@ -63,31 +72,63 @@ func (p *pipe) read(b []byte) (int, error) {
 		if err := p.reader.err(); err != nil || len(b) == 0 {
 			return 0, err
 		}
-		for len(p.inTransit) > 0 && !time.Now().Before(p.inTransit[0].arrival) {
-			p.arrived += p.inTransit[0].size
-			p.inTransit = p.inTransit[1:]
-		}
+		p.deliver()
 		until := p.reader.deadline
 		switch {
+		case p.wasReset:
+			return 0, os.NewSyscallError("read", syscall.ECONNRESET)
 		case p.arrived > 0:
 			n := copy(b, p.buffer.Next(min(len(b), p.arrived)))
 			p.arrived -= n
 			p.changed.Broadcast()
 			return n, nil
-		case len(p.inTransit) > 0:
+		case p.ended:
+			return 0, io.EOF
+		case len(p.inTransit) > 0 && !p.fault.holds(p.inTransit[0].size):
 			if next := p.inTransit[0].arrival; until.IsZero() || next.Before(until) {
 				until = next
 			}
-		case p.finished:
-			return 0, io.EOF
 		}
 		p.wait(until)
 	}
 }
 
+// deliver lets the reader have the segments that have arrived by now. The caller holds mu.
+func (p *pipe) deliver() {
+	for len(p.inTransit) > 0 {
+		s := p.inTransit[0]
+		if time.Now().Before(s.arrival) || p.fault.holds(s.size) {
+			return
+		}
+		p.arrived += s.size
+		p.ended = s.size == 0
+		p.inTransit = p.inTransit[1:]
+	}
+}
+
+// setFault replaces the fault. What the old one has dropped arrives with the next retransmission.
+func (p *pipe) setFault(f Fault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if f == p.fault {
+		return
+	}
+	p.deliver()
+	if len(p.inTransit) > 0 {
+		if first := &p.inTransit[0]; p.fault.drops(first.size) && !f.drops(first.size) {
+			first.arrival = nextRetransmission(first.arrival, time.Now())
+		}
+	}
+	p.fault = f
+	p.changed.Broadcast()
+}
+
 func (p *pipe) write(b []byte) (written int, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if text := p.fault.Damage; text != "" {
+		b = withFlippedBit(b, text)
+	}
 	for p.writing { // the other write has the same deadline
 		p.changed.Wait()
 	}
@@ -114,16 +155,47 @@ func (p *pipe) write(b []byte) (written int, err error) {
 	}
 }
 
+// withFlippedBit returns b, or a copy of it in which the first occurrence of a text is damaged.
+func withFlippedBit(b []byte, text string) []byte {
+	at := bytes.Index(b, []byte(text))
+	if at < 0 {
+		return b
+	}
+	b = bytes.Clone(b)
+	b[at] ^= 1
+	return b
+}
+
 // send puts data on their way. As with TCP, the first data for a closed reader are lost without an error. The caller holds mu.
 func (p *pipe) send(b []byte) {
 	switch {
 	case len(b) == 0:
+	case p.abandoned:
+		p.unanswered = true
 	case p.reader.closed:
-		p.finish()
+		p.refuseWrites()
 	default:
 		p.buffer.Write(b)
-		p.inTransit = append(p.inTransit, segment{len(b), time.Now().Add(p.latency)})
+		p.schedule(len(b))
 		p.changed.Broadcast()
+	}
+}
+
+// schedule adds the segments of a write. The caller holds mu.
+func (p *pipe) schedule(size int) {
+	now, delay := time.Now(), p.latency+p.fault.drawDelay()
+	rate := p.fault.BytesPerSecond
+	if rate == 0 {
+		p.inTransit = append(p.inTransit, segment{size, now.Add(delay)})
+		return
+	}
+	if p.busyUntil.Before(now) {
+		p.busyUntil = now
+	}
+	for ; size > 0; size -= maxSlowSegment {
+		part := min(size, maxSlowSegment)
+		p.busyUntil = p.busyUntil.Add(time.Duration(part) * time.Second / time.Duration(rate))
+		p.inTransit = append(p.inTransit, segment{part, p.busyUntil.Add(delay)})
 	}
 }
 
@@ -153,15 +225,67 @@ func (p *pipe) change(e *end, f func()) error {
 	return nil
 }
 
-func (p *pipe) finish() { p.finished = true }
+// finish ends the data.
+func (p *pipe) finish() { p.finishAfter(p.fault.Delay) }
 
-func (p *pipe) closeWriter() { p.writer.closed, p.finished = true, true }
+func (p *pipe) finishAfter(delay time.Duration) {
+	if !p.finished {
+		p.finished = true
+		p.inTransit = append(p.inTransit, segment{arrival: time.Now().Add(delay)})
+	}
+}
 
-// closeReader drops what was not read. If there is such data, the next write fails, as after TCP's reset.
+// refuseWrites makes the next write fail, as after TCP's reset. The writer cannot learn of that while its packets are dropped.
+func (p *pipe) refuseWrites() { p.finished = p.finished || !p.fault.Cut }
+
+func (p *pipe) closeWriter() {
+	p.writer.closed = true
+	p.finish()
+}
+
+// closeReader drops what was not read. If there is such data, the next write fails.
 func (p *pipe) closeReader() {
 	if p.buffer.Len() > 0 {
-		p.finish()
+		p.refuseWrites()
 	}
 	p.reader.closed = true
-	p.buffer, p.arrived, p.inTransit = bytes.Buffer{}, 0, nil
+	p.discard()
+}
+
+func (p *pipe) discard() {
+	p.buffer = bytes.Buffer{}
+	p.arrived = 0
+	p.inTransit = nil
+}
+
+// abandonWriter drops the data that have not arrived. The reader finds out by its keep-alive probes.
+func (p *pipe) abandonWriter() {
+	p.deliver()
+	p.buffer.Truncate(p.arrived)
+	p.inTransit = nil
+	p.writer.closed = true
+	p.finished = false
+	p.finishAfter(keepAliveTime)
+}
+
+func (p *pipe) abandonReader() {
+	p.abandoned = true
+	p.reader.closed = true
+	p.discard()
+}
+
+// isRejected reports whether data have reached the host of a reader that has vanished.
+func (p *pipe) isRejected() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.unanswered && !p.wasReset && !p.fault.holds(1)
+}
+
+func (p *pipe) reset() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wasReset = true
+	p.finished = true
+	p.discard()
+	p.changed.Broadcast()
 }

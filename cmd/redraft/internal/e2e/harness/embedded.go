@@ -59,8 +59,7 @@ func (p *Node) open(ctx context.Context, args []string, log io.Writer) (*node.No
 	line.Node.Process.Version = version
 	if s := p.T.simulation; s != nil {
 		boot := time.Now().Add(-time.Hour)
-		p.network = &nodeNetwork{Network: s.network, clientPort: p.Port()}
-		line.Node.Network = p.network
+		line.Node.Network = s.network.Host(p.Addr)
 		line.Node.Testing.LeaseClock = func() time.Duration { return time.Since(boot) }
 	}
 	return node.Start(ctx, line.Node)

@@ -34,8 +34,6 @@ type Node struct {
 
 	run  *run  // the latest one; nil before the first start
 	from int64 // the offset in Log at which the output of that run begins
-
-	network *nodeNetwork // of the latest run; nil in real time
 }
 
 // A run is the time from a start of a node to its end.

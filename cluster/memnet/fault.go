@@ -1,0 +1,152 @@
+package memnet
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// Fault disturbs what one host sends to another. As with TCP, the data of a connection stay in order, and none are lost from its middle.
+// A fault in both directions is two Faults.
+type Fault struct {
+	// From and To name the sender and the receiver. An empty name stands for every host. No fault affects a connection that was
+	// dialed or accepted by the Network itself, or one between a host and itself.
+	From, To string
+	// OnlyReplies restricts the fault to connections that the receiver has dialed.
+	OnlyReplies bool
+
+	// Cut drops every packet. Dials and data are sent again at intervals that double, so they arrive some time after the fault has
+	// ended, even if the sender has closed the connection by then.
+	Cut bool
+	// MaxWrite is Cut for writes of more than this many bytes, and for the data behind them, as on a path with a small MTU. 0 means
+	// no limit.
+	MaxWrite int
+	// Stall holds data back. They arrive as soon as the fault ends. Dials succeed.
+	Stall bool
+	// Refuse makes dials between the two hosts fail at once. Open connections go on; see Network.Reset.
+	Refuse bool
+
+	// Delay is added to the latency of each write, and so is a random duration of up to Jitter.
+	Delay, Jitter time.Duration
+	// BytesPerSecond limits the rate of each connection. 0 means no limit.
+	BytesPerSecond int
+	// Damage flips one bit in each write that contains this text, unless it is empty.
+	Damage string
+}
+
+// Inject begins a fault, which lasts until end is called. It affects open connections too. Faults that overlap add up.
+func (n *Network) Inject(f Fault) (end func()) {
+	n.changeFaults(func() { n.faults = append(n.faults, &f) })
+	return func() {
+		n.changeFaults(func() { n.faults = slices.DeleteFunc(n.faults, func(other *Fault) bool { return other == &f }) })
+	}
+}
+
+// Reset ends all connections between a host and other hosts at once, as a firewall does that has lost its state. Both ends get an error.
+func (n *Network) Reset(host string) {
+	for _, c := range n.connsOf(host) {
+		c.reset()
+	}
+}
+
+// Abandon closes the connections between a host and other hosts at that host's end, and does not tell the other end. That end gets an
+// error when it writes, and otherwise the end of the data after keepAliveTime.
+func (n *Network) Abandon(host string) {
+	for _, c := range n.connsOf(host) {
+		c.abandon()
+	}
+}
+
+// connsOf returns a host's ends of its connections with other hosts.
+func (n *Network) connsOf(host string) (conns []*conn) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for c := range n.conns {
+		if c.host.name == host && c.peer != "" {
+			conns = append(conns, c)
+		}
+	}
+	return conns
+}
+
+// changeFaults calls change with mu held, and applies the new faults to the open connections.
+func (n *Network) changeFaults(change func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	change()
+	for c := range n.conns {
+		n.applyFaults(c)
+	}
+}
+
+// applyFaults tells both directions of a connection which faults they have. The other end may be closed. The caller holds mu.
+func (n *Network) applyFaults(c *conn) {
+	c.out.setFault(n.between(c.host.name, c.peer, !c.dialed))
+	c.in.setFault(n.between(c.peer, c.host.name, c.dialed))
+	c.resetIfAbandoned()
+}
+
+// between returns the sum of the faults from one host to another. reply says that the receiver has dialed. The caller holds mu.
+func (n *Network) between(from, to string, reply bool) (sum Fault) {
+	if from == "" || to == "" || from == to {
+		return sum
+	}
+	for _, f := range n.faults {
+		isFrom, isTo := f.From == "" || f.From == from, f.To == "" || f.To == to
+		if isFrom && isTo && (reply || !f.OnlyReplies) {
+			sum.add(f)
+		}
+	}
+	return sum
+}
+
+func (f *Fault) add(other *Fault) {
+	f.Cut = f.Cut || other.Cut
+	f.Stall = f.Stall || other.Stall
+	f.Refuse = f.Refuse || other.Refuse
+	f.MaxWrite = lowerLimit(f.MaxWrite, other.MaxWrite)
+	f.BytesPerSecond = lowerLimit(f.BytesPerSecond, other.BytesPerSecond)
+	f.Delay += other.Delay
+	f.Jitter += other.Jitter
+	if other.Damage != "" {
+		f.Damage = other.Damage
+	}
+}
+
+// lowerLimit returns the lower of two limits, of which 0 means none.
+func lowerLimit(a, b int) int {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// drops reports whether a write of a size is lost, and has to be sent again.
+func (f *Fault) drops(size int) bool { return f.Cut || f.MaxWrite > 0 && size > f.MaxWrite }
+
+// holds reports whether a write of a size cannot arrive.
+func (f *Fault) holds(size int) bool { return f.Stall || f.drops(size) }
+
+// drawDelay returns the time that the fault adds to a write.
+func (f *Fault) drawDelay() time.Duration {
+	if f.Jitter <= 0 {
+		return f.Delay
+	}
+	return f.Delay + rand.N(f.Jitter)
+}
+
+// The timers of TCP, with the values of Linux and of package net.
+const (
+	firstRetransmission = 200 * time.Millisecond // after lost data
+	firstRedial         = time.Second            // after a lost dial
+	maxRetransmission   = 2 * time.Minute
+	keepAliveTime       = 15 * time.Second
+)
+
+// nextRetransmission returns when data that were lost at a time are sent again, not before now.
+func nextRetransmission(lost, now time.Time) time.Time {
+	for pause := firstRetransmission; lost.Before(now); pause = min(2*pause, maxRetransmission) {
+		lost = lost.Add(pause)
+	}
+	return lost
+}
