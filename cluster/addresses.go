@@ -4,6 +4,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -46,7 +47,7 @@ func (g *group) located() []datadir.Member {
 // does not name its address.
 func (g *group) recognizes(p link.Peer) bool {
 	switch {
-	case bug == bugCopiedMember:
+	case seeded.Bug == seeded.CopiedMember:
 		return true
 	case !g.runs() || !g.gate.IsOpen():
 		return false

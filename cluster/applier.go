@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -125,6 +126,8 @@ func (a *applier) fromDisk(l *raft.Log) *raft.Log {
 	case err != nil:
 		a.group.fatal(err)
 	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node
+	case seeded.Bug == seeded.EarlyAcknowledgement:
+		return l
 	case !a.group.logs.WaitDurable(l.Index): // the disk has failed
 		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
 	default:

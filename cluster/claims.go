@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -139,7 +140,7 @@ func (c *claims) facts(member raft.Server) fence.Case {
 // probeIncumbent finds out what answers at the address of a member, whose place a process wants. claimed is that process's address.
 func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
 	addr := g.address(member)
-	if addr == placeholderAddr(member) || bug == bugCopiedMember {
+	if addr == placeholderAddr(member) || seeded.Bug == seeded.CopiedMember {
 		return fence.Silent
 	}
 	there, _ := g.node.peerAt(ctx, addr)

@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"strconv"
+
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 )
 
 // With LimitLog, a snapshot is taken when three eighths of the limit were written since the last one, and three eighths of the
@@ -117,7 +119,7 @@ func (s *snapshotter) compact() {
 // firstToKeep returns the index of the first entry that stays in the log.
 func (s *snapshotter) firstToKeep(snapshot uint64) (uint64, error) {
 	g := s.group
-	if bug == bugFullDisks {
+	if seeded.Bug == seeded.FullDisks {
 		const entries = 1024
 		last, err := g.logs.LastIndex()
 		return min(snapshot, last-min(last, entries)) + 1, err

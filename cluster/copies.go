@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -56,7 +57,7 @@ func (n *Node) hasOriginalAt(ctx context.Context, addr string) bool {
 
 // isOriginal reports whether an error of peerAt means that another process with this node's ID has answered.
 func isOriginal(err error) bool {
-	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && bug != bugCopiedMember
+	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && seeded.Bug != seeded.CopiedMember
 }
 
 // markRejected saves a Place with CopyOf or ReplacedBy, and returns the error with which this node has to stop.

@@ -54,7 +54,7 @@ func TestGroupsShareTheDisk(t *testing.T) {
 		const free, maxLog = 1 << 30, 64 << 20
 		c := newTestCluster(t, 1, func(o *Options) {
 			o.MaxLogBytes = maxLog
-			o.statVolume = func(string) (int64, int64, error) { return free, 2 * free, nil }
+			o.Disk = withSpace(func(string) (int64, int64, error) { return free, 2 * free, nil })
 		})
 		n := c.nodes[0]
 		newTestGroup(t, 1, n).put(c, "k=v")

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 )
 
@@ -20,8 +19,9 @@ const divergedFile = "DIVERGED"
 // newBranchGuard returns the Guard of a group whose stores are open.
 func newBranchGuard(g *group) *branch.Guard {
 	return branch.New(branch.Options{
-		Dir: g.dir.Stores(),
-		Log: g.logs,
+		Disk: g.options.Disk,
+		Dir:  g.dir.Stores(),
+		Log:  g.logs,
 		Snapshot: func() (index, term uint64) {
 			newest := g.snapshots.Newest()
 			return newest.Index, newest.Term
@@ -38,7 +38,7 @@ func (g *group) stopAsDiverged(why error) {
 	g.gate.Close()
 	g.applier.stopped.Store(true)
 	reason := fmt.Sprintf("in group %d, %v", g.number, why)
-	if err := fileutil.WriteFile(n.divergedPath(), []byte(reason)); err != nil {
+	if err := n.options.Disk.WriteFile(n.divergedPath(), []byte(reason)); err != nil {
 		n.log.Warn("this node cannot record why it stops, so the leader may overwrite its data at the next start", "error", err)
 	}
 	n.fatal(n.divergence(reason))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 
 	"github.com/hashicorp/raft"
 
@@ -139,14 +138,14 @@ func (n *Node) createFirstStores(dir string) error {
 		return err
 	}
 	if err := n.writeFirstSnapshot(dir, index, term); err != nil {
-		return errors.Join(err, os.RemoveAll(dir)) // the disk may be full
+		return errors.Join(err, n.options.Disk.RemoveAll(dir)) // the disk may be full
 	}
-	return fileutil.SyncDir(dir)
+	return n.options.Disk.Sync(dir)
 }
 
 // writeFirstSnapshot writes a snapshot of the Machine to the stores in dir, with this node as the only member.
 func (n *Node) writeFirstSnapshot(dir string, index, term uint64) error {
-	store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
+	store, err := snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: n.log})
 	if err != nil {
 		return err
 	}

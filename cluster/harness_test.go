@@ -86,7 +86,7 @@ func testOptions(t *simtest.T) Options {
 		Secret:     []byte("secret"),
 		Log:        testLog().With("node", filepath.Base(dir)),
 		// A small disk that never fills. Its log has small segments, which saves time: each start reads the last one to its end.
-		statVolume: (&testVolume{total: 64 << 20, free: 1 << 40}).stat,
+		Disk: withSpace((&testVolume{total: 64 << 20, free: 1 << 40}).stat),
 	}
 }
 

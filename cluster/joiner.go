@@ -18,7 +18,7 @@ import (
 // last time at which this node may have voted in the group.
 func (b *groupBase) newJoiner(find func(context.Context) (string, error), started time.Time) *join.Client {
 	n, number := b.node, b.number
-	_, level := b.options.Machine.FeatureLevels()
+	level := b.options.newestLevel()
 	return &join.Client{
 		Group:            number,
 		NodeID:           n.id,

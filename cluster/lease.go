@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/lease"
 )
 
@@ -15,7 +16,7 @@ type leaseGroup struct{ *group }
 func newLeaseHolder(g *group) *lease.Holder {
 	h := lease.NewHolder(leaseGroup{g}, g.node.id, g.options.LeaseTimeout)
 	h.Now, h.Fatal = g.options.LeaseClock, g.node.fatal
-	h.IgnoreExpiry = bug == bugLease
+	h.IgnoreExpiry = seeded.Bug == seeded.Lease
 	return h
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/memnet"
@@ -41,7 +42,7 @@ func TestSystemClock(t *testing.T) {
 	}
 	c := newTestCluster(inRealTime, 2, func(o *Options) {
 		avoidElections(o)
-		o.statVolume = nil
+		o.Disk = fileutil.Disk{}
 	})
 	if lease.CountsSleep() {
 		c.leaderWithLease()

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,12 @@ func (g *group) knowsRequests() bool {
 	return level >= levelRequests
 }
 
+// newestLevel returns the highest feature level that this node says it knows.
+func (o *Options) newestLevel() uint64 {
+	_, newest := o.Machine.FeatureLevels()
+	return min(newest, cmp.Or(o.MaxLevel, newest))
+}
+
 // levelRaiser raises the feature level of a group.
 type levelRaiser struct {
 	group   *group
@@ -48,8 +55,8 @@ func (r *levelRaiser) check() {
 	if l == nil || l.Term() == 0 || g.options.LevelItem == nil {
 		return
 	}
-	current, newest := g.machine.FeatureLevels()
-	level := min(newest, r.commonLevel(time.Now()))
+	current, _ := g.machine.FeatureLevels()
+	level := min(g.options.newestLevel(), r.commonLevel(time.Now()))
 	if level <= current || !r.raising.CompareAndSwap(false, true) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -95,7 +96,7 @@ func (c *memberClocks) agreedTime() int64 {
 
 // Nearest implements proposal.Clocks.
 func (c *memberClocks) Nearest(t time.Duration) time.Duration {
-	if bug == bugOwnClock {
+	if seeded.Bug == seeded.OwnClock {
 		return time.Duration(c.node.options.WallClock().UnixNano())
 	}
 	now := c.elapsed()
@@ -124,7 +125,7 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 	if len(root) == 0 {
 		return newest // the node is stopping
 	}
-	if bug == bugOwnClock && g.members.isOnlyVoter() {
+	if seeded.Bug == seeded.OwnClock && g.members.isOnlyVoter() {
 		return max(newest, g.options.WallClock().UnixMilli())
 	}
 	for {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -178,7 +179,7 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	} else if err != nil {
 		return err
 	}
-	if known && bug == bugEmptiedVoter {
+	if known && seeded.Bug == seeded.EmptiedVoter {
 		return nil
 	}
 	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -77,6 +78,7 @@ func newNode(o Options) (*Node, error) {
 	}
 	dir, err := datadir.Open(datadir.Options{
 		Path:      o.Dir,
+		Disk:      o.Disk,
 		NodeID:    o.NodeID,
 		LogStore:  o.LogStore,
 		CanRejoin: o.joins(),
@@ -190,13 +192,14 @@ func (n *Node) runGroup(base groupBase) error {
 func (n *Node) storageOptions() storage.Options {
 	return storage.Options{
 		Kind:                    n.dir.Identity().LogStore,
+		Disk:                    n.options.Disk,
 		Log:                     n.log,
 		Fatal:                   n.fatal,
 		SegmentBytes:            n.firstSegment,
 		WrapFiles:               n.options.wrapFiles,
-		BugIgnoreLogDamage:      bug == bugDamagedLog,
-		BugIgnoreSnapshotDamage: bug == bugDamagedSnapshot,
-		BugKeepUnconnectedLog:   bug == bugCrashInstalling,
+		BugIgnoreLogDamage:      seeded.Bug == seeded.DamagedLog,
+		BugIgnoreSnapshotDamage: seeded.Bug == seeded.DamagedSnapshot,
+		BugKeepUnconnectedLog:   seeded.Bug == seeded.CrashInstalling,
 	}
 }
 

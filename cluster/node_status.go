@@ -165,7 +165,7 @@ func cutString(b []byte) (s string, rest []byte, ok bool) {
 func (g *group) ownStatus(caller string) *nodeStatus {
 	_, leader := g.leader()
 	_, member := g.members.find(caller)
-	_, level := g.machine.FeatureLevels()
+	level := g.options.newestLevel()
 	var logTime int64
 	if g.number == 0 {
 		logTime = g.node.clocks.latestLogTime()

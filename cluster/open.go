@@ -3,7 +3,6 @@ package cluster
 import (
 	"fmt"
 	"math"
-	"os"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -42,11 +42,11 @@ func openGroup(base groupBase) (*group, error) {
 func (g *group) open() (err error) {
 	defer panics.Catch(g.node.fatal, &err)
 	dir := g.dir.Stores()
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := g.options.Disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	lines := liblog.New(g.log, "raft")
-	if g.stable, err = storage.OpenStable(dir, g.fatal); err != nil {
+	if g.stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal); err != nil {
 		return err
 	}
 	if g.snapshots, err = snapshots.Open(dir, g.snapshotOptions()); err != nil {
@@ -92,14 +92,15 @@ func (g *group) logOptions() storage.Options {
 
 func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
+		Disk:          g.options.Disk,
 		Log:           g.log,
 		Verify:        g.loads.verify,
 		OnNewest:      g.snapshotCompleted,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
 		SpaceShort:    g.space.isShort,
-		BugUseDamaged: bug == bugDamagedSnapshot,
-		BugKeepFailed: bug == bugFullDisks,
+		BugUseDamaged: seeded.Bug == seeded.DamagedSnapshot,
+		BugKeepFailed: seeded.Bug == seeded.FullDisks,
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -22,6 +23,8 @@ import (
 type Options struct {
 	// Dir is the data directory. It is created if it does not exist. Only one process at a time can use it.
 	Dir string
+	// Disk changes the files in Dir. The zero value is that of the system.
+	Disk fileutil.Disk
 	// NodeID is the id of this node, which never changes. If it is empty, it is read from Dir, or a random one is made.
 	NodeID string
 	// Listen is the address of the cluster port, and Advertise the one that other nodes connect to. If Advertise is empty, it is
@@ -157,6 +160,8 @@ type Options struct {
 	InitialItems func() [][]byte
 	// LevelItem returns an item that raises the feature level. nil: the level is never raised.
 	LevelItem func(level uint64) []byte
+	// MaxLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
+	MaxLevel uint64
 	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the
 	// node has to be ended with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has
 	// StartAgain(), it is enough to open the node again with the same Dir.
@@ -199,9 +204,8 @@ type Options struct {
 
 	// For tests only:
 
-	wrapLog    func(storage.Backend) storage.Backend           // stands between the log and its disk
-	wrapFiles  func(types.VFS) types.VFS                       // the file system of the log
-	statVolume func(dir string) (free, total int64, err error) // instead of diskspace.Stat
+	wrapLog   func(storage.Backend) storage.Backend // stands between the log and its disk
+	wrapFiles func(types.VFS) types.VFS             // the file system of the log
 	// diskTimeout is how long a write of the log, a term or a vote may hang before the node ends.
 	diskTimeout time.Duration
 	// onRecoveryStep is called after each step of a recovery. An error ends the node there, like a crash.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/rollback"
 )
 
@@ -15,7 +16,7 @@ type positionsGroup struct{ *group }
 // newDetector returns the Detector of a group.
 func newDetector(g *group) *rollback.Detector {
 	d := rollback.New(g.node.id, positionsGroup{g})
-	d.IgnoreLoss = bug == bugEmptiedVoter
+	d.IgnoreLoss = seeded.Bug == seeded.EmptiedVoter
 	return d
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 )
 
@@ -22,7 +23,7 @@ func BenchmarkPropose(b *testing.B) {
 				c := newTestCluster(simtest.RealTime(b), nodes, func(o *Options) {
 					m := newTestMachine()
 					m.noHistory = true
-					o.Machine, o.statVolume = m, nil
+					o.Machine, o.Disk = m, fileutil.Disk{}
 				})
 				benchPropose(b, c.leader(), proposers)
 			})

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -20,7 +21,7 @@ func newProposer(g *group) *proposal.Proposer {
 		MaxItemBytes:    o.MaxItemBytes,
 		QueueBytes:      o.QueueBytes,
 		ElectionTimeout: o.ElectionTimeout,
-		RefuseInDoubt:   bug == bugDefinite,
+		RefuseInDoubt:   seeded.Bug == seeded.Definite,
 	})
 }
 

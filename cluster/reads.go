@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -151,7 +152,7 @@ func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	if l == nil {
 		return 0, g.notLeader()
 	}
-	if bug == bugVerifyLeader {
+	if seeded.Bug == seeded.VerifyLeader {
 		index := g.raft.CommitIndex()
 		return index, abandonAt(g.down, g.raft.VerifyLeader()).Error()
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -311,7 +312,7 @@ func TestRecoveredVote(t *testing.T) {
 		if r := <-c.reopen(f, crashAt("done")); !errors.Is(r.err, errTestCrash) {
 			t.Fatal(r.err)
 		}
-		s, err := storage.OpenStable(filepath.Join(f.options.Dir, "group-0"), func(error) {})
+		s, err := storage.OpenStableOn(fileutil.Disk{}, filepath.Join(f.options.Dir, "group-0"), func(error) {})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -104,11 +104,11 @@ func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) ra
 	defer g.cancel()
 	g.skipper.standalone = true
 	lines := liblog.New(g.log, "raft")
-	if g.stable, err = storage.OpenStable(dir, n.fatal); err != nil {
+	if g.stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.stable.Close()) }()
-	if g.snapshots, err = snapshots.Open(dir, snapshots.Options{Log: g.log}); err != nil {
+	if g.snapshots, err = snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: g.log}); err != nil {
 		return err
 	}
 	g.logs = left.Log()

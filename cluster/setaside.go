@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -69,11 +69,11 @@ func (n *Node) ReadKeptCopy(ctx context.Context, number int, m Machine) (KeptCop
 
 // readStores is ReadKeptCopy for one of the stores in a directory.
 func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside, stores string, m Machine) (KeptCopy, error) {
-	links, err := os.MkdirTemp(aside.Path, "reading-")
-	if err != nil {
+	links := filepath.Join(aside.Path, "reading-"+datadir.RandomID())
+	if err := n.options.Disk.Mkdir(links, 0o700); err != nil {
 		return KeptCopy{}, err
 	}
-	defer func() { _ = os.RemoveAll(links) }() // it has only links to a snapshot
+	defer func() { _ = n.options.Disk.RemoveAll(links) }() // it has only links to a snapshot
 	o := n.storageOptions()
 	o.Kind = aside.Identity.LogStore
 	left, err := storage.Salvage(stores, links, o)
@@ -98,7 +98,7 @@ func (n *Node) restoreLinked(m Machine, left *storage.Salvaged, dir string) erro
 	if left.Snapshot == 0 {
 		return nil
 	}
-	store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
+	store, err := snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: n.log})
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/hashicorp/raft"
 
@@ -71,7 +70,7 @@ func (n *Node) giveUpCluster(refusal error) error {
 		*id = datadir.Identity{NodeID: id.NodeID, LogStore: id.LogStore, LeaseMS: id.LeaseMS, StoresCreated: id.StoresCreated, Joining: true}
 	})
 	if err == nil {
-		err = os.RemoveAll(n.dir.Stores())
+		err = n.options.Disk.RemoveAll(n.dir.Stores())
 	}
 	if err != nil {
 		return err
@@ -88,7 +87,7 @@ func (n *Node) contents() (string, error) {
 	}
 	held := unknown
 	err := n.examine(n.dir.Stores(), func(dir string, left *storage.Salvaged) error {
-		store, err := snapshots.Open(dir, snapshots.Options{Log: n.log})
+		store, err := snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: n.log})
 		if err != nil || left.Why != "" || store.Newest().Size > maxEmptySnapshot {
 			return err
 		}
@@ -107,8 +106,8 @@ func (n *Node) contents() (string, error) {
 // dir, which has the newest snapshot, and is removed afterwards.
 func (n *Node) examine(from string, use func(dir string, left *storage.Salvaged) error) error {
 	dir := n.dir.Stores() + ".examined"
-	defer func() { _ = os.RemoveAll(dir) }()
-	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
+	defer func() { _ = n.options.Disk.RemoveAll(dir) }()
+	if err := errors.Join(n.options.Disk.RemoveAll(dir), n.options.Disk.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
 	left, err := storage.Salvage(from, dir, n.storageOptions())

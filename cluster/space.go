@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -37,7 +38,6 @@ const (
 // the others' does not hold them up.
 type spaceMonitor struct {
 	group *group
-	stat  func(dir string) (free, total int64, err error)
 	wake  chan struct{}
 	usage atomic.Pointer[diskspace.Usage] // the last measurement
 
@@ -49,23 +49,15 @@ type spaceMonitor struct {
 }
 
 func newSpaceMonitor(g *group) *spaceMonitor {
-	s := &spaceMonitor{group: g, stat: g.node.volume(), wake: make(chan struct{}, 1)}
+	s := &spaceMonitor{group: g, wake: make(chan struct{}, 1)}
 	s.admission = diskspace.NewAdmission(func() bool { return g.leadership.Load() != nil }, g.options.NeedsSpace, s.notify)
 	s.measure()
 	return s
 }
 
-// volume returns the function that measures a file system.
-func (n *Node) volume() func(dir string) (free, total int64, err error) {
-	if n.options.statVolume != nil {
-		return n.options.statVolume
-	}
-	return diskspace.Stat
-}
-
 // firstSegment returns how many bytes a new segment of the log takes, before there is a group to ask.
 func (n *Node) firstSegment() int64 {
-	_, total, err := n.volume()(n.dir.Path())
+	_, total, err := n.options.Disk.Space(n.dir.Path())
 	if err != nil {
 		total = 0
 	}
@@ -75,8 +67,8 @@ func (n *Node) firstSegment() int64 {
 // measure measures the disk now. If the file system does not answer, or does not say how large it is, there is plenty of space.
 func (s *spaceMonitor) measure() *diskspace.Usage {
 	g := s.group
-	free, total, err := s.stat(g.node.dir.Path())
-	if err != nil || total == 0 || bug == bugFullDisks {
+	free, total, err := g.options.Disk.Space(g.node.dir.Path())
+	if err != nil || total == 0 || seeded.Bug == seeded.FullDisks {
 		free, total = math.MaxInt64/2, 0
 	}
 	u := &diskspace.Usage{Free: free, Total: total}

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -66,7 +67,7 @@ func TestLogCompactedAtStart(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 1, func(o *Options) {
 			o.SnapshotBytes = 1 << 50
-			o.statVolume = (&testVolume{total: 32 << 20, free: 1 << 40}).stat
+			o.Disk = withSpace((&testVolume{total: 32 << 20, free: 1 << 40}).stat)
 		})
 		n := c.leader()
 		for range 30 {
@@ -79,7 +80,7 @@ func TestLogCompactedAtStart(t *testing.T) {
 			t.Fatalf("the log already begins at %d, want an uncompacted log", first)
 		}
 		n.kill()
-		c.restart(n, func(o *Options) { o.statVolume = (&testVolume{total: 32 << 20, free: 4 << 20}).stat })
+		c.restart(n, func(o *Options) { o.Disk = withSpace((&testVolume{total: 32 << 20, free: 4 << 20}).stat) })
 		redistest.Eventually(t, "the log to be compacted", func() bool { return n.Status(0).First > 20 })
 	})
 }
@@ -97,6 +98,19 @@ func (v *testVolume) stat(string) (free, total int64, err error) {
 		return now, v.total, nil
 	}
 	return v.free, v.total, nil
+}
+
+// spaceFS is the system's file system, except for its size.
+type spaceFS struct {
+	fileutil.Disk
+	space func(dir string) (free, total int64, err error)
+}
+
+func (s spaceFS) Space(dir string) (free, total int64, err error) { return s.space(dir) }
+
+// withSpace returns a disk whose size a function reports.
+func withSpace(space func(dir string) (free, total int64, err error)) fileutil.Disk {
+	return fileutil.NewDisk(spaceFS{space: space})
 }
 
 func TestSpaceInStatus(t *testing.T) {
@@ -120,7 +134,7 @@ func newSmallDiskCluster(t *simtest.T, n int) (*testCluster, map[*testNode]*test
 		avoidElections(o)
 		v := &testVolume{total: 32 << 20, free: 1 << 40}
 		volumes = append(volumes, v)
-		o.statVolume = v.stat
+		o.Disk = withSpace(v.stat)
 	})
 	of := map[*testNode]*testVolume{}
 	for i, node := range c.nodes {
@@ -167,7 +181,7 @@ func TestShortDisks(t *testing.T) {
 	})
 }
 
-// realVolume returns a function for Options.statVolume. It simulates a file system of the given size that contains only the
+// realVolume returns a function for withSpace. It simulates a file system of the given size that contains only the
 // node's directory.
 func realVolume(total int64) func(dir string) (free, _ int64, err error) {
 	return func(dir string) (int64, int64, error) {
@@ -192,7 +206,7 @@ func TestFastWriter(t *testing.T) {
 		m := newTestMachine()
 		m.disableHistory()
 		c := newTestCluster(t, 1, func(o *Options) {
-			o.Machine, o.statVolume = m, realVolume(32<<20)
+			o.Machine, o.Disk = m, withSpace(realVolume(32<<20))
 			o.DataBytes = func() (bytes int64) {
 				m.mu.Lock()
 				defer m.mu.Unlock()
@@ -244,7 +258,7 @@ func TestSmallDisk(t *testing.T) {
 		n.kill()
 		lines := &lineCounter{wanted: "the disk is too small"}
 		c.restart(n, func(o *Options) {
-			o.Log, o.statVolume = lines.logger(), (&testVolume{total: 8 << 20, free: 1 << 20}).stat
+			o.Log, o.Disk = lines.logger(), withSpace((&testVolume{total: 8 << 20, free: 1 << 20}).stat)
 		})
 		redistest.Eventually(t, "the message that the disk is too small", func() bool { return lines.count.Load() == 1 })
 		redistest.Eventually(t, "writes to be refused", func() bool { return n.DisksFull(0) })
@@ -452,7 +466,7 @@ func TestReportOfFormerLeader(t *testing.T) {
 func TestUnknownDiskSize(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 1, func(o *Options) {
-			o.statVolume = func(string) (free, total int64, err error) { return 0, 0, nil }
+			o.Disk = withSpace(func(string) (free, total int64, err error) { return 0, 0, nil })
 			o.NeedsSpace = func([]byte) bool { return true }
 		})
 		if _, err := c.leader().Propose(testContext(t), 0, [][]byte{[]byte("a=1")}, nil); err != nil {

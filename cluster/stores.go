@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
@@ -62,7 +63,7 @@ func (s *stores) undoUnfinishedBootstrap() error {
 func (s *stores) checkOlderSnapshot() error {
 	newest := s.snapshots.Newest().Index
 	last, err := s.logs.LastIndex()
-	if err != nil || last >= newest || bug == bugDamagedSnapshot {
+	if err != nil || last >= newest || seeded.Bug == seeded.DamagedSnapshot {
 		return err
 	}
 	return fmt.Errorf("an older snapshot lacks what the newest has, of index %d, and the log ends at %d", newest, last)

@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -52,8 +53,8 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Snapshots:          g.snapshots,
 		CommitIndex:        g.commitIndex,
 		SnapshotLock:       &g.snapshotter.inProgress,
-		BugInstallLate:     bug == bugLateSnapshot,
-		BugIgnoreChecksums: bug == bugDamagedLog,
+		BugInstallLate:     seeded.Bug == seeded.LateSnapshot,
+		BugIgnoreChecksums: seeded.Bug == seeded.DamagedLog,
 	})
 	g.branch = newBranchGuard(g)
 	g.transport = transport.New(transport.Options{

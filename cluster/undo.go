@@ -34,13 +34,13 @@ func (n *Node) UndoStatus() UndoStatus { return n.undo.Status() }
 
 // openUndo opens the node's files for undo. It removes them if the stores may need their space to open.
 func openUndo(n *Node) *undo.Store {
-	o := undo.Options{DataDir: n.dir.Path(), Limits: n.options.UndoLimits, Now: n.options.WallClock, Log: n.log}
+	o := undo.Options{Disk: n.options.Disk, DataDir: n.dir.Path(), Limits: n.options.UndoLimits, Now: n.options.WallClock, Log: n.log}
 	if o.Limits == nil {
 		o.Limits = func() UndoLimits { return UndoLimits{} }
 	}
 	store := undo.Open(o)
 	store.Release(func() bool {
-		free, total, err := n.volume()(n.dir.Path())
+		free, total, err := n.options.Disk.Space(n.dir.Path())
 		return err == nil && total > 0 && free < 2*n.firstSegment()
 	})
 	return store
@@ -56,7 +56,7 @@ type groupUndo struct {
 }
 
 func newGroupUndo(g *group) *groupUndo {
-	u := &groupUndo{group: g, publisher: undo.Publisher{Dir: g.dir.Stores()}}
+	u := &groupUndo{group: g, publisher: undo.Publisher{Disk: g.options.Disk, Dir: g.dir.Stores()}}
 	u.reporter, _ = g.machine.(FlushReporter)
 	u.Recorder = g.node.undo.NewRecorder(undo.Group{
 		Cluster:  g.dir.Identity().ClusterID,

@@ -304,7 +304,7 @@ func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {
 func TestTimeIsNotRecordedOnFullDisk(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		disk := &testVolume{total: 32 << 20, free: 1 << 40}
-		c := newOffsetCluster(t, time.Hour, func(o *Options) { avoidElections(o); o.statVolume = disk.stat }, nil)
+		c := newOffsetCluster(t, time.Hour, func(o *Options) { avoidElections(o); o.Disk = withSpace(disk.stat) }, nil)
 		m := c.leader().machine
 		getsEntries := func() bool {
 			before := m.Clock()

@@ -3,6 +3,7 @@ package fsm
 import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 	"github.com/redraftdb/redraft/fsm/internal/move"
+	"github.com/redraftdb/redraft/fsm/internal/seeded"
 	"github.com/redraftdb/redraft/fsm/internal/types/streams"
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
@@ -15,12 +16,17 @@ func expireBeforeItems(m *Machine) {
 	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
 	}
-	if m.state.Level >= call.LevelProduction {
+	if m.state.expiresTokensAtEveryEntry() {
 		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
 	}
 	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
 		m.expireNanos.Add(uint64(m.timing.timeExpire(m.expire)))
 	}
+}
+
+// expiresTokensAtEveryEntry reports whether tokens are removed apart from expire, which says why.
+func (st *state) expiresTokensAtEveryEntry() bool {
+	return st.Level >= call.LevelProduction && seeded.Bug != seeded.EarlyTokenExpiry
 }
 
 // expire drops old uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
@@ -32,7 +38,7 @@ func expireBeforeItems(m *Machine) {
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)
-	if m.state.Level < call.LevelProduction {
+	if !m.state.expiresTokensAtEveryEntry() {
 		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
 	}
 	for c := m.state.Blocked.Expired(now); c != nil; c = m.state.Blocked.Expired(now) {

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/config"
@@ -72,6 +73,8 @@ type Options struct {
 	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the TCP of the system. With a Network
 	// the server does not use epoll.
 	Network Network
+	// Disk changes the files of the change feed. The zero value is that of the system.
+	Disk fileutil.Disk
 	// Fatal gets the first panic of a goroutine of the server, as a *panics.Error. The server has then disconnected its clients, and must
 	// be closed. Fatal must not wait for that. If Fatal is nil, a panic ends the process.
 	Fatal func(error)
@@ -210,7 +213,9 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 
 // KeepChanges lets a server keep the change feed of a cluster below a data directory. It is called once, before the Machine applies an entry
 // of that cluster. Without it, RAFT CHANGES is refused.
-func KeepChanges(s *Server, dir, clusterID string) { s.families.changes.Open(dir, clusterID) }
+func KeepChanges(s *Server, dir, clusterID string) {
+	s.families.changes.Open(s.options.Disk, dir, clusterID)
+}
 
 // Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
 func (s *Server) Attach(c Cluster) {

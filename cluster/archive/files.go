@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 const (
@@ -94,10 +96,10 @@ func (f File) open() (*os.File, *decoder, error) {
 	return file, d, nil
 }
 
-// Prune removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so it
-// is removed only if its modification time precedes before. No entry after index may have been applied at that time. Prune returns the
+// PruneOn removes the files of a cluster in dir that have no entry after index. The name of a partial file does not say where it ends, so it
+// is removed only if its modification time precedes before. No entry after index may have been applied at that time. It returns the
 // number of files that it has removed.
-func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {
+func PruneOn(disk fileutil.Disk, dir, cluster string, index uint64, before time.Time) (removed int, err error) {
 	files, err := List(dir)
 	if err != nil {
 		return 0, err
@@ -112,7 +114,7 @@ func Prune(dir, cluster string, index uint64, before time.Time) (removed int, er
 		if h, err := f.Header(); err != nil || h.Cluster != cluster {
 			continue // nothing proves that it belongs to this cluster
 		}
-		if err := os.Remove(f.Path); err != nil && !errors.Is(err, fs.ErrNotExist) { // another node may have been faster
+		if err := disk.Remove(f.Path); err != nil && !errors.Is(err, fs.ErrNotExist) { // another node may have been faster
 			return removed, err
 		}
 		removed++

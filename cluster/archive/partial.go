@@ -16,7 +16,8 @@ const bufferBytes = 256 << 10
 // partial is the file that a node appends to. After an error, only abandon may be called.
 type partial struct {
 	Header
-	file    *os.File
+	disk    fileutil.Disk
+	file    fileutil.File
 	created time.Time
 	last    uint64 // the index of the last entry that was added
 	buffer  []byte // not written yet
@@ -25,15 +26,15 @@ type partial struct {
 }
 
 // createPartial creates the partial file of a node in dir.
-func createPartial(dir, node string, h Header, now time.Time) (*partial, error) {
-	file, err := os.OpenFile(filepath.Join(dir, partialName(h.First, node)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func createPartial(disk fileutil.Disk, dir, node string, h Header, now time.Time) (*partial, error) {
+	file, err := disk.OpenFile(filepath.Join(dir, partialName(h.First, node)), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if err := fileutil.SyncDir(dir); err != nil {
+	if err := disk.Sync(dir); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &partial{Header: h, file: file, created: now, buffer: appendHeader(nil, h)}, nil
+	return &partial{Header: h, disk: disk, file: file, created: now, buffer: appendHeader(nil, h)}, nil
 }
 
 // add appends an entry. It is on disk after the next sync.
@@ -80,10 +81,10 @@ func (p *partial) complete() error {
 		return err
 	}
 	dir := filepath.Dir(p.file.Name())
-	if err := os.Rename(p.file.Name(), filepath.Join(dir, completeName(p.First, p.last))); err != nil {
+	if err := p.disk.Rename(p.file.Name(), filepath.Join(dir, completeName(p.First, p.last))); err != nil {
 		return err
 	}
-	return fileutil.SyncDir(dir)
+	return p.disk.Sync(dir)
 }
 
 // abandon closes the file after an error. It cuts off what was not synced: after a failed sync, a read may return bytes that are
@@ -95,8 +96,8 @@ func (p *partial) abandon() {
 
 // completeLeftover completes a partial file that a crash or an error has left. It keeps the entries up to the first one that is
 // cut short or damaged. A file without entries is removed.
-func completeLeftover(f File) error {
-	p := &partial{Header: Header{First: f.First}}
+func completeLeftover(disk fileutil.Disk, f File) error {
+	p := &partial{Header: Header{First: f.First}, disk: disk}
 	file, d, err := f.open()
 	if err == nil {
 		for err == nil {
@@ -109,9 +110,9 @@ func completeLeftover(f File) error {
 		return err // the disk has failed, and the file may be intact
 	}
 	if p.last < p.First {
-		return os.Remove(f.Path)
+		return disk.Remove(f.Path)
 	}
-	if p.file, err = os.OpenFile(f.Path, os.O_WRONLY, 0); err != nil {
+	if p.file, err = disk.OpenFile(f.Path, os.O_WRONLY, 0); err != nil {
 		return err
 	}
 	if err = p.file.Truncate(p.size); err == nil {

@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -45,6 +44,9 @@ type Status struct {
 // Writer copies the entries that a node has applied from its log to the archive. No write waits for it, so a slow or full
 // disk stops only the archive. If the log has lost an entry before it was copied, the archive has a gap, and goes on after it.
 type Writer struct {
+	// Disk changes the files. It must not be changed once Run was called.
+	Disk fileutil.Disk
+
 	dir, cluster, node string
 	applied            Log
 	log                *slog.Logger
@@ -173,7 +175,8 @@ func (w *Writer) add(e Entry, skipped []string, now time.Time) (err error) {
 		w.publish()
 	}
 	if w.open == nil {
-		if w.open, err = createPartial(w.dir, w.node, Header{Cluster: w.cluster, First: e.Index, Skipped: skipped}, now); err != nil {
+		header := Header{Cluster: w.cluster, First: e.Index, Skipped: skipped}
+		if w.open, err = createPartial(w.Disk, w.dir, w.node, header, now); err != nil {
 			return err
 		}
 	}
@@ -252,10 +255,10 @@ func (w *Writer) resume(oldest uint64) error {
 
 // prepareDir creates the directory, and completes the partial files of this node. It returns the files.
 func (w *Writer) prepareDir() ([]File, error) {
-	if err := os.MkdirAll(w.dir, 0o700); err != nil {
+	if err := w.Disk.MkdirAll(w.dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := fileutil.SyncDir(filepath.Dir(w.dir)); err != nil {
+	if err := w.Disk.Sync(filepath.Dir(w.dir)); err != nil {
 		return nil, err
 	}
 	files, err := List(w.dir)
@@ -266,7 +269,7 @@ func (w *Writer) prepareDir() ([]File, error) {
 		if filepath.Base(f.Path) != partialName(f.First, w.node) {
 			continue
 		}
-		if err := completeLeftover(f); err != nil {
+		if err := completeLeftover(w.Disk, f); err != nil {
 			return nil, err
 		}
 	}

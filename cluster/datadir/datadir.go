@@ -37,6 +37,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 const (
@@ -71,6 +72,7 @@ var (
 type Options struct {
 	// Path is the directory. It is created if it does not exist.
 	Path string
+	Disk fileutil.Disk
 	// NodeID and LogStore must be those in node.json, if they are not empty. For a new identity, an empty NodeID means a random
 	// one, and an empty LogStore storage.WAL.
 	NodeID, LogStore string
@@ -84,15 +86,16 @@ type Options struct {
 
 // Dir is a locked data directory. Its methods may be called from any goroutine, but only one at a time may move or replace groups.
 type Dir struct {
+	disk   fileutil.Disk
 	path   string
 	stores string // the name of the directory with the stores
 	closed atomic.Bool
 	onStep func(string) error // Options.OnStep
 	lock   *os.File
 
-	saving sync.Mutex // held while node.json is written, which may take long if the disk hangs
-	mu     sync.Mutex // guards id
-	id     Identity   // the content of node.json
+	saving waitlock.Mutex // held while node.json is written, which may take long if the disk hangs
+	mu     sync.Mutex     // guards id
+	id     Identity       // the content of node.json
 }
 
 // Open locks a directory and reads the identity, or creates one. A new identity is not written until Save is called.
@@ -100,14 +103,14 @@ func Open(o Options) (*Dir, error) { return openDir(o, groupName(0)) }
 
 // openDir opens a directory whose stores have a name.
 func openDir(o Options, stores string) (*Dir, error) {
-	if err := os.MkdirAll(o.Path, 0o700); err != nil {
+	if err := o.Disk.MkdirAll(o.Path, 0o700); err != nil {
 		return nil, err
 	}
-	d := &Dir{path: o.Path, stores: stores, onStep: o.OnStep}
+	d := &Dir{disk: o.Disk, path: o.Path, stores: stores, onStep: o.OnStep}
 	if err := d.acquire(); err != nil {
 		return nil, err
 	}
-	err := fileutil.SyncDir(d.path) // the last process may have ended before it did this
+	err := d.disk.Sync(d.path) // the last process may have ended before it did this
 	if err == nil {
 		err = d.load(&o)
 	}
@@ -118,7 +121,7 @@ func openDir(o Options, stores string) (*Dir, error) {
 	return d, nil
 }
 
-// acquire locks the directory against other processes. The lock ends with the process.
+// acquire locks the directory against other processes. The lock ends with the process, so its file need not be durable.
 func (d *Dir) acquire() error {
 	lock, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -158,7 +161,7 @@ func (d *Dir) load(o *Options) error {
 		o.Log.Error("node.json is damaged: this node asks the cluster to take it back, as one whose directory was emptied",
 			"error", damaged, "kept", kept)
 		d.newIdentity(o)
-		return fileutil.WriteFile(kept, raw)
+		return d.disk.WriteFile(kept, raw)
 	}
 	switch {
 	case d.id.Format > identityFormatLoading:
@@ -214,7 +217,7 @@ func (d *Dir) Save(change func(*Identity)) error {
 	if err != nil {
 		return err
 	}
-	if err := fileutil.WriteFile(filepath.Join(d.path, identityFile), append(raw, '\n')); err != nil {
+	if err := d.disk.WriteFile(filepath.Join(d.path, identityFile), append(raw, '\n')); err != nil {
 		return err
 	}
 	d.mu.Lock()
@@ -234,7 +237,7 @@ func (d *Dir) SaveWithUndo(change func(*Identity)) (undo func() error, err error
 		if err := d.Save(func(id *Identity) { *id = before }); err != nil || existed {
 			return err
 		}
-		return errors.Join(os.Remove(path), fileutil.SyncDir(d.path))
+		return errors.Join(d.disk.Remove(path), d.disk.Sync(d.path))
 	}
 	return undo, d.Save(change)
 }

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // Each data group has a directory in that of the node. It has a node.json of its own, which says what this node is in that group. So a
@@ -53,14 +51,15 @@ func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 		return nil, err
 	}
 	own := d.Identity()
-	o := Options{Path: d.groupPath(number), NodeID: own.NodeID, LogStore: own.LogStore, CanRejoin: true, Log: log, OnStep: d.onStep}
+	o := Options{Path: d.groupPath(number), Disk: d.disk, NodeID: own.NodeID, LogStore: own.LogStore, CanRejoin: true, Log: log,
+		OnStep: d.onStep}
 	if id, ok := d.peek(number); ok {
 		o.LogStore = id.LogStore
 	}
-	if err := os.MkdirAll(o.Path, 0o700); err != nil {
+	if err := d.disk.MkdirAll(o.Path, 0o700); err != nil {
 		return nil, err
 	}
-	if err := fileutil.SyncDir(d.path); err != nil {
+	if err := d.disk.Sync(d.path); err != nil {
 		return nil, err
 	}
 	return openDir(o, groupStores)
@@ -94,12 +93,12 @@ func (d *Dir) moveIfForeign(number int, log *slog.Logger) error {
 		return nil
 	}
 	to := d.asidePath(number, foreignMark)
-	if err := os.Rename(d.groupPath(number), to); err != nil {
+	if err := d.disk.Rename(d.groupPath(number), to); err != nil {
 		return err
 	}
 	log.Warn("the directory of a data group belongs to another cluster or another node, and was moved aside: its keys are not in "+
 		"this cluster. Delete it when you do not need it any more", "kept", to, "cluster", id.ClusterID, "node", id.NodeID)
-	return fileutil.SyncDir(d.path)
+	return d.disk.Sync(d.path)
 }
 
 // TidyGroups moves the directories of data groups aside that belong to another cluster or another node, and finishes each DropGroup
@@ -111,7 +110,7 @@ func (d *Dir) TidyGroups(log *slog.Logger) error {
 	}
 	for _, f := range files {
 		if strings.HasPrefix(f.Name(), groupPrefix) && strings.HasSuffix(f.Name(), droppedMark) {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(d.path, f.Name())))
+			err = errors.Join(err, d.disk.RemoveAll(filepath.Join(d.path, f.Name())))
 		}
 	}
 	numbers, listing := d.Groups()
@@ -125,16 +124,16 @@ func (d *Dir) TidyGroups(log *slog.Logger) error {
 // leaves all of it or nothing.
 func (d *Dir) DropGroup(number int) error {
 	dropped := d.groupPath(number) + droppedMark
-	if err := os.RemoveAll(dropped); err != nil {
+	if err := d.disk.RemoveAll(dropped); err != nil {
 		return err
 	}
-	if err := os.Rename(d.groupPath(number), dropped); errors.Is(err, fs.ErrNotExist) {
+	if err := d.disk.Rename(d.groupPath(number), dropped); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	if err := fileutil.SyncDir(d.path); err != nil {
+	if err := d.disk.Sync(d.path); err != nil {
 		return err
 	}
-	return os.RemoveAll(dropped)
+	return d.disk.RemoveAll(dropped)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -62,14 +61,14 @@ func (d *Dir) moveTo(name string) error {
 	case err != nil:
 		return err
 	case there:
-		err = os.Rename(d.Stores(), to)
+		err = d.disk.Rename(d.Stores(), to)
 	default:
-		err = os.Mkdir(to, 0o700) // there is nothing to keep, but after a crash the name says that it was done
+		err = d.disk.Mkdir(to, 0o700) // there is nothing to keep, but after a crash the name says that it was done
 	}
 	if err != nil {
 		return err
 	}
-	return fileutil.SyncDir(d.path)
+	return d.disk.Sync(d.path)
 }
 
 // KeptPath returns the path of the files from a loss.
@@ -83,7 +82,7 @@ func (d *Dir) Kept() []string {
 
 // RemoveStores removes the stores of a group, if there are any. It is for stores that no running node has ever used.
 func (d *Dir) RemoveStores() error {
-	return errors.Join(os.RemoveAll(d.Stores()), fileutil.SyncDir(d.path))
+	return errors.Join(d.disk.RemoveAll(d.Stores()), d.disk.Sync(d.path))
 }
 
 // ReplaceStores calls create to create stores in a new directory, and then puts that directory in the place of the group's. After
@@ -92,10 +91,10 @@ func (d *Dir) RemoveStores() error {
 func (d *Dir) ReplaceStores(log *slog.Logger, create func(fresh string) error) error {
 	dir := d.Stores()
 	fresh := dir + ".new"
-	if err := os.RemoveAll(fresh); err != nil {
+	if err := d.disk.RemoveAll(fresh); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(fresh, 0o700); err != nil {
+	if err := d.disk.MkdirAll(fresh, 0o700); err != nil {
 		return err
 	}
 	if err := create(fresh); err != nil {
@@ -113,10 +112,10 @@ func (d *Dir) ReplaceStores(log *slog.Logger, create func(fresh string) error) e
 		}
 		log.Warn("files that are of no use to this node were moved aside", "kept", filepath.Join(d.path, name))
 	}
-	if err := os.Rename(fresh, dir); err != nil {
+	if err := d.disk.Rename(fresh, dir); err != nil {
 		return err
 	}
-	if err := fileutil.SyncDir(d.path); err != nil {
+	if err := d.disk.Sync(d.path); err != nil {
 		return err
 	}
 	return d.onStep("replaced")

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // abandonedMark and the time end the name of the directory of a group that the cluster has given up.
@@ -24,12 +22,12 @@ func (d *Dir) asidePath(number int, mark string) string {
 // SetGroupAside renames the directory of a data group that is not open, and returns its new path. That is empty if there is no directory.
 func (d *Dir) SetGroupAside(number int) (string, error) {
 	to := d.asidePath(number, abandonedMark)
-	if err := os.Rename(d.groupPath(number), to); errors.Is(err, fs.ErrNotExist) {
+	if err := d.disk.Rename(d.groupPath(number), to); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	} else if err != nil {
 		return "", err
 	}
-	return to, fileutil.SyncDir(d.path)
+	return to, d.disk.Sync(d.path)
 }
 
 // An Aside is the directory of a data group that was moved aside, as abandoned or as that of another cluster.

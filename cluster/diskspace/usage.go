@@ -10,11 +10,7 @@
 //  4. Beyond that limit it takes only small proposals that do not make the data larger, such as deletes (Admission).
 package diskspace
 
-import (
-	"encoding/binary"
-
-	"golang.org/x/sys/unix"
-)
+import "encoding/binary"
 
 // Usage is how much space a node has, in bytes.
 type Usage struct {
@@ -43,16 +39,6 @@ func (u *Usage) Spare() int64 { return (u.Free - u.Reserved()) / 2 / (1 + u.Othe
 // SpareForDeletes returns how much may be written by small proposals that do not make the data larger. They may use what is
 // reserved for the snapshot, because in the end they free space.
 func (u *Usage) SpareForDeletes() int64 { return u.Free/(1+u.OtherGroups) - u.Segment }
-
-// Stat returns the free space and the size of the file system that dir is on, in bytes.
-func Stat(dir string) (free, total int64, err error) {
-	var st unix.Statfs_t
-	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, 0, err
-	}
-	block := uint64(st.Bsize) // its type depends on the system
-	return int64(st.Bavail * block), int64(st.Blocks * block), nil
-}
 
 // Report is what a node tells others about its Usage.
 type Report struct {

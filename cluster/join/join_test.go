@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
@@ -63,7 +64,7 @@ func newTestClient(t *testing.T, answers map[string]Response) (*Client, *testClu
 // checkStores checks that the node's log is empty, and that it has stored a vote for candidate in the given term.
 func checkStores(t *testing.T, c *Client, term uint64, candidate string) {
 	t.Helper()
-	stable, err := storage.OpenStable(c.Dir.Stores(), c.Storage.Fatal)
+	stable, err := storage.OpenStableOn(fileutil.Disk{}, c.Dir.Stores(), c.Storage.Fatal)
 	if err != nil {
 		t.Fatal(err)
 	}

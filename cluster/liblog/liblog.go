@@ -77,8 +77,6 @@ func warning(msg string) string {
 		return "an entry of the log cannot be read" + advice
 	case "failed to scan snapshot directory", "failed to read metadata":
 		return "a snapshot cannot be read" + advice
-	case "failed to reap snapshot":
-		return "an old snapshot cannot be deleted" + advice
 	case "failed to delete old segment":
 		return "an old file of the log cannot be deleted" + advice
 	case "rotate error":

@@ -11,6 +11,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/boltfile"
 	"github.com/redraftdb/redraft/cluster/storage/damage"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
@@ -20,10 +21,34 @@ import (
 const boltLogBucket = "logs"
 
 // openBoltLog opens a log of the kind boltdb.
-func openBoltLog(path string) (*raftboltdb.BoltStore, error) {
-	return boltfile.Open(path, func(path string) (*raftboltdb.BoltStore, error) {
+func openBoltLog(disk fileutil.Disk, path string) (*boltLog, error) {
+	store, err := boltfile.OpenOn(disk, path, func(path string) (*raftboltdb.BoltStore, error) {
 		return raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltfile.Options()})
 	})
+	if err != nil {
+		return nil, err
+	}
+	return &boltLog{BoltStore: store, disk: disk, path: path}, nil
+}
+
+// boltLog is a log of the kind boltdb. Each change is a transaction of its disk.
+type boltLog struct {
+	*raftboltdb.BoltStore
+	disk fileutil.Disk
+	path string
+}
+
+// StoreLog implements raft.LogStore.
+func (l *boltLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
+
+// StoreLogs implements raft.LogStore.
+func (l *boltLog) StoreLogs(entries []*raft.Log) error {
+	return l.disk.Transact(l.path, func() error { return l.BoltStore.StoreLogs(entries) })
+}
+
+// DeleteRange implements raft.LogStore.
+func (l *boltLog) DeleteRange(first, last uint64) error {
+	return l.disk.Transact(l.path, func() error { return l.BoltStore.DeleteRange(first, last) })
 }
 
 // readOnlyBoltLog is a log of the kind boltdb that is open for reading. It has a shared lock on its file.

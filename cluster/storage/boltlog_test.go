@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // TestClosingReadOnlyBoltLogUnlocksIt: a node checks its log, and then opens it for writing. That must work even if the program has
@@ -12,7 +14,7 @@ func TestClosingReadOnlyBoltLogUnlocksIt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), boltLogFile)
 	openForWriting := func() {
 		t.Helper()
-		log, err := openBoltLog(path)
+		log, err := openBoltLog(fileutil.Disk{}, path)
 		if err != nil {
 			t.Fatalf("opening the log for writing: %v", err)
 		}

@@ -6,11 +6,16 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // closable is a Backend that may be closed while other goroutines use it. Close waits for calls that have begun, and later calls fail.
 // raft-wal alone may panic in a call that overlaps Close.
+//
+// Writes and Close take turns before they reach a lock of sync, which would stop simulated time while a write waits for the disk.
 type closable struct {
+	writing waitlock.Mutex
 	mu      sync.RWMutex
 	backend Backend // nil after Close
 }
@@ -23,6 +28,13 @@ func (c *closable) use(f func(Backend) error) error {
 		return fs.ErrClosed
 	}
 	return f(c.backend)
+}
+
+// write is use for a change.
+func (c *closable) write(f func(Backend) error) error {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	return c.use(f)
 }
 
 // FirstIndex implements raft.LogStore.
@@ -50,21 +62,23 @@ func (c *closable) GetLog(index uint64, e *raft.Log) error {
 
 // StoreLog implements raft.LogStore.
 func (c *closable) StoreLog(e *raft.Log) error {
-	return c.use(func(b Backend) error { return b.StoreLog(e) })
+	return c.write(func(b Backend) error { return b.StoreLog(e) })
 }
 
 // StoreLogs implements raft.LogStore.
 func (c *closable) StoreLogs(entries []*raft.Log) error {
-	return c.use(func(b Backend) error { return b.StoreLogs(entries) })
+	return c.write(func(b Backend) error { return b.StoreLogs(entries) })
 }
 
 // DeleteRange implements raft.LogStore.
 func (c *closable) DeleteRange(first, last uint64) error {
-	return c.use(func(b Backend) error { return b.DeleteRange(first, last) })
+	return c.write(func(b Backend) error { return b.DeleteRange(first, last) })
 }
 
 // Close closes the backend. A second call does nothing.
 func (c *closable) Close() error {
+	c.writing.Lock()
+	defer c.writing.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.backend

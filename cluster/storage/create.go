@@ -1,11 +1,9 @@
 package storage
 
-import "github.com/redraftdb/redraft/cluster/fileutil"
-
 // Create makes the stores of a group in dir: an empty log, and a term with a vote in it for the candidate at an address. A
 // term of 0 is not written, and neither is the vote then.
 func Create(dir string, o Options, term uint64, candidate string) error {
-	stable, err := OpenStable(dir, o.Fatal)
+	stable, err := OpenStableOn(o.Disk, dir, o.Fatal)
 	if err != nil {
 		return err
 	}
@@ -25,5 +23,5 @@ func Create(dir string, o Options, term uint64, candidate string) error {
 	if err := log.Close(); err != nil {
 		return err
 	}
-	return fileutil.SyncDir(dir)
+	return o.Disk.Sync(dir)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/damage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
@@ -37,7 +38,7 @@ type testStores struct {
 func newTestStores(t testing.TB, kind string, last uint64) *testStores {
 	t.Helper()
 	s := &testStores{t: t, dir: t.TempDir(), kind: kind}
-	stable, err := OpenStable(s.dir, func(err error) { t.Error(err) })
+	stable, err := OpenStableOn(fileutil.Disk{}, s.dir, func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,12 +287,12 @@ func commonLosses() []loss {
 			return bytes.ReplaceAll(b, []byte("127.0.0.1:1"), []byte("127.0.0.1:3"))
 		}), want: "checksum of term and vote"},
 		{name: "nothing, but an older version changed the term", lose: func(s *testStores) {
-			bolt, _ := openBoltLog(s.file(stableFile))
+			bolt, _ := openBoltLog(fileutil.Disk{}, s.file(stableFile))
 			_ = bolt.SetUint64([]byte(keyTerm), 3)
 			_ = bolt.Close()
 		}},
 		{name: "an older term", lose: func(s *testStores) {
-			bolt, _ := openBoltLog(s.file(stableFile))
+			bolt, _ := openBoltLog(fileutil.Disk{}, s.file(stableFile))
 			_ = bolt.Set([]byte(keyVote), make([]byte, 8))
 			_ = bolt.SetUint64([]byte(keyTerm), 1)
 			_ = bolt.Close()
@@ -342,7 +343,7 @@ func TestFindDamage(t *testing.T) {
 // must be found.
 func TestStoresOfOlderVersions(t *testing.T) {
 	s := &testStores{t: t, dir: t.TempDir(), kind: WAL}
-	stable, err := openBoltLog(filepath.Join(s.dir, stableFile))
+	stable, err := openBoltLog(fileutil.Disk{}, filepath.Join(s.dir, stableFile))
 	if err != nil {
 		t.Fatal(err)
 	}

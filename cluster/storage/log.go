@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
@@ -39,6 +39,7 @@ type Backend interface {
 // The library calls it from several goroutines. Writes come one at a time.
 type Log struct {
 	backend   Backend
+	disk      fileutil.Disk
 	dir       string
 	kind      string
 	guard     *failStop
@@ -62,6 +63,7 @@ type Log struct {
 func OpenLog(dir string, o Options) (*Log, error) {
 	o.fill()
 	l := &Log{
+		disk:            o.Disk,
 		dir:             filepath.Join(dir, logDir),
 		kind:            o.Kind,
 		guard:           newFailStop(o.Fatal),
@@ -87,13 +89,13 @@ func OpenLog(dir string, o Options) (*Log, error) {
 }
 
 func (l *Log) open(o *Options) error {
-	if err := os.MkdirAll(l.dir, 0o700); err != nil {
+	if err := l.disk.MkdirAll(l.dir, 0o700); err != nil {
 		return err
 	}
 	var err error
 	if l.kind == BoltDB {
 		l.growth = growthReporter{segmentBytes: o.SegmentBytes, grown: o.Grown}
-		l.backend, err = openBoltLog(filepath.Join(l.dir, boltLogFile))
+		l.backend, err = openBoltLog(l.disk, filepath.Join(l.dir, boltLogFile))
 	} else {
 		l.backend, err = wal.Open(l.dir, o.wal(l.guard.fail))
 	}
@@ -109,7 +111,7 @@ func (l *Log) open(o *Options) error {
 	if err != nil {
 		return err
 	}
-	if l.reached, err = openReached(l.dir, last); err != nil {
+	if l.reached, err = openReached(l.disk, l.dir, last); err != nil {
 		return err
 	}
 	l.reached.fatal = l.guard.abort

@@ -10,7 +10,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
-	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
 )
@@ -24,23 +23,24 @@ const copyBytes = 1 << 20
 // A log of the kind WAL only makes hard links. The other kind copies the entries, and gives up when proceed returns an error.
 func (l *Log) Preserve(dir string, first, last uint64, proceed func() error) (err error) {
 	dir = filepath.Join(dir, logDir)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := l.disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	if l.kind == BoltDB {
 		err = l.copyEntries(dir, first, last, proceed)
 	} else {
-		err = wal.Link(l.dir, dir, first, last)
+		err = wal.LinkOn(l.disk, l.dir, dir, first, last)
 	}
 	if err != nil {
 		return err
 	}
-	return fileutil.SyncDir(dir)
+	return l.disk.Sync(dir)
 }
 
 // copyEntries appends entries to a log of the kind WAL in dir.
 func (l *Log) copyEntries(dir string, first, last uint64, proceed func() error) (err error) {
 	to, err := wal.Open(dir, wal.Options{
+		Disk:         l.disk,
 		Logger:       liblog.New(l.log, "raft.wal"),
 		Fail:         func(err error) error { return err },
 		SegmentBytes: func() int64 { return copyBytes },

@@ -33,16 +33,16 @@ type reachedMark struct {
 	timed atomic.Bool   // a timer will write it
 	fatal func(error)   // gets a panic of that timer
 
-	mu      sync.Mutex // guards the rest
-	file    *os.File   // nil: there is no mark
+	mu      sync.Mutex    // guards the rest
+	file    fileutil.File // nil: there is no mark
 	written uint64
 }
 
 // openReached opens the mark of the log in dir, whose last entry is last. If there is no room for a new mark, the log goes
 // without.
-func openReached(dir string, last uint64) (*reachedMark, error) {
+func openReached(disk fileutil.Disk, dir string, last uint64) (*reachedMark, error) {
 	path := filepath.Join(dir, reachedFile)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	file, err := disk.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -50,9 +50,9 @@ func openReached(dir string, last uint64) (*reachedMark, error) {
 	r.index.Store(last)
 	if err := r.write(); err != nil {
 		_ = file.Close()
-		return &reachedMark{}, os.Remove(path)
+		return &reachedMark{}, disk.Remove(path)
 	}
-	return r, fileutil.SyncDir(dir)
+	return r, disk.Sync(dir)
 }
 
 // note notes an index that is on disk. It does not wait for the mark to be written. If that fails, the old mark stays, which

@@ -38,7 +38,7 @@ var _ Backend = (*Salvaged)(nil)
 func Salvage(from, to string, o Options) (*Salvaged, error) {
 	s := &Salvaged{options: o}
 	var err error
-	if s.Snapshot, s.Term, err = snapshots.LinkNewest(from, to); err != nil {
+	if s.Snapshot, s.Term, err = snapshots.LinkNewestOn(o.Disk, from, to); err != nil {
 		return nil, err
 	}
 	end, err := s.open(filepath.Join(from, logDir))

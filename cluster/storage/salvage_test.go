@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
@@ -100,7 +101,7 @@ func TestSalvageWithDamagedTerm(t *testing.T) {
 	for damaged, wrongTerm := range map[uint64]uint64{snapshot: 5, snapshot + 2: 5, snapshot + 3: 0} {
 		s := newTestStores(t, BoltDB, last)
 		s.snapshot(snapshot, 0)
-		store, err := openBoltLog(s.file(logDir, boltLogFile))
+		store, err := openBoltLog(fileutil.Disk{}, s.file(logDir, boltLogFile))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/boltfile"
 	"github.com/redraftdb/redraft/cluster/storage/damage"
 )
@@ -25,10 +26,14 @@ const (
 //
 // A version of redraft without checksums leaves an old checksum behind. Its transaction number tells: it is not that of the
 // file's last transaction.
-type settings struct{ db *bbolt.DB }
+type settings struct {
+	db   *bbolt.DB
+	disk fileutil.Disk
+	path string
+}
 
-func openSettings(path string) (*settings, error) {
-	return boltfile.Open(path, func(path string) (*settings, error) {
+func openSettings(disk fileutil.Disk, path string) (*settings, error) {
+	return boltfile.OpenOn(disk, path, func(path string) (*settings, error) {
 		db, err := bbolt.Open(path, 0o600, boltfile.Options())
 		if err != nil {
 			return nil, err
@@ -43,18 +48,19 @@ func openSettings(path string) (*settings, error) {
 			_ = db.Close()
 			return nil, err
 		}
-		return &settings{db}, nil
+		return &settings{db: db, disk: disk, path: path}, nil
 	})
 }
 
 // Set writes a value, and returns when it is on disk.
 func (s *settings) Set(name, value []byte) error {
-	return s.db.Update(func(tx *bbolt.Tx) error {
+	put := func(tx *bbolt.Tx) error {
 		if err := tx.Bucket([]byte(settingsBucket)).Put(name, value); err != nil {
 			return err
 		}
 		return writeSum(tx)
-	})
+	}
+	return s.disk.Transact(s.path, func() error { return s.db.Update(put) })
 }
 
 // writeSum writes the checksum.

@@ -4,10 +4,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"path/filepath"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 // The names under which the library keeps its term and a vote, and the one under which a Stable keeps the vote.
@@ -27,16 +29,16 @@ type Stable struct {
 	settings *settings
 	guard    *failStop
 
-	mu       sync.Mutex
+	mu       waitlock.Mutex
 	voteTerm []byte // of a vote whose candidate has not come yet; nil: none
 }
 
 var _ raft.StableStore = (*Stable)(nil)
 
-// OpenStable opens or creates the term and vote of the group in dir. fatal is called with a failure to write.
-func OpenStable(dir string, fatal func(error)) (*Stable, error) {
+// OpenStableOn opens or creates the term and vote of the group in dir. fatal is called with a failure to write.
+func OpenStableOn(disk fileutil.Disk, dir string, fatal func(error)) (*Stable, error) {
 	path := filepath.Join(dir, stableFile)
-	settings, err := openSettings(path)
+	settings, err := openSettings(disk, path)
 	if err != nil {
 		return nil, fmt.Errorf("opening %s: %w", path, err)
 	}

@@ -34,6 +34,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 	"github.com/redraftdb/redraft/cluster/storage/wal"
@@ -56,6 +57,7 @@ const (
 type Options struct {
 	// Kind is WAL or BoltDB.
 	Kind string
+	Disk fileutil.Disk
 	Log  *slog.Logger
 	// Fatal is called with each failure after which the node has to end.
 	Fatal func(error)
@@ -75,7 +77,7 @@ type Options struct {
 	WrapFiles func(types.VFS) types.VFS
 	WrapLog   func(Backend) Backend
 
-	// Bugs to make on purpose in builds with the tag seededbug; see cluster/bug.go.
+	// Bugs to make on purpose in builds with the tag seededbug; see cluster/internal/seeded.
 	BugIgnoreLogDamage, BugIgnoreSnapshotDamage, BugKeepUnconnectedLog bool
 }
 
@@ -95,6 +97,7 @@ func (o *Options) fill() {
 // wal returns the options of a log of the kind WAL. fail reports a failure to write, and returns it.
 func (o *Options) wal(fail func(error) error) wal.Options {
 	return wal.Options{
+		Disk:           o.Disk,
 		Logger:         liblog.New(o.Log, "raft.wal"),
 		Fail:           fail,
 		SegmentBytes:   o.SegmentBytes,

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/ownership"
 	"github.com/redraftdb/redraft/fsm/slots"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
@@ -287,7 +288,7 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 // sendLast sends the keys that are pending after Freeze. It returns the last item instead if that is small. Sent with Take, the item
 // saves a commit. If it never arrives, the target refuses the slots.
 func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
-	if bug == bugLastKeys {
+	if seeded.Bug == seeded.LastKeys {
 		return nil, nil
 	}
 	for {

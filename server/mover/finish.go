@@ -8,6 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/ownership"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // finish ends the attempt that the group has, whichever node has begun it. It aborts an attempt that has not reached Give.
@@ -64,9 +65,9 @@ func (m *Mover) resolve(ctx context.Context, o *fsm.Ownership) error {
 	}
 	cm, a := m.c.Map(), o.Outgoing
 	switch source := cm.Group(a.From); {
-	case bug == bugRetake:
+	case seeded.Bug == seeded.Retake:
 		return m.retake(ctx, a, "was not asked")
-	case bug == bugDrop:
+	case seeded.Bug == seeded.Drop:
 		return m.drop(ctx, o)
 	case source == nil || source.LastAttempt >= a.Number: // a group is dropped only when the map has all its slots elsewhere
 		return m.drop(ctx, o)

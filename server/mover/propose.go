@@ -36,6 +36,7 @@ func (e replyError) Error() string { return string(e) }
 // applied twice, so it repeats them while the outcome is unknown, or one answers Busy.
 func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]byte) (replies []string, err error) {
 	m.progress.update(func(p *Progress) { p.Step = step })
+	m.report.step(ctx, m.Progress)
 	if m.c.BeforeStep != nil {
 		m.c.BeforeStep(step)
 	}

@@ -1,6 +1,7 @@
 package mover
 
 import (
+	"context"
 	"log/slog"
 	"slices"
 	"time"
@@ -44,6 +45,14 @@ func (r *report) begin() {
 			log.Info("slots are moving to other groups", "progress", now.String())
 		}
 	})
+}
+
+// step is called before each step.
+func (r *report) step(ctx context.Context, progress func() Progress) {
+	if r.log.Enabled(ctx, slog.LevelDebug) {
+		p := progress()
+		r.log.Debug("a step of a slot move begins", "step", p.Step, "to", p.To, "slots", p.Slots.String())
+	}
 }
 
 func (r *report) sent(bytes int) { r.meter.Add(int64(bytes)) }

@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node/internal/setup"
 )
 
 // archiveTimeout is how long a node that shuts down waits for its archive.
@@ -29,13 +30,15 @@ type nodeBackups struct {
 var _ server.Backups = nodeBackups{}
 
 // newNodeBackups returns the backups of a node. srv is called only after Start.
-func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.Server, fatal func(error), log *slog.Logger) nodeBackups {
+func newNodeBackups(o *setup.Options, machine *fsm.Machine, srv func() *server.Server, fatal func(error), log *slog.Logger) nodeBackups {
+	c := o.Config
 	for _, warning := range scheduleWarnings(c) {
 		log.Warn(warning)
 	}
 	service := backup.NewService(backup.Options{
 		BackupDir:  c.Get("backup-dir"),
 		ArchiveDir: c.Get("archive-dir"),
+		Disk:       o.Disk,
 		LastDue: func(now time.Time) time.Time {
 			schedule, _ := config.ParseSchedule(c.Get("backup-schedule")) // its value has been checked
 			return schedule.Last(now)
@@ -50,7 +53,9 @@ func newNodeBackups(c *config.Config, machine *fsm.Machine, srv func() *server.S
 		Fatal: fatal,
 		Log:   log,
 	})
-	return nodeBackups{service, backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log), new(atomic.Pointer[cluster.Node])}
+	dump := backup.NewDump(c.Get("dir"), c.Get("dbfilename"), log)
+	dump.Disk = o.Disk
+	return nodeBackups{service, dump, new(atomic.Pointer[cluster.Node])}
 }
 
 // start begins the work for a node whose stores are open.

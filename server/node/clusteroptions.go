@@ -30,6 +30,7 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 	}
 	return cluster.Options{
 		Dir:              c.Get("dir"),
+		Disk:             o.Disk,
 		NodeID:           c.Get("node-id"),
 		Listen:           o.Addresses.Listen,
 		ListenNetwork:    o.ListenNetwork,
@@ -70,8 +71,9 @@ func clusterOptions(o *setup.Options, machine *fsm.Machine, srv *server.Server, 
 		SavedKeys:        func() (done, total int64) { s := machine.Stats(); return s.KeysSaved, s.KeysToSave },
 		OnLoad:           srv.ShowLoad,
 		OnReceive:        srv.ShowReceive,
+		MaxLevel:         o.FeatureLevel,
 		LevelItem:        fsm.SetLevel,
-		InitialItems:     func() [][]byte { return firstdata.Items(c, srv) },
+		InitialItems:     func() [][]byte { return firstdata.Items(c, srv, o.FeatureLevel) },
 		IsSpread:         func() bool { return machine.ClusterMap().IsSpread() },
 		Contents:         func() string { return contents(machine) },
 		UndoLimits: func() cluster.UndoLimits {

@@ -111,11 +111,12 @@ func (in *instance) serve() (err error) {
 func (in *instance) build(events *event.Journal) (err error) {
 	o, given := in.options, in.owner.options
 	in.machine = fsm.New()
-	in.backups = newNodeBackups(o.Config, in.machine, func() *server.Server { return in.server }, in.fail, in.log)
+	in.backups = newNodeBackups(o, in.machine, func() *server.Server { return in.server }, in.fail, in.log)
 	in.server, err = server.New(server.Options{
 		Machine:       in.machine,
 		Config:        o.Config,
 		Network:       o.Network,
+		Disk:          o.Disk,
 		Log:           in.log,
 		LogLevel:      given.LogLevel,
 		Version:       o.Version,

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
@@ -78,6 +80,11 @@ type Testing struct {
 	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time that follows from
 	// heartbeat-timeout. With a negative value the node does not wait.
 	FirstWait time.Duration
+	// FS replaces the system's file system for all changes in dir, backup-dir and archive-dir.
+	FS fileutil.FS
+	// FeatureLevel makes the node announce this level as its newest, as an earlier version would. A cluster that it creates begins there.
+	// 0 means the level of this version.
+	FeatureLevel uint64
 }
 
 // Check returns the error with which a node would refuse these options, and the warnings that it would log. It opens no port and no store.
@@ -115,6 +122,8 @@ func (o Options) setup() (*setup.Options, error) {
 		SkipEntries:     o.SkipEntries,
 		WallClock:       o.Testing.WallClock,
 		LeaseClock:      o.Testing.LeaseClock,
+		Disk:            fileutil.NewDisk(o.Testing.FS),
+		FeatureLevel:    cmp.Or(o.Testing.FeatureLevel, fsm.NewestLevel),
 	}
 	return s, s.Complete()
 }

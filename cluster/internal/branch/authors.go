@@ -9,7 +9,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // authorFile is the name of the file that keeps an author whose commands are not in the log.
@@ -134,5 +133,5 @@ func (g *Guard) keep(a author) {
 		return
 	}
 	g.kept.Store(&a)
-	_ = fileutil.WriteFile(filepath.Join(g.options.Dir, authorFile), mark{author: a}.append(nil))
+	_ = g.options.Disk.WriteFile(filepath.Join(g.options.Dir, authorFile), mark{author: a}.append(nil))
 }

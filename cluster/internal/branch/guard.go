@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // Log is the part of storage.Log that a Guard reads.
@@ -21,8 +23,9 @@ type Log interface {
 // Options are what a Guard needs. All of them are required.
 type Options struct {
 	// Dir is the directory of the group's stores.
-	Dir string
-	Log Log
+	Dir  string
+	Disk fileutil.Disk
+	Log  Log
 	// Snapshot returns the last entry in the newest snapshot, or zeros.
 	Snapshot func() (index, term uint64)
 	// CommitIndex and Term return Raft's commit index and current term.

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // Names of files in a History.
@@ -93,6 +95,7 @@ func (a *Applied) encode() []byte {
 
 // Publisher keeps AppliedFile in the stores of a group up to date. One goroutine at a time may use it.
 type Publisher struct {
+	Disk    fileutil.Disk
 	Dir     string
 	written *History // nil until the first call of Publish
 }
@@ -116,7 +119,7 @@ func (p *Publisher) Publish(a Applied, current time.Time) {
 	case a.Last == p.written.Last && a.First == p.written.First:
 		err = os.Chtimes(path, current, current)
 	default:
-		err = replaceFile(path, a.encode(), current)
+		err = p.replaceFile(path, a.encode(), current)
 	}
 	if err == nil {
 		p.written.Applied, p.written.Current = a, current
@@ -124,10 +127,15 @@ func (p *Publisher) Publish(a Applied, current time.Time) {
 }
 
 // replaceFile changes the content and the modification time of a file in one step.
-func replaceFile(path string, content []byte, modified time.Time) error {
+func (p *Publisher) replaceFile(path string, content []byte, modified time.Time) error {
 	temporary := path + ".tmp"
-	if err := errors.Join(os.WriteFile(temporary, content, 0o600), os.Chtimes(temporary, modified, modified)); err != nil {
+	f, err := p.Disk.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
 		return err
 	}
-	return os.Rename(temporary, path)
+	_, err = f.Write(content)
+	if err := errors.Join(err, f.Close(), os.Chtimes(temporary, modified, modified)); err != nil {
+		return err
+	}
+	return p.Disk.Rename(temporary, path)
 }

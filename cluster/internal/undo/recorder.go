@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/event"
-	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
@@ -123,6 +122,7 @@ func (r *Recorder) keep(flushes []Flush) error {
 	}
 	g, s := r.group, r.store
 	one := &set{
+		disk:    s.options.Disk,
 		dir:     filepath.Join(s.dir, fmt.Sprintf(setFormat, g.Number, flushes[0].Index, g.Cluster)),
 		applied: Applied{Cluster: g.Cluster, Group: g.Number, First: base.Index + 1, Last: base.Index},
 	}
@@ -136,7 +136,7 @@ func (r *Recorder) keep(flushes []Flush) error {
 		return errors.Join(err, one.remove())
 	}
 	r.open, s.sets = one, append(s.sets, one)
-	return errors.Join(fileutil.SyncDir(s.dir), fileutil.SyncDir(s.options.DataDir))
+	return errors.Join(one.disk.Sync(s.dir), one.disk.Sync(s.options.DataDir))
 }
 
 // extend adds flushes to a set, with the entries up to the last of them.

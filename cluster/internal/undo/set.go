@@ -14,6 +14,7 @@ import (
 // A set is a directory with links to one snapshot, and to the log from there up to some flushes. AppliedFile is written last and
 // removed first, so a set without it is unfinished.
 type set struct {
+	disk    fileutil.Disk
 	dir     string
 	applied Applied
 	flushes int
@@ -24,13 +25,13 @@ type set struct {
 // linkSnapshot links a file at a path below the directory of a group's stores.
 func (s *set) linkSnapshot(stores, path string) error {
 	dir := filepath.Dir(filepath.Join(s.dir, path))
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := s.disk.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := os.Link(filepath.Join(stores, path), filepath.Join(s.dir, path)); err != nil {
+	if err := s.disk.Link(filepath.Join(stores, path), filepath.Join(s.dir, path)); err != nil {
 		return err
 	}
-	return errors.Join(fileutil.SyncDir(dir), fileutil.SyncDir(filepath.Dir(dir)))
+	return errors.Join(s.disk.Sync(dir), s.disk.Sync(filepath.Dir(dir)))
 }
 
 // record adds flushes whose entries the set has. skipped names the entries that the group has skipped.
@@ -43,7 +44,7 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 		}
 		lines = append(append(lines, line...), '\n')
 	}
-	file, err := os.OpenFile(filepath.Join(s.dir, flushesFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	file, err := s.disk.OpenFile(filepath.Join(s.dir, flushesFile), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return err
 	}
@@ -53,7 +54,7 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 	}
 	last, applied := flushes[len(flushes)-1], s.applied
 	applied.Last, applied.Skipped = last.Index, skipped
-	if err := fileutil.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
+	if err := s.disk.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
 		return err
 	}
 	s.applied, s.flushes, s.newest = applied, s.flushes+len(flushes), last.Time
@@ -61,10 +62,10 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 }
 
 func (s *set) remove() error {
-	if err := os.Remove(filepath.Join(s.dir, AppliedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := s.disk.Remove(filepath.Join(s.dir, AppliedFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return os.RemoveAll(s.dir)
+	return s.disk.RemoveAll(s.dir)
 }
 
 // measure finds out how much space each of the sets takes, which are ordered from old to new. A file that the node still uses itself

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 const (
@@ -41,6 +42,7 @@ type Status struct {
 
 // Options configure a Store. All are required.
 type Options struct {
+	Disk    fileutil.Disk
 	DataDir string
 	Limits  func() Limits
 	Now     func() time.Time
@@ -66,7 +68,7 @@ func Open(o Options) *Store {
 		if n, _ := fmt.Sscanf(f.Name(), setFormat, new(int), new(uint64), new(string)); n < 3 || !f.IsDir() {
 			continue // somebody else's
 		}
-		one := &set{dir: filepath.Join(s.dir, f.Name())}
+		one := &set{disk: o.Disk, dir: filepath.Join(s.dir, f.Name())}
 		h, err := ReadHistory(one.dir)
 		if err != nil || len(h.Flushes) == 0 {
 			o.Log.Warn("unfinished or damaged files for undo are removed", "dir", one.dir, "error", errors.Join(err, one.remove()))

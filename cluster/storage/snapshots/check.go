@@ -89,9 +89,9 @@ func FindUsable(dir string, first, last uint64, log *slog.Logger) (index, term u
 	}
 }
 
-// LinkNewest makes the newest undamaged snapshot of the group in from the only one of the group in to, and returns its index
+// LinkNewestOn makes the newest undamaged snapshot of the group in from the only one of the group in to, and returns its index
 // and term, zeros if there is none. Its files never change, so both directories link to the same ones.
-func LinkNewest(from, to string) (index, term uint64, err error) {
+func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err error) {
 	all, err := list(from)
 	if err != nil {
 		return 0, 0, err
@@ -101,15 +101,15 @@ func LinkNewest(from, to string) (index, term uint64, err error) {
 			continue
 		}
 		source, target := filepath.Join(from, Dir, s.name), filepath.Join(to, Dir, s.name)
-		if err := os.MkdirAll(target, 0o700); err != nil {
+		if err := disk.MkdirAll(target, 0o700); err != nil {
 			return 0, 0, err
 		}
 		for _, name := range []string{metaFile, stateFile} {
-			if err := os.Link(filepath.Join(source, name), filepath.Join(target, name)); err != nil {
+			if err := disk.Link(filepath.Join(source, name), filepath.Join(target, name)); err != nil {
 				return 0, 0, err
 			}
 		}
-		return s.index, s.term, fileutil.SyncDir(target)
+		return s.index, s.term, disk.Sync(target)
 	}
 	return 0, 0, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
 )
 
 // CheckBytes is after how many bytes of a snapshot Options.HasSpace is asked again.
@@ -28,9 +29,10 @@ var ErrNoSpace = errors.New("the disk has no room for a snapshot beside the log:
 // After a failure, such as a full disk, the library's own sink leaves its files open and in place. This one removes them.
 type Sink struct {
 	store     *Store
+	disk      fileutil.Disk
 	about     meta
 	dir       string // while it is being written
-	state     *os.File
+	state     fileutil.File
 	buffered  *bufio.Writer
 	sum       hash.Hash64
 	done      bool
@@ -41,13 +43,13 @@ type Sink struct {
 // newSink makes the files of a snapshot.
 func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 	about.ID = fmt.Sprintf(nameFormat, about.Term, about.Index, time.Now().UnixMilli())
-	sink := &Sink{store: s, about: meta{SnapshotMeta: about}, sum: newChecksum(), completed: func() {}}
+	sink := &Sink{store: s, disk: s.options.Disk, about: meta{SnapshotMeta: about}, sum: newChecksum(), completed: func() {}}
 	sink.dir = filepath.Join(s.dir, about.ID+tmpSuffix)
-	if err := os.Mkdir(sink.dir, 0o755); err != nil {
+	if err := sink.disk.Mkdir(sink.dir, 0o755); err != nil {
 		return nil, err
 	}
 	var err error
-	if sink.state, err = os.Create(filepath.Join(sink.dir, stateFile)); err != nil {
+	if sink.state, err = sink.create(stateFile); err != nil {
 		return nil, errors.Join(err, sink.discard())
 	}
 	sink.buffered = bufio.NewWriterSize(io.MultiWriter(sink.state, sink.sum), 64<<10)
@@ -114,19 +116,21 @@ func (s *Sink) complete() error {
 	if err != nil {
 		return err
 	}
-	if err := writeSynced(filepath.Join(s.dir, metaFile), text); err != nil {
+	if err := s.writeSynced(metaFile, text); err != nil {
 		return err
 	}
-	if err := fileutil.SyncDir(s.dir); err != nil {
+	if err := s.disk.Sync(s.dir); err != nil {
 		return err
 	}
 	final := filepath.Join(s.store.dir, s.about.ID)
-	if err := os.Rename(s.dir, final); err != nil {
+	if err := s.disk.Rename(s.dir, final); err != nil {
 		return err
 	}
 	s.dir = final
-	if err := fileutil.SyncDir(s.store.dir); err != nil {
-		return err
+	if seeded.Bug != seeded.DirectorySync {
+		if err := s.disk.Sync(s.store.dir); err != nil {
+			return err
+		}
 	}
 	_ = s.state.Close() // it is on disk
 	return nil
@@ -165,12 +169,17 @@ func (s *Sink) discard() error {
 	if s.state != nil {
 		_ = s.state.Close() // the content is not wanted
 	}
-	return os.RemoveAll(s.dir)
+	return s.disk.RemoveAll(s.dir)
 }
 
-// writeSynced writes a new file and returns when its content is on disk.
-func writeSynced(path string, content []byte) error {
-	f, err := os.Create(path)
+// create creates a file of the snapshot.
+func (s *Sink) create(name string) (fileutil.File, error) {
+	return s.disk.OpenFile(filepath.Join(s.dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o666)
+}
+
+// writeSynced writes a new file of the snapshot, and returns when its content is on disk.
+func (s *Sink) writeSynced(name string, content []byte) error {
+	f, err := s.create(name)
 	if err != nil {
 		return err
 	}

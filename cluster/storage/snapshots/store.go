@@ -2,7 +2,7 @@
 //
 // A snapshot is a directory below snapshots/, named TERM-INDEX-MILLISECONDS, with two files: state.bin has the state of the
 // machine, and meta.json its size and CRC-64, and the membership. The format is that of the library's own FileSnapshotStore,
-// which still lists the snapshots and removes old ones. While a snapshot is written, its directory has the suffix .tmp. The
+// which still lists the snapshots. While a snapshot is written, its directory has the suffix .tmp. The
 // suffix goes when everything is on disk, so a snapshot without it is complete.
 //
 // What the library's store lacks:
@@ -20,10 +20,8 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +29,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/liblog"
+	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
 const (
@@ -48,7 +47,8 @@ const (
 
 // Options is what a Store needs from its node. All functions may be nil.
 type Options struct {
-	Log *slog.Logger
+	Disk fileutil.Disk
+	Log  *slog.Logger
 	// Verify reads a snapshot that a leader has sent to its end, and reports what is wrong with it. nil: nothing is verified.
 	Verify func(io.Reader) error
 	// OnNewest is called with the path of the state of the newest snapshot: by Open, and when a snapshot is complete, before Newest
@@ -61,7 +61,7 @@ type Options struct {
 	// SpaceShort reports whether only the newest snapshot is to stay on disk. nil: never.
 	SpaceShort func() bool
 
-	// Bugs to make on purpose in builds with the tag seededbug; see cluster/bug.go.
+	// Bugs to make on purpose in builds with the tag seededbug; see cluster/internal/seeded.
 	BugUseDamaged, BugKeepFailed bool
 }
 
@@ -87,7 +87,7 @@ type Store struct {
 	files   *raft.FileSnapshotStore
 	dir     string
 
-	completing sync.Mutex // one snapshot is completed at a time; guards damaged
+	completing waitlock.Mutex // one snapshot is completed at a time; guards damaged
 	damaged    map[string]bool
 	newest     atomic.Pointer[Info]
 	written    atomic.Int64 // bytes of the snapshot that is being written
@@ -114,16 +114,19 @@ func Open(dir string, o Options) (*Store, error) {
 		return nil, err
 	}
 	for _, path := range unfinished {
-		if err := os.RemoveAll(path); err != nil {
+		if err := o.Disk.RemoveAll(path); err != nil {
 			return nil, err
 		}
+	}
+	if err := o.Disk.MkdirAll(filepath.Join(dir, Dir), 0o755); err != nil {
+		return nil, err
 	}
 	files, err := raft.NewFileSnapshotStoreWithLogger(dir, retained, liblog.New(o.Log, "raft.snapshot"))
 	if err != nil {
 		return nil, err
 	}
 	s := &Store{options: o, files: files, dir: filepath.Join(dir, Dir), damaged: map[string]bool{}}
-	if err := fileutil.SyncDir(s.dir); err != nil { // the last process may have ended before it did that
+	if err := s.options.Disk.Sync(s.dir); err != nil { // the last process may have ended before it did that
 		return nil, err
 	}
 	if usable, err := s.List(); err == nil && len(usable) > 0 { // findNewest reports the error
@@ -185,10 +188,27 @@ func (s *Store) removeOthers(index uint64) {
 		}
 		delete(s.damaged, id)
 	}
-	_ = s.files.ReapSnapshots() // it logs what goes wrong, and the next one tries again
+	if err := s.removeSurplus(); err != nil {
+		s.options.Log.Warn("an older snapshot cannot be removed", "error", err) // the next snapshot tries again
+	}
 	if s.options.SpaceShort() {
 		_ = s.removeBefore(index)
 	}
+}
+
+// removeSurplus removes all snapshots but the newest ones that can be listed. The caller holds completing.
+func (s *Store) removeSurplus() error {
+	kept, err := s.files.List()
+	if err != nil || len(kept) < retained {
+		return err
+	}
+	all, err := list(filepath.Dir(s.dir))
+	for _, old := range all {
+		if !slices.ContainsFunc(kept, func(m *raft.SnapshotMeta) bool { return m.ID == old.name }) {
+			err = errors.Join(err, s.remove(old.name))
+		}
+	}
+	return err
 }
 
 // RemoveOld removes the complete snapshots up to index, except for the newest undamaged one at index itself. It does nothing
@@ -220,8 +240,8 @@ func (s *Store) removeBefore(index uint64) error {
 // remove removes a complete snapshot, if it is there. What a crash leaves of it does not look like a snapshot.
 func (s *Store) remove(id string) error {
 	path := filepath.Join(s.dir, id)
-	if err := os.Rename(path, path+tmpSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := s.options.Disk.Rename(path, path+tmpSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return os.RemoveAll(path + tmpSuffix)
+	return s.options.Disk.RemoveAll(path + tmpSuffix)
 }

@@ -4,14 +4,15 @@ import (
 	"os"
 	"testing"
 
-	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // MemoryDir is like t.TempDir, but the directory is in memory if there is room. Simulated time stands still during a sync, so the waits of
 // all nodes for a disk would add up. With REDRAFT_NIGHTLY=1 the directory is always on disk.
 func MemoryDir(t testing.TB) string {
 	const memory, room = "/dev/shm", 4 << 30
-	if free, _, err := diskspace.Stat(memory); os.Getenv("REDRAFT_NIGHTLY") == "1" || err != nil || free < room {
+	free, _, err := fileutil.Disk{}.Space(memory)
+	if os.Getenv("REDRAFT_NIGHTLY") == "1" || err != nil || free < room {
 		return t.TempDir()
 	}
 	dir, err := os.MkdirTemp(memory, "redraft-test-")

@@ -5,11 +5,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// Link gives the directory to hard links of the segments in from that have the committed entries first to last. Links that are there
+// LinkOn gives the directory to hard links of the segments in from that have the committed entries first to last. Links that are there
 // already stay. A Reader can read the entries there, whatever happens to the log: a segment only grows, until it is removed as a whole.
-func Link(from, to string, first, last uint64) error {
+func LinkOn(disk fileutil.Disk, from, to string, first, last uint64) error {
 	files, err := os.ReadDir(from)
 	if err != nil {
 		return err
@@ -27,7 +29,7 @@ func Link(from, to string, first, last uint64) error {
 		if base, id, ok := parseName(f.Name()); !ok || id < newest || base > last {
 			continue
 		}
-		if err := os.Link(filepath.Join(from, f.Name()), filepath.Join(to, f.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := disk.Link(filepath.Join(from, f.Name()), filepath.Join(to, f.Name())); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
 	}

@@ -58,13 +58,14 @@ func readList(dir string) (list segmentList, err error) {
 type listStore struct {
 	types.MetaStore
 	options  *Options
+	path     string // of ListFile; known once the list is loaded
 	marksKey uint64 // known once the list is loaded
 	sizes    segmentSizes
 }
 
 // Load reads the list, and repairs the last segment.
 func (s *listStore) Load(dir string) (types.PersistentState, error) {
-	list, err := s.MetaStore.Load(dir)
+	list, err := s.open(dir)
 	if err != nil {
 		return list, err
 	}
@@ -89,6 +90,24 @@ func (s *listStore) Load(dir string) (types.PersistentState, error) {
 	return list, s.writeMarksKey() // which makes durable what the last process may have written without a sync
 }
 
+// open opens the list, or creates an empty one. It syncs the directory, since the last process may have ended before it did that.
+func (s *listStore) open(dir string) (list types.PersistentState, err error) {
+	s.path = filepath.Join(dir, ListFile)
+	err = s.options.Disk.Transact(s.path, func() (err error) {
+		list, err = s.MetaStore.Load(dir)
+		return err
+	})
+	if err != nil {
+		return list, err
+	}
+	return list, s.options.Disk.Sync(dir)
+}
+
+// SetStable writes a value beside the list.
+func (s *listStore) SetStable(key, value []byte) error {
+	return s.options.Disk.Transact(s.path, func() error { return s.MetaStore.SetStable(key, value) })
+}
+
 // drawMarksKey draws the random key of a log that has none.
 func (s *listStore) drawMarksKey() error {
 	key := make([]byte, 8)
@@ -106,7 +125,8 @@ func (s *listStore) writeMarksKey() error {
 
 // CommitState writes the list.
 func (s *listStore) CommitState(state types.PersistentState) error {
-	if err := s.MetaStore.CommitState(s.sizes.apply(state)); err != nil {
+	state = s.sizes.apply(state)
+	if err := s.options.Disk.Transact(s.path, func() error { return s.MetaStore.CommitState(state) }); err != nil {
 		return s.options.Fail(fmt.Errorf("writing the log's list of segments: %w", err))
 	}
 	return nil

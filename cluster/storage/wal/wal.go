@@ -26,11 +26,11 @@ package wal
 import (
 	"github.com/hashicorp/go-hclog"
 	raftwal "github.com/hashicorp/raft-wal"
-	walfs "github.com/hashicorp/raft-wal/fs"
 	"github.com/hashicorp/raft-wal/metadb"
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	_ "github.com/redraftdb/redraft/cluster/internal/stdlog" // raft-wal would take over the standard logger
 )
 
@@ -39,6 +39,8 @@ const MaxSegment = 64 << 20
 
 // Options is what a log needs from its node. Functions may be nil, except for Fail.
 type Options struct {
+	// Disk has the files.
+	Disk fileutil.Disk
 	// Logger takes the log lines of raft-wal.
 	Logger hclog.Logger
 	// Fail is called with each failure to write, and returns the error. Nothing may be written to the log after that. Check
@@ -64,7 +66,7 @@ func (o Options) fill() *Options {
 	if o.SegmentCreated == nil {
 		o.SegmentCreated = func() {}
 	}
-	o.files = walfs.New()
+	o.files = diskFiles{o.Disk}
 	if o.WrapFiles != nil {
 		o.files = o.WrapFiles(o.files)
 	}

@@ -62,6 +62,7 @@ func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *gr
 	a.bases.init(s, kindBase, dir, n)
 	a.bases.ctx, a.bases.cluster = a.ctx, logName(n.ClusterID(), group)
 	a.writer = archive.NewWriter(dir, a.bases.cluster, n.ID(), applied, log)
+	a.writer.Disk = s.options.Disk
 	return a
 }
 
@@ -187,10 +188,10 @@ func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
 			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)
 			continue
 		}
-		if err := remove(bases[:i]); err != nil {
+		if err := a.bases.remove(bases[:i]); err != nil {
 			return err
 		}
-		removed, err := archive.Prune(a.bases.dir, a.bases.cluster, base.Index, base.began.Add(-clockSlack))
+		removed, err := archive.PruneOn(a.service.options.Disk, a.bases.dir, a.bases.cluster, base.Index, base.began.Add(-clockSlack))
 		if i+removed > 0 {
 			log.Info("old files of the archive were deleted", "files", i+removed, "oldest_base", base.Path)
 		}
@@ -217,7 +218,7 @@ func (s *Service) pruneFormerGroups(now time.Time, dir string) {
 		if err != nil || isRecent(g) || slices.ContainsFunc(files, isRecent) {
 			continue
 		}
-		if err := os.RemoveAll(path); err != nil {
+		if err := s.options.Disk.RemoveAll(path); err != nil {
 			s.options.Log.Warn("the archive of a group that this node has left cannot be deleted", "error", err)
 		} else {
 			s.options.Log.Info("the archive of a group that this node has left was deleted", "dir", path)

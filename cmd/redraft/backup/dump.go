@@ -38,6 +38,9 @@ var errForeignDump = errors.New("this node has not written the file")
 //  2. It links the snapshot under a temporary name, and renames that.
 //  3. It records only the new fingerprint. If the user puts a copy of the previous file back, that counts as foreign.
 type Dump struct {
+	// Disk changes the files. It must not be changed once the Dump is in use.
+	Disk fileutil.Disk
+
 	path  string // empty if there is to be no such file
 	log   *slog.Logger
 	state atomic.Pointer[string]
@@ -85,7 +88,7 @@ func (d *Dump) Withdraw() {
 		if present, err := d.ownFingerprint(); present == "" {
 			return err
 		}
-		return os.Remove(d.path)
+		return d.Disk.Remove(d.path)
 	})
 }
 
@@ -121,7 +124,7 @@ func (d *Dump) update(snapshot string) error {
 	err = d.replace(present, snapshot)
 	if err != nil && present != "" {
 		// A script would take the old file for the new one. It would also hold the space of a snapshot that is removed.
-		err = errors.Join(err, os.Remove(d.path))
+		err = errors.Join(err, d.Disk.Remove(d.path))
 	}
 	return err
 }
@@ -160,25 +163,25 @@ func (d *Dump) replace(present, snapshot string) error {
 	if err != nil {
 		return err
 	}
-	if err := fileutil.WriteFile(d.recordPath(), []byte(present+"\n"+next+"\n")); err != nil {
+	if err := d.Disk.WriteFile(d.recordPath(), []byte(present+"\n"+next+"\n")); err != nil {
 		return err
 	}
 	temporary := d.recordPath() + ".link"
-	_ = os.Remove(temporary)                    // a crash may have left it
-	defer func() { _ = os.Remove(temporary) }() // a rename leaves it if both names are links to one file
+	_ = d.Disk.Remove(temporary)                    // a crash may have left it
+	defer func() { _ = d.Disk.Remove(temporary) }() // a rename leaves it if both names are links to one file
 	if err := os.Chmod(snapshot, 0o600); err != nil {
 		return err
 	}
-	if err := os.Link(snapshot, temporary); err != nil {
+	if err := d.Disk.Link(snapshot, temporary); err != nil {
 		return err
 	}
-	if err := os.Rename(temporary, d.path); err != nil {
+	if err := d.Disk.Rename(temporary, d.path); err != nil {
 		return err
 	}
-	if err := fileutil.SyncDir(filepath.Dir(d.path)); err != nil {
+	if err := d.Disk.Sync(filepath.Dir(d.path)); err != nil {
 		return err
 	}
-	_ = fileutil.WriteFile(d.recordPath(), []byte(next+"\n")) // the record of step 1 has the new file too
+	_ = d.Disk.WriteFile(d.recordPath(), []byte(next+"\n")) // the record of step 1 has the new file too
 	return nil
 }
 

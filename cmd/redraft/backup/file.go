@@ -165,14 +165,21 @@ func Write(path string, from io.Reader) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return writeVia(temporary, from, func(Info) string { return path })
+	return writeVia(fileutil.Disk{}, temporary, from, func(Info) string { return path })
+}
+
+// temporaryFile is a new file that is open for writing.
+type temporaryFile interface {
+	io.WriteCloser
+	Name() string
+	Sync() error
 }
 
 // writeVia is Write with a temporary file of the caller, which it closes, and renames or removes. name returns the final path.
-func writeVia(temporary *os.File, from io.Reader, name func(Info) string) (info Info, err error) {
+func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name func(Info) string) (info Info, err error) {
 	defer func() {
 		if err != nil {
-			_ = os.Remove(temporary.Name()) // the first error is the cause
+			_ = disk.Remove(temporary.Name()) // the first error is the cause
 		}
 	}()
 	if _, err = io.Copy(temporary, from); err == nil {
@@ -191,10 +198,10 @@ func writeVia(temporary *os.File, from io.Reader, name func(Info) string) (info 
 	if err := CheckTarget(info.Path); err != nil {
 		return Info{}, err
 	}
-	if err := os.Rename(temporary.Name(), info.Path); err != nil {
+	if err := disk.Rename(temporary.Name(), info.Path); err != nil {
 		return Info{}, err
 	}
-	return info, fileutil.SyncDir(filepath.Dir(info.Path))
+	return info, disk.Sync(filepath.Dir(info.Path))
 }
 
 // verify reads a file, and checks that it is complete and has the right checksum.

@@ -5,8 +5,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // reachSuffix follows the id of a node in the name of the file with its reach.
@@ -38,7 +36,7 @@ func (a *groupArchive) noteReach() {
 	defer cancel()
 	if index, now, err := log.Confirm(ctx); err == nil && index <= a.Archived() {
 		raw, _ := json.Marshal(reach{a.bases.cluster, index, now}) // it has only numbers and strings
-		_ = fileutil.WriteFile(filepath.Join(a.bases.dir, a.bases.node+reachSuffix), append(raw, '\n'))
+		_ = a.service.options.Disk.WriteFile(filepath.Join(a.bases.dir, a.bases.node+reachSuffix), append(raw, '\n'))
 	}
 }
 

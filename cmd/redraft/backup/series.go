@@ -14,8 +14,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 const (
@@ -131,23 +129,24 @@ func (r *series) list(own bool) ([]seriesFile, error) {
 // write adds a backup to the series. open returns its content.
 func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser, int64, error)) error {
 	r.change(func(s *SeriesStatus) { s.Running = true })
-	if err := os.MkdirAll(r.dir, 0o700); err != nil {
+	disk := r.service.options.Disk
+	if err := disk.MkdirAll(r.dir, 0o700); err != nil {
 		return err
 	}
-	if err := fileutil.SyncDir(filepath.Dir(r.dir)); err != nil {
+	if err := disk.Sync(filepath.Dir(r.dir)); err != nil {
 		return err
 	}
 	// The temporary name is always the same, so that crashes leave one such file at most.
-	temporary, err := os.OpenFile(filepath.Join(r.dir, r.kind+"-"+r.node+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	temporary, err := disk.OpenFile(filepath.Join(r.dir, r.kind+"-"+r.node+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	from, _, err := open(r.ctx)
 	if err != nil {
-		return errors.Join(err, temporary.Close(), os.Remove(temporary.Name()))
+		return errors.Join(err, temporary.Close(), disk.Remove(temporary.Name()))
 	}
 	defer func() { _ = from.Close() }() // it was only read
-	info, err := writeVia(temporary, from, func(info Info) string {
+	info, err := writeVia(disk, temporary, from, func(info Info) string {
 		return filepath.Join(r.dir, fmt.Sprintf("%s-%s-%d-%s.rdb", r.kind, now.UTC().Format(nameTime), info.Index, r.node))
 	})
 	if err != nil {
@@ -160,9 +159,9 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 }
 
 // remove deletes backups. Another node may have deleted some of them already.
-func remove(backups []seriesFile) error {
+func (r *series) remove(backups []seriesFile) error {
 	for _, b := range backups {
-		if err := os.Remove(b.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := r.service.options.Disk.Remove(b.Path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -189,7 +188,7 @@ func (s *Service) backUpIfDue(now time.Time) {
 		r.newest = written
 		others := slices.DeleteFunc(all, func(b seriesFile) bool { return b.Path == written.Path })
 		if keep := s.options.KeepBackups(); err == nil && keep > 0 && len(others) >= keep {
-			err = remove(others[:len(others)-keep+1])
+			err = r.remove(others[:len(others)-keep+1])
 		}
 		return err
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/fsm/clustermap"
@@ -40,6 +41,8 @@ type Node interface {
 type Options struct {
 	// BackupDir and ArchiveDir are empty if there are to be no backups on a schedule, or no archive.
 	BackupDir, ArchiveDir string
+	// Disk changes the files in both.
+	Disk fileutil.Disk
 	// LastDue returns the last time, not after now, for which a backup was scheduled. It returns zero if there is no schedule.
 	LastDue func(now time.Time) time.Time
 	// KeepBackups returns how many backups of this node stay. 0 means all.

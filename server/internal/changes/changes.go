@@ -20,6 +20,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/server/internal/changes/store"
@@ -54,9 +55,9 @@ func (s *Service) Connect(node *core.Node, set *groups.Set) {
 }
 
 // Open lets the service use the data directory. Until then it keeps nothing.
-func (s *Service) Open(dataDir, clusterID string) {
+func (s *Service) Open(disk fileutil.Disk, dataDir, clusterID string) {
 	s.cluster = clusterID
-	s.dir.Store(store.OpenDir(filepath.Join(dataDir, "changes"), clusterID, s.node.Log))
+	s.dir.Store(store.OpenDir(disk, filepath.Join(dataDir, "changes"), clusterID, s.node.Log))
 }
 
 // addSink implements groups.Set.OnCopy.

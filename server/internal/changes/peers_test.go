@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/server/internal/changes/store"
 )
@@ -16,7 +17,7 @@ func TestFilesBeyondTheHeadAreNotServed(t *testing.T) {
 	applied := w.End()
 	w.Write(&changefeed.Record{Kind: changefeed.Write, Key: []byte("lost")})
 	s := &Service{sinks: map[int]*sink{0: {head: changefeed.Head{On: true, End: applied}}}}
-	s.dir.Store(store.OpenDir(t.TempDir(), "cluster", slog.New(slog.DiscardHandler)))
+	s.dir.Store(store.OpenDir(fileutil.Disk{}, t.TempDir(), "cluster", slog.New(slog.DiscardHandler)))
 	s.dir.Load().Of(0).Fill(0, w.Frames)
 
 	const offsetSize = 8

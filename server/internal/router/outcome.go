@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/output"
+	"github.com/redraftdb/redraft/server/internal/seeded"
 )
 
 // This file turns the outcome of a proposal into the results of its calls.
@@ -29,7 +30,7 @@ func (t *copyTarget) receive() {
 		t.afterEntry()
 	case t.outcome == forward.Uncertain:
 		t.proposal, t.items = nil, nil
-		if t.batch.request.rules.idempotent {
+		if t.batch.request.rules.idempotent || seeded.Bug == seeded.RepeatUncertain {
 			refuseAll(t.sent, errs.NoLeader)
 		} else {
 			failAll(t.sent, failure) // the reads too: if they ran now, they could see later writes

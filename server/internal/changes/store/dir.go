@@ -10,7 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // A Dir has the stores of a node, each in a directory "GROUP-CLUSTER". They are not in the directories of their groups, because a consumer
@@ -19,6 +19,7 @@ type Dir struct {
 	// Reserved is the number of bytes that the stores leave free on the disk.
 	Reserved atomic.Int64
 
+	disk          fileutil.Disk
 	path, cluster string
 	log           *slog.Logger
 
@@ -28,8 +29,8 @@ type Dir struct {
 
 // OpenDir opens the stores of a cluster. It deletes those of other clusters: after a recovery, the same offsets have other changes.
 // The directory is created with the first file.
-func OpenDir(path, cluster string, log *slog.Logger) *Dir {
-	d := &Dir{path: path, cluster: cluster, log: log, stores: map[int]*Store{}}
+func OpenDir(disk fileutil.Disk, path, cluster string, log *slog.Logger) *Dir {
+	d := &Dir{disk: disk, path: path, cluster: cluster, log: log, stores: map[int]*Store{}}
 	entries, _ := os.ReadDir(path) // a store reports errors when it is used
 	for _, e := range entries {
 		digits, owner, _ := strings.Cut(e.Name(), "-")
@@ -38,14 +39,14 @@ func OpenDir(path, cluster string, log *slog.Logger) *Dir {
 		case owner == cluster:
 			d.Of(group)
 		default:
-			open(filepath.Join(path, e.Name()), log, d.hasRoom).Trim(^uint64(0))
+			open(disk, filepath.Join(path, e.Name()), log, d.hasRoom).Trim(^uint64(0))
 		}
 	}
 	return d
 }
 
 func (d *Dir) hasRoom(bytes int64) bool {
-	free, total, err := diskspace.Stat(filepath.Dir(d.path))
+	free, total, err := d.disk.Space(filepath.Dir(d.path))
 	return err != nil || total == 0 || free-bytes >= d.Reserved.Load()
 }
 
@@ -54,7 +55,7 @@ func (d *Dir) Of(group int) *Store {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.stores[group] == nil {
-		d.stores[group] = open(filepath.Join(d.path, strconv.Itoa(group)+"-"+d.cluster), d.log, d.hasRoom)
+		d.stores[group] = open(d.disk, filepath.Join(d.path, strconv.Itoa(group)+"-"+d.cluster), d.log, d.hasRoom)
 	}
 	return d.stores[group]
 }

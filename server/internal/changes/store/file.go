@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
@@ -21,6 +22,7 @@ var (
 
 // A file has the frames of a range of the feed. It is open only while it is used. The lock of its Store guards end, checked and synced.
 type file struct {
+	disk       fileutil.Disk
 	path       string
 	start, end uint64
 	checked    bool // this process has written or read all of it
@@ -32,8 +34,9 @@ const (
 	nameDigits = 20
 )
 
-func newFile(dir string, start, end uint64) *file {
-	return &file{path: filepath.Join(dir, fmt.Sprintf("%0*d%s", nameDigits, start, suffix)), start: start, end: end, synced: true}
+func (s *Store) newFile(start, end uint64) *file {
+	name := fmt.Sprintf("%0*d%s", nameDigits, start, suffix)
+	return &file{disk: s.disk, path: filepath.Join(s.dir, name), start: start, end: end, synced: true}
 }
 
 func parseName(name string) (start uint64, ok bool) {
@@ -43,10 +46,10 @@ func parseName(name string) (start uint64, ok bool) {
 }
 
 func (f *file) append(frames []byte) error {
-	if err := os.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
+	if err := f.disk.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+	out, err := f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}
@@ -96,7 +99,7 @@ func (f *file) intactUpTo(end uint64) (uint64, error) {
 }
 
 func (f *file) remove() error {
-	if err := os.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
+	if err := f.disk.Remove(f.path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

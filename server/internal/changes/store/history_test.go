@@ -17,7 +17,7 @@ func TestLeadsTo(t *testing.T) {
 		}
 		for at, size := 0, 0; at < len(w.Frames); at += size {
 			_, size = changefeed.NextFrame(w.Frames[at:])
-			if err := newFile(dir, uint64(at), uint64(at)).append(w.Frames[at : at+size]); err != nil {
+			if err := (&Store{dir: dir}).newFile(uint64(at), uint64(at)).append(w.Frames[at : at+size]); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -30,6 +30,7 @@ const (
 
 // A Store has what this node keeps of the feed of one group. Any goroutine may use it. Readers do not hold its lock while they read files.
 type Store struct {
+	disk     fileutil.Disk
 	dir      string
 	log      *slog.Logger
 	hasRoom  func(bytes int64) bool
@@ -46,8 +47,8 @@ type Store struct {
 }
 
 // open lists the files of a directory, which need not exist.
-func open(dir string, log *slog.Logger, hasRoom func(int64) bool) *Store {
-	s := &Store{dir: dir, log: log, hasRoom: hasRoom}
+func open(disk fileutil.Disk, dir string, log *slog.Logger, hasRoom func(int64) bool) *Store {
+	s := &Store{disk: disk, dir: dir, log: log, hasRoom: hasRoom}
 	entries, err := os.ReadDir(dir)
 	if !errors.Is(err, fs.ErrNotExist) {
 		s.warn(err)
@@ -61,7 +62,7 @@ func open(dir string, log *slog.Logger, hasRoom func(int64) bool) *Store {
 		if n := len(s.files); n > 0 {
 			s.files[n-1].end = min(s.files[n-1].end, start)
 		}
-		s.files = append(s.files, newFile(dir, start, start+uint64(info.Size())))
+		s.files = append(s.files, s.newFile(start, start+uint64(info.Size())))
 		s.modified = slices.MaxFunc([]time.Time{s.modified, info.ModTime()}, time.Time.Compare)
 	}
 	s.modified = slices.MinFunc([]time.Time{s.modified, time.Now()}, time.Time.Compare)
@@ -123,7 +124,7 @@ func (s *Store) dropOtherHistory() {
 func (s *Store) DropFrom(offset uint64) {
 	s.truncate(offset)
 	s.Sync()
-	if err := fileutil.SyncDir(s.dir); !errors.Is(err, fs.ErrNotExist) { // for the files that were deleted
+	if err := s.disk.Sync(s.dir); !errors.Is(err, fs.ErrNotExist) { // for the files that were deleted
 		s.warn(err)
 	}
 }
@@ -136,7 +137,7 @@ func (s *Store) truncate(offset uint64) {
 		if f.end > offset {
 			f.end = max(f.start, offset)
 			f.checked, f.synced = false, false
-			s.warn(os.Truncate(f.path, int64(f.end-f.start)))
+			s.warn(s.disk.Truncate(f.path, int64(f.end-f.start)))
 		}
 	}
 	s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
@@ -182,7 +183,7 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 			return errNoRoom
 		default:
 			if f == nil || f.start < segment || f.end-f.start >= fileBytes {
-				f = newFile(s.dir, offset, offset)
+				f = s.newFile(offset, offset)
 				s.files, f.checked = slices.Insert(s.files, i, f), true
 			}
 			if err := f.append(frames[:n]); err != nil {
@@ -199,7 +200,7 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 // cut discards what a file has from an offset on. The frames before it are intact. The caller holds mu.
 func (s *Store) cut(f *file, end uint64) {
 	if f.checked = true; end < f.end && slices.Contains(s.files, f) {
-		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, os.Truncate(f.path, int64(end-f.start))))
+		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, s.disk.Truncate(f.path, int64(end-f.start))))
 		f.end = end
 		s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
 	}
@@ -324,7 +325,7 @@ func (s *Store) Sync() {
 		paths = append(paths, s.dir, filepath.Dir(s.dir), filepath.Dir(filepath.Dir(s.dir)))
 	}
 	for _, path := range paths {
-		if err := fileutil.SyncDir(path); !errors.Is(err, fs.ErrNotExist) { // it syncs files too; Trim may have deleted one
+		if err := s.disk.Sync(path); !errors.Is(err, fs.ErrNotExist) { // Trim may have deleted a file
 			s.warn(err)
 		}
 	}
@@ -359,7 +360,7 @@ func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 		}
 		s.warn(s.files[0].remove())
 		if s.files = s.files[1:]; len(s.files) == 0 {
-			_ = os.Remove(s.dir) // it may have files of others
+			_ = s.disk.Remove(s.dir) // it may have files of others
 		}
 	}
 	s.mu.Unlock()

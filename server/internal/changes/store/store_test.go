@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm/changefeed"
 )
 
@@ -23,7 +24,9 @@ func testFeed(rnd *rand.Rand, records int) (feed []byte, offsets []uint64) {
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-func openQuietly(dir string) *Store { return open(dir, quiet(), func(int64) bool { return true }) }
+func openQuietly(dir string) *Store {
+	return open(fileutil.Disk{}, dir, quiet(), func(int64) bool { return true })
+}
 
 func filesIn(dir string) []string {
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
@@ -131,11 +134,11 @@ func TestFeedOfAnotherClusterIsDeleted(t *testing.T) {
 	t.Parallel()
 	feed, _ := testFeed(rand.New(rand.NewPCG(1, 0)), 10)
 	dir := t.TempDir()
-	OpenDir(dir, "old", quiet()).Of(2).Fill(0, feed)
-	if readAll(t, OpenDir(dir, "old", quiet()).Find(2), feed) > 0 {
+	OpenDir(fileutil.Disk{}, dir, "old", quiet()).Of(2).Fill(0, feed)
+	if readAll(t, OpenDir(fileutil.Disk{}, dir, "old", quiet()).Find(2), feed) > 0 {
 		t.Error("the same cluster has lost its feed")
 	}
-	if OpenDir(dir, "new", quiet()).Find(2) != nil || len(filesIn(dir)) > 0 {
+	if OpenDir(fileutil.Disk{}, dir, "new", quiet()).Find(2) != nil || len(filesIn(dir)) > 0 {
 		t.Errorf("the new cluster has %v", filesIn(dir))
 	}
 }

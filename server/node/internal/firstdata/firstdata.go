@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster"
@@ -24,8 +25,12 @@ import (
 
 // Items returns the first items in the log of a new cluster. They set the feature level, the replicated parameters, and the
 // users if aclfile or user lines define some.
-func Items(c *config.Config, srv *server.Server) [][]byte {
-	items := [][]byte{fsm.SetLevel(fsm.NewestLevel), fsm.SetParameters(c.InitialSettings()...)}
+func Items(c *config.Config, srv *server.Server, level uint64) [][]byte {
+	settings := slices.DeleteFunc(c.InitialSettings(), func(s fsm.Setting) bool {
+		p, _ := c.Lookup(s.Name)
+		return p.LevelOf(s.Value) > level
+	})
+	items := [][]byte{fsm.SetLevel(level), fsm.SetParameters(settings...)}
 	if users, err := srv.ConfiguredUsers(); err == nil && users != nil { // an error would have ended the start
 		items = append(items, fsm.ReplaceUsers(users))
 	}

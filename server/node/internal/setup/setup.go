@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/server/config"
 	"github.com/redraftdb/redraft/server/internal/bind"
@@ -35,6 +36,8 @@ type Options struct {
 	SkipEntries     []string
 	WallClock       func() time.Time
 	LeaseClock      func() time.Duration
+	Disk            fileutil.Disk
+	FeatureLevel    uint64 // the newest one that the node announces
 
 	// Complete sets these.
 	Secret         []byte

@@ -10,9 +10,6 @@ import (
 	"time"
 )
 
-// bug is the mistake that this build makes on purpose. The linker sets it.
-var bug string
-
 // holdAt lets the fault harness hold the Mover before a step. The nodes share the directory that REDRAFT_HOLD_MOVES names:
 //
 //  1. The harness creates a file with the name of the step.

@@ -3,7 +3,6 @@ package wal
 import (
 	"fmt"
 	"os"
-	"syscall"
 
 	"github.com/hashicorp/raft-wal/types"
 
@@ -42,7 +41,7 @@ func (s *fileSystem) OpenWriter(dir, name string) (types.WritableFile, error) {
 	if err != nil {
 		return nil, err // if the file is missing, raft-wal creates it
 	}
-	if err := fileutil.SyncDir(dir); err != nil {
+	if err := s.list.options.Disk.Sync(dir); err != nil {
 		_ = f.Close()
 		return nil, s.fail(fmt.Errorf("syncing the log's directory: %w", err))
 	}
@@ -67,17 +66,17 @@ type segmentFile struct {
 	types.WritableFile
 	fail    func(error) error
 	marks   commitMarks
-	size    int64           // what is reserved
-	written int64           // end of what was written, zeros included
-	buffer  []byte          // what is written, with the mark and zeros behind
-	synced  bool            // for the first time, which also makes the file's name durable
-	raw     syscall.RawConn // nil if Sync is all there is
+	size    int64        // what is reserved
+	written int64        // end of what was written, zeros included
+	buffer  []byte       // what is written, with the mark and zeros behind
+	synced  bool         // for the first time, which also makes the file's name durable
+	later   func() error // makes the syncs after the first
 }
 
 func newSegmentFile(f types.WritableFile, size int64, marks commitMarks, fail func(error) error) *segmentFile {
-	s := &segmentFile{WritableFile: f, fail: fail, marks: marks, size: size}
-	if file, ok := f.(syscall.Conn); ok {
-		s.raw, _ = file.SyscallConn() // without one there is Sync
+	s := &segmentFile{WritableFile: f, fail: fail, marks: marks, size: size, later: f.Sync}
+	if file, ok := f.(fileutil.File); ok {
+		s.later = file.SyncData
 	}
 	return s
 }
@@ -127,8 +126,8 @@ func (s *segmentFile) pad(p []byte, offset int64) []byte {
 
 // Sync makes the segment durable. From the second time on only the data have to be synced.
 func (s *segmentFile) Sync() (err error) {
-	if s.synced && s.raw != nil {
-		err = s.syncData()
+	if s.synced {
+		err = s.later()
 	} else {
 		err = s.WritableFile.Sync()
 	}

@@ -1,0 +1,14 @@
+package archive
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// Prune is PruneOn for the system's files.
+//
+// Deprecated: Use [PruneOn].
+func Prune(dir, cluster string, index uint64, before time.Time) (removed int, err error) {
+	return PruneOn(fileutil.Disk{}, dir, cluster, index, before)
+}

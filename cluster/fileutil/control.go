@@ -1,0 +1,23 @@
+//go:build darwin || (linux && !portable)
+
+package fileutil
+
+import "golang.org/x/sys/unix"
+
+// control makes a system call with the file's descriptor, and repeats it if a signal interrupts it.
+func (f systemFile) control(call func(fd int) error) error {
+	raw, err := f.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failed error
+	err = raw.Control(func(fd uintptr) {
+		for failed = unix.EINTR; failed == unix.EINTR; {
+			failed = call(int(fd))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return failed
+}

@@ -1,0 +1,134 @@
+package fileutil
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// Disk changes files through an FS. The zero value changes those of the system. It is an FS itself, and has some methods that are made
+// of the FS's.
+type Disk struct{ fs FS }
+
+// NewDisk returns the Disk that uses an FS, or the system if that is nil.
+func NewDisk(files FS) Disk { return Disk{files} }
+
+func (d Disk) files() FS {
+	if d.fs == nil {
+		return system{}
+	}
+	return d.fs
+}
+
+// OpenFile implements FS.
+func (d Disk) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
+	return d.files().OpenFile(name, flag, perm)
+}
+
+// Mkdir implements FS.
+func (d Disk) Mkdir(name string, perm fs.FileMode) error { return d.files().Mkdir(name, perm) }
+
+// Rename implements FS.
+func (d Disk) Rename(from, to string) error { return d.files().Rename(from, to) }
+
+// Link implements FS.
+func (d Disk) Link(from, to string) error { return d.files().Link(from, to) }
+
+// Remove implements FS.
+func (d Disk) Remove(name string) error { return d.files().Remove(name) }
+
+// Sync implements FS.
+func (d Disk) Sync(name string) error { return d.files().Sync(name) }
+
+// Transact implements FS.
+func (d Disk) Transact(name string, change func() error) error {
+	return d.files().Transact(name, change)
+}
+
+// Space implements FS.
+func (d Disk) Space(dir string) (free, total int64, err error) { return d.files().Space(dir) }
+
+// MkdirAll is like os.MkdirAll.
+func (d Disk) MkdirAll(path string, perm fs.FileMode) error {
+	if isDir(path) {
+		return nil
+	}
+	if parent := filepath.Dir(path); parent != path {
+		if err := d.MkdirAll(parent, perm); err != nil {
+			return err
+		}
+	}
+	err := d.Mkdir(path, perm)
+	switch {
+	case err == nil || isDir(path): // another goroutine may have been faster
+		return nil
+	case errors.Is(err, fs.ErrExist):
+		return &fs.PathError{Op: "mkdir", Path: path, Err: syscall.ENOTDIR}
+	}
+	return err
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// RemoveAll is like os.RemoveAll.
+func (d Disk) RemoveAll(path string) error {
+	info, err := os.Lstat(path)
+	if err == nil && info.IsDir() {
+		err = d.empty(path)
+	}
+	if err == nil {
+		err = d.Remove(path)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// empty removes what it can from a directory, and returns the first error.
+func (d Disk) empty(dir string) error {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		err = cmp.Or(err, d.RemoveAll(filepath.Join(dir, e.Name())))
+	}
+	return err
+}
+
+// Truncate is like os.Truncate.
+func (d Disk) Truncate(path string, size int64) error {
+	f, err := d.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(size), f.Close())
+}
+
+// WriteFile replaces the file at path. After a crash it has the old content or the new one. WriteFile returns when the new
+// one is on disk. It uses path with the suffix .tmp for a moment.
+func (d Disk) WriteFile(path string, content []byte) error {
+	tmp := path + ".tmp"
+	f, err := d.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	if err == nil {
+		err = f.Sync()
+	}
+	if closed := f.Close(); err == nil {
+		err = closed
+	}
+	if err == nil {
+		err = d.Rename(tmp, path)
+	}
+	if err == nil {
+		err = d.Sync(filepath.Dir(path))
+	}
+	return err
+}

@@ -1,0 +1,14 @@
+package boltfile
+
+import (
+	"io"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
+)
+
+// Open is OpenOn for the system's files.
+//
+// Deprecated: Use [OpenOn].
+func Open[S io.Closer](path string, open func(path string) (S, error)) (S, error) {
+	return OpenOn(fileutil.Disk{}, path, open)
+}

@@ -1,0 +1,10 @@
+package storage
+
+import "github.com/redraftdb/redraft/cluster/fileutil"
+
+// OpenStable is OpenStableOn for the system's files.
+//
+// Deprecated: Use [OpenStableOn].
+func OpenStable(dir string, fatal func(error)) (*Stable, error) {
+	return OpenStableOn(fileutil.Disk{}, dir, fatal)
+}

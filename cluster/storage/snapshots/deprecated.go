@@ -1,0 +1,10 @@
+package snapshots
+
+import "github.com/redraftdb/redraft/cluster/fileutil"
+
+// LinkNewest is LinkNewestOn for the system's files.
+//
+// Deprecated: Use [LinkNewestOn].
+func LinkNewest(from, to string) (index, term uint64, err error) {
+	return LinkNewestOn(fileutil.Disk{}, from, to)
+}

@@ -1,0 +1,10 @@
+package wal
+
+import "github.com/redraftdb/redraft/cluster/fileutil"
+
+// Link is LinkOn for the system's files.
+//
+// Deprecated: Use [LinkOn].
+func Link(from, to string, first, last uint64) error {
+	return LinkOn(fileutil.Disk{}, from, to, first, last)
+}
