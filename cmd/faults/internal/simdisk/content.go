@@ -1,0 +1,95 @@
+package simdisk
+
+import (
+	"errors"
+	"io"
+	"maps"
+	"os"
+	"slices"
+)
+
+const (
+	sectorSize = 512  // what a disk writes as a whole
+	pageSize   = 4096 // what the system caches as a whole
+)
+
+// content says how a real file differs from what is on the disk.
+type content struct {
+	size, syncedSize int64
+	// dirty has the bytes on the disk for each page that has changed since the last sync, by its number. They end where the file did.
+	dirty map[int64][]byte
+	// lost is the same for the pages that a failed sync has given up.
+	lost map[int64][]byte
+}
+
+func syncedContent(size int64) content { return content{size: size, syncedSize: size} }
+
+// remember is called before the bytes between two offsets of the real file change.
+func (c *content) remember(real *os.File, from, to int64) error {
+	if c.dirty == nil {
+		c.dirty = map[int64][]byte{}
+	}
+	for page := from / pageSize; page*pageSize < to; page++ {
+		if _, known := c.dirty[page]; known {
+			continue
+		}
+		old, wasLost := c.lost[page]
+		delete(c.lost, page)
+		if size := min(pageSize, c.syncedSize-page*pageSize); !wasLost && size > 0 {
+			old = make([]byte, size)
+			if _, err := real.ReadAt(old, page*pageSize); err != nil && !errors.Is(err, io.EOF) {
+				return err
+			}
+		}
+		c.dirty[page] = old
+	}
+	return nil
+}
+
+// sync makes the dirty pages and the size durable.
+func (c *content) sync() {
+	c.dirty = nil
+	c.syncedSize = c.size
+}
+
+// failSync gives up the dirty pages.
+func (c *content) failSync() {
+	if c.lost == nil {
+		c.lost = map[int64][]byte{}
+	}
+	maps.Copy(c.lost, c.dirty)
+	c.dirty = nil
+}
+
+// isSynced reports whether a crash leaves the file as it is.
+func (c *content) isSynced() bool {
+	return len(c.dirty) == 0 && len(c.lost) == 0 && c.size == c.syncedSize
+}
+
+// crash rewrites the real file with a size. It restores each dirty sector for which survives returns false, and returns how many did not
+// survive, and how many did.
+func (c *content) crash(real *os.File, size int64, survives func() bool) (dropped, kept int, err error) {
+	for _, page := range slices.Sorted(maps.Keys(c.dirty)) {
+		for sector := range int64(pageSize / sectorSize) {
+			if survives() {
+				kept++
+				continue
+			}
+			dropped++
+			err = errors.Join(err, restore(real, page, c.dirty[page], sector, sector+1))
+		}
+	}
+	for page, old := range c.lost {
+		dropped += pageSize / sectorSize
+		err = errors.Join(err, restore(real, page, old, 0, pageSize/sectorSize))
+	}
+	return dropped, kept, errors.Join(err, real.Truncate(size))
+}
+
+// restore writes a range of the sectors of a page. Bytes that old lacks are zeros.
+func restore(real *os.File, page int64, old []byte, from, to int64) error {
+	var whole [pageSize]byte
+	copy(whole[:], old)
+	_, err := real.WriteAt(whole[from*sectorSize:to*sectorSize], page*pageSize+from*sectorSize)
+	return err
+}

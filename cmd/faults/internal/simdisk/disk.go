@@ -1,0 +1,168 @@
+// Package simdisk is a disk that forgets what was not synced.
+//
+// Its files are real, in one directory, so a node may read them as it likes, and bbolt may map them. A [Mount] passes each change on, and
+// records what it would take to undo it. [Disk.Crash] then rewrites the directory as a power failure might have left it.
+//
+// The disk promises no more than POSIX does:
+//
+//   - A sync of a file makes its content and its size durable, but not its name. Until then each sector may be old or new, and the size
+//     may be anything between the old one and the new one.
+//   - A sync of a directory makes its names durable. Until then each change of a name may be lost, whatever happens to other names. A
+//     rename is atomic, and changes of the same name stay in order.
+//   - After a failed sync, the unsynced sectors can still be read, but no later sync writes them. That is what Linux does.
+//
+// A transaction of bbolt is atomic and durable: the disk does not see the library's writes. Files that were not created through a Mount do
+// not survive a crash.
+package simdisk
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+)
+
+// Disk is a directory with a limited capacity. Any goroutine may call its methods.
+type Disk struct {
+	root     string
+	capacity int64
+
+	mu      sync.Mutex // held during each change, so that a crash comes between two of them
+	top     *inode
+	pending []change // of names, not yet durable, the oldest first
+	attic   attic
+	used    int64 // bytes of the files that have a name
+	taken   int64 // see Fill
+}
+
+// An inode is a file or a directory.
+type inode struct {
+	names, durable map[string]*inode // of a directory: now, and on the disk; nil for a file
+	links          int               // the number of names that it has now
+	content
+}
+
+func newDir() *inode { return &inode{names: map[string]*inode{}, durable: map[string]*inode{}} }
+
+func (n *inode) isDir() bool { return n.names != nil }
+
+// Open returns the disk whose files are in root, which it creates if necessary. What is there counts as synced. The disk also uses names
+// beside root that begin with it.
+func Open(root string, capacity int64) (*Disk, error) {
+	d := &Disk{root: root, capacity: capacity, attic: attic{dir: root + ".attic"}}
+	if err := os.MkdirAll(root, 0o700); err != nil {
+		return nil, err
+	}
+	return d, d.Rescan()
+}
+
+// Rescan takes all files as they are now for synced. It is for an operator who has changed them directly. No Mount may be open.
+func (d *Disk) Rescan() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.rescan()
+}
+
+func (d *Disk) rescan() error {
+	d.top = newDir()
+	d.pending = nil
+	d.used = 0
+	if err := d.attic.empty(); err != nil {
+		return err
+	}
+	return d.scan(d.top, d.root, map[uint64]*inode{})
+}
+
+// scan adds what is in a real directory. files has the files that were found so far, by the numbers of their real inodes.
+func (d *Disk) scan(dir *inode, path string, files map[uint64]*inode) error {
+	entries, err := os.ReadDir(path)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		info, err := e.Info()
+		if err != nil {
+			return err
+		}
+		number := info.Sys().(*syscall.Stat_t).Ino
+		n := files[number]
+		switch {
+		case e.IsDir():
+			n = newDir()
+			if err := d.scan(n, filepath.Join(path, e.Name()), files); err != nil {
+				return err
+			}
+		case n == nil:
+			n = &inode{content: syncedContent(info.Size())}
+			files[number] = n
+		}
+		d.setName(dir, e.Name(), n)
+		dir.durable[e.Name()] = n
+	}
+	return nil
+}
+
+// Fill takes the free space away, except for some bytes, as other programs might. Free gives it back.
+func (d *Disk) Fill(leave int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.taken += max(0, d.free()-leave)
+}
+
+// Free undoes Fill.
+func (d *Disk) Free() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.taken = 0
+}
+
+// free returns the number of free bytes. The caller holds mu.
+func (d *Disk) free() int64 { return max(0, d.capacity-d.used-d.taken) }
+
+// resize records the new size of a file. The caller holds mu.
+func (d *Disk) resize(n *inode, size int64) {
+	if n.links > 0 {
+		d.used += size - n.size
+	}
+	n.size = size
+}
+
+// A place is a name in a directory.
+type place struct {
+	dir  *inode
+	name string
+}
+
+// inode returns what has the name now, or nil.
+func (p place) inode() *inode { return p.dir.names[p.name] }
+
+// relative returns a path below the root, or an empty string for the root itself.
+func (d *Disk) relative(path string) (string, error) {
+	rest, ok := strings.CutPrefix(filepath.Clean(path)+"/", d.root+"/")
+	if !ok {
+		return "", fs.ErrPermission
+	}
+	return strings.TrimSuffix(rest, "/"), nil
+}
+
+// locate returns the place of a path. The root has one in a directory of its own. The caller holds mu.
+func (d *Disk) locate(path string) (place, error) {
+	rest, err := d.relative(path)
+	if err != nil {
+		return place{}, err
+	}
+	p := place{dir: &inode{names: map[string]*inode{"": d.top}}}
+	if rest == "" {
+		return p, nil
+	}
+	for name := range strings.SplitSeq(rest, "/") {
+		dir := p.inode()
+		if dir == nil || !dir.isDir() {
+			return place{}, syscall.ENOENT
+		}
+		p = place{dir, name}
+	}
+	return p, nil
+}
