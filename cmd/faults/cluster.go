@@ -11,36 +11,28 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 	"github.com/redraftdb/redraft/cmd/faults/network"
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// links is the network between the nodes.
-type links interface {
+// processNetwork is the network between the processes.
+type processNetwork interface {
+	testbed.Network
 	Start(id string, cmd *exec.Cmd) error // a node's process
 	Dial(ctx context.Context, addr string) (net.Conn, error)
-	Drop(from, to []string, loss network.Loss) error
-	Heal() error
 	Close()
 }
 
-// cluster is a cluster whose processes, network, clocks and disks the injector controls. Only the goroutine of the run may use
-// it. Clients know only the nodes' addresses.
+// cluster is a cluster of processes, with their network and their disks.
 type cluster struct {
-	nodes   []*node.Node
-	bin     string // the program to test; some nodes may have an older one
-	network links
-	proxy   *network.Proxy // the same as network, if the nodes have proxies
-	root    string         // directory of all that the nodes write
-	noTCP   error          // why the nodes have proxies although real TCP was requested
-
-	spread    bool                  // it may have several groups
-	announced map[string]*node.Node // by the address that each announces to clients
-
-	wrongClocks []*node.Node // the minority whose clocks may be wrong; see setFirstClocks
-	beganBehind bool         // the clock of the node that created the cluster was behind
+	testbed.Cluster
+	processes []*process // of Nodes, in the same order
+	network   processNetwork
+	redis     *node.Node // nil if there is none; see startRedis
+	root      string     // directory of all that the nodes write
+	noTCP     error      // why the nodes have proxies although real TCP was requested
 }
 
 // clusterOptions describes the cluster to start.
@@ -58,12 +50,12 @@ type clusterOptions struct {
 	spread bool // it is going to be spread
 	// clusterMode: every other node speaks Redis Cluster to its clients.
 	clusterMode bool
-	wrongClocks bool // a minority of the clocks is wrong from the start
 }
 
 // newCluster starts nodes that form a cluster. The caller must close it, even after an error.
 func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
-	c := &cluster{bin: o.bin, spread: o.spread, announced: map[string]*node.Node{}}
+	c := new(cluster)
+	c.Spread = o.spread
 	err := removeLeftovers()
 	if err != nil {
 		return c, err
@@ -72,54 +64,58 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 		return c, err
 	}
 	for i := range o.size {
-		id := "n" + strconv.Itoa(i+1)
-		dir := filepath.Join(c.root, id)
-		n := &node.Node{ID: id, Dir: dir, Log: dir + ".log", Bin: o.bin}
-		n.Args = append([]string{"--node-id", id, "--dir", dir}, o.args...)
-		if o.clusterMode && i%2 == 1 {
-			n.Args = append(n.Args, "--cluster-enabled", "yes")
-		}
-		n.Env = []string{holdVariable + "=" + c.holdFile("")}
-		c.nodes = append(c.nodes, n)
+		c.add("n"+strconv.Itoa(i+1), o, o.clusterMode && i%2 == 1)
 	}
-	if err := errors.Join(os.Mkdir(c.holdFile(""), 0o700), c.connect(rnd, o)); err != nil {
+	if err := errors.Join(os.Mkdir(c.holdFile(""), 0o700), c.connect(rnd, o), c.mountDisks(o)); err != nil {
 		return c, err
-	}
-	for _, n := range c.nodes {
-		var err error
-		if o.disk != "" {
-			err = n.MountDisk(o.disk)
-		} else if o.power {
-			err = n.MountBlockDisk(blockDisk)
-		}
-		if err != nil {
-			return c, err
-		}
 	}
 	if o.old != "" {
 		c.mixVersions(rnd, o.old)
 	}
-	if o.wrongClocks {
-		if err := c.setFirstClocks(rnd); err != nil {
-			return c, err
-		}
+	c.introduce()
+	return c, c.Start()
+}
+
+// add adds a node, which has no address yet.
+func (c *cluster) add(id string, o clusterOptions, redirects bool) {
+	dir := filepath.Join(c.root, id)
+	p := &process{Node: &node.Node{ID: id, Dir: dir, Log: dir + ".log", Bin: o.bin}, newest: o.bin}
+	p.Args = append([]string{"--node-id", id, "--dir", dir}, o.args...)
+	if redirects {
+		p.Args = append(p.Args, "--cluster-enabled", "yes")
 	}
-	return c, c.start()
+	p.Env = []string{holdVariable + "=" + c.holdFile("")}
+	c.processes = append(c.processes, p)
+	c.Nodes = append(c.Nodes, &testbed.Node{Machine: p, ID: id, Redirects: redirects})
 }
 
 // blockDisk is the size of a block device, in bytes. The device uses memory only for what is written.
 const blockDisk = 1 << 30
 
+func (c *cluster) mountDisks(o clusterOptions) (err error) {
+	for _, p := range c.processes {
+		if o.disk != "" {
+			err = p.MountDisk(o.disk)
+		} else if o.power {
+			err = p.MountBlockDisk(blockDisk)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // connect creates the network and assigns each node its addresses.
 func (c *cluster) connect(rnd *rand.Rand, o clusterOptions) error {
 	if o.tcp {
 		var spaces *network.Namespaces
-		if spaces, c.noTCP = network.NewNamespaces(ids(c.nodes), o.rate); c.noTCP == nil {
-			c.network = spaces
-			for _, n := range c.nodes {
-				c.place(n, spaces.Host(n.ID), []int{6379, 16379})
-				c.announced[n.Addr] = n
-				n.Args = append(n.Args, "--cluster-secret", "faults", "--protected-mode", "no")
+		if spaces, c.noTCP = network.NewNamespaces(testbed.IDs(c.Nodes), o.rate); c.noTCP == nil {
+			c.network, c.Network = spaces, spaces
+			for _, p := range c.processes {
+				host := spaces.Host(p.ID)
+				c.place(p, host, host, []int{6379, 16379})
+				p.Args = append(p.Args, "--cluster-secret", "faults", "--protected-mode", "no")
 			}
 			return nil
 		}
@@ -131,267 +127,96 @@ func (c *cluster) connect(rnd *rand.Rand, o clusterOptions) error {
 // on one, and announces the other, on which its proxy listens. So all messages between nodes pass
 // through a proxy.
 func (c *cluster) connectByProxy(rnd *rand.Rand) error {
-	c.proxy = network.NewProxy(func(to string) string { return c.node(to).Raft })
-	c.network = c.proxy
+	backends := map[string]*process{}
+	for _, p := range c.processes {
+		backends[p.ID] = p
+	}
+	proxy := network.NewProxy(func(to string) string { return backends[to].Raft })
+	c.network, c.Network = proxy, proxy
 	ports, err := node.FreePorts(2)
 	if err != nil {
 		return err
 	}
 	net24 := fmt.Sprintf("127.%d.%d.", 1+rnd.IntN(254), rnd.IntN(256))
-	for i, n := range c.nodes {
-		host, proxy := net24+strconv.Itoa(i+1), net24+strconv.Itoa(i+101)
-		c.place(n, host, ports)
-		n.Args = append(n.Args, "--announce-host", proxy)
-		c.announced[net.JoinHostPort(proxy, strconv.Itoa(ports[0]))] = n
-		if err := c.proxy.Listen(net.JoinHostPort(proxy, strconv.Itoa(ports[1])), n.ID); err != nil {
+	for i, p := range c.processes {
+		host, front := net24+strconv.Itoa(i+1), net24+strconv.Itoa(i+101)
+		c.place(p, host, front, ports)
+		p.Args = append(p.Args, "--announce-host", front)
+		if err := proxy.Listen(net.JoinHostPort(front, strconv.Itoa(ports[1])), p.ID); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// place assigns a node its address, a port for clients and a port for other nodes.
-func (c *cluster) place(n *node.Node, host string, ports []int) {
+// place assigns a node the host at which it listens, the one that it announces, a port for clients and a port for other nodes.
+func (c *cluster) place(p *process, host, announced string, ports []int) {
 	client, raft := strconv.Itoa(ports[0]), strconv.Itoa(ports[1])
-	n.Addr, n.Raft = net.JoinHostPort(host, client), net.JoinHostPort(host, raft)
-	n.Args = append(n.Args, "--port", client, "--raft-port", raft, "--bind", host)
-	n.Launch = func(cmd *exec.Cmd) error { return c.network.Start(n.ID, cmd) }
-	n.Dialer = c.network.Dial
+	p.Addr, p.Raft = net.JoinHostPort(host, client), net.JoinHostPort(host, raft)
+	p.Args = append(p.Args, "--port", client, "--raft-port", raft, "--bind", host)
+	p.Launch = func(cmd *exec.Cmd) error { return c.network.Start(p.ID, cmd) }
+	p.Dialer = c.network.Dial
+	n := c.Node(p.ID)
+	n.Addr = p.Addr
+	n.Announced = net.JoinHostPort(announced, client)
+	n.Dialer = p.Dialer
 }
 
-// start starts all nodes for the first time, and waits until each has a vote.
-func (c *cluster) start() error {
-	for i, n := range c.nodes {
-		if i > 0 {
-			n.Args = append(n.Args, "--join", c.others(n))
+// introduce gives each node the addresses of the others. The first node gets them only after it has created the cluster.
+func (c *cluster) introduce() {
+	for i, p := range c.processes {
+		var others []string
+		for _, other := range c.processes {
+			if other != p {
+				others = append(others, other.Addr)
+			}
 		}
-		if err := n.Start(); err != nil {
-			return err
-		}
-	}
-	if first := c.nodes[0]; len(c.nodes) > 1 {
-		first.Args = append(first.Args, "--join", c.others(first)) // from its next start on
-	}
-	for _, n := range c.nodes {
-		if err := await(n.ID+" does not get ready", n.Ready); err != nil {
-			return err
+		join := []string{"--join", strings.Join(others, ",")}
+		if i == 0 {
+			p.later = join
+		} else {
+			p.Args = append(p.Args, join...)
 		}
 	}
-	return c.awaitVoters()
+}
+
+// mixVersions gives the program old to the first node, and to a random part of the others, but not to all. The first node creates the
+// cluster at its own feature level, so an older node could not join a newer one.
+func (c *cluster) mixVersions(rnd *rand.Rand, old string) {
+	c.processes[0].Bin = old
+	others := c.processes[1:]
+	for _, i := range rnd.Perm(len(others))[:rnd.IntN(len(others))] {
+		others[i].Bin = old
+	}
+}
+
+// oldNodes returns the IDs of the nodes that have the older program.
+func (c *cluster) oldNodes() (ids []string) {
+	for _, p := range c.processes {
+		if p.Bin != p.newest {
+			ids = append(ids, p.ID)
+		}
+	}
+	return ids
 }
 
 // close ends the nodes and the network, and removes their files.
 func (c *cluster) close() error {
-	for _, n := range c.nodes {
-		n.Kill()
+	if c.redis != nil {
+		c.redis.Kill()
+	}
+	for _, p := range c.processes {
+		p.Kill()
 	}
 	if c.network != nil {
 		c.network.Close()
 	}
 	var err error
-	for _, n := range c.nodes {
-		err = errors.Join(err, n.Unmount())
+	for _, p := range c.processes {
+		err = errors.Join(err, p.Unmount())
 	}
 	if c.root == "" {
 		return err
 	}
 	return errors.Join(err, os.RemoveAll(c.root))
-}
-
-// node returns the node with an id, nil if there is none.
-func (c *cluster) node(id string) *node.Node {
-	for _, n := range c.nodes {
-		if n.ID == id {
-			return n
-		}
-	}
-	return nil
-}
-
-// addresses returns the client addresses of all nodes.
-func (c *cluster) addresses() (list []string) {
-	for _, n := range c.nodes {
-		list = append(list, n.Addr)
-	}
-	return list
-}
-
-// others returns the client addresses of all nodes except n, separated by commas.
-func (c *cluster) others(n *node.Node) string {
-	var list []string
-	for _, other := range c.nodes {
-		if other != n {
-			list = append(list, other.Addr)
-		}
-	}
-	return strings.Join(list, ",")
-}
-
-// leader returns the leader of the newest term that any node reports, or nil if there is none.
-func (c *cluster) leader() *node.Node {
-	var leads *node.Node
-	newest := int64(-1)
-	for _, n := range c.nodes {
-		if !n.Answers() {
-			continue
-		}
-		answer, err := n.Ask(time.Second, "RAFT", "STATUS")
-		if err != nil {
-			continue
-		}
-		id, _ := node.Field(answer, "leader_id").(string)
-		text, _ := node.Field(answer, "term").(string)
-		term, err := strconv.ParseInt(text, 10, 64)
-		if err == nil && id != "" && term > newest {
-			newest, leads = term, c.node(id)
-		}
-	}
-	return leads
-}
-
-// askLeader sends a command to the leader, and repeats it until it succeeds.
-func (c *cluster) askLeader(what string, words ...string) (any, error) {
-	var answer any
-	err := await(what, func() error {
-		leads := c.leader()
-		if leads == nil {
-			return errors.New("nobody leads")
-		}
-		var err error
-		answer, err = leads.Ask(waitTimeout, words...)
-		return err
-	})
-	return answer, err
-}
-
-// askFirst sends a command to the first node, which never redirects, and repeats it until it succeeds.
-func (c *cluster) askFirst(words ...string) (answer any, err error) {
-	err = await(strconv.Quote(strings.Join(words, " ")), func() (err error) {
-		answer, err = c.nodes[0].Ask(waitTimeout, words...)
-		return err
-	})
-	return answer, err
-}
-
-// askNumber sends a linearizable read to the first node, which never redirects, and repeats it until the answer is a number.
-func (c *cluster) askNumber(words ...string) (number int64, err error) {
-	err = await(fmt.Sprint(words), func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-		defer cancel()
-		conn, err := c.nodes[0].Dialer.Dial(ctx, c.nodes[0].Addr)
-		if err != nil {
-			return err
-		}
-		defer conn.Close()
-		if _, err := conn.Do("RAFT", "CONSISTENCY", "linearizable"); err != nil {
-			return err
-		}
-		answer, err := conn.Do(words...)
-		var ok bool
-		if number, ok = answer.(int64); !ok && err == nil {
-			err = fmt.Errorf("the answer is %v", answer)
-		}
-		return err
-	})
-	return number, err
-}
-
-// heal ends all faults and starts the nodes that are down. Then it waits until all nodes have caught up and have a vote. The
-// error says which node does not recover.
-func (c *cluster) heal() error {
-	if err := c.network.Heal(); err != nil {
-		return err
-	}
-	for _, n := range c.nodes {
-		n.Resume()
-		if err := errors.Join(n.SetClock(0), n.FreeDisk()); err != nil {
-			return err
-		}
-		if n.Ended() {
-			if err := n.Start(); err != nil {
-				return err
-			}
-		}
-	}
-	if err := c.readmit(); err != nil {
-		return err
-	}
-	for _, n := range c.nodes {
-		if err := await(n.ID+" does not come back", func() error { return c.recovered(n) }); err != nil {
-			return err
-		}
-	}
-	if c.spread {
-		return c.settle()
-	}
-	for _, n := range c.nodes {
-		if _, err := c.askLeader("the vote of "+n.ID, "RAFT", "PROMOTE", n.ID); err != nil {
-			return err
-		}
-	}
-	return c.awaitVoters()
-}
-
-// recovered returns nil when the node serves clients. A node that was allowed to fail is started again, as its operator would do:
-// its disk may have been full, and it may have exited only after there was space again.
-func (c *cluster) recovered(n *node.Node) error {
-	if n.MayFail && n.Ended() {
-		if err := n.Start(); err != nil {
-			return err
-		}
-	}
-	return n.Ready()
-}
-
-// awaitVoters waits until every node has a vote, or mostVoters of them.
-func (c *cluster) awaitVoters() error {
-	return await("the votes", func() error {
-		members, err := c.nodes[0].Ask(waitTimeout, "RAFT", "MEMBERS")
-		if err != nil {
-			return err
-		}
-		list, _ := members.([]any)
-		voters := 0
-		for _, m := range list {
-			if node.Field(m, "voter") == int64(1) {
-				voters++
-			}
-		}
-		if voters < min(len(c.nodes), mostVoters) {
-			return fmt.Errorf("%d of %d nodes have one", voters, len(c.nodes))
-		}
-		return nil
-	})
-}
-
-// hasDigest returns nil if a node has computed its digest at the entry with an index.
-func hasDigest(n *node.Node, index string) error {
-	at, err := n.Status("digest_index")
-	if err == nil && at != index {
-		err = errors.New("it is at " + at)
-	}
-	return err
-}
-
-// waitTimeout is the timeout of await.
-const waitTimeout = 30 * time.Second
-
-// await waits until f returns nil. After a timeout, the error says which condition was not met, and why.
-func await(what string, f func() error) error {
-	return awaitFor(waitTimeout, 5*time.Millisecond, what, f)
-}
-
-// awaitFor is await with a timeout, and a pause between the calls of f.
-func awaitFor(timeout, pause time.Duration, what string, f func() error) error {
-	deadline := time.Now().Add(timeout)
-	for {
-		err := f()
-		if err == nil {
-			return nil
-		}
-		if time.Now().After(deadline) || errors.Is(err, node.ErrEnded) {
-			return fmt.Errorf("%s: %w", what, err)
-		}
-		time.Sleep(pause)
-	}
 }

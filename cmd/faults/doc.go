@@ -1,19 +1,14 @@
-// Package faults runs a cluster while it injects faults, and checks what the clients of the cluster observed.
+// Package faults runs a cluster of processes while it injects faults that need a kernel: packet loss under real TCP, SIGSTOP, full and
+// failing file systems, and nodes of earlier versions.
 //
-// A [Run] has four parts:
+// It shares its clients, most faults and all checks with the simulator, which plays many more runs in the same time:
 //
-//   - [cluster]: the nodes as processes (package node), with a network between them that can be
-//     disturbed (package network);
-//   - [worker]: clients that read and write through all nodes, and record the commands and their replies
-//     (package history). Those of a [pipeliner] send mixed pipelines, and share connections. Others write
-//     indexed documents, and search for them. Some repeat their writes with tokens (package retry), and one applies
-//     the change feed to a redis-server (package mirror);
-//   - [injector]: injects one fault after the other, of a [Kind], by a schedule drawn from the seed;
-//   - the checks: when all faults are over, every node must recover by itself and have the same data,
-//     and the history must be possible under the consistency levels that the clients used.
+//	internal/testbed    a cluster as its operator sees it, whatever runs its nodes
+//	internal/workload   the clients, and the checks of what they have seen
+//	internal/inject     the faults
+//	internal/scenario   one run: clients, faults, recovery and checks
+//	internal/simulator  nodes in simulated time, and runs that follow from a seed
 //
-// In a run of one of [SpreadKinds], the cluster is spread over several groups. An [operator] keeps slots moving, the injector can hold a
-// mover before a [step] of a move, and the checks include the owners and the digests of all slots.
-//
-// docs/internals/faults.md says how to start it, and what each kind of fault can find.
+// This package adds the nodes as processes (packages node and network), and the kinds of runs. docs/internals/faults.md says how to start
+// them, and what each kind can find.
 package faults

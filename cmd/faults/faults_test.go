@@ -56,17 +56,15 @@ func TestFaults(t *testing.T) {
 	}
 	chosen := chosenKinds(t)
 	var good, bad, void int
-	var sum totals
 	stepped := map[string]int{}
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
 		r.oldBin = *oldBin
 		if r.Bin = *program; r.Bin == "" {
-			r.Bin = build(t, r.Kind, "")
+			r.Bin = build(t, r.Kind)
 		}
 		passed := t.Run(r.Name(), func(t *testing.T) { play(t, r) })
 		t.Logf("%s: %s", r.Name(), r.Verdict())
-		sum.add(r.once.totals)
 		for name, count := range r.Steps() {
 			stepped[name] += count
 		}
@@ -81,7 +79,6 @@ func TestFaults(t *testing.T) {
 	}
 	t.Logf("seed %d, runs %d to %d of %v: %d passed, %d failed, %d were inconclusive",
 		seed, *from, *from+*runs-1, *lasts, good, bad, void)
-	t.Logf("in all runs: %s; %s", sum.ofFeed(), sum.ofRetries())
 	if len(stepped) > 0 {
 		t.Logf("faults at the steps of moves: %s", StepReport(stepped))
 	}
@@ -161,28 +158,22 @@ func play(t *testing.T, r *Run) {
 	t.Errorf("%s\nkept in %s; to repeat it:\n%s", strings.Join(some, "\n"), dir, command)
 }
 
-// build builds the program for a kind of runs, unless it was built before. It uses the race detector if this test does. If bug is not
-// empty, the program gets the deliberate bug of this name from one of bugPackages.
-func build(t *testing.T, kind Kind, bug string) string {
+// build builds the program for a kind of runs, unless it was built before. It uses the race detector if this test does.
+func build(t *testing.T, kind Kind) string {
 	t.Helper()
-	tagged := bug != "" || kind.spread
-	bin := filepath.Join(binaries, fmt.Sprintf("redraft-%t-%s", tagged, bug))
+	bin := filepath.Join(binaries, fmt.Sprintf("redraft-%t", kind.spread))
 	if _, err := os.Stat(bin); err == nil {
 		return bin
 	}
 	args := []string{"build", "-o", bin}
-	ldflags := "-w -X main.version=test"
-	if tagged {
+	if kind.spread {
 		args = append(args, "-tags", "seededbug")
-		for _, name := range bugPackages() {
-			ldflags += " -X github.com/redraftdb/redraft/" + name + ".bug=" + bug
-		}
 	}
 	cgo := "CGO_ENABLED=0" // as make build does
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
 	}
-	cmd := exec.Command("go", append(args, "-ldflags", ldflags, "../redraft")...)
+	cmd := exec.Command("go", append(args, "-ldflags", "-w -X main.version=test", "../redraft")...)
 	cmd.Env = append(os.Environ(), cgo)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -3,13 +3,92 @@ package faults
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/redraftdb/redraft/cmd/faults/internal/clones"
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
+
+// A run that does less than this proves nothing. In a spread run, every client soon waits if one of the groups has no leader.
+const (
+	leastRate       = 300 // answers a second to the clients of the registers
+	leastSpreadRate = 100
+	leastMoves      = 5 // of the slots that clients use
+	leastSearches   = 20
+	leastTokens     = 20
+)
+
+// hasBegun reports whether the clients were started.
+func (r *Run) hasBegun() bool { return r.scenario != nil && r.scenario.Load.History != nil }
+
+func (r *Run) rate() float64 { return float64(r.registers.Answered()) / r.scenario.Took.Seconds() }
+
+// Violations returns what went wrong, one per line: a wrong answer to a client, or a mistake of a node.
+func (r *Run) Violations() []string {
+	if r.scenario == nil {
+		return nil
+	}
+	return r.scenario.Violations
+}
+
+// Inconclusive returns why a run without violations proves nothing, or an empty string if it counts.
+func (r *Run) Inconclusive() string {
+	if !r.hasBegun() {
+		return "it did not begin"
+	}
+	load, tally := r.scenario.Load, r.scenario.Injector.Tally
+	switch {
+	case r.Kind.rolling && tally.Replaced < inject.LeastReplacements:
+		return fmt.Sprintf("less than %d replacements", inject.LeastReplacements)
+	case r.Kind.lateSnapshot && tally.LateSnapshots == 0:
+		return "no snapshot was late"
+	case !r.Kind.spread && r.rate() < leastRate:
+		return fmt.Sprintf("less than %d op/s", leastRate)
+	case r.Kind.spread && (r.rate() < leastSpreadRate || r.moves.Moved() < leastMoves):
+		return fmt.Sprintf("less than %d op/s or %d moves", leastSpreadRate, leastMoves)
+	case load.Has(&r.searches) && r.searches.Answered() < leastSearches:
+		return fmt.Sprintf("less than %d searches", leastSearches)
+	case load.Has(&r.tokens) && r.tokens.Writes() < leastTokens:
+		return fmt.Sprintf("less than %d tokens", leastTokens)
+	}
+	return ""
+}
+
+// Steps returns the number of faults at each step of a move.
+func (r *Run) Steps() map[string]int {
+	if r.scenario == nil {
+		return nil
+	}
+	return r.scenario.Injector.Tally.Steps
+}
+
+// Verdict returns a summary of the run in one line.
+func (r *Run) Verdict() string {
+	if !r.hasBegun() {
+		return "left out"
+	}
+	verdict := "ok"
+	if violations := r.Violations(); len(violations) > 0 {
+		verdict = fmt.Sprintf("%d violations, the first: %.200s", len(violations), violations[0])
+	} else if void := r.Inconclusive(); void != "" {
+		verdict = "does not count: " + void
+	}
+	if r.cluster.noTCP != nil {
+		verdict += "; by proxies, not by TCP: " + r.cluster.noTCP.Error()
+	}
+	if r.cluster.redis == nil {
+		verdict += "; the feed is skipped, redis-server is not installed"
+	}
+	if r.oldBin != "" {
+		verdict = fmt.Sprintf("old at the end: %v; %s", r.cluster.oldNodes(), verdict)
+	}
+	if r.Kind.spread {
+		verdict = fmt.Sprintf("faults at the steps %v; %s", slices.Sorted(maps.Keys(r.Steps())), verdict)
+	}
+	return fmt.Sprintf("%d faults, %.0f op/s, %s; %s", r.scenario.Injector.Tally.Faults, r.rate(), r.scenario.Work(), verdict)
+}
 
 // Keep writes the evidence of a run to a directory below dir, and returns its name: the violations, the history, the faults in
 // order, the same with the log lines of all nodes and the stacks of their goroutines, the data directories, and a picture of each
@@ -19,33 +98,15 @@ func (r *Run) Keep(dir, command string) (string, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return dir, err
 	}
-	failed := r.once.feed.save(dir)
-	write := func(name, text string) {
-		failed = errors.Join(failed, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-	}
-	write("violations.txt", strings.Join(r.violations, "\n")+"\n")
-	write("repeat.sh", command+"\n")
+	failed := errors.Join(r.cluster.saveRedis(dir), os.WriteFile(filepath.Join(dir, "repeat.sh"), []byte(command+"\n"), 0o644))
 	logs := map[string]string{}
-	for _, n := range r.cluster.nodes {
-		n.Dump()
-		logs[n.ID] = n.Log
-		if _, err := os.Stat(clones.Log(n)); err == nil {
-			logs[n.ID+"'"] = clones.Log(n)
-		}
-		failed = errors.Join(failed, n.Save(dir))
+	for _, p := range r.cluster.processes {
+		p.Dump()
+		logs[p.ID] = p.Log
+		failed = errors.Join(failed, p.Save(dir))
 	}
-	if r.history == nil {
+	if r.scenario == nil {
 		return dir, failed
 	}
-	notes := r.injector.notes
-	if r.operator != nil {
-		notes = slices.Concat(notes, r.operator.notes)
-	}
-	faults, err := timeline(r.history.Began, notes, nil)
-	write("faults.txt", faults)
-	failed = errors.Join(failed, err)
-	everything, err := timeline(r.history.Began, notes, logs)
-	write("timeline.txt", everything)
-	failed = errors.Join(failed, err, r.history.Save(filepath.Join(dir, "history.jsonl")), r.history.Draw(dir, r.Kind.clocks))
-	return dir, failed
+	return dir, errors.Join(failed, r.scenario.Save(dir, command, logs))
 }

@@ -13,12 +13,12 @@ import (
 const porcupinePatience = 2 * time.Minute
 
 // Check returns the violations that the clients observed, one per line. finals has the final value of each key that only
-// grows ("log:", "count:" and "hcount:"). clocksSet means that the wall clocks of nodes were set, so that keys may have
+// grows ("log:", "list:", "count:" and "hcount:"). clocksSet means that the wall clocks of nodes were set, so that keys may have
 // expired at any time.
 func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 	var violations []string
 	var values []*monotonicValue
-	for _, prefix := range []string{"log:", "count:", "hcount:"} {
+	for _, prefix := range []string{"log:", "list:", "count:", "hcount:"} {
 		events := h.byKey(prefix)
 		for _, key := range h.Keys(prefix) {
 			g := &monotonicValue{key: key, events: events[key], final: finals[key]}

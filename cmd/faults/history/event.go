@@ -11,6 +11,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"os"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ const (
 type Event struct {
 	Client      int           `json:"client"`
 	Conn        int           `json:"conn"` // number of the connection, over the whole run
-	Node        string        `json:"node"` // its address
+	Node        string        `json:"node"` // its ID
 	Level       string        `json:"level"`
 	Words       []string      `json:"words"`
 	Called      time.Duration `json:"called"`   // since the run began
@@ -54,7 +55,7 @@ func (e *Event) key() string { return e.Words[1] }
 // reads reports whether the command changes nothing.
 func (e *Event) reads() bool {
 	switch e.Verb() {
-	case "GET", "HGET", "HGETALL", "HLEN", "PTTL", "FT.SEARCH":
+	case "GET", "HGET", "HGETALL", "HLEN", "LRANGE", "PTTL", "FT.SEARCH":
 		return true
 	}
 	return false
@@ -110,6 +111,9 @@ func (h *History) Count(which func(*Event) bool) int {
 	}
 	return n
 }
+
+// Events returns the events in the order in which they were added.
+func (h *History) Events() iter.Seq[*Event] { return slices.Values(h.events) }
 
 // Keys returns the keys of events that begin with prefix, sorted.
 func (h *History) Keys(prefix string) []string {
@@ -176,6 +180,8 @@ func AnswerText(verb string, answer any, err error) string {
 		}
 		slices.Sort(pairs)
 		return strings.Join(pairs, " ")
+	case verb == "LRANGE" && isList:
+		return listText(list)
 	case verb == "FT.SEARCH" && len(list) > 0:
 		return searchText(list)
 	case verb == "PTTL":
@@ -184,6 +190,15 @@ func AnswerText(verb string, answer any, err error) string {
 		}
 	}
 	return fmt.Sprint(answer)
+}
+
+// listText formats a list of tokens like a string to which they were appended.
+func listText(list []any) string {
+	var b strings.Builder
+	for _, token := range list {
+		fmt.Fprint(&b, token)
+	}
+	return orNil(b.String())
 }
 
 // ttlText returns the part of PTTL's answer that does not depend on the time.

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// monotonicValue is a value that only ever grew: a string to which tokens were appended, or a counter. Its size shows which state a
-// reader saw, so the guarantee of every consistency level can be checked.
+// monotonicValue is a value that only ever grew: a string or a list to which tokens were appended, or a counter. Its size shows which
+// state a reader saw, so the guarantee of every consistency level can be checked.
 type monotonicValue struct {
 	key    string
 	events []*Event // in order of calls
@@ -34,7 +34,7 @@ func (g *monotonicValue) fault(format string, args ...any) {
 //   - A read at session or above shows a state at least as new as the answers to the earlier commands of its connection.
 //   - No answer shows a write that its connection has sent later.
 func (g *monotonicValue) check() []string {
-	if strings.HasPrefix(g.key, "log:") {
+	if g.hasTokens() {
 		g.checkTokens()
 	} else {
 		g.checkCount()
@@ -45,13 +45,24 @@ func (g *monotonicValue) check() []string {
 	return g.faults
 }
 
-// checkTokens checks a string.
+func (g *monotonicValue) isList() bool    { return strings.HasPrefix(g.key, "list:") }
+func (g *monotonicValue) hasTokens() bool { return g.isList() || strings.HasPrefix(g.key, "log:") }
+
+// sizeOf returns the size of some tokens as the reply to a write counts it.
+func (g *monotonicValue) sizeOf(tokens string) int {
+	if g.isList() {
+		return strings.Count(tokens, ";")
+	}
+	return len(tokens)
+}
+
+// checkTokens checks a string or a list.
 func (g *monotonicValue) checkTokens() {
 	count := map[string]int{}
 	g.ends = map[string]int{}
 	at := 0
 	for _, token := range strings.SplitAfter(g.final, ";") {
-		at += len(token)
+		at += g.sizeOf(token)
 		count[token]++
 		g.ends[token] = at
 	}
@@ -114,8 +125,8 @@ func (g *monotonicValue) size(e *Event) (int, bool) {
 		return 0, false
 	case e.Answer == "nil":
 		return 0, true
-	case e.reads() && strings.HasPrefix(g.key, "log:"):
-		return len(e.Answer), true
+	case e.reads() && g.hasTokens():
+		return g.sizeOf(e.Answer), true
 	}
 	n, err := strconv.Atoi(e.Answer)
 	return n, err == nil
@@ -193,7 +204,7 @@ func (g *monotonicValue) checkOvertaking() {
 	seen := map[int]int{} // the largest size in the answers of each connection
 	for _, e := range g.events {
 		size, ok := g.size(e)
-		if e.Outcome == Unknown && e.Verb() == "APPEND" {
+		if e.Outcome == Unknown && g.hasTokens() && !e.reads() {
 			size, ok = g.ends[e.Words[2]]
 		}
 		if ok && !e.reads() && size <= seen[e.Conn] {

@@ -69,7 +69,7 @@ func (c *consumer) follow() error {
 		}
 		if p.current && !blocks {
 			c.m.consumed.Store(admitted)
-			time.Sleep(c.m.upTo(50 * time.Millisecond))
+			c.m.rest(50 * time.Millisecond)
 		}
 	}
 	return errKilled
@@ -97,7 +97,7 @@ func (c *consumer) read(timeout time.Duration, options ...string) (p page, err e
 		p, err = parsePage(answer)
 	} else if c.m.Transient(err) {
 		c.leaveNode()
-		time.Sleep(10 * time.Millisecond)
+		c.m.rest(20 * time.Millisecond)
 		return page{}, fmt.Errorf("%w: %s: %w", errRepeat, c.addr, err)
 	}
 	if err != nil {

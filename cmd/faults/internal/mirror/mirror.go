@@ -46,6 +46,7 @@ type Mirror struct {
 	Journaled []string         // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
 	Transient func(error) bool // reports whether a request to a node may be repeated after an error
 	MostLag   int64            // in bytes; see Admit
+	Pace      int              // multiplies the pauses of the consumer; 0 means 1
 
 	Changes  int // that the server has applied
 	Restarts int // of the consumer
@@ -78,7 +79,7 @@ func (m *Mirror) Follow(ctx context.Context) error {
 		if !errors.Is(err, errKilled) {
 			return err
 		}
-		time.Sleep(m.upTo(100 * time.Millisecond))
+		time.Sleep(10*time.Millisecond + m.upTo(100*time.Millisecond)) // a target with a log may still be applying the last transaction
 	}
 	return nil
 }
@@ -101,6 +102,9 @@ func (m *Mirror) consume(life context.Context, work func(*consumer) error) error
 	}
 	return work(c)
 }
+
+// rest pauses for up to a time, times the pace.
+func (m *Mirror) rest(most time.Duration) { time.Sleep(m.upTo(most * time.Duration(max(m.Pace, 1)))) }
 
 func (m *Mirror) upTo(most time.Duration) time.Duration {
 	return time.Duration(m.Rand.Int64N(int64(most)))

@@ -29,6 +29,8 @@ type Client struct {
 	Dial      node.Dialer
 	Rand      *rand.Rand
 	Transient func(error) bool // reports whether a command must be repeated after an error
+	Pace      int              // multiplies the pauses; at least 1
+	Answered  func()           // is called for each reply
 
 	conn        *node.Client
 	writes      []write
@@ -54,7 +56,7 @@ func (c *Client) Run(ctx context.Context) {
 		if err == nil && c.Tokens && c.Rand.IntN(10) == 0 {
 			_ = c.repeat(ctx, c.earlier()) // the condition of the loop has the reasons for an error
 		}
-		time.Sleep(c.upTo(20 * time.Millisecond))
+		time.Sleep(c.upTo(20*time.Millisecond) * time.Duration(c.Pace))
 	}
 }
 
@@ -97,6 +99,7 @@ func (c *Client) repeat(ctx context.Context, w *write) error {
 	for {
 		answer, err := c.attempt(w)
 		if err == nil || !c.Transient(err) {
+			c.Answered()
 			c.violation = w.answered(answer, err)
 			return c.violation
 		}
@@ -104,7 +107,7 @@ func (c *Client) repeat(ctx context.Context, w *write) error {
 		if ctx.Err() != nil {
 			return fmt.Errorf("%s: write %s gets no reply: %w", w.key, w.id, err)
 		}
-		time.Sleep(c.upTo(10 * time.Millisecond))
+		time.Sleep(c.upTo(10*time.Millisecond) * time.Duration(c.Pace))
 	}
 }
 

@@ -1,0 +1,58 @@
+package faults
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+)
+
+// holdVariable is the environment variable that names the directory through which movers are held.
+const holdVariable = "REDRAFT_HOLD_MOVES"
+
+// heldSuffix follows the name of a step in the name of the file of a mover that is held.
+const heldSuffix = ".held"
+
+// fileHolds implements inject.Holds for programs that were built with the tag seededbug. server/mover/hold_on.go has the protocol.
+type fileHolds struct{ cluster *cluster }
+
+func (c *cluster) holdFile(name string) string { return filepath.Join(c.root, "hold", name) }
+
+func (f fileHolds) Arm(step string) error { return os.WriteFile(f.cluster.holdFile(step), nil, 0o600) }
+
+func (f fileHolds) Held(step string) *inject.HeldMover {
+	line, _ := os.ReadFile(f.cluster.holdFile(step + heldSuffix))
+	if !strings.HasSuffix(string(line), "\n") {
+		return nil
+	}
+	h, pid := new(inject.HeldMover), 0
+	_, _ = fmt.Sscan(string(line), &pid, &h.Group, &h.To, &h.Slots) // a mover without an attempt has no slots
+	for _, p := range f.cluster.processes {
+		if p.PID() == pid {
+			h.Node = f.cluster.Node(p.ID)
+			return h
+		}
+	}
+	return nil
+}
+
+func (f fileHolds) Release(step string) (failed error) {
+	for _, name := range []string{step, step + heldSuffix} {
+		if err := os.Remove(f.cluster.holdFile(name)); !errors.Is(err, os.ErrNotExist) {
+			failed = errors.Join(failed, err)
+		}
+	}
+	return failed
+}
+
+// StepReport returns a line with the number of faults at each step of a move. counts is a sum of results of Run.Steps.
+func StepReport(counts map[string]int) string {
+	var parts []string
+	for _, name := range inject.StepNames() {
+		parts = append(parts, fmt.Sprintf("%s %d", name, counts[name]))
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,161 @@
+package inject
+
+import (
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/network"
+)
+
+// Active is a fault of one node that lasts until End is called. Several can last at the same time.
+type Active struct{ End func() }
+
+// timeouts returns timeouts of the program that a fault may exceed: those of heartbeats, dials, calls
+// and handshakes.
+func timeouts() []time.Duration {
+	return []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second, 5 * time.Second}
+}
+
+// messageTimeouts returns the timeouts of messages between nodes, without and with the pause after a failure.
+func messageTimeouts() []time.Duration {
+	return []time.Duration{10 * time.Second, 10400 * time.Millisecond}
+}
+
+// around returns a random duration just below or above one of some timeouts, and sometimes any duration up to 30 s.
+func (i *Injector) around(timeouts []time.Duration) time.Duration {
+	if i.Chance(20) {
+		return i.Between(100*time.Millisecond, 30*time.Second)
+	}
+	d := timeouts[i.Rand.IntN(len(timeouts))]
+	return i.Between(d*98/100, d*107/100)
+}
+
+// Stop kills a node. The end of the fault starts it again.
+func (i *Injector) Stop(n *testbed.Node) Active {
+	n.Kill()
+	i.Note("killed %s", n.ID)
+	return Active{func() {
+		i.Note("start %s", n.ID)
+		i.Fail(n.Start())
+	}}
+}
+
+// Pause suspends the process of a node.
+func (i *Injector) Pause(n *testbed.Node) Active {
+	i.Note("pause %s", n.ID)
+	n.Suspend()
+	return Active{func() {
+		i.Note("%s goes on", n.ID)
+		n.Resume()
+	}}
+}
+
+// lose drops packets from a node, packets to it, or both.
+func (i *Injector) lose(n *testbed.Node, loss network.Loss) Active {
+	switch i.Rand.IntN(4) {
+	case 0:
+		return i.loseEach(n, loss, network.Loss{})
+	case 1:
+		return i.loseEach(n, network.Loss{}, loss)
+	}
+	return i.loseEach(n, loss, loss)
+}
+
+// loseEach sets the losses of packets from a node and to it. They replace an earlier loss of that node.
+func (i *Injector) loseEach(n *testbed.Node, from, to network.Loss) Active {
+	self, others := []string{n.ID}, i.Rest([]*testbed.Node{n})
+	i.Note("lose packets from %s: %v, to it: %v", n.ID, from, to)
+	set := func(from, to network.Loss) {
+		i.Fail(i.Network.Drop(self, others, from))
+		i.Fail(i.Network.Drop(others, self, to))
+	}
+	set(from, to)
+	return Active{func() {
+		i.Note("the network of %s works again", n.ID)
+		set(network.Loss{}, network.Loss{})
+	}}
+}
+
+// drawLoss chooses which packets are lost: all, a random part, or only long ones, as on a path whose MTU is smaller than
+// its ends assume.
+func (i *Injector) drawLoss() network.Loss {
+	switch {
+	case i.Chance(40):
+		return network.Cut()
+	case i.Chance(60):
+		return longPackets()
+	}
+	return network.Loss{Percent: 20 + i.Rand.IntN(60)}
+}
+
+// longPackets returns the loss that lets heartbeats and votes pass, but no batch of entries and no snapshot.
+func longPackets() network.Loss { return network.Loss{Percent: 100, LongerThan: 600} }
+
+// silence begins a fault after which a node sends nothing new. What its kernel has buffered still arrives.
+func (i *Injector) silence(n *testbed.Node) Active {
+	if i.Chance(50) {
+		return i.Pause(n)
+	}
+	return i.Stop(n)
+}
+
+// Disturb begins a random fault of a node.
+func (i *Injector) Disturb(n *testbed.Node) Active {
+	switch i.Rand.IntN(4) {
+	case 0:
+		return i.Pause(n)
+	case 1:
+		return i.Stop(n)
+	case 2:
+		return i.loseEach(n, network.Cut(), network.Cut())
+	default:
+		return i.lose(n, i.drawLoss())
+	}
+}
+
+// Partition drops packets of a minority for up to 30 s. Often the other nodes are disturbed soon after.
+func Partition(i *Injector) {
+	var faults []Active
+	v := i.Minority()
+	for _, n := range v {
+		faults = append(faults, i.lose(n, i.drawLoss()))
+	}
+	i.Wait(i.around(append(timeouts(), messageTimeouts()...)))
+	i.End(faults)
+	if i.Chance(60) {
+		i.disturbRest(v[0])
+	}
+}
+
+// End ends faults one after the other, in the order in which they began. The pauses between them are mostly long enough for an
+// election, even if a node has to restart first.
+func (i *Injector) End(faults []Active) {
+	for at, f := range faults {
+		if at > 0 {
+			i.Wait(i.Between(0, 6*time.Second))
+		}
+		f.End()
+	}
+}
+
+// disturbRest disturbs a majority of nodes without one, in quick succession, and ends the faults in the order in which they
+// began. Mostly the leader is the last: until then it works with one, which has just returned. Messages that arrive there late
+// meet a cluster that has lost its majority and finds another.
+func (i *Injector) disturbRest(one *testbed.Node) {
+	rest := i.Others(one)
+	if leader := i.Leader(); leader != nil && leader != one && i.Chance(70) {
+		rest = append(slices.DeleteFunc(rest, func(n *testbed.Node) bool { return n == leader }), leader)
+	}
+	var faults []Active
+	for _, n := range rest[max(0, len(rest)-1-len(i.Nodes)/2):] { // a majority: the last ones of rest
+		i.Wait(i.Between(10*time.Millisecond, 600*time.Millisecond))
+		if n == rest[len(rest)-1] && i.Chance(60) {
+			faults = append(faults, i.silence(n))
+		} else {
+			faults = append(faults, i.Disturb(n))
+		}
+	}
+	i.Wait(i.Between(100*time.Millisecond, 3*time.Second))
+	i.End(faults)
+}

@@ -1,0 +1,185 @@
+package inject
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/network"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// DamageOne damages the files of one node while it is stopped, and waits until the node has recovered. So at most one node, which
+// is a minority, lacks something that it has acknowledged.
+func DamageOne(i *Injector) {
+	n := i.Minority()[0]
+	all := node.Damages()
+	d := all[i.Rand.IntN(len(all))]
+	switch leader := i.Leader(); {
+	case d.Silent:
+		i.damageSilently(n, d)
+	case i.Chance(50) && leader != nil:
+		n = i.Others(leader)[0]
+		i.damageBeforeElection(n, d, leader)
+	default:
+		i.damageAmidFaults(n, d)
+	}
+	err := testbed.Await(n.ID+" does not come back after "+d.Name, n.Recovered)
+	if err == nil && i.Spread {
+		err = i.AwaitComplete()
+	}
+	i.Violate(err)
+}
+
+// damageAmidFaults damages a node while others are disturbed: one before, which may lack entries that the damaged node has
+// acknowledged, and one after, which may be the last to have them. The second one is mostly the leader. Often it is disturbed as
+// soon as the damaged node takes part again, perhaps before that node has received the lost entries.
+func (i *Injector) damageAmidFaults(n *testbed.Node, d node.Damage) {
+	var before, after []Active
+	others := i.Others(n)
+	if leader := i.Leader(); leader == others[0] && i.Chance(80) {
+		others[0], others[1] = others[1], others[0]
+	}
+	if i.Chance(70) {
+		before = append(before, i.Disturb(others[0]))
+		i.Wait(i.Between(300*time.Millisecond, 2*time.Second))
+	}
+	stopped := i.stopAndDamage(n, d)
+	if i.Chance(40) {
+		after = append(after, i.Disturb(others[1]))
+		i.End(before)
+		stopped.End()
+	} else {
+		if i.Chance(30) {
+			after = append(after, i.loseEach(n, network.Loss{}, i.drawLoss()))
+		}
+		stopped.End()
+		if n.AwaitLog("entering follower state", 3*time.Second) && i.Chance(30) {
+			i.Wait(i.Between(0, time.Second))
+		}
+		after = append(after, i.Disturb(others[1]))
+		i.End(before)
+	}
+	i.Wait(i.Between(100*time.Millisecond, 3*time.Second))
+	i.End(after)
+}
+
+// damageBeforeElection plays the schedule in which a damaged follower must not vote. Random faults seldom bring it about.
+//
+//  1. Another follower gets only short packets from the leader. It lacks the entries that n and the leader acknowledge. But it answers
+//     heartbeats, so the leader keeps its leadership in step 2.
+//  2. n is damaged and starts again. Now it gets only short packets too, so it can talk to the leader, but gets no data.
+//  3. The leader is cut off. With the vote of n, the other follower would win an election.
+func (i *Injector) damageBeforeElection(n *testbed.Node, d node.Damage, leader *testbed.Node) {
+	lagging := i.Rest([]*testbed.Node{n, leader})[:1]
+	i.Note("lose packets from %s to %v: %v", leader.ID, lagging, longPackets())
+	i.Fail(i.Network.Drop([]string{leader.ID}, lagging, longPackets()))
+	i.Wait(i.Between(300*time.Millisecond, time.Second))
+	stopped := i.stopAndDamage(n, d)
+	i.loseEach(leader, longPackets(), network.Loss{})
+	stopped.End()
+	n.AwaitLog("entering follower state", 2*time.Second)
+	cut := i.loseEach(leader, network.Cut(), network.Cut()) // replaces the other losses
+	i.Wait(i.Between(2*time.Second, 4*time.Second))
+	cut.End()
+}
+
+// stopAndDamage kills a node and damages its files. The end of the fault starts the node.
+func (i *Injector) stopAndDamage(n *testbed.Node, d node.Damage) Active {
+	stopped := i.Stop(n)
+	if where, err := n.Damage(d, i.Rand); err != nil {
+		i.Note("no damage: %v", err) // there may be no snapshot yet, or too little log
+	} else {
+		i.Note("%s: %s: %s", n.ID, d.Name, where)
+	}
+	return stopped
+}
+
+// damageSilently does damage that the node cannot detect. The other nodes have all data, and no fault disturbs them until the
+// node has caught up.
+func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
+	stopped := i.Stop(n)
+	i.Fail(n.Copy())
+	stopped.End()
+	i.Wait(i.Between(time.Second, 4*time.Second))
+	stopped = i.Stop(n)
+	if err := i.othersHaveAll(n); err != nil {
+		i.Note("no damage: %v", err)
+	} else {
+		where, err := n.Damage(d, i.Rand)
+		i.Fail(err)
+		i.Note("%s: %s: %s", n.ID, d.Name, where)
+	}
+	stopped.End()
+}
+
+// othersHaveAll waits until all nodes except n have applied everything that has been acknowledged so far.
+func (i *Injector) othersHaveAll(n *testbed.Node) error {
+	if i.Spread {
+		return i.othersHaveGroups(n)
+	}
+	var index string
+	err := testbed.Await("a write", func() error {
+		leader := i.Leader()
+		if leader == nil {
+			return testbed.ErrNoLeader
+		}
+		answer, err := leader.Ask(testbed.Timeout, "RAFT", "DIGEST")
+		if pair, ok := answer.([]any); ok && len(pair) == 2 {
+			index = fmt.Sprint(pair[0])
+		}
+		return err
+	})
+	for _, other := range i.Others(n) {
+		if err == nil {
+			err = testbed.Await(other.ID+" lags", func() error { return hasDigest(other, index) })
+		}
+	}
+	return err
+}
+
+// hasDigest returns nil if a node has computed its digest at the entry with an index.
+func hasDigest(n *testbed.Node, index string) error {
+	at, err := n.Status("digest_index")
+	if err == nil && at != index {
+		return errors.New("it is at " + at)
+	}
+	return err
+}
+
+// othersHaveGroups is othersHaveAll for a spread cluster.
+func (i *Injector) othersHaveGroups(n *testbed.Node) error {
+	return testbed.Await("the other members", func() error {
+		groups, err := i.Groups()
+		for _, g := range groups {
+			for _, addr := range g.Members {
+				if other := i.Named(addr); err == nil && other != nil && other != n {
+					_, err = testbed.ReadCopy(other, g.Number, false)
+				}
+			}
+		}
+		return err
+	})
+}
+
+// LosePower simulates a power failure of a minority or of all nodes, at the same moment, and starts them again.
+func LosePower(i *Injector) {
+	v := i.Nodes
+	if i.Chance(50) {
+		v = i.Minority()
+	}
+	i.Note("%v lose their power", testbed.IDs(v))
+	for _, n := range v {
+		n.Suspend() // all at once
+	}
+	for _, n := range v {
+		i.Fail(n.LosePower(i.Rand))
+	}
+	i.Wait(i.Between(0, time.Second))
+	for _, n := range v {
+		i.Note("start %s", n.ID)
+		i.Fail(n.Start())
+	}
+	i.Wait(i.Between(time.Second, 4*time.Second))
+}

@@ -1,0 +1,155 @@
+// Package inject has the faults that clusters of processes and simulated clusters share.
+//
+// A [Fault] is a short story: it harms some nodes, waits, and undoes the harm. Some are random, and others play a schedule that random
+// faults rarely bring about. An [Injector] plays one after the other.
+package inject
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// A Fault disturbs a cluster for a while. When it returns, all nodes run, and the network works.
+type Fault func(*Injector)
+
+// OneOf returns a fault that is a random one of some others.
+func OneOf(faults ...Fault) Fault {
+	return func(i *Injector) { faults[i.Rand.IntN(len(faults))](i) }
+}
+
+// Options describe an Injector.
+type Options struct {
+	// Seed determines the choices of each fault. Which nodes they affect also depends on which node leads.
+	Seed uint64
+	// Duration is when the faults end, even if there are more; 0 for no limit.
+	Duration time.Duration
+	// Stretch multiplies how long faults last, for nodes with long timeouts. 0 means 1.
+	Stretch int
+	// Holds holds movers for DisturbStep. It may be nil in other runs.
+	Holds Holds
+}
+
+// Tally says what the faults of a run have achieved.
+type Tally struct {
+	Faults        int
+	Steps         map[string]int // the number of faults at each step of a move
+	Abandoned     int            // writes whose clients have given up; see AbandonWrites
+	Replaced      int            // nodes that ReplaceInTurn has replaced
+	LateSnapshots int            // how often DelaySnapshot has got a commit that depends on the node with the late snapshot
+}
+
+// Injector injects faults into a cluster, and records what it does in the cluster's journal.
+type Injector struct {
+	*testbed.Cluster
+	Rand  *rand.Rand // of the present fault
+	Tally Tally
+
+	options   Options
+	until     time.Time
+	abandoned []string // the keys of writes that must never be applied
+
+	err        error // why a fault could not be injected
+	violations error // what nodes did wrong in the meantime
+}
+
+// New returns an injector for a cluster.
+func New(c *testbed.Cluster, o Options) *Injector {
+	o.Stretch = max(o.Stretch, 1)
+	return &Injector{Cluster: c, options: o, Tally: Tally{Steps: map[string]int{}}}
+}
+
+// Run injects faults until there are no more, the time is over, or a node has done something wrong. It returns an error if a fault could
+// not be injected.
+func (i *Injector) Run(faults iter.Seq[Fault]) error {
+	const forever = 1000 * time.Hour
+	i.until = time.Now().Add(cmp.Or(i.options.Duration, forever))
+	for fault := range faults {
+		i.Rand = rand.New(rand.NewPCG(i.options.Seed, uint64(i.Tally.Faults))) // so that no fault changes the choices of the next
+		i.Wait(i.Between(300*time.Millisecond, 2*time.Second))
+		if i.err != nil || i.violations != nil || i.Failure() != nil || i.isOver() {
+			break
+		}
+		fault(i)
+		i.Tally.Faults++
+	}
+	return i.err
+}
+
+// Violations returns what the nodes did wrong while faults were injected.
+func (i *Injector) Violations() error { return i.violations }
+
+// Note records an action.
+func (i *Injector) Note(format string, args ...any) { i.Journal.Note(format, args...) }
+
+// Fail records an error, which may be nil, that has prevented a fault. It ends the run.
+func (i *Injector) Fail(err error) { i.err = errors.Join(i.err, err) }
+
+// Violate records an error, which may be nil, as a mistake of the cluster. It ends the run. Violate reports whether there was an error.
+func (i *Injector) Violate(err error) bool {
+	i.violations = errors.Join(i.violations, err)
+	return err != nil
+}
+
+func (i *Injector) isOver() bool { return !time.Now().Before(i.until) }
+
+// Wait sleeps for d, stretched, but not beyond the end of the run.
+func (i *Injector) Wait(d time.Duration) {
+	time.Sleep(min(d*time.Duration(i.options.Stretch), time.Until(i.until)))
+}
+
+// Between returns a random duration from least to most.
+func (i *Injector) Between(least, most time.Duration) time.Duration {
+	return least + time.Duration(i.Rand.Int64N(int64(most-least)))
+}
+
+// Chance returns true with a probability of p percent.
+func (i *Injector) Chance(p int) bool { return i.Rand.IntN(100) < p }
+
+// FaultDuration returns the random duration of a pause or a partition: 0.2 to 10 s, mostly up to 3 s.
+func (i *Injector) FaultDuration() time.Duration {
+	if i.Chance(80) {
+		return i.Between(200*time.Millisecond, 3*time.Second)
+	}
+	return i.Between(3*time.Second, 10*time.Second)
+}
+
+// Minority returns random nodes for a fault: mostly the leader, with or without followers. Of three or more nodes, the others are always a
+// majority, so that one of them can lead. A data group may be without a majority meanwhile.
+func (i *Injector) Minority() []*testbed.Node {
+	nodes := i.Others(nil)
+	count := 1 + i.Rand.IntN(max(1, (len(nodes)-1)/2))
+	wanted := i.Chance(65)
+	if at := slices.Index(nodes, i.aim()); at >= 0 && wanted {
+		nodes[0], nodes[at] = nodes[at], nodes[0]
+	}
+	return nodes[:count]
+}
+
+// Others returns all nodes except n, which may be nil, in random order.
+func (i *Injector) Others(n *testbed.Node) (list []*testbed.Node) {
+	for _, at := range i.Rand.Perm(len(i.Nodes)) {
+		if i.Nodes[at] != n {
+			list = append(list, i.Nodes[at])
+		}
+	}
+	return list
+}
+
+// Rest returns the IDs of all nodes except some.
+func (i *Injector) Rest(some []*testbed.Node) (ids []string) {
+	for _, n := range i.Nodes {
+		if !slices.Contains(some, n) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// links returns the network, for faults that real TCP does not have.
+func (i *Injector) links() testbed.Links { return i.Network.(testbed.Links) }

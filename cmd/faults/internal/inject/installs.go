@@ -1,0 +1,178 @@
+package inject
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/network"
+)
+
+// DisturbInstall isolates or stops a node until the log that it needs is truncated, so that it must be sent a snapshot when
+// it returns. During the transfer the network loses packets, or one of the nodes is killed. Often the other nodes are
+// disturbed soon after.
+func DisturbInstall(i *Injector) {
+	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
+	if leader := i.Leader(); leader != nil && i.Chance(85) {
+		n = i.Others(leader)[0] // a new leader would first send entries to the old one
+	}
+	killed := i.Chance(70)
+	var gone Active
+	if killed {
+		gone = i.Stop(n)
+	} else {
+		gone = i.loseEach(n, network.Cut(), network.Cut())
+	}
+	i.awaitTruncation()
+	if i.Chance(70) {
+		// The snapshot is lost, with or without the message that announces it, but no heartbeat is lost.
+		from, to := network.Loss{}, network.Loss{Percent: 100, LongerThan: []int{300, 300, 600}[i.Rand.IntN(3)]}
+		if i.Chance(30) {
+			from, to = i.drawLoss(), i.drawLoss()
+		}
+		bad := i.loseEach(n, from, to)
+		if killed {
+			gone.End()
+		}
+		if leader := i.Leader(); leader != nil {
+			leader.AwaitLog("installing snapshot on", 2*time.Second)
+		}
+		i.Wait(i.around(messageTimeouts()))
+		bad.End()
+		n.AwaitLog("Installed remote snapshot", 2*time.Second)
+	} else {
+		i.killAtSnapshot(n, gone)
+	}
+	if i.Chance(90) {
+		i.disturbRest(n)
+	}
+}
+
+// DelaySnapshot lets a snapshot arrive when it can do the most harm. Random faults rarely achieve that. It takes about 35 s, and
+// may extend the run.
+//
+//  1. A snapshot is lost until the leader gives up. It sends another, which the node installs.
+//  2. Other followers are killed, so that the leader needs this node for each commit.
+//  3. After a write, the leader falls silent. Its kernel delivers the first snapshot, about 3 s after step 1.
+//  4. The followers return, and elect a leader. They must get the commits of step 2 from the node.
+func DelaySnapshot(i *Injector) {
+	leader := i.Leader()
+	if leader == nil {
+		return
+	}
+	followers := i.Others(leader)
+	n := followers[0]
+	if !i.loseSnapshot(leader, n) {
+		return
+	}
+	var away []Active
+	for _, f := range followers[1 : 1+len(i.Nodes)/2] {
+		away = append(away, i.Stop(f))
+	}
+	_, err := leader.Ask(3*time.Second, "SET", "after-snapshot", "1")
+	i.Note("a write that needs %s has ended with the error %v", n.ID, err)
+	if err == nil {
+		i.Tally.LateSnapshots++
+	}
+	time.Sleep(200 * time.Millisecond) // for the replies to the clients
+	silent := i.silence(leader)
+	n.AwaitLog("Installed remote snapshot", 5*time.Second)
+	for _, f := range away {
+		f.End()
+	}
+	time.Sleep(4 * time.Second) // for their start and the election
+	silent.End()
+}
+
+// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether
+// the leader has. Two messages time out until then: the entries that the leader was sending when the follower was killed, and the snapshot.
+func (i *Injector) loseSnapshot(leader, n *testbed.Node) bool {
+	gone := i.Stop(n)
+	if !i.awaitTruncation() {
+		gone.End()
+		return false
+	}
+	bad := i.loseEach(n, network.Loss{}, network.Loss{Percent: 100, LongerThan: 300})
+	defer bad.End()
+	gone.End()
+	return leader.AwaitLog("failed to install snapshot", 25*time.Second)
+}
+
+// killAtSnapshot kills a node that returns, or the leader, at some point of the snapshot's transfer.
+func (i *Injector) killAtSnapshot(n *testbed.Node, gone Active) {
+	v := n
+	if leader := i.Leader(); leader != nil && i.Chance(25) {
+		v = leader
+	}
+	gone.End()
+	i.awaitSnapshot(n)
+	killed := i.Stop(v)
+	i.Wait(i.Between(10*time.Millisecond, 2*time.Second))
+	killed.End()
+}
+
+// awaitSnapshot waits until a snapshot on a node has reached a random stage, which it finds in the node's log: a received
+// snapshot is about to be loaded, it was loaded, a new snapshot begins, or the log is truncated after it. It gives up
+// after a few seconds.
+func (i *Injector) awaitSnapshot(n *testbed.Node) {
+	points := []string{"copied to local snapshot", "copied to local snapshot", "Installed remote snapshot", "starting snapshot up to",
+		"compacting logs"}
+	point := points[i.Rand.IntN(len(points))]
+	later := time.Duration(i.Rand.Int64N(int64(3 * time.Millisecond)))
+	found := n.AwaitLog(point, min(3*time.Second, time.Until(i.until)))
+	if i.Chance(60) {
+		time.Sleep(later)
+	}
+	i.Note("%s logged %q: %v", n.ID, point, found)
+}
+
+// WriteBallast makes the log of the group with a busy slot grow, and leaves the data as they are. Errors only mean that it does not.
+func WriteBallast(n *testbed.Node, tag int) {
+	const ballastBytes = 256 << 10
+	key := "ballast{" + testbed.BusyTag(tag) + "}"
+	_, _ = n.Ask(time.Second, "EVAL", "return redis.call('DEL', KEYS[1])", "1", key, strings.Repeat("x", ballastBytes))
+}
+
+// TruncateLogs makes the logs of all groups grow, and lets the nodes take snapshots. So a node that is away mostly needs snapshots when it
+// returns.
+func (i *Injector) TruncateLogs(away *testbed.Node) {
+	others, slots := i.Others(away), 1
+	if i.Spread {
+		slots = testbed.BusyTags
+	}
+	for range 2 {
+		i.Wait(time.Second)
+		for tag := range slots {
+			WriteBallast(others[tag%len(others)], tag)
+		}
+		for _, other := range others {
+			_, _ = other.Ask(time.Second, "RAFT", "SNAPSHOT") // it may be taking one
+		}
+	}
+}
+
+// awaitTruncation waits until the leader has truncated all log entries that exist now, so that a node that is away from now on
+// needs a snapshot. It requests snapshots, because there may be no others. It returns false if that takes too long, or the run ends.
+func (i *Injector) awaitTruncation() bool {
+	first := 0
+	for till := time.Now().Add(10 * time.Second); time.Now().Before(till) && !i.isOver(); i.Wait(300 * time.Millisecond) {
+		leader := i.Leader()
+		if leader == nil {
+			continue
+		}
+		if first == 0 {
+			text, _ := leader.Status("commit_index")
+			first, _ = strconv.Atoi(text) // 0 if it did not answer
+			continue
+		}
+		WriteBallast(leader, 0)
+		_, _ = leader.Ask(time.Second, "BGSAVE") // rejected if one is in progress
+		_, to, _ := strings.Cut(leader.LastLogged("compacting logs"), " to=")
+		if index, _ := strconv.Atoi(to); index > first {
+			i.Note("%s has truncated its log to %d, beyond %d", leader.ID, index, first)
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,86 @@
+package inject
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// changePatience is how long the injector retries a change of the membership.
+const changePatience = 5 * time.Second
+
+// ChangeMembers changes the membership: it transfers the leadership, takes away a node's vote and gives it back, or removes a
+// node and adds it again with an empty directory.
+func ChangeMembers(i *Injector) {
+	switch i.Rand.IntN(3) {
+	case 0:
+		Transfer(i)
+	case 1:
+		i.demoteOne()
+	default:
+		i.replaceOne()
+	}
+}
+
+// Transfer transfers the leadership to the most up-to-date node, or to a random one.
+func Transfer(i *Injector) {
+	words := []string{"RAFT", "TRANSFER"}
+	if i.Chance(50) {
+		words = append(words, i.Nodes[i.Rand.IntN(len(i.Nodes))].ID)
+	}
+	if n := i.administered(); n != nil {
+		_, err := n.Ask(testbed.Timeout, words...)
+		i.Note("%v at %s: %v", words, n.ID, err)
+	}
+}
+
+// demoteOne takes away a node's vote for a while.
+func (i *Injector) demoteOne() {
+	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
+	i.Change("DEMOTE", n)
+	i.Wait(i.Between(100*time.Millisecond, 2*time.Second))
+	i.Change("PROMOTE", n)
+}
+
+// replaceOne removes a node and adds it again with an empty directory. It empties the directory only if the removal was
+// acknowledged: as long as the node's vote may count, the node must not forget it.
+func (i *Injector) replaceOne() {
+	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
+	if !i.Change("REMOVE", n) {
+		return
+	}
+	i.Wait(i.Between(0, time.Second))
+	i.Note("start %s with an empty directory", n.ID)
+	i.Fail(n.Replace())
+}
+
+// administered returns the node that gets a command about the members: the leader, or any node, which forwards it. It returns nil if
+// nobody leads, or if the chosen node does not run.
+func (i *Injector) administered() *testbed.Node {
+	n := i.Leader()
+	if n != nil && i.Chance(50) {
+		n = i.Nodes[i.Rand.IntN(len(i.Nodes))]
+	}
+	if n == nil || !n.Answers() {
+		return nil
+	}
+	return n
+}
+
+// Change asks for a change of the membership until it is acknowledged or the time is over. It waits for each answer: a node that is still
+// looking for the leader could otherwise make the change after the cluster has been healed.
+func (i *Injector) Change(verb string, n *testbed.Node) bool {
+	err := testbed.ErrNoLeader
+	for till := time.Now().Add(changePatience); time.Now().Before(till); time.Sleep(50 * time.Millisecond) {
+		at := i.administered()
+		if at == nil {
+			continue
+		}
+		if _, err = at.Ask(testbed.Timeout, "RAFT", verb, n.ID); err == nil {
+			i.Note("%s %s at %s", verb, n.ID, at.ID)
+			return true
+		}
+	}
+	i.Note("%s %s failed: %v", verb, n.ID, err)
+	return false
+}

@@ -1,0 +1,67 @@
+package inject
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// LeastReplacements is the number of nodes that ReplaceInTurn replaces even if the time is over.
+const LeastReplacements = 2
+
+// leaseOver is how long after the death of a node no leader has a lease that needed that node.
+const leaseOver = 500 * time.Millisecond
+
+// ReplaceInTurn replaces one node after the other by one with an empty directory. Between two of them it waits for nothing but
+// RAFT SAFETOSTOP on the node that goes next. While that node is down, every group must have a majority.
+func ReplaceInTurn(i *Injector) {
+	for count, n := range i.Others(nil) {
+		if count >= LeastReplacements && i.isOver() {
+			return
+		}
+		err := testbed.AwaitFor(testbed.SettleTimeout, 20*time.Millisecond, n.ID+" does not become safe to stop", func() error {
+			_, err := n.Ask(testbed.Timeout, "RAFT", "SAFETOSTOP")
+			return err
+		})
+		if err == nil {
+			i.Stop(n)
+			time.Sleep(leaseOver * time.Duration(i.options.Stretch))
+			err = testbed.Await("a majority is lost without "+n.ID+", which was safe to stop", i.checkMajorities)
+		}
+		if err != nil {
+			i.Violate(err)
+			return
+		}
+		if i.Chance(60) {
+			i.Change("REMOVE", n) // otherwise the node is a member that has lost its directory
+		}
+		i.Note("start %s with an empty directory", n.ID)
+		i.Fail(n.Replace())
+		i.Tally.Replaced++
+	}
+}
+
+// checkMajorities returns nil if group 0 and all groups with slots have a majority.
+func (i *Injector) checkMajorities() error {
+	leader := i.Leader()
+	if leader == nil {
+		return testbed.ErrNoLeader
+	}
+	if !i.Spread {
+		_, err := leader.Ask(testbed.Timeout, "DEL", "missing")
+		return err
+	}
+	groups, err := i.Groups()
+	for _, g := range groups {
+		answers := func(n *testbed.Node) bool {
+			_, err := testbed.ReadCopy(n, g.Number, false)
+			return err == nil
+		}
+		if (g.Number == 0 || len(g.Slots) > 0) && !slices.ContainsFunc(i.Nodes, answers) {
+			return fmt.Errorf("no member of group %d can read", g.Number)
+		}
+	}
+	return err
+}

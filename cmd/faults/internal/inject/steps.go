@@ -1,0 +1,239 @@
+package inject
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/network"
+)
+
+// This file injects faults at the steps of moves.
+
+// step is a step of a move.
+type step struct {
+	name string
+	// A step that few attempts have is brought about: a mover is held before the step after, and provoke is called.
+	after   string
+	provoke func(*Injector, *HeldMover)
+}
+
+// steps returns the steps at which faults are injected.
+func steps() []step {
+	return []step{
+		{name: "leave"}, {name: "arrive"}, {name: "copy"}, {name: "freeze"},
+		{name: "last", after: "freeze", provoke: (*Injector).changeMuch},
+		{name: "give"}, {name: "take"}, {name: "moved"}, {name: "drop"},
+		{name: "abort", after: "freeze", provoke: (*Injector).cancelMove},
+		{name: "cancel-arrival", after: "freeze", provoke: (*Injector).cancelMove},
+		{name: "retake", after: "take", provoke: (*Injector).cancelMove},
+	}
+}
+
+// StepNames returns the names of the steps at which faults are injected, in their order.
+func StepNames() (names []string) {
+	for _, s := range steps() {
+		names = append(names, s.name)
+	}
+	return names
+}
+
+// HeldMover is a mover that waits before a step.
+type HeldMover struct {
+	Node      *testbed.Node
+	Group, To int
+	Slots     string // of its attempt
+}
+
+// Holds lets the movers of a cluster wait before steps. The rest of their nodes goes on.
+type Holds interface {
+	// Arm makes the next mover wait that comes to a step.
+	Arm(step string) error
+	// Held returns the mover that has come to a step after Arm, or nil.
+	Held(step string) *HeldMover
+	// Release undoes Arm, and lets the mover go on.
+	Release(step string) error
+}
+
+// holdPatience is how long the injector waits for a mover to come to a step.
+const holdPatience = 2 * time.Second
+
+func (i *Injector) arm(step string)     { i.Fail(i.options.Holds.Arm(step)) }
+func (i *Injector) release(step string) { i.Fail(i.options.Holds.Release(step)) }
+
+// awaitHeld returns the mover that has come to a step after arm, or nil if none does.
+func (i *Injector) awaitHeld(step string) *HeldMover {
+	patience := holdPatience * time.Duration(i.options.Stretch)
+	for till := time.Now().Add(patience); time.Now().Before(till); time.Sleep(time.Millisecond) {
+		if h := i.options.Holds.Held(step); h != nil {
+			i.Note("%s is held before %s: group %d to %d, slots %.100s", h.Node.ID, step, h.Group, h.To, h.Slots)
+			return h
+		}
+	}
+	i.Note("no mover has come to %s", step)
+	i.release(step)
+	return nil
+}
+
+// changeMuch writes more to a slot of the attempt than can be sent together with Take.
+func (i *Injector) changeMuch(h *HeldMover) {
+	set, _ := testbed.ParseSlots(h.Slots)
+	for n := range testbed.BusyTags {
+		if set.Has(testbed.SlotOf(testbed.BusyTag(n))) {
+			_, err := h.Node.Ask(time.Second, "SET", "much{"+testbed.BusyTag(n)+"}", strings.Repeat("x", 100<<10), "PX", "2000")
+			i.Note("a large write to slot %d: %v", testbed.SlotOf(testbed.BusyTag(n)), err)
+			return
+		}
+	}
+}
+
+// cancelMove cancels the plan of the attempt.
+func (i *Injector) cancelMove(h *HeldMover) {
+	_, err := h.Node.Ask(time.Second, "RAFT", "CANCELMOVE", h.Slots)
+	i.Note("the move is cancelled: %v", err)
+}
+
+// hold holds a mover before a step. It returns nil if none comes there.
+func (i *Injector) hold(s step) *HeldMover {
+	if s.provoke != nil {
+		i.arm(s.after)
+		first := i.awaitHeld(s.after)
+		if first == nil {
+			return nil
+		}
+		i.arm(s.name)
+		s.provoke(i, first)
+		time.Sleep(50 * time.Millisecond) // for the target to learn of it
+		i.release(s.after)
+	} else {
+		i.arm(s.name)
+	}
+	h := i.awaitHeld(s.name)
+	if h != nil {
+		i.Tally.Steps[s.name]++
+	}
+	return h
+}
+
+// DisturbStep disturbs the leader of the source, of the target or of group 0 at a step of a move, or two of them, or kills all nodes. The
+// fault begins before the step, or while the step is under way.
+func DisturbStep(i *Injector) {
+	groups, _ := i.Groups() // now, so that the mover is not held for long
+	all := steps()
+	s := all[i.Rand.IntN(len(all))]
+	h := i.hold(s)
+	if h == nil {
+		return
+	}
+	victims := i.drawVictims(h, groups)
+	if i.Chance(35) {
+		i.release(s.name)
+		time.Sleep(i.Between(0, 4*time.Millisecond))
+	}
+	if i.Chance(7) {
+		KillAll(i)
+		i.release(s.name)
+		return
+	}
+	var faults []Active
+	for _, n := range victims {
+		faults = append(faults, i.disturbBriefly(n))
+	}
+	i.release(s.name)
+	i.Wait(i.Between(200*time.Millisecond, 2500*time.Millisecond))
+	for _, f := range faults {
+		f.End()
+		i.Wait(i.Between(0, 500*time.Millisecond))
+	}
+}
+
+// RestoreWhilePaused holds a mover while its slots are paused, until deadlines in them are due. Meanwhile another member of its group takes a
+// snapshot, and is restarted. The copy that it loads must go on exactly as the others do.
+func RestoreWhilePaused(i *Injector) {
+	const paused = "give"
+	h := i.hold(step{name: paused})
+	if h == nil {
+		return
+	}
+	defer i.release(paused)
+	groups, _ := i.Groups()
+	at := slices.IndexFunc(groups, func(g testbed.Group) bool { return g.Number == h.Group })
+	if at < 0 {
+		return
+	}
+	i.Wait(i.Between(200*time.Millisecond, time.Second))
+	for _, n := range i.Others(h.Node) {
+		if slices.Contains(groups[at].Members, n.Announced) {
+			_, err := n.Ask(time.Second, "RAFT", "SNAPSHOT")
+			i.Note("a snapshot on %s: %v", n.ID, err)
+			i.Stop(n).End()
+			break
+		}
+	}
+	i.Wait(i.Between(time.Second, 3*time.Second))
+}
+
+// drawVictims returns one or two of the nodes that take part in the attempt of a mover.
+func (i *Injector) drawVictims(h *HeldMover, groups []testbed.Group) []*testbed.Node {
+	parties := []*testbed.Node{h.Node, h.Node, h.Node}
+	for _, g := range groups {
+		if n := i.Named(g.Leader); n != nil && g.Number == h.To {
+			parties = append(parties, n, n)
+		} else if n != nil && g.Number == 0 {
+			parties = append(parties, n)
+		}
+	}
+	victims := []*testbed.Node{parties[i.Rand.IntN(len(parties))]}
+	if second := parties[i.Rand.IntN(len(parties))]; i.Chance(25) && second != victims[0] {
+		victims = append(victims, second)
+	}
+	return victims
+}
+
+// disturbBriefly kills a node, suspends it, or cuts it off in one direction or in both.
+func (i *Injector) disturbBriefly(n *testbed.Node) Active {
+	switch i.Rand.IntN(3) {
+	case 0:
+		return i.Stop(n)
+	case 1:
+		return i.Pause(n)
+	}
+	return i.lose(n, network.Cut())
+}
+
+// aim returns the node that a fault mostly affects: the leader. In a spread cluster that is the leader of group 0, or of a group that slots
+// are to leave or to reach. It returns nil if there is none.
+func (i *Injector) aim() *testbed.Node {
+	if !i.Spread || i.Chance(30) {
+		return i.Leader()
+	}
+	groups, _ := i.Groups()
+	var leaders []*testbed.Node
+	for _, to := range groups {
+		for _, from := range groups {
+			if slices.ContainsFunc(to.Incoming, func(r [2]int) bool { return from.Slots.Has(r[0]) }) {
+				leaders = append(leaders, i.Named(from.Leader), i.Named(to.Leader))
+			}
+		}
+	}
+	if len(leaders) == 0 {
+		return i.Leader()
+	}
+	return leaders[i.Rand.IntN(len(leaders))]
+}
+
+// ReplaceDead kills a node, removes it, and starts it with an empty directory. It waits until the groups are complete again.
+func ReplaceDead(i *Injector) {
+	n := i.Minority()[0]
+	i.Stop(n)
+	i.Change("REMOVE", n) // if this fails, the node is a member that has lost its directory
+	i.Wait(i.Between(0, 3*time.Second))
+	i.Note("start %s with an empty directory", n.ID)
+	i.Fail(n.Replace())
+	if i.Chance(50) {
+		i.Wait(i.Between(0, time.Second))
+		DisturbStep(i)
+	}
+	i.Violate(i.AwaitComplete())
+}

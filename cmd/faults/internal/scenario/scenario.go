@@ -1,0 +1,112 @@
+// Package scenario plays one run: clients work on a cluster while faults are injected, and afterwards everything is checked.
+//
+//  1. The workloads are prepared, and their clients start.
+//  2. The faults are injected, one after the other.
+//  3. All faults end. Every node has to recover by itself, and then every client has to make progress.
+//  4. The clients stop. All copies of each group must have the same state, and each workload checks what its clients have seen.
+//  5. The history of all commands must be possible at the consistency levels that they used.
+package scenario
+
+import (
+	"errors"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
+)
+
+// Run is one run.
+type Run struct {
+	Cluster  *testbed.Cluster
+	Load     *workload.Load
+	Injector *inject.Injector
+
+	// Violations has what went wrong: a wrong answer to a client, or a mistake of a node.
+	Violations []string
+	// Took is for how long the clients were at work.
+	Took time.Duration
+
+	isRead bool // the final values are in the history
+}
+
+// New returns a run on a cluster that has been started.
+func New(c *testbed.Cluster, load workload.Options, faults inject.Options) *Run {
+	return &Run{Cluster: c, Load: workload.New(c, load), Injector: inject.New(c, faults)}
+}
+
+// Play takes steps 1 to 4. An error means that the run was not possible, for instance for lack of permission.
+func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
+	defer r.checkNodes()
+	if err := r.Load.Prepare(); err != nil {
+		return err
+	}
+	recovered, err := r.work(faults)
+	if !recovered {
+		return err
+	}
+	r.Violate(r.Cluster.Agree())
+	r.Violate(r.Injector.CheckAbandoned())
+	for _, violation := range r.Load.Check() {
+		r.Violate(violation)
+	}
+	r.isRead = true
+	return nil
+}
+
+// work lets the clients work from before the first fault until the cluster has recovered, and reports whether it has.
+func (r *Run) work(faults iter.Seq[inject.Fault]) (recovered bool, err error) {
+	r.Load.Start()
+	defer func() {
+		r.Took = time.Since(r.Load.History.Began)
+		r.Load.Stop()
+	}()
+	if err := r.Injector.Run(faults); err != nil {
+		return false, err
+	}
+	r.Violate(r.Injector.Violations())
+	r.Load.Calm()
+	if r.Violate(r.Cluster.Heal()) {
+		return false, nil
+	}
+	r.Violate(r.Load.AwaitProgress())
+	r.Cluster.Journal.Note("the clients stop")
+	return true, nil
+}
+
+// checkNodes looks for nodes that have exited by themselves, or have logged a panic.
+func (r *Run) checkNodes() {
+	for _, n := range r.Cluster.Nodes {
+		r.Violate(errors.Join(n.CheckLog(), n.Failure()))
+	}
+}
+
+// CheckHistory takes step 5, if Play has got as far as the final values. It has to run in real time.
+func (r *Run) CheckHistory() {
+	if r.isRead {
+		r.Violations = append(r.Violations, r.Load.CheckHistory()...)
+	}
+}
+
+// Violate records an error as a violation, and reports whether there was one.
+func (r *Run) Violate(err error) bool {
+	if err != nil && !slices.Contains(r.Violations, err.Error()) {
+		r.Violations = append(r.Violations, err.Error())
+	}
+	return err != nil
+}
+
+// Work says in one line what the clients have done.
+func (r *Run) Work() string {
+	if r.Load.History == nil {
+		return "no client has started"
+	}
+	var parts []string
+	for _, w := range r.Load.Workloads {
+		parts = append(parts, w.String())
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,0 +1,140 @@
+package simulator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Batch plays runs side by side, each in a process of its own.
+type Batch struct {
+	// Command returns the process that plays a seed with its files in dir, and calls WriteResult.
+	Command func(ctx context.Context, seed uint64, dir string) *exec.Cmd
+	Workers int
+	Scratch string // a directory for the files of the runs, preferably in memory
+	Keep    string // a directory for those of runs that fail; empty to keep none
+	KeepAll bool   // also keep those of the others
+}
+
+// Outcome is the Result of a run in a batch.
+type Outcome struct {
+	Result
+	CPU  time.Duration
+	Kept string // the directory with the evidence; empty if there is none
+}
+
+// String describes the run in one line.
+func (o Outcome) String() string {
+	verdict := "ok"
+	if len(o.Violations) > 0 {
+		first, _, _ := strings.Cut(o.Violations[0], "\n")
+		verdict = fmt.Sprintf("FAILED: %.300s", first)
+	}
+	return fmt.Sprintf("seed %d (%s): %d faults, %d acknowledged, %.0f s in %.1f s of CPU; %s",
+		o.Seed, NewPlan(o.Seed).Shape(), o.Faults, o.Acknowledged, o.Simulated.Seconds(), o.CPU.Seconds(), verdict)
+}
+
+const resultFile = "result.json"
+
+// WriteResult passes the result of a run on to its batch.
+func WriteResult(dir string, r Result) error {
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, resultFile), text, 0o644)
+}
+
+// Play plays seeds, and yields their outcomes in the order in which they end. If the caller stops early, the other runs are killed.
+func (b *Batch) Play(seeds []uint64) iter.Seq[Outcome] {
+	return func(yield func(Outcome) bool) {
+		ctx, cancel := context.WithCancel(context.Background())
+		queue, outcomes := make(chan uint64, len(seeds)), make(chan Outcome, len(seeds))
+		for _, seed := range seeds {
+			queue <- seed
+		}
+		close(queue)
+		var workers sync.WaitGroup
+		defer workers.Wait()
+		defer cancel()
+		for range b.Workers {
+			workers.Go(func() {
+				for seed := range queue {
+					if ctx.Err() == nil {
+						outcomes <- b.play(ctx, seed)
+					}
+				}
+			})
+		}
+		for range seeds {
+			if !yield(<-outcomes) {
+				return
+			}
+		}
+	}
+}
+
+// play plays one seed. Whatever goes wrong is a violation.
+func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
+	o.Seed = seed
+	fail := func(err error) {
+		if err != nil {
+			o.Violations = append(o.Violations, err.Error())
+		}
+	}
+	dir, err := os.MkdirTemp(b.Scratch, fmt.Sprint(seed, "-"))
+	if err != nil {
+		fail(err)
+		return o
+	}
+	defer func() { fail(os.RemoveAll(dir)) }()
+	fail(o.run(b.Command(ctx, seed, dir), dir))
+	if b.Keep != "" && ctx.Err() == nil && (len(o.Violations) > 0 || b.KeepAll) {
+		o.Kept = filepath.Join(b.Keep, filepath.Base(dir))
+		fail(keep(dir, o.Kept))
+	}
+	return o
+}
+
+// run runs the process of a run, and reads its result.
+func (o *Outcome) run(cmd *exec.Cmd, dir string) error {
+	output, err := cmd.CombinedOutput()
+	if cmd.ProcessState != nil {
+		o.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	}
+	if err != nil {
+		saved := os.WriteFile(filepath.Join(dir, "output.txt"), append([]byte(NewPlan(o.Seed).String()+"\n\n"), output...), 0o644)
+		return errors.Join(fmt.Errorf("the process has failed (%w), see output.txt: %s", err, firstProblem(string(output))), saved)
+	}
+	text, err := os.ReadFile(filepath.Join(dir, resultFile))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, &o.Result)
+}
+
+// firstProblem returns the line of a process's output that says why it has ended.
+func firstProblem(output string) string {
+	for line := range strings.Lines(output) {
+		if strings.HasPrefix(line, "panic:") || strings.HasPrefix(line, "fatal error:") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return strings.TrimSpace(output[:min(len(output), 200)])
+}
+
+// keep copies the files of a run.
+func keep(from, to string) error {
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	return os.CopyFS(to, os.DirFS(from))
+}

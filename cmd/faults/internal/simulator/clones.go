@@ -1,0 +1,194 @@
+package simulator
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// cloner injects the faults in which copies of data directories run beside their originals. No client knows their addresses.
+type cloner struct {
+	*inject.Injector
+	world  *world
+	clones []*testbed.Node
+}
+
+// cloneOne starts an old copy of one running member. In half of the cases the original is paused, so that the copy can take its place.
+// A failover follows, which loses writes if both processes count.
+func (w *world) cloneOne(i *inject.Injector) {
+	original := i.Others(nil)[0]
+	c := w.newCloner(i, []*testbed.Node{original})
+	var silent *testbed.Node
+	if i.Chance(50) {
+		silent = original
+	}
+	c.startClones(silent)
+	c.failOver(original)
+	c.removeClones(silent)
+}
+
+// cloneAll starts old copies of all members, which know each other's addresses. Sometimes one original is paused meanwhile, and sometimes
+// the copies are forked first.
+func (w *world) cloneAll(i *inject.Injector) {
+	c := w.newCloner(i, i.Nodes)
+	for _, clone := range c.clones {
+		machineOf(clone).join = addressesBesides(c.clones, clone)
+	}
+	if i.Chance(30) {
+		c.runFork()
+		return
+	}
+	var silent *testbed.Node
+	if i.Chance(40) {
+		silent = i.Minority()[0]
+	}
+	c.startClones(silent)
+	i.Wait(i.Between(0, 2*time.Second))
+	c.removeClones(silent)
+}
+
+// newCloner copies the directories of nodes at the same moment, and lets the copies age.
+func (w *world) newCloner(i *inject.Injector, originals []*testbed.Node) *cloner {
+	c := &cloner{Injector: i, world: w}
+	i.Note("clone %v", testbed.IDs(originals))
+	synctest.Wait() // no node does anything from here until the time goes on
+	for _, n := range originals {
+		clone, err := w.clone(machineOf(n))
+		if err != nil {
+			i.Fail(err)
+			break
+		}
+		c.clones = append(c.clones, clone.node)
+	}
+	i.Wait(i.Between(200*time.Millisecond, 3*time.Second))
+	return c
+}
+
+// clone returns a machine with a copy of another's data directory, and the same node ID.
+func (w *world) clone(original *machine) (*machine, error) {
+	m, err := w.newMember(fmt.Sprint(original.name, "-", len(w.machines)))
+	if err != nil {
+		return nil, err
+	}
+	m.node.ID = original.name
+	m.settings["node-id"] = original.name
+	m.join = original.join
+	m.mayExit = true
+	m.harmed.Store(true)
+	return m, m.changeFiles(func() error { return os.CopyFS(m.files.Dir, os.DirFS(original.files.Dir)) })
+}
+
+// startClones starts the clones, and waits until each has exited or serves clients. The original silent, which may be nil, is paused
+// meanwhile.
+func (c *cloner) startClones(silent *testbed.Node) {
+	if silent != nil {
+		silent.AllowExit(true) // it stops when it learns that it was fenced
+		defer c.Pause(silent).End()
+	}
+	c.Note("start the clones of %v", testbed.IDs(c.clones))
+	for _, clone := range c.clones {
+		c.Fail(clone.Start())
+	}
+	for _, clone := range c.clones {
+		err := testbed.Await("the clone of "+clone.ID+" neither exits nor gets ready", clone.Ready)
+		if !errors.Is(err, node.ErrEnded) {
+			c.Violate(err)
+		}
+	}
+}
+
+// failOver lets the leader commit writes that a third node lacks. Then it takes the leader and the original away, so that the third node
+// can win an election if an outdated clone votes.
+func (c *cloner) failOver(original *testbed.Node) {
+	leader := c.Leader()
+	if leader == nil || leader == original {
+		return
+	}
+	third := c.Node(c.Rest([]*testbed.Node{original, leader})[0])
+	lagging := c.Stop(third)
+	c.Wait(c.Between(300*time.Millisecond, time.Second))
+	away := []inject.Active{c.Pause(original), c.Stop(leader)}
+	lagging.End()
+	c.Wait(c.Between(2*time.Second, 4*time.Second))
+	c.End(away)
+}
+
+// removeClones kills the clones, all of which but that of silent must have been refused. Then silent takes its place back, with a
+// directory that is outdated in its turn.
+func (c *cloner) removeClones(silent *testbed.Node) {
+	for _, clone := range c.clones {
+		switch m := machineOf(clone); {
+		case m.Ended() && strings.Contains(m.exitReason(), "is a copy"):
+			c.world.paths.add(pathCloneRefused)
+		case m.Ended():
+			c.Violate(fmt.Errorf("the clone of %s has exited: %s", clone.ID, m.exitReason()))
+		case c.Node(clone.ID) == silent:
+			c.world.paths.add(pathCloneTookOver)
+			c.Violate(awaitFenced(machineOf(silent)))
+		default:
+			c.Violate(fmt.Errorf("the clone of %s runs, although the original answered", clone.ID))
+		}
+		clone.Kill()
+	}
+	if silent != nil {
+		m, stopped := machineOf(silent), c.Stop(silent)
+		m.harmed.Store(true)
+		c.Fail(m.changeFiles(func() error { return datadir.ConfirmMove(m.files.Dir, false) }))
+		silent.AllowExit(false)
+		stopped.End()
+	}
+	for _, n := range c.Nodes {
+		c.Violate(testbed.Await(n.ID+" does not come back after the clones", n.Ready))
+	}
+	if c.Spread && c.Violations() == nil {
+		c.Violate(c.AwaitComplete())
+	}
+}
+
+// awaitFenced waits until an original has exited because its clone has taken over.
+func awaitFenced(original *machine) error {
+	return testbed.Await(original.name+" does not stop as a fenced node", func() error {
+		if !original.Ended() {
+			return errors.New("it still runs")
+		}
+		if reason := original.exitReason(); !strings.Contains(reason, "has taken this node's place") {
+			return fmt.Errorf("%w: %s", node.ErrEnded, reason)
+		}
+		return nil
+	})
+}
+
+// runFork makes a separate cluster of the clones, and deletes its data. The clients of the original cluster must not notice.
+func (c *cloner) runFork() {
+	c.Note("fork the clones")
+	for _, clone := range c.clones {
+		m := machineOf(clone)
+		m.apart = true
+		c.Fail(m.changeFiles(func() error {
+			_, err := datadir.Fork(m.files.Dir, "simulator")
+			return err
+		}))
+		c.Fail(clone.Start())
+	}
+	for _, clone := range c.clones {
+		c.Violate(testbed.Await("the fork of "+clone.ID+" does not get ready", clone.Ready))
+	}
+	if c.Violations() == nil {
+		c.Violate(testbed.Await("the fork takes no writes", func() error {
+			_, err := c.clones[0].Ask(testbed.Timeout, "FLUSHALL")
+			return err
+		}))
+	}
+	for _, clone := range c.clones {
+		clone.Kill()
+	}
+	c.world.paths.add(pathFork)
+}

@@ -1,0 +1,120 @@
+package simulator
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// This file crashes nodes at exact points of their work.
+
+// drawCrashPoint returns a trap for a random point: one of the next changes of the disk, often of a rare kind, or one of the next lines.
+func drawCrashPoint(i *inject.Injector) *trap {
+	is := func(ops ...simdisk.Op) func(event) bool {
+		return func(e event) bool { return slices.Contains(ops, e.op) }
+	}
+	traps := []*trap{
+		{matches: is(simdisk.SyncData), skip: 3},
+		{matches: is(simdisk.Transact), skip: 3},
+		{matches: is(simdisk.Rename, simdisk.Remove, simdisk.Link, simdisk.Mkdir), skip: 6},
+		{matches: is(simdisk.Sync), skip: 12},
+		{matches: isRareChange, skip: 40},
+		{matches: is(""), skip: 8},
+	}
+	t := traps[i.Rand.IntN(len(traps))]
+	t.skip = i.Rand.IntN(t.skip)
+	return t
+}
+
+// isRareChange reports whether an event changes the disk, and is not one that happens all the time.
+func isRareChange(e event) bool {
+	name := filepath.Base(e.path)
+	isAppend := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData) || name == "log.db"
+	return e.op != "" && e.op != simdisk.Read && !isAppend && !strings.HasPrefix(name, "applied.json")
+}
+
+// crash kills the node of a machine when a trap springs, or after patience. Mostly the machine loses its power too.
+func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, patience time.Duration, provoke ...func()) {
+	losesPower := i.Chance(70)
+	t.act = func(p *process, e event) error {
+		w.Journal.Note("%s crashes at %v", n.ID, e)
+		w.paths.add(pathCrashPoint)
+		if losesPower {
+			w.network.Abandon(p.machine.name)
+		}
+		p.kill()
+		return nil
+	}
+	if !machineOf(n).await(t, patience, provoke...) {
+		i.Note("%s crashes, and has not come to the chosen point", n.ID)
+	}
+	if losesPower {
+		i.Fail(n.LosePower(i.Rand))
+	} else {
+		n.Kill()
+	}
+}
+
+// restart starts a node after a crash. Sometimes it crashes again while it recovers.
+func (w *world) restart(i *inject.Injector, n *testbed.Node) {
+	start := func() {
+		i.Note("start %s", n.ID)
+		i.Fail(n.Start())
+	}
+	for i.Chance(30) {
+		w.crash(i, n, drawCrashPoint(i), time.Second, start)
+	}
+	start()
+}
+
+// crashAt crashes a node at a random point, often while it takes a snapshot. Sometimes all other machines lose their power at the same time.
+func (w *world) crashAt(i *inject.Injector) {
+	n := i.Minority()[0]
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	wantsSnapshot := i.Chance(60)
+	w.crash(i, n, drawCrashPoint(i), 2*time.Second, func() {
+		if wantsSnapshot {
+			asking.Go(func() { _, _ = n.Ask(time.Second, "RAFT", "SNAPSHOT") })
+		}
+	})
+	down := []*testbed.Node{n}
+	if i.Chance(30) {
+		i.Note("the others lose their power too")
+		for _, other := range i.Others(n) {
+			i.Fail(other.LosePower(i.Rand))
+			down = append(down, other)
+		}
+	}
+	i.Wait(i.Between(0, 2*time.Second))
+	for _, n := range down {
+		w.restart(i, n)
+	}
+	i.Wait(i.Between(0, 2*time.Second))
+}
+
+// crashInstalling keeps a node away until it needs snapshots, and mostly crashes it at some point of their installation.
+func (w *world) crashInstalling(i *inject.Injector) {
+	n := i.Others(nil)[0]
+	gone := i.Stop(n)
+	i.TruncateLogs(n)
+	if i.Chance(25) {
+		gone.End()
+		i.Wait(i.Between(500*time.Millisecond, 2*time.Second))
+		return
+	}
+	began := false // the mutex of the traps guards it
+	t := &trap{skip: i.Rand.IntN(24), matches: func(e event) bool {
+		began = began || e.op == simdisk.Mkdir && strings.Contains(e.path, "snapshots/")
+		return began && isRareChange(e)
+	}}
+	w.crash(i, n, t, 3*time.Second, gone.End)
+	i.Wait(i.Between(0, time.Second))
+	w.restart(i, n)
+}

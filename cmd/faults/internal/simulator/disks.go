@@ -1,0 +1,108 @@
+package simulator
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// slowDisks makes each sync of some disks slow. Often machines then lose their power, while much is written but not synced. Rarely a disk
+// hangs for so long that its node gives up.
+func (w *world) slowDisks(i *inject.Injector) {
+	slow := i.Minority()
+	if i.Chance(40) {
+		slow = i.Others(nil)[:1+i.Rand.IntN(len(i.Nodes))]
+	}
+	delay, lasts := i.Between(20*time.Millisecond, 600*time.Millisecond), i.FaultDuration()
+	if i.Chance(6) {
+		delay, lasts = 12*time.Second, 12*time.Second
+	}
+	i.Note("syncs of %v take %v", testbed.IDs(slow), delay)
+	for _, n := range slow {
+		n.AllowExit(delay > 10*time.Second)
+		machineOf(n).slowSync.Store(int64(delay))
+	}
+	time.Sleep(lasts)
+	for _, n := range slow {
+		machineOf(n).slowSync.Store(0)
+	}
+	i.Note("the disks are fast again")
+	if i.Chance(60) {
+		inject.LosePower(i)
+	}
+}
+
+// failDisk makes one of the next operations of a disk fail. The node may end because of that. Sometimes the machine loses its power after
+// the node has started again, which loses the data of a failed sync unless the node has written them once more.
+func (w *world) failDisk(i *inject.Injector) {
+	n := i.Minority()[0]
+	m, t := machineOf(n), drawFailure(i)
+	t.act = func(_ *process, e event) error {
+		w.Journal.Note("an I/O error on %s: %v", n.ID, e)
+		w.paths.add(pathIOError)
+		return syscall.EIO
+	}
+	n.AllowExit(true)
+	m.await(t, 2*time.Second, func() {
+		if i.Chance(50) {
+			_, _ = n.Ask(time.Second, "BGSAVE")
+		}
+	})
+	i.Wait(i.Between(100*time.Millisecond, 2*time.Second))
+	if n.Ended() {
+		w.restart(i, n)
+		i.Wait(i.Between(0, 2*time.Second))
+	}
+	if i.Chance(40) {
+		inject.LosePower(i)
+	}
+}
+
+// drawFailure returns a trap for an operation that is to fail.
+func drawFailure(i *inject.Injector) *trap {
+	if i.Chance(50) {
+		return &trap{matches: isRareChange, skip: i.Rand.IntN(30)}
+	}
+	ops := []simdisk.Op{simdisk.Write, simdisk.SyncData, simdisk.SyncData, simdisk.Transact}
+	op := ops[i.Rand.IntN(len(ops))]
+	return &trap{matches: func(e event) bool { return e.op == op }, skip: i.Rand.IntN(3)}
+}
+
+// fillSome is inject.FillSome with enough writes for the nodes to notice.
+func (w *world) fillSome(i *inject.Injector) {
+	defer w.writeMuch()()
+	inject.FillSome(i)
+}
+
+// fillAll leaves each disk a few segments of the log for each of its groups, while a client writes much more.
+func (w *world) fillAll(i *inject.Injector) {
+	groups := 1
+	if w.Spread {
+		groups += min(len(w.Nodes), 4) // a node has more than three while groups change their members
+	}
+	defer w.writeMuch()()
+	inject.FillAll(2+groups, 4+3*groups)(i)
+}
+
+// writeMuch makes the logs grow by a few MiB a second, until stop is called.
+func (w *world) writeMuch() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	nodes := slices.Clone(w.Nodes)
+	var writing sync.WaitGroup
+	writing.Go(func() {
+		for n := 0; ctx.Err() == nil; n++ {
+			inject.WriteBallast(nodes[n%len(nodes)], n)
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+	return func() {
+		cancel()
+		writing.Wait()
+	}
+}

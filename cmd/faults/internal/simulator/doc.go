@@ -1,0 +1,16 @@
+// Package simulator runs whole clusters in one process, in simulated time, under faults that follow from a seed.
+//
+// The nodes are those of package node: the production code from the parser of RESP to the log. Only what lies beneath them is replaced. Time is
+// that of testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and the checks are those
+// of the runs with processes.
+//
+//	plan.go       what a seed chooses: the cluster, its settings, the workloads and the faults
+//	faults.go     the table of faults. disks.go, links.go, members.go and clones.go have those that only the simulator can inject
+//	run.go        plays a plan
+//	world.go      the machines and the network of a run; machine.go and process.go run one node
+//	paths.go      counts the rare paths that a run has reached
+//	batch.go      plays many runs, each in a process of its own
+//
+// The simulator is not deterministic. Go does not replay the order in which goroutines run, so the same seed gives the same plan, but not
+// the same history. docs/internals/simulator.md says how to run it, and how to read a failure.
+package simulator

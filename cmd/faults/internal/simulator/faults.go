@@ -1,0 +1,134 @@
+package simulator
+
+import (
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// A fault is a kind of fault that a plan may switch on.
+type fault struct {
+	name   string
+	weight int // how likely it is, compared with the others that fit a plan
+	inject func(*world, *inject.Injector)
+
+	minNodes int
+	needs    func(*Plan) bool  // nil for all plans
+	settings map[string]string // that it needs
+	long     bool              // it takes so long that a plan rarely has it twice
+	// takesNodes means that a node loses its data or its place. The cluster has to be whole before, and must not change its shape.
+	takesNodes bool
+}
+
+// upgradeFault is in each plan that begins at an earlier feature level, and in no other.
+const upgradeFault = "upgrade"
+
+// faults returns the table of faults.
+func faults() []fault {
+	oneGroup := func(p *Plan) bool { return !p.Sharded }
+	sharded := func(p *Plan) bool { return p.Sharded && p.Nodes > 1 }
+	oneGroupNearby := func(p *Plan) bool { return !p.Sharded && !p.WAN }
+	withClocks := func(c clocks) func(*Plan) bool { return func(p *Plan) bool { return p.Clocks == c } }
+	shortLog := map[string]string{"repl-backlog-size": smallBacklog}
+	return []fault{
+		// Processes.
+		{name: "kill", weight: 3, inject: shared(inject.KillSome)},
+		{name: "kill-all", weight: 2, inject: shared(inject.KillAll)},
+		{name: "stall", weight: 2, inject: shared(inject.PauseSome)},
+		{name: "crash-at", weight: 5, inject: (*world).crashAt},
+		{name: "impatient", weight: 1, inject: shared(inject.AbandonWrites), minNodes: 3, long: true},
+
+		// The network.
+		{name: "isolate", weight: 3, inject: shared(inject.Isolate), minNodes: 2},
+		{name: "one-way", weight: 2, inject: shared(inject.OneWay), minNodes: 2},
+		{name: "late", weight: 3, inject: shared(inject.AnswerLate), minNodes: 2},
+		{name: "flap", weight: 2, inject: shared(inject.Flap), minNodes: 2},
+		{name: "partition", weight: 2, inject: shared(inject.Partition), minNodes: 3, long: true},
+		{name: "links", weight: 3, inject: (*world).disturbLinks, minNodes: 2},
+
+		// Disks.
+		{name: "power", weight: 4, inject: shared(inject.LosePower)},
+		{name: "slow-disk", weight: 4, inject: (*world).slowDisks},
+		{name: "io-error", weight: 3, inject: (*world).failDisk},
+		{name: "full-disk", weight: 2, inject: (*world).fillSome, minNodes: 3},
+		{name: "full-disks", weight: 2, inject: (*world).fillAll, long: true, settings: map[string]string{"max-log-bytes": "8mb"},
+			needs: func(p *Plan) bool { return !p.has("large") && !p.has("feed") }},
+		{name: "damage", weight: 6, inject: shared(inject.DamageOne), minNodes: 3, takesNodes: true},
+
+		// Snapshots.
+		{name: "install", weight: 3, inject: shared(inject.DisturbInstall), minNodes: 3, needs: oneGroup, settings: shortLog, long: true},
+		{name: "install-crash", weight: 4, inject: (*world).crashInstalling, minNodes: 3, settings: shortLog},
+		{name: "late-snapshot", weight: 3, inject: shared(inject.DelaySnapshot), minNodes: 3, needs: oneGroupNearby, long: true,
+			settings: map[string]string{"repl-backlog-size": smallBacklog, "snapshot-entries": onRequest}},
+
+		// Moves of slots.
+		{name: "step", weight: 14, inject: shared(inject.DisturbStep), needs: sharded},
+		{name: "restore-paused", weight: 8, inject: shared(inject.RestoreWhilePaused), minNodes: 3, needs: sharded},
+
+		// Clocks.
+		{name: "clocks-jump", weight: 30, inject: shared(inject.SetClocks), needs: withClocks(jumpingClocks)},
+		{name: "wrong-clocks", weight: 40, inject: (*world).disturbClocks, needs: withClocks(minorityClocks)},
+
+		// Operators.
+		{name: "transfer", weight: 2, inject: shared(inject.Transfer), minNodes: 2},
+		{name: "members", weight: 3, inject: shared(inject.ChangeMembers), minNodes: 2, needs: oneGroup, takesNodes: true},
+		{name: "replace", weight: 3, inject: shared(inject.ReplaceDead), minNodes: 3, needs: sharded, takesNodes: true},
+		{name: "rolling-replace", weight: 1, inject: shared(inject.ReplaceInTurn), minNodes: 3, takesNodes: true, long: true},
+		{name: "visit", weight: 3, inject: (*world).visit, takesNodes: true, long: true},
+		{name: "clone", weight: 3, inject: (*world).cloneOne, minNodes: 3, needs: isNewest, takesNodes: true},
+		{name: "clone-all", weight: 1, inject: (*world).cloneAll, minNodes: 3, needs: isNewest, takesNodes: true},
+		{name: upgradeFault, inject: (*world).upgrade},
+	}
+}
+
+// shared is fault.inject for a fault that processes can have too.
+func shared(f inject.Fault) func(*world, *inject.Injector) {
+	return func(_ *world, i *inject.Injector) { f(i) }
+}
+
+// fits reports whether a plan may have the fault.
+func (f *fault) fits(p *Plan) bool {
+	if f.takesNodes && (p.Reshape || p.Clocks == minorityClocks) { // without one node, the wrong clocks may be a majority
+		return false
+	}
+	return p.Nodes >= f.minNodes && (f.needs == nil || f.needs(p))
+}
+
+// schedule yields the faults of the plan.
+func (w *world) schedule(yield func(inject.Fault) bool) {
+	all := faults()
+	for _, name := range w.plan.Faults {
+		f := all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })]
+		if !yield(func(i *inject.Injector) { w.play(f, i) }) {
+			return
+		}
+	}
+}
+
+// play injects one fault.
+func (w *world) play(f fault, i *inject.Injector) {
+	if f.takesNodes && i.Violate(w.awaitWhole()) {
+		return
+	}
+	i.Note("fault %d: %s", i.Tally.Faults+1, f.name)
+	f.inject(w, i)
+	for _, n := range i.Nodes { // so that the next fault finds them running, and a later exit counts
+		if n.MayExit() && !i.Violate(testbed.Await(n.ID+" does not come back after "+f.name, n.Recovered)) {
+			n.AllowExit(false)
+		}
+	}
+}
+
+// awaitWhole waits until the cluster can bear the loss of any node.
+func (w *world) awaitWhole() error {
+	if err := w.Recover(); err != nil || !w.Spread {
+		return err
+	}
+	return w.AwaitComplete()
+}
+
+func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
+
+func isNewest(p *Plan) bool { return p.Level == fsm.NewestLevel }

@@ -1,0 +1,96 @@
+package simulator
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+)
+
+// logHandler writes the log of a process to the file of its machine. The log is also how the simulator looks into a node: lines spring traps,
+// hold movers and count as rare paths. So the code under test needs no hooks for that.
+type logHandler struct {
+	slog.Handler
+	process *process
+	group   int // of the lines; 0 if they name none
+}
+
+func newLogHandler(p *process) logHandler {
+	preciseTime := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == slog.TimeKey && a.Value.Kind() == slog.KindTime {
+			return slog.String(a.Key, a.Value.Time().Format(time.RFC3339Nano))
+		}
+		return a
+	}
+	text := slog.NewTextHandler(p.machine.log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: preciseTime})
+	return logHandler{Handler: text, process: p}
+}
+
+func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	for _, a := range attrs {
+		if a.Key == "group" && a.Value.Kind() == slog.KindInt64 {
+			h.group = int(a.Value.Int64())
+		}
+	}
+	h.Handler = h.Handler.WithAttrs(attrs)
+	return h
+}
+
+func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
+	p, m := h.process, h.process.machine
+	if p.alive.Err() != nil {
+		return nil
+	}
+	err := h.Handler.Handle(ctx, r)
+	if problem := m.judge(r); problem != "" {
+		m.fail(fmt.Errorf("%s %s", m.name, problem))
+	}
+	if m.apart {
+		return err
+	}
+	m.world.paths.addLine(h.group, r.Message)
+	_ = m.traps.spring(p, event{logged: r.Message}) // a line cannot fail
+	if r.Message == stepMessage {
+		h.beforeStep(r)
+	}
+	return err
+}
+
+// judge returns what is wrong if a node logs a line, or an empty string.
+func (m *machine) judge(r slog.Record) string {
+	switch {
+	case strings.HasPrefix(r.Message, "an invariant is broken"):
+		return "has a broken invariant: " + attribute(r, "cause").String()
+	case m.harmed.Load():
+		return ""
+	case strings.HasPrefix(r.Message, "this node has lost data"):
+		return "has lost data, although its disk has kept all that was synced: " + attribute(r, "lost").String()
+	case strings.Contains(r.Message, "is damaged") && r.Level >= slog.LevelError:
+		return "has found damage, although its disk has kept all that was synced: " + r.Message
+	}
+	return ""
+}
+
+// attribute returns the value of an attribute of a line, or the zero value.
+func attribute(r slog.Record, key string) (value slog.Value) {
+	for a := range r.Attrs {
+		if a.Key == key {
+			value = a.Value
+		}
+	}
+	return value
+}
+
+// stepMessage is the line that a mover logs before each step.
+const stepMessage = "a step of a slot move begins"
+
+func (h logHandler) beforeStep(r slog.Record) {
+	w := h.process.machine.world
+	mover := &inject.HeldMover{Node: h.process.machine.node, Group: h.group, To: int(attribute(r, "to").Int64()),
+		Slots: attribute(r, "slots").String()}
+	w.paths.noteMove(mover.Group, mover.To)
+	w.holds.pass(h.process.alive, attribute(r, "step").String(), mover)
+}

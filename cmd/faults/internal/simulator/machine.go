@@ -1,0 +1,224 @@
+package simulator
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// machine is a simulated host with a disk, a clock and at most one running node. It implements testbed.Machine.
+type machine struct {
+	world *world
+	name  string // of the host; the ID of its node, unless that is a clone
+	node  *testbed.Node
+	files *node.Node // for the methods that only read or change files; it has no process
+	root  string     // of the disk
+	disk  *simdisk.Disk
+	log   *os.File
+
+	nodeSettings
+	timing
+	traps traps
+
+	process *process // the latest one; nil before the first start
+	resume  func()   // ends Suspend; nil if the machine is not suspended
+	powerOn func()   // ends the silence of a machine without power; nil if it has power
+	mayExit bool
+	harmed  atomic.Bool // it may have lost data that it had acknowledged
+
+	mu       sync.Mutex
+	failures error
+}
+
+// nodeSettings say how the next node of a machine starts.
+type nodeSettings struct {
+	settings map[string]string // parameters
+	join     string
+	creates  bool   // it ignores join at its first start
+	level    uint64 // the newest feature level that it knows
+	restore  string // see node.Options
+	apart    bool   // it is not part of the cluster
+}
+
+// timing says how the clocks and the disk of a machine keep time.
+type timing struct {
+	skew     time.Duration // of the wall clock, always
+	offset   atomic.Int64  // of the wall clock, as SetClock has set it
+	drift    float64       // by which part the clock of the leases is too fast
+	syncTime time.Duration
+	slowSync atomic.Int64 // a duration that is added to each sync
+}
+
+func machineOf(n *testbed.Node) *machine { return n.Machine.(*machine) }
+
+// newMachine returns a machine with an empty disk and an address of its own.
+func (w *world) newMachine(name string) (m *machine, err error) {
+	host := fmt.Sprint("127.0.0.", len(w.machines)+1)
+	addr := host + ":6379"
+	m = &machine{world: w, name: name, root: filepath.Join(w.dir, name)}
+	m.node = &testbed.Node{Machine: m, ID: name, Addr: addr, Announced: addr, Dialer: w.dial}
+	m.files = &node.Node{ID: name, Addr: addr, Dialer: w.dial, Dir: filepath.Join(m.root, "data"), Log: m.root + ".log"}
+	m.level = fsm.NewestLevel
+	m.settings = map[string]string{"node-id": name, "bind": host, "dir": m.files.Dir, "enable-debug-command": "yes"}
+	if m.disk, err = simdisk.Open(m.root, w.plan.Capacity); err != nil {
+		return nil, err
+	}
+	if m.log, err = os.Create(m.files.Log); err != nil {
+		return nil, err
+	}
+	w.machines = append(w.machines, m)
+	return m, nil
+}
+
+func (m *machine) Start() (err error) {
+	m.Kill() // a node that has exited may not have been noticed yet
+	m.Resume()
+	if m.powerOn != nil {
+		m.powerOn()
+		m.powerOn = nil
+	}
+	m.process, err = m.startProcess()
+	m.creates = false
+	return err
+}
+
+func (m *machine) Kill() {
+	if m.process == nil {
+		return
+	}
+	m.noteExit()
+	m.process.kill()
+	<-m.process.done
+}
+
+func (m *machine) Ended() bool   { return m.process == nil || m.process.ended() }
+func (m *machine) Answers() bool { return m.resume == nil && !m.Ended() }
+
+// Suspend holds back all that the node sends and receives. Unlike after SIGSTOP, its timers go on.
+func (m *machine) Suspend() {
+	if m.resume == nil {
+		m.resume = m.world.injectBothWays(m.name, memnet.Fault{Stall: true})
+	}
+}
+
+func (m *machine) Resume() {
+	if m.resume != nil {
+		m.resume()
+		m.resume = nil
+	}
+}
+
+func (m *machine) SetClock(offset time.Duration) error {
+	m.offset.Store(int64(offset))
+	return nil
+}
+
+func (m *machine) AllowExit(allowed bool) {
+	m.noteExit()
+	m.mayExit = allowed
+}
+
+func (m *machine) MayExit() bool { return m.mayExit }
+
+// noteExit records the error of a node that has exited by itself, unless it was allowed to.
+func (m *machine) noteExit() {
+	if p := m.process; p != nil && p.ended() && !p.noted {
+		p.noted = true
+		if !p.wasKilled && !m.mayExit {
+			m.fail(fmt.Errorf("%s ended by itself: %w", m.name, p.err))
+		}
+	}
+}
+
+// fail records a mistake of the node. Any goroutine may call it.
+func (m *machine) fail(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.failures = errors.Join(m.failures, err)
+}
+
+func (m *machine) Failure() error {
+	m.noteExit()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.failures
+}
+
+// exitReason returns the error with which the latest node has ended, as text.
+func (m *machine) exitReason() string { return fmt.Sprint(m.process.err) }
+
+// LosePower ends the node, unless it has ended already, and drops or tears what it has not synced.
+func (m *machine) LosePower(rnd *rand.Rand) error {
+	if m.powerOn == nil {
+		m.powerOn = m.world.injectBothWays(m.name, memnet.Fault{Cut: true})
+	}
+	m.world.network.Abandon(m.name)
+	m.Kill()
+	losses, err := m.disk.Crash(rnd)
+	m.world.Journal.Note("%s has lost %d changes of names and the unsynced data of %v; %v are torn", m.name, losses.Names, losses.Dropped, losses.Torn)
+	m.world.paths.addLosses(losses)
+	return errors.Join(err, m.changeFiles(m.forgetLocks))
+}
+
+// forgetLocks removes the lock files. They identify a directory until its machine restarts, and the real one does not.
+func (m *machine) forgetLocks() error {
+	return filepath.WalkDir(m.root, func(path string, _ fs.DirEntry, err error) error {
+		if err == nil && filepath.Base(path) == "LOCK" {
+			return os.Remove(path)
+		}
+		return err
+	})
+}
+
+func (m *machine) FillDisk(leave int64) error {
+	m.disk.Fill(leave)
+	return nil
+}
+
+func (m *machine) FreeDisk() error {
+	m.disk.Free()
+	return nil
+}
+
+// changeFiles lets an operator change the files of a machine whose node has ended, and syncs them.
+func (m *machine) changeFiles(change func() error) error {
+	return errors.Join(change(), m.disk.Rescan())
+}
+
+func (m *machine) Copy() error { return m.changeFiles(m.files.Copy) }
+
+func (m *machine) Damage(d node.Damage, rnd *rand.Rand) (where string, err error) {
+	m.harmed.Store(true)
+	err = m.changeFiles(func() (err error) {
+		where, err = m.files.Damage(d, rnd)
+		return err
+	})
+	return strings.TrimPrefix(where, m.root+"/"), err
+}
+
+func (m *machine) Renew() error {
+	m.harmed.Store(true)
+	m.level = fsm.NewestLevel
+	return m.changeFiles(m.files.Empty)
+}
+
+func (m *machine) LogFile() string               { return m.files.Log }
+func (m *machine) LastLogged(text string) string { return m.files.LastLogged(text) }
+func (m *machine) CheckLog() error               { return m.files.CheckLog() }
+
+func (m *machine) AwaitLog(text string, patience time.Duration) bool {
+	return m.await(&trap{matches: func(e event) bool { return strings.Contains(e.logged, text) }}, patience)
+}

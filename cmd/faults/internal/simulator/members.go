@@ -1,0 +1,68 @@
+package simulator
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// upgrade restarts one node after the other with the newest feature level. Then the level of the cluster has to rise.
+func (w *world) upgrade(i *inject.Injector) {
+	for _, n := range i.Others(nil) {
+		stopped := i.Stop(n)
+		machineOf(n).level = fsm.NewestLevel
+		stopped.End()
+		i.Wait(i.Between(0, 2*time.Second))
+	}
+	if i.Chance(50) {
+		inject.OneOf(inject.KillSome, inject.LosePower, inject.Isolate)(i)
+	}
+	if i.Violate(w.Recover()) {
+		return
+	}
+	i.Violate(testbed.Await("the feature level does not rise", func() error {
+		level, err := w.FeatureLevel()
+		if err == nil && level != fsm.NewestLevel {
+			return fmt.Errorf("it is %d", level)
+		}
+		return err
+	}))
+}
+
+// visit lets a new node join, disturbs the larger cluster, and lets the node leave again. In a spread cluster it gets groups and slots
+// meanwhile, and is drained.
+func (w *world) visit(i *inject.Injector) {
+	m, err := w.newMember(fmt.Sprint("g", len(w.machines)))
+	if err != nil {
+		i.Fail(err)
+		return
+	}
+	guest := m.node
+	m.level = fsm.NewestLevel
+	m.join = addressesBesides(w.Nodes, nil)
+	i.Note("%s joins", guest.ID)
+	i.Fail(guest.Start())
+	w.Nodes = append(w.Nodes, guest)
+	disturb := inject.OneOf(inject.KillSome, inject.LosePower, inject.Isolate, inject.Transfer, w.crashAt)
+	i.Wait(i.Between(0, time.Second))
+	disturb(i)
+	if i.Violate(testbed.Await(guest.ID+" does not get ready", guest.Ready)) {
+		return
+	}
+	i.Note("%s leaves", guest.ID)
+	if w.Spread {
+		_, err := w.Ask("RAFT", "DRAIN", guest.ID)
+		i.Violate(err)
+		disturb(i)
+	}
+	i.Violate(testbed.AwaitFor(testbed.SettleTimeout, 200*time.Millisecond, guest.ID+" cannot be removed", func() error {
+		_, err := w.Nodes[0].Ask(testbed.Timeout, "RAFT", "REMOVE", guest.ID)
+		return err
+	}))
+	guest.Kill()
+	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
+}

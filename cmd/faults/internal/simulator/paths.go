@@ -1,0 +1,139 @@
+package simulator
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+)
+
+// This file counts rare paths. A simulator that no longer reaches them still passes, so a long batch fails if one was never reached.
+
+// The paths that the simulator sees by itself.
+const (
+	pathInstallDuringMove = "snapshot installed during a move"
+	pathCrashPoint        = "crash at a chosen point"
+	pathIOError           = "I/O error"
+	pathTornLog           = "crash tears the log"
+	pathDroppedLog        = "crash drops the end of the log"
+	pathLostName          = "crash undoes a change of a name"
+	pathLostRename        = "crash undoes a rename"
+	pathCloneRefused      = "clone refused"
+	pathCloneTookOver     = "clone takes over"
+	pathFork              = "clones forked"
+	pathStep              = "fault at the step " // and its name
+)
+
+const installMessage = "raft: Installed remote snapshot"
+
+// loggedPaths are the paths that a node logs, each with the beginning of its message.
+var loggedPaths = []struct{ name, message string }{
+	{"snapshot installed", installMessage},
+	{"crash during an installation", "a snapshot was received, and the log from before it is removed now"},
+	{"log compacted", "compacting logs"},
+	{"conflicting entries removed", "raft: clearing log suffix"},
+	{"leader without a majority", "this node gives up its leadership"},
+	{"recovery from lost data", "this node has lost data"},
+	{"member at a new address", "a member was found at a new address"},
+	{"node stops for its disk", "this node cannot go on"},
+	{"writes refused for space", "disks are nearly full"},
+	{"leader yields for space", "this node's disk is nearly full"},
+	{"snapshot fails", "no snapshot could be taken"},
+	{"feature level raised", "the feature level was raised"},
+	{"wrong clock noticed", "the clock of "},
+	{"group dropped", "this node has deleted its copy of a group"},
+	{"subscribers disconnected", "subscribers disconnected"},
+	{"blocked clients dropped", "blocked commands of a node's clients are dropped"},
+	{"feed damaged", "this node lacks a part of the change feed"},
+	{"gap in the archive", "this node cannot archive some entries"},
+	{"scheduled backup", "a backup was written"},
+}
+
+// pathNames returns the names of all paths.
+func pathNames() []string {
+	names := []string{pathInstallDuringMove, pathCrashPoint, pathIOError, pathTornLog, pathDroppedLog, pathLostName, pathLostRename,
+		pathCloneRefused, pathCloneTookOver, pathFork}
+	for _, p := range loggedPaths {
+		names = append(names, p.name)
+	}
+	for _, step := range inject.StepNames() {
+		names = append(names, pathStep+step)
+	}
+	return names
+}
+
+// paths counts the paths of one run. Any goroutine may use it.
+type paths struct {
+	mu       sync.Mutex
+	counts   map[string]int
+	lastStep map[int]time.Time // of a move from or to each group
+}
+
+// moveLasts is how long after the beginning of a step a move counts as under way.
+const moveLasts = 500 * time.Millisecond
+
+func (p *paths) add(name string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.counts == nil {
+		p.counts = map[string]int{}
+	}
+	p.counts[name]++
+}
+
+// addLine counts the paths that a line in the log of a group shows.
+func (p *paths) addLine(group int, message string) {
+	for _, logged := range loggedPaths {
+		if strings.HasPrefix(message, logged.message) {
+			p.add(logged.name)
+		}
+	}
+	if message == installMessage && p.isMoving(group) {
+		p.add(pathInstallDuringMove)
+	}
+}
+
+func (p *paths) noteMove(from, to int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.lastStep == nil {
+		p.lastStep = map[int]time.Time{}
+	}
+	p.lastStep[from], p.lastStep[to] = time.Now(), time.Now()
+}
+
+func (p *paths) isMoving(group int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.lastStep[group]) < moveLasts
+}
+
+func (p *paths) addLosses(l simdisk.Losses) {
+	isSegment := func(path string) bool { return strings.HasSuffix(path, ".wal") }
+	for name, reached := range map[string]bool{
+		pathTornLog:    slices.ContainsFunc(l.Torn, isSegment),
+		pathDroppedLog: slices.ContainsFunc(l.Dropped, isSegment),
+		pathLostName:   l.Names > 0,
+		pathLostRename: l.Renames > 0,
+	} {
+		if reached {
+			p.add(name)
+		}
+	}
+}
+
+// all returns the counts, with those of the faults at the steps of moves.
+func (p *paths) all(steps map[string]int) map[string]int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	counts := map[string]int{}
+	maps.Copy(counts, p.counts)
+	for step, count := range steps {
+		counts[pathStep+step] = count
+	}
+	return counts
+}

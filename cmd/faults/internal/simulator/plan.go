@@ -1,0 +1,183 @@
+package simulator
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// Plan is all that a seed decides before a run begins.
+//
+// Each plan switches most workloads and faults off. Otherwise every run would be the same mix, in which one feature hides the bugs of
+// another, and no fault is repeated often enough to meet its own aftermath (Groce et al., Swarm Testing).
+type Plan struct {
+	Seed uint64
+
+	Nodes       int
+	Sharded     bool
+	Reshape     bool // a sharded cluster begins with one group, and is spread, drained and gathered amid the faults
+	ClusterMode bool // every other node redirects its clients
+	WAN         bool // the nodes are far apart, and have the profile wan
+	Level       uint64
+	Settings    map[string]string // parameters of every node
+	Backups     bool              // the nodes write backups and an archive
+
+	Latency  time.Duration // of the network, in one direction
+	SyncTime time.Duration // the longest one of a healthy disk
+	Capacity int64         // of a disk, in bytes
+	Clocks   clocks
+
+	Workloads []string // names in workloads
+	Pace      int
+	NoExpiry  bool
+
+	Faults []string // names in faults, in the order in which they are injected
+}
+
+// clocks says how wrong the wall clocks of a run get.
+type clocks string
+
+const (
+	rightClocks    clocks = "right"
+	skewedClocks   clocks = "skewed"         // by a few milliseconds each
+	minorityClocks clocks = "wrong-minority" // by hours; no key may expire early
+	jumpingClocks  clocks = "jumping"        // any of them; keys may expire at any time
+)
+
+// chooser makes the random choices of a plan.
+type chooser struct{ *rand.Rand }
+
+func (c chooser) chance(percent int) bool { return c.IntN(100) < percent }
+
+// pick returns one of some values. A value that is given twice is twice as likely.
+func pick[T any](c chooser, values ...T) T { return values[c.IntN(len(values))] }
+
+// NewPlan returns the plan of a seed.
+func NewPlan(seed uint64) *Plan {
+	c, p := chooser{rand.New(rand.NewPCG(seed, 0))}, &Plan{Seed: seed}
+	p.chooseCluster(c)
+	p.chooseSettings(c)
+	p.chooseWorkloads(c)
+	p.chooseFaults(c)
+	return p
+}
+
+func (p *Plan) chooseCluster(c chooser) {
+	p.Nodes = pick(c, 1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 6, 7)
+	p.Sharded = c.chance(40)
+	p.Reshape = p.Sharded && c.chance(30)
+	p.ClusterMode = p.Sharded && c.chance(25)
+	p.WAN = c.chance(8)
+	p.Level = fsm.NewestLevel
+	if c.chance(12) { // the levels of the releases
+		p.Level = pick[uint64](c, fsm.LevelGroups, fsm.LevelOnce, fsm.LevelOnce)
+	}
+	p.Latency = pick(c, 100*time.Microsecond, 500*time.Microsecond, 2*time.Millisecond)
+	p.SyncTime = pick(c, 0, time.Millisecond, time.Millisecond, 10*time.Millisecond)
+	p.Clocks = pick(c, rightClocks, rightClocks, rightClocks, rightClocks, skewedClocks, skewedClocks, minorityClocks, jumpingClocks)
+	if p.Clocks == minorityClocks && p.Nodes < 3 {
+		p.Clocks = rightClocks
+	}
+}
+
+func (p *Plan) chooseSettings(c chooser) {
+	p.Settings = map[string]string{
+		"log-store":        pick(c, "wal", "wal", "wal", "boltdb"),
+		"snapshot-entries": pick(c, "30", "100", "100", "300", "1000", onRequest),
+	}
+	p.Capacity = 192 << 20 // so that the segments of the log, which each start reads, are small
+	if c.chance(70) {
+		p.Settings["repl-backlog-size"] = smallBacklog
+	}
+	if c.chance(70) {
+		p.Settings["max-log-bytes"] = "8mb"
+	}
+	if p.WAN {
+		p.Settings["profile"] = "wan"
+	}
+	if p.Level == fsm.NewestLevel && c.chance(50) {
+		p.Settings["redis-version"] = "8.6"
+	}
+	p.Backups = c.chance(15)
+}
+
+const (
+	onRequest    = "1000000" // as snapshot-entries: more entries than a run has
+	smallBacklog = "16kb"
+)
+
+func (p *Plan) chooseWorkloads(c chooser) {
+	for _, w := range workloads() {
+		if c.chance(w.percent) && (w.fits == nil || w.fits(p)) {
+			p.Workloads = append(p.Workloads, w.name)
+		}
+	}
+	p.Pace = pick(c, 16, 24, 32, 48) * (2 + len(p.Workloads)) / 6
+	p.NoExpiry = c.chance(35) && p.Clocks != minorityClocks
+	if p.has("large") {
+		p.Capacity = 2 << 30
+		p.Settings["max-log-bytes"] = "64mb"
+	}
+}
+
+// chooseFaults switches a few kinds of faults on, and draws the schedule from them.
+func (p *Plan) chooseFaults(c chooser) {
+	var possible, chosen []fault
+	for _, f := range faults() {
+		if f.fits(p) {
+			possible = append(possible, slices.Repeat([]fault{f}, f.weight)...)
+		}
+	}
+	for range 1 + c.IntN(4) {
+		chosen = append(chosen, pick(c, possible...))
+	}
+	for range 4 + c.IntN(4) {
+		f := pick(c, chosen...)
+		if f.long && slices.Contains(p.Faults, f.name) {
+			f = pick(c, possible...)
+		}
+		p.Faults = append(p.Faults, f.name)
+		maps.Copy(p.Settings, f.settings)
+	}
+	if p.Level < fsm.NewestLevel {
+		p.Faults = slices.Insert(p.Faults, c.IntN(len(p.Faults)), upgradeFault)
+	}
+}
+
+// has reports whether a workload is switched on.
+func (p *Plan) has(workload string) bool { return slices.Contains(p.Workloads, workload) }
+
+// Shape describes the cluster in a few words.
+func (p *Plan) Shape() string {
+	words := []string{fmt.Sprintf("%d nodes", p.Nodes)}
+	if p.Nodes == 1 {
+		words[0] = "1 node"
+	}
+	for _, option := range []struct {
+		on   bool
+		word string
+	}{{p.Sharded, "sharded"}, {p.Reshape, "reshaping"}, {p.ClusterMode, "cluster mode"}, {p.WAN, "wan"}} {
+		if option.on {
+			words = append(words, option.word)
+		}
+	}
+	return strings.Join(words, ", ")
+}
+
+// String describes the whole plan, in several lines.
+func (p *Plan) String() string {
+	var settings []string
+	for _, name := range slices.Sorted(maps.Keys(p.Settings)) {
+		settings = append(settings, name+" "+p.Settings[name])
+	}
+	return fmt.Sprintf("seed %d: %s, feature level %d\n", p.Seed, p.Shape(), p.Level) +
+		fmt.Sprintf("settings: %s; backups and archive: %t\n", strings.Join(settings, ", "), p.Backups) +
+		fmt.Sprintf("machines: latency %v, syncs up to %v, disks of %d MiB, %s clocks\n", p.Latency, p.SyncTime, p.Capacity>>20, p.Clocks) +
+		fmt.Sprintf("workloads: %s; pace %d, short deadlines: %t\n", strings.Join(p.Workloads, ", "), p.Pace, !p.NoExpiry) +
+		"faults: " + strings.Join(p.Faults, ", ")
+}

@@ -1,0 +1,146 @@
+package simulator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"path/filepath"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/node"
+)
+
+// process is a node from its start to its end.
+//
+// Goroutines cannot be killed. So kill first cuts the node off from the network, the disk and the log, and then asks it to end. Nothing that
+// it does on its way out has any effect.
+type process struct {
+	machine *machine
+	host    *memnet.Host
+	mount   *simdisk.Mount
+
+	alive  context.Context // ends with kill
+	cancel context.CancelFunc
+
+	done      chan struct{} // is closed when all goroutines of the node have ended, and err and wasKilled are set
+	err       error
+	wasKilled bool
+	noted     bool // the machine has seen that it has ended
+}
+
+// startProcess starts a node, and does not wait for it.
+func (m *machine) startProcess() (*process, error) {
+	p := &process{machine: m, host: m.world.network.Host(m.name), done: make(chan struct{})}
+	p.alive, p.cancel = context.WithCancel(context.Background())
+	p.mount = m.disk.Mount(p.beforeDiskOp)
+	options, err := p.options()
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		defer close(p.done)
+		p.err = p.run(options)
+		p.wasKilled = p.alive.Err() != nil
+		if !p.wasKilled {
+			options.Log.Error("the process exits", "error", p.err)
+		}
+		p.kill()
+	}()
+	return p, nil
+}
+
+func (p *process) options() (node.Options, error) {
+	m, c := p.machine, config.New()
+	var err error
+	for name, value := range m.settings {
+		err = errors.Join(err, c.Set(name, value))
+	}
+	if !m.creates && m.join != "" {
+		err = errors.Join(err, c.Set("join", m.join))
+	}
+	boot := time.Now().Add(-time.Hour)
+	o := node.Options{Config: c, Network: p.host, Log: slog.New(newLogHandler(p)), Restore: m.restore}
+	o.Testing = node.Testing{
+		FS:           p.mount,
+		FeatureLevel: m.level,
+		WallClock:    func() time.Time { return time.Now().Add(m.skew + time.Duration(m.offset.Load())) },
+		LeaseClock:   func() time.Duration { return time.Duration(float64(time.Since(boot)) * (1 + m.drift)) },
+	}
+	if m.apart {
+		o.Testing.FirstWait = -1
+	}
+	return o, err
+}
+
+// run runs the node until it ends by itself, or is killed.
+func (p *process) run(o node.Options) error {
+	starting, abort := context.WithCancel(context.Background())
+	defer abort()
+	started := context.AfterFunc(p.alive, abort) // it would make the node shut down in order, which takes time
+	n, err := node.Start(starting, o)
+	started()
+	if err != nil {
+		return err
+	}
+	defer context.AfterFunc(p.alive, func() { _ = n.Kill() })()
+	err = n.Wait()
+	if err := n.Close(context.Background()); errors.Is(err, context.DeadlineExceeded) {
+		p.machine.fail(fmt.Errorf("%s has not released everything: %w", p.machine.name, err))
+	}
+	return err
+}
+
+// kill ends the node at this instant. Any goroutine may call it, also one of the node's own.
+func (p *process) kill() {
+	p.cancel()
+	p.mount.Close()
+	p.host.Close()
+}
+
+func (p *process) ended() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// sleep pauses a goroutine of the node, unless that is killed.
+func (p *process) sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-p.alive.Done():
+	}
+}
+
+// beforeDiskOp implements simdisk.Hook.
+func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
+	m := p.machine
+	if p.alive.Err() != nil {
+		return nil
+	}
+	if takesTime(op, path) {
+		if d := rand.N(m.syncTime+1) + time.Duration(m.slowSync.Load()); d > 0 {
+			p.sleep(d)
+		}
+	}
+	return m.traps.spring(p, event{op: op, path: path})
+}
+
+// takesTime reports whether an operation lets simulated time pass: the syncs of entries, votes, snapshots and node.json. The others are
+// instant, because their callers hold a sync.Mutex, some within a library. The clock would stop as soon as another goroutine waited for that.
+func takesTime(op simdisk.Op, path string) bool {
+	switch filepath.Base(path) {
+	case "log.db", "stable.db":
+		return op == simdisk.Transact
+	case "state.bin", "node.json.tmp":
+		return op == simdisk.Sync
+	}
+	return op == simdisk.SyncData
+}

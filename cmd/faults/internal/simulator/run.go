@@ -1,0 +1,121 @@
+package simulator
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"runtime/pprof"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/scenario"
+	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
+)
+
+// Result says how a run has gone.
+type Result struct {
+	Seed         uint64
+	Violations   []string
+	Acknowledged int // requests of clients
+	Faults       int
+	Simulated    time.Duration  // for how long the clients were at work
+	Paths        map[string]int // how often each rare path was reached
+}
+
+// Run plays a plan, with its files in dir. After a violation, or if always is set, it leaves the evidence there (scenario.Run.Save).
+//
+// A node that panics outside of its own guards, leaks a goroutine, or stops the clock ends the process. So a batch gives each run its own.
+func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
+	var w *world
+	var r *scenario.Run
+	var ticks atomic.Int64
+	stopWatching := watch(&ticks)
+	now := time.Now()
+	synctest.Test(t, func(*testing.T) {
+		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times of files
+		defer tick(&ticks)()
+		w = newWorld(p, dir)
+		r = w.playPlan()
+	})
+	stopWatching()
+	r.CheckHistory()
+	result := Result{Seed: p.Seed, Violations: r.Violations, Acknowledged: r.Load.Acknowledged(), Faults: r.Injector.Tally.Faults,
+		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally.Steps)}
+	if len(r.Violations) == 0 && !always {
+		return result, nil
+	}
+	return result, r.Save(dir, p.String()+"\nclients: "+r.Work(), w.logs())
+}
+
+// playPlan starts the cluster, plays the plan, and ends all nodes. Whatever keeps it from doing so is a violation.
+func (w *world) playPlan() *scenario.Run {
+	p := w.plan
+	err := w.start()
+	load := workload.Options{Seed: p.Seed, Pace: p.Pace, NoExpiry: p.NoExpiry, ClocksSet: p.Clocks == jumpingClocks}
+	if err == nil {
+		load.Workloads, err = w.newWorkloads()
+	}
+	faults := inject.Options{Seed: p.Seed, Holds: &w.holds}
+	if p.WAN {
+		faults.Stretch = 3
+	}
+	r := scenario.New(&w.Cluster, load, faults)
+	if err == nil {
+		err = r.Play(w.schedule)
+	}
+	r.Violate(err)
+	if len(r.Violations) > 0 {
+		r.Violate(saveStacks(filepath.Join(w.dir, "goroutines.txt")))
+	}
+	r.Violate(w.close())
+	return r
+}
+
+// saveStacks writes the stacks of all goroutines to a file.
+func saveStacks(path string) error {
+	f, err := os.Create(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(pprof.Lookup("goroutine").WriteTo(f, 1), f.Close())
+}
+
+// tick counts simulated time, until stop is called.
+func tick(ticks *atomic.Int64) (stop func()) {
+	var timer *time.Timer
+	timer = time.AfterFunc(time.Hour, func() {
+		ticks.Add(1)
+		timer.Reset(100 * time.Millisecond)
+	})
+	timer.Reset(0)
+	return func() { timer.Stop() }
+}
+
+// stuckAfter is how much real time may pass without simulated time.
+const stuckAfter = 30 * time.Second
+
+// watch ends the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a sync.Mutex
+// whose holder waits for time.
+func watch(ticks *atomic.Int64) (stop func()) {
+	done := make(chan struct{})
+	go func() {
+		for seen := int64(0); ; {
+			select {
+			case <-done:
+				return
+			case <-time.After(stuckAfter):
+			}
+			before := seen
+			seen = ticks.Load()
+			if seen == before {
+				debug.SetTraceback("all")
+				panic("simulated time stands still")
+			}
+		}
+	}()
+	return func() { close(done) }
+}

@@ -1,0 +1,97 @@
+package simulator
+
+import (
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/simdisk"
+)
+
+// An event is something that a node is about to do to its disk, or a line that it has just logged.
+type event struct {
+	op     simdisk.Op // empty for a line
+	path   string     // relative to the root of the disk
+	logged string     // the message of a line
+}
+
+func (e event) String() string {
+	if e.op == "" {
+		return "the line " + strconv.Quote(e.logged)
+	}
+	return string(e.op) + " " + e.path
+}
+
+// A trap waits for one event of a node. It lets a fault begin between two steps that no simulated time separates.
+type trap struct {
+	matches func(event) bool
+	skip    int // how many matching events pass before it springs
+	// act is called on the node's goroutine, before the operation. Its error makes the operation fail. It may be nil.
+	act func(*process, event) error
+
+	sprung chan struct{}
+}
+
+// traps are those of a machine. Any goroutine may use them.
+type traps struct {
+	mu  sync.Mutex
+	set []*trap
+}
+
+// add sets a trap until it springs, or until remove is called.
+func (ts *traps) add(t *trap) (remove func()) {
+	t.sprung = make(chan struct{})
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	ts.set = append(ts.set, t)
+	return func() {
+		ts.mu.Lock()
+		defer ts.mu.Unlock()
+		ts.set = slices.DeleteFunc(ts.set, func(other *trap) bool { return other == t })
+	}
+}
+
+// spring springs the first trap that waits for an event, and returns its error.
+func (ts *traps) spring(p *process, e event) error {
+	t := ts.take(e)
+	if t == nil {
+		return nil
+	}
+	defer close(t.sprung)
+	if t.act == nil {
+		return nil
+	}
+	return t.act(p, e)
+}
+
+func (ts *traps) take(e event) *trap {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	for i, t := range ts.set {
+		if !t.matches(e) {
+			continue
+		}
+		if t.skip > 0 {
+			t.skip--
+			continue
+		}
+		ts.set = slices.Delete(ts.set, i, i+1)
+		return t
+	}
+	return nil
+}
+
+// await sets a trap, calls each of provoke, and waits until the trap has sprung. It gives up after patience, and returns false.
+func (m *machine) await(t *trap, patience time.Duration, provoke ...func()) bool {
+	defer m.traps.add(t)()
+	for _, f := range provoke {
+		f()
+	}
+	select {
+	case <-t.sprung:
+		return true
+	case <-time.After(patience):
+		return false
+	}
+}

@@ -1,0 +1,85 @@
+package simulator
+
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
+	"github.com/redraftdb/redraft/fsm"
+)
+
+// A workloadKind is a workload that a plan may switch on.
+type workloadKind struct {
+	name    string
+	percent int              // of the plans that it fits
+	fits    func(*Plan) bool // nil for all plans. The plan has the earlier workloads of the table
+	create  func(*world) (workload.Workload, error)
+}
+
+// workloads returns the table of workloads, in the order that workload.Options asks for.
+func workloads() []workloadKind {
+	isRecent := func(p *Plan) bool { return p.Level >= fsm.LevelOnce }
+	return []workloadKind{
+		{"feed", 25, isRecent, (*world).newFeed},
+		{"registers", 100, nil, plain(new(workload.Registers))},
+		{"pipelines", 60, isRecent, plain(new(workload.Pipelines))},
+		{"searches", 35, isRecent, plain(new(workload.Searches))},
+		{"queue", 40, nil, plain(new(workload.Queue))},
+		{"pubsub", 35, nil, plain(new(workload.PubSub))},
+		{"tokens", 35, isRecent, plain(new(workload.Tokens))},
+		{"expiring-tokens", 60, func(p *Plan) bool { return !p.has("tokens") }, plain(new(workload.ExpiringTokens))},
+		{"large", 4, func(p *Plan) bool { return isRecent(p) && !p.has("feed") }, plain(new(workload.Large))},
+		{"costly", 4, func(p *Plan) bool { return !p.Sharded && !p.has("feed") }, plain(new(workload.Costly))},
+		{"filler", 15, nil, (*world).newFiller},
+		{"settings", 35, nil, plain(new(workload.Settings))},
+		{"digests", 50, nil, plain(new(workload.Digests))},
+		{"backups", 20, nil, (*world).newBackups},
+		{"lasting", 100, func(p *Plan) bool { return p.Clocks == minorityClocks }, (*world).newLasting},
+		{"moves", 100, func(p *Plan) bool { return p.Sharded }, (*world).newMoves},
+	}
+}
+
+// plain is workloadKind.create for a workload without settings.
+func plain(w workload.Workload) func(*world) (workload.Workload, error) {
+	return func(*world) (workload.Workload, error) { return w, nil }
+}
+
+// newWorkloads creates the workloads of the plan.
+func (w *world) newWorkloads() (list []workload.Workload, err error) {
+	for _, kind := range workloads() {
+		if !w.plan.has(kind.name) {
+			continue
+		}
+		one, err := kind.create(w)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, one)
+	}
+	return list, nil
+}
+
+// newFeed returns the feed. A single node stands in for the redis-server.
+func (w *world) newFeed() (workload.Workload, error) {
+	target, err := w.startApart("mirror", "")
+	if err != nil {
+		return nil, err
+	}
+	w.feed = &workload.Feed{Target: target.files, KeepBytes: 32 << 20, Flushes: w.rand.IntN(2) == 0, LatestUse: 10 * time.Second}
+	return w.feed, nil
+}
+
+func (w *world) newFiller() (workload.Workload, error) {
+	return &workload.Filler{Clients: 1, Bytes: 8 << 10, Pause: 2 * time.Millisecond, Feed: w.feed}, nil
+}
+
+func (w *world) newBackups() (workload.Workload, error) {
+	return &workload.Backups{Restore: w.restore}, nil
+}
+
+func (w *world) newLasting() (workload.Workload, error) {
+	return &workload.Lasting{BeganBehind: w.wrongClocks.BeganBehind}, nil
+}
+
+func (w *world) newMoves() (workload.Workload, error) {
+	return &workload.Moves{Reshape: w.plan.Reshape, LargeSlots: w.rand.IntN(5) == 0}, nil
+}

@@ -1,0 +1,159 @@
+package simulator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/memnet"
+	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// world has the machines and the network of a run. It belongs to the goroutine that injects the faults, and has to be used in a bubble.
+type world struct {
+	testbed.Cluster
+	plan *Plan
+	dir  string     // for the files of all machines
+	rand *rand.Rand // for what is chosen while the world is built
+
+	network  *memnet.Network
+	dial     node.Dialer // for clients
+	machines []*machine  // all that there have been, also outside of the cluster
+	holds    holds
+	paths    paths
+
+	wrongClocks *inject.WrongClocks // nil unless the plan has minorityClocks
+	feed        *workload.Feed      // nil unless the plan has it
+}
+
+// newWorld returns a world without machines.
+func newWorld(p *Plan, dir string) *world {
+	w := &world{plan: p, dir: dir, rand: rand.New(rand.NewPCG(p.Seed, 1)), network: &memnet.Network{Latency: p.Latency}}
+	w.Spread = p.Sharded
+	w.Network = &links{network: w.network, ends: map[[2]string]func(){}}
+	w.network.Inject(memnet.Fault{Jitter: p.Latency}) // so that messages on different connections overtake each other
+	clients := w.network.Host("clients")
+	w.dial = func(ctx context.Context, addr string) (net.Conn, error) { return clients.DialContext(ctx, "tcp", addr) }
+	return w
+}
+
+// start creates the machines of the plan, and starts the cluster.
+func (w *world) start() (err error) {
+	for i := range w.plan.Nodes {
+		m, err := w.newMember(fmt.Sprint("n", i+1))
+		if err != nil {
+			return err
+		}
+		if w.plan.ClusterMode && i%2 == 1 {
+			m.settings["cluster-enabled"] = "yes"
+			m.node.Redirects = true
+		}
+		w.Nodes = append(w.Nodes, m.node)
+	}
+	for _, n := range w.Nodes {
+		machineOf(n).join = addressesBesides(w.Nodes, n)
+	}
+	machineOf(w.Nodes[0]).creates = true
+	if w.plan.Clocks == minorityClocks {
+		if w.wrongClocks, err = inject.SetWrongClocks(&w.Cluster, w.rand); err != nil {
+			return err
+		}
+	}
+	return w.Start()
+}
+
+// addressesBesides returns the value of the parameter join that names all of some nodes except one.
+func addressesBesides(nodes []*testbed.Node, except *testbed.Node) string {
+	var list []string
+	for _, n := range nodes {
+		if n != except {
+			list = append(list, n.Addr)
+		}
+	}
+	return strings.Join(list, ",")
+}
+
+// newMember returns a machine with the settings of the plan. Its node is not started, and not in the cluster's list.
+func (w *world) newMember(name string) (*machine, error) {
+	m, err := w.newMachine(name)
+	if err != nil {
+		return nil, err
+	}
+	maps.Copy(m.settings, w.plan.Settings)
+	m.level = w.plan.Level
+	m.syncTime = w.plan.SyncTime
+	if w.plan.Backups {
+		m.settings["backup-dir"] = filepath.Join(m.root, "backups")
+		m.settings["backup-schedule"] = "5s"
+		m.settings["backup-keep"] = "2"
+		m.settings["archive-dir"] = filepath.Join(m.root, "archive")
+	}
+	if w.plan.Clocks == skewedClocks {
+		m.skew = time.Duration(w.rand.IntN(11)-5) * time.Millisecond
+		m.drift = float64(w.rand.IntN(2001)-1000) / 1e6
+	}
+	if w.plan.WAN {
+		for _, other := range w.machines[:len(w.machines)-1] {
+			delay := time.Duration(5+w.rand.IntN(30)) * time.Millisecond
+			w.network.Inject(memnet.Fault{From: m.name, To: other.name, Delay: delay})
+			w.network.Inject(memnet.Fault{From: other.name, To: m.name, Delay: delay})
+		}
+	}
+	return m, nil
+}
+
+// startApart starts a node that is a cluster of its own, and that no fault reaches. It loads an RDB file, unless the path is empty.
+func (w *world) startApart(name, restore string) (*machine, error) {
+	m, err := w.newMachine(name)
+	if err != nil {
+		return nil, err
+	}
+	m.settings["max-log-bytes"] = "8mb"
+	m.restore = restore
+	m.apart = true
+	if err := m.Start(); err != nil {
+		return nil, err
+	}
+	return m, errors.Join(testbed.Await(name+" does not get ready", m.node.Ready), m.Failure())
+}
+
+// restore implements workload.Backups.Restore.
+func (w *world) restore(backup []byte) (*testbed.Node, error) {
+	path := filepath.Join(w.dir, "backup.rdb")
+	if err := os.WriteFile(path, backup, 0o600); err != nil {
+		return nil, err
+	}
+	m, err := w.startApart("restored", path)
+	if err != nil {
+		return nil, err
+	}
+	return m.node, nil
+}
+
+// logs returns the path of each machine's log, by its name.
+func (w *world) logs() map[string]string {
+	logs := map[string]string{}
+	for _, m := range w.machines {
+		logs[m.name] = m.LogFile()
+	}
+	return logs
+}
+
+// close kills all nodes. It returns what they have done wrong.
+func (w *world) close() (violations error) {
+	for _, m := range w.machines {
+		m.Kill()
+		violations = errors.Join(violations, m.Failure(), m.log.Close())
+	}
+	return violations
+}

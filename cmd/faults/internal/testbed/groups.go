@@ -1,0 +1,207 @@
+package testbed
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// Group is a group as the cluster map has it. Nodes are named by the addresses that they announce to clients.
+type Group struct {
+	Number           int
+	Slots, Incoming  SlotRanges
+	Home, Leader     string
+	Members, Leaving []string
+}
+
+// ParseGroups reads the reply to RAFT GROUPS. Group 0 is first.
+func ParseGroups(answer any, err error) ([]Group, error) {
+	list, _ := answer.([]any)
+	if err == nil && len(list) == 0 {
+		err = fmt.Errorf("RAFT GROUPS: %v", answer)
+	}
+	var groups []Group
+	for _, one := range list {
+		number, _ := node.Field(one, "group").(int64)
+		slots, errSlots := ParseSlots(TextField(one, "slots"))
+		incoming, errIncoming := ParseSlots(TextField(one, "incoming"))
+		err = errors.Join(err, errSlots, errIncoming)
+		groups = append(groups, Group{Number: int(number), Slots: slots, Incoming: incoming, Home: TextField(one, "home"),
+			Leader: TextField(one, "leader"), Members: TextsField(one, "members"), Leaving: TextsField(one, "leaving")})
+	}
+	return groups, err
+}
+
+// TextField returns a field of a reply that is a string, or an empty string.
+func TextField(answer any, name string) string {
+	text, _ := node.Field(answer, name).(string)
+	return text
+}
+
+// TextsField returns the elements of a field that is an array, sorted.
+func TextsField(answer any, name string) (texts []string) {
+	list, _ := node.Field(answer, name).([]any)
+	for _, element := range list {
+		texts = append(texts, fmt.Sprint(element))
+	}
+	slices.Sort(texts)
+	return texts
+}
+
+// GroupCopy is a member's copy of a group, by the group's own state.
+type GroupCopy struct {
+	Node    string // the member's ID
+	Voters  []string
+	Owned   SlotRanges
+	Moving  string         // what the copy has of an attempt that has not ended; empty for nothing
+	Digests map[int]string // of the slots that have keys, whether they are owned or not
+}
+
+// ReadCopy asks a node for its copy of a group. The copy has everything that was acknowledged before.
+func ReadCopy(n *Node, number int, withDigests bool) (GroupCopy, error) {
+	words := []string{"DEBUG", "GROUP", strconv.Itoa(number)}
+	if withDigests {
+		words = append(words, "DIGESTS")
+	}
+	answer, err := n.Ask(Timeout, words...)
+	if err != nil {
+		return GroupCopy{}, fmt.Errorf("group %d on %s: %w", number, n.ID, err)
+	}
+	c := GroupCopy{Node: n.ID, Voters: TextsField(answer, "voters"), Digests: map[int]string{}}
+	stage, arriving, leftover := TextField(answer, "stage"), TextField(answer, "arriving"), TextField(answer, "leftover")
+	if stage != "none" || arriving != "" || leftover != "" {
+		c.Moving = fmt.Sprintf("stage %s, arriving slots %.100q, leftover slots %.100q", stage, arriving, leftover)
+	}
+	fields, _ := node.Field(answer, "digests").([]any)
+	for pair := range slices.Chunk(fields, 2) {
+		slot, _ := strconv.Atoi(fmt.Sprint(pair[0]))
+		c.Digests[slot] = fmt.Sprint(pair[len(pair)-1])
+	}
+	c.Owned, err = ParseSlots(TextField(answer, "owned"))
+	return c, err
+}
+
+// Groups returns the groups in the map of the leader of group 0.
+func (c *Cluster) Groups() ([]Group, error) {
+	leader := c.Leader()
+	if leader == nil {
+		return nil, ErrNoLeader
+	}
+	return ParseGroups(leader.Ask(time.Second, "RAFT", "GROUPS"))
+}
+
+// Copies returns the groups, and for each the copies of all its members. It returns an error unless the groups are complete: each member
+// has caught up and votes, and no node is leaving.
+func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
+	groups, err := c.Groups()
+	if err != nil {
+		return nil, nil, err
+	}
+	copies := make([][]GroupCopy, len(groups))
+	for at, g := range groups {
+		size := len(c.Nodes)
+		if g.Number > 0 {
+			size = min(size, groupSize)
+		}
+		if len(g.Members) != size || len(g.Leaving) > 0 {
+			return nil, nil, fmt.Errorf("group %d has the members %v, and %v are leaving", g.Number, g.Members, g.Leaving)
+		}
+		for _, addr := range g.Members {
+			n := c.Named(addr)
+			if n == nil {
+				return nil, nil, fmt.Errorf("group %d has the member %s, which is not a node", g.Number, addr)
+			}
+			one, err := ReadCopy(n, g.Number, withDigests)
+			if err != nil {
+				return nil, nil, err
+			}
+			if len(one.Voters) < min(len(g.Members), mostVoters) || g.Number > 0 && !slices.Equal(one.Voters, g.Members) {
+				return nil, nil, fmt.Errorf("group %d has the members %v, and on %s the voters %v", g.Number, g.Members, n.ID, one.Voters)
+			}
+			copies[at] = append(copies[at], one)
+		}
+	}
+	return groups, copies, nil
+}
+
+const (
+	groupSize  = 3 // members of a data group
+	mostVoters = 5 // of group 0 in a spread cluster
+)
+
+// AwaitComplete waits until each node has a home group, and the groups are complete. Then any one node may lose its data.
+func (c *Cluster) AwaitComplete() error {
+	return AwaitFor(SettleTimeout, 100*time.Millisecond, "the groups do not become complete", func() error {
+		groups, _, err := c.Copies(false)
+		if err != nil {
+			return err
+		}
+		return c.checkHomes(groups)
+	})
+}
+
+func (c *Cluster) checkHomes(groups []Group) error {
+	for _, n := range c.Nodes {
+		if !slices.ContainsFunc(groups, func(g Group) bool { return c.Named(g.Home) == n }) {
+			return fmt.Errorf("%s has no home group", n.ID)
+		}
+	}
+	return nil
+}
+
+// Settle waits until the groups are complete and all moves have ended. It undrains the nodes that are drained.
+func (c *Cluster) Settle() error {
+	return AwaitFor(SettleTimeout, 100*time.Millisecond, "the moves do not end", c.unsettled)
+}
+
+// unsettled returns what Settle waits for, or nil.
+func (c *Cluster) unsettled() error {
+	before, err := c.plan()
+	if err != nil {
+		return err
+	}
+	groups, copies, err := c.Copies(false)
+	if err == nil && TextField(before, "mode") != "single" {
+		err = c.checkHomes(groups)
+	}
+	if err != nil {
+		return err
+	}
+	for at, g := range groups {
+		for _, one := range copies[at] {
+			if one.Moving != "" {
+				return fmt.Errorf("group %d on %s: %s", g.Number, one.Node, one.Moving)
+			}
+		}
+	}
+	after, err := c.plan()
+	if err == nil && node.Field(after, "epoch") != node.Field(before, "epoch") {
+		err = errors.New("the map keeps changing")
+	}
+	return err
+}
+
+// plan returns the reply to RAFT MOVES, or an error if the map has plans.
+func (c *Cluster) plan() (any, error) {
+	leader := c.Leader()
+	if leader == nil {
+		return nil, ErrNoLeader
+	}
+	answer, err := leader.Ask(Timeout, "RAFT", "MOVES")
+	if err != nil {
+		return nil, err
+	}
+	draining, mode := TextsField(answer, "draining"), TextField(answer, "mode")
+	if len(draining) > 0 && mode == "spread" {
+		_, err := leader.Ask(Timeout, "RAFT", "UNDRAIN", draining[0])
+		return nil, errors.Join(err, errors.New(draining[0]+" is draining"))
+	}
+	if mode == "gathering" || node.Field(answer, "balancing") != int64(0) || len(TextsField(answer, "moves")) > 0 {
+		return nil, fmt.Errorf("RAFT MOVES: %.1000s", fmt.Sprint(answer))
+	}
+	return answer, nil
+}

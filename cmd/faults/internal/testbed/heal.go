@@ -1,0 +1,106 @@
+package testbed
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// Heal ends all faults and starts the nodes that are down. Then it waits until all nodes have caught up and have a vote. The
+// error says which node does not recover.
+func (c *Cluster) Heal() error {
+	c.Journal.Note("all faults end")
+	if err := c.Network.Heal(); err != nil {
+		return err
+	}
+	for _, n := range c.Nodes {
+		n.Resume()
+		if err := errors.Join(n.SetClock(0), n.FreeDisk()); err != nil {
+			return err
+		}
+		if n.Ended() {
+			if err := n.Start(); err != nil {
+				return err
+			}
+		}
+	}
+	if err := c.Recover(); err != nil || !c.Spread {
+		return err
+	}
+	return c.Settle()
+}
+
+// Recover waits until all nodes are members that have caught up. Unless the cluster is spread, it also gives each its vote. No fault may
+// be active.
+func (c *Cluster) Recover() error {
+	if err := c.readmit(); err != nil {
+		return err
+	}
+	for _, n := range c.Nodes {
+		if err := Await(n.ID+" does not come back", n.Recovered); err != nil {
+			return err
+		}
+	}
+	if c.Spread {
+		return nil
+	}
+	for _, n := range c.Nodes {
+		if _, err := c.AskLeader("the vote of "+n.ID, "RAFT", "PROMOTE", n.ID); err != nil {
+			return err
+		}
+	}
+	return c.AwaitVoters()
+}
+
+// AwaitVoters waits until every node has a vote, or mostVoters of them in a spread cluster.
+func (c *Cluster) AwaitVoters() error {
+	want := len(c.Nodes)
+	if c.Spread {
+		want = min(want, mostVoters)
+	}
+	return Await("the votes", func() error {
+		members, err := c.Nodes[0].Ask(Timeout, "RAFT", "MEMBERS")
+		if err != nil {
+			return err
+		}
+		list, _ := members.([]any)
+		voters := slices.DeleteFunc(list, func(m any) bool { return node.Field(m, "voter") != int64(1) })
+		if len(voters) < want {
+			return fmt.Errorf("%d of %d nodes have one", len(voters), len(c.Nodes))
+		}
+		return nil
+	})
+}
+
+// readmit adds the nodes again that are not members: a removal may have been made although its acknowledgement was
+// lost. No fault may be active. The successful write after the list of members was read shows that the removal is committed.
+func (c *Cluster) readmit() error {
+	var members []any
+	err := Await("the membership", func() error {
+		leader := c.Leader()
+		if leader == nil {
+			return ErrNoLeader
+		}
+		answer, err := leader.Ask(Timeout, "RAFT", "MEMBERS")
+		if err == nil {
+			members, _ = answer.([]any)
+			_, err = leader.Ask(Timeout, "RAFT", "DIGEST") // on the same leader; on another one it would prove nothing
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, n := range c.Nodes {
+		if slices.ContainsFunc(members, func(m any) bool { return node.Field(m, "id") == n.ID }) {
+			continue
+		}
+		c.Journal.Note("%s is no member, and starts with an empty directory", n.ID)
+		if err := n.Replace(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

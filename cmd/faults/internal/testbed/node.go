@@ -1,0 +1,145 @@
+// Package testbed is a cluster under test, as its operator sees it: nodes that can be started, stopped and harmed, a network that can be
+// disturbed, and commands that show whether the cluster has recovered.
+//
+// It does not know how nodes run. Package faults implements [Machine] and [Network] with processes, and package simulator with nodes in
+// simulated time.
+package testbed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/network"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// Machine runs one node. Only one goroutine at a time may use it. Methods without a comment are like those of node.Node.
+type Machine interface {
+	Start() error
+	Kill()
+	Suspend()
+	Resume()
+	Ended() bool
+	Answers() bool
+	SetClock(offset time.Duration) error
+
+	// AllowExit says whether the node may exit by itself from now on, for example because its disk is full. MayExit returns that.
+	AllowExit(allowed bool)
+	MayExit() bool
+	Failure() error
+
+	LosePower(*rand.Rand) error
+	FillDisk(leave int64) error
+	FreeDisk() error
+	Copy() error
+	Damage(node.Damage, *rand.Rand) (where string, err error)
+	// Renew empties the directory of a node that has ended. A node of an earlier version gets the newest, because the cluster may have raised
+	// its feature level without the node.
+	Renew() error
+
+	// LogFile returns the path of the node's log.
+	LogFile() string
+	AwaitLog(text string, patience time.Duration) bool
+	LastLogged(text string) string
+	CheckLog() error
+}
+
+// Network connects the nodes, which it knows by their IDs. Clients are not affected by its faults.
+type Network interface {
+	// Drop loses packets from each node of from to each node of to. It replaces the earlier fault of these links.
+	Drop(from, to []string, loss network.Loss) error
+	// Heal ends the faults of all links.
+	Heal() error
+}
+
+// Links is a Network that also controls connections. Its methods are like those of network.Proxy.
+type Links interface {
+	Network
+	Set(from, to []string, l network.Link)
+	Reset(nodes []string)
+	CloseDialerSide(nodes []string)
+}
+
+// Node is a member of a cluster.
+type Node struct {
+	Machine
+	ID        string
+	Addr      string // where it listens for clients
+	Announced string // the address for clients that it tells others
+	Redirects bool   // it is in cluster mode
+	Dialer    node.Dialer
+}
+
+// IDs returns the IDs of nodes.
+func IDs(nodes []*Node) (list []string) {
+	for _, n := range nodes {
+		list = append(list, n.ID)
+	}
+	return list
+}
+
+// Connect opens a connection, whose commands must all be answered within patience.
+func (n *Node) Connect(patience time.Duration) (*node.Client, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return n.Dialer.Dial(ctx, n.Addr)
+}
+
+// Ask sends one command on a new connection, and returns the answer like node.Client.Do. Any goroutine may call it.
+func (n *Node) Ask(patience time.Duration, words ...string) (any, error) {
+	c, err := n.Connect(patience)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Do(words...)
+}
+
+// Status returns a field of RAFT STATUS.
+func (n *Node) Status(name string) (string, error) {
+	answer, err := n.Ask(5*time.Second, "RAFT", "STATUS")
+	if err != nil {
+		return "", err
+	}
+	text, ok := node.Field(answer, name).(string)
+	if !ok {
+		return "", fmt.Errorf("RAFT STATUS has no %s", name)
+	}
+	return text, nil
+}
+
+// Ready returns nil if the node serves clients.
+func (n *Node) Ready() error {
+	if n.Ended() {
+		return node.ErrEnded
+	}
+	joined, err := n.Status("joined")
+	if err == nil && joined != "1" {
+		return errors.New("it has not caught up")
+	}
+	return err
+}
+
+// Recovered is like Ready. But a node that was allowed to exit is started again, as its operator would do: its disk may have been full, and
+// it may have exited only after there was space again.
+func (n *Node) Recovered() error {
+	if n.MayExit() && n.Ended() {
+		if err := n.Start(); err != nil {
+			return err
+		}
+	}
+	err := n.Ready()
+	if n.MayExit() && errors.Is(err, node.ErrEnded) {
+		return errors.New("it has exited again")
+	}
+	return err
+}
+
+// Replace kills the node, and starts it with an empty directory.
+func (n *Node) Replace() error {
+	n.Kill()
+	return errors.Join(n.Renew(), n.Start())
+}

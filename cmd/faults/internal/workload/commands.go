@@ -1,0 +1,129 @@
+package workload
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// This file draws the commands on the keys that the history checks.
+
+// ttls are the times to live that clients give keys.
+var ttls = []int{150, 400, 900, 2000} // ms
+
+// ttlMost is the longest of them.
+const ttlMost = 2 * time.Second
+
+// growingKinds returns the kinds of values that only ever grow. The name of a key begins with its kind.
+func growingKinds() []string { return []string{"log", "list", "count", "hcount"} }
+
+// readOf returns the command that reads the whole value of a key of a kind.
+func readOf(kind, key string) []string {
+	switch kind {
+	case "list":
+		return []string{"LRANGE", key, "0", "-1"}
+	case "hcount":
+		return []string{"HGET", key, "n"}
+	case "hash":
+		return []string{"HGETALL", key}
+	}
+	return []string{"GET", key}
+}
+
+// draw returns a random command.
+func (c *worker) draw() []string {
+	slot := c.rnd.IntN(4)
+	strong := c.conn.level[0] == 'l'
+	if c.rnd.IntN(100) < 30 || !strong && c.rnd.IntN(100) < 60 {
+		return c.grow(slot)
+	}
+	return c.textOrHash(slot)
+}
+
+// textOrHash returns a random command on one of the keys that Porcupine checks.
+func (c *worker) textOrHash(slot int) []string {
+	for {
+		words := c.text(c.key("text", slot))
+		if c.rnd.IntN(3) == 0 {
+			words = c.hash(c.key("hash", slot))
+		}
+		if !c.load.NoExpiry || words[0] != "PEXPIRE" && !slices.Contains(words, "PX") {
+			return words
+		}
+	}
+}
+
+// key returns the key that a slot currently stands for. A key is in use for a few seconds, some keys
+// for longer. Events with an unknown outcome make a history hard to check, so there must be few of
+// them for each key.
+func (c *worker) key(kind string, slot int) string {
+	life := time.Duration(2+4*slot) * time.Second
+	key := fmt.Sprintf("%s:%d:%d", kind, slot, c.load.now()/life)
+	if c.load.tagged {
+		key += "{" + testbed.BusyTag(2*slot+len(kind)) + "}"
+	}
+	return key
+}
+
+// token returns a unique text, which ends with a semicolon.
+func (c *worker) token() string { return fmt.Sprintf("%d.%d;", c.id, c.seq) }
+
+func (c *worker) ttl() string { return strconv.Itoa(ttls[c.rnd.IntN(len(ttls))]) }
+
+// grow returns a random command on a value that only ever grows.
+func (c *worker) grow(slot int) []string {
+	one := [][]string{
+		{"APPEND", c.key("log", slot), c.token()},
+		{"APPEND", c.key("log", slot), c.token()},
+		{"GET", c.key("log", slot)},
+		{"GET", c.key("log", slot)},
+		{"RPUSH", c.key("list", slot), c.token()},
+		readOf("list", c.key("list", slot)),
+		{"INCR", c.key("count", slot)},
+		{"GET", c.key("count", slot)},
+		{"HINCRBY", c.key("hcount", slot), "n", "1"},
+		{"HGET", c.key("hcount", slot), "n"},
+	}
+	return one[c.rnd.IntN(len(one))]
+}
+
+// text returns a random command on a string.
+func (c *worker) text(key string) []string {
+	number := strconv.Itoa(c.id*1_000_000 + c.seq)
+	one := [][]string{
+		{"GET", key}, {"GET", key}, {"GET", key}, {"GET", key}, {"GET", key},
+		{"SET", key, number}, {"SET", key, number},
+		{"SET", key, c.token()},
+		{"SET", key, number, "PX", c.ttl()}, {"SET", key, number, "PX", c.ttl()},
+		{"SET", key, number, "KEEPTTL"},
+		{"INCR", key}, {"INCR", key},
+		{"APPEND", key, c.token()},
+		{"DEL", key},
+		{"GETEX", key, "PX", c.ttl()},
+		{"GETEX", key, "PERSIST"},
+		{"PEXPIRE", key, c.ttl()},
+		{"PTTL", key},
+	}
+	return one[c.rnd.IntN(len(one))]
+}
+
+// hash returns a random command on a hash.
+func (c *worker) hash(key string) []string {
+	field := string(rune('a' + c.rnd.IntN(3)))
+	number := strconv.Itoa(c.id*1_000_000 + c.seq)
+	one := [][]string{
+		{"HGET", key, field}, {"HGET", key, field},
+		{"HGETALL", key}, {"HGETALL", key}, {"HLEN", key},
+		{"HSET", key, field, number}, {"HSET", key, field, number}, {"HSET", key, field, c.token()},
+		{"HDEL", key, field},
+		{"HINCRBY", key, field, "1"},
+		{"DEL", key},
+		{"PEXPIRE", key, c.ttl()}, {"PEXPIRE", key, c.ttl()},
+		{"PERSIST", key},
+		{"PTTL", key},
+	}
+	return one[c.rnd.IntN(len(one))]
+}

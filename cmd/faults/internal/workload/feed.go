@@ -1,0 +1,103 @@
+package workload
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/history"
+	"github.com/redraftdb/redraft/cmd/faults/internal/mirror"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// Feed applies the change feed to another server, which must end with the data of the cluster. One more client gives the feed varied
+// changes. Prepare needs an empty cluster, and Check deletes keys.
+type Feed struct {
+	Target    *node.Node    // the server, which is empty, and which no fault reaches
+	KeepBytes int64         // changes-keep-bytes
+	Flushes   bool          // see writeVaried
+	LatestUse time.Duration // a consumer that begins with COPY does so within this time
+
+	mirror                 *mirror.Mirror
+	delay                  time.Duration // from the start of the load to that of the consumer
+	consumerErr, writerErr error
+}
+
+// Prepare implements Workload. A consumer that begins with NOW gets its cursor.
+func (f *Feed) Prepare(l *Load) error {
+	if err := l.needsLevel(onceLevel); err != nil {
+		return err
+	}
+	rnd, nodes := l.newRand(-1), l.cluster.Nodes
+	f.mirror = &mirror.Mirror{Target: f.Target, Dial: nodes[0].Dialer, Rand: rnd, Start: mirror.Now, Pace: l.Pace,
+		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Transient: transient, MostLag: f.KeepBytes / 2}
+	for _, n := range nodes {
+		f.mirror.Nodes = append(f.mirror.Nodes, n.Addr)
+	}
+	if _, err := l.cluster.Ask("CONFIG", "SET", "changes-keep-bytes", strconv.FormatInt(f.KeepBytes, 10)); err != nil {
+		return err
+	}
+	if rnd.IntN(2) == 0 {
+		f.mirror.Start = mirror.Copy
+		f.delay = time.Duration((0.2 + 0.8*rnd.Float64()) * float64(f.LatestUse))
+		return nil
+	}
+	return f.mirror.CatchUp()
+}
+
+// Start implements Workload.
+func (f *Feed) Start(l *Load) {
+	writer := l.newClient("varied writes")
+	l.spawn(func() {
+		defer writer.ended.Store(true)
+		f.writerErr = writer.writeVaried(f.Flushes)
+	})
+	l.spawn(func() {
+		select {
+		case <-time.After(f.delay):
+			f.consumerErr = f.mirror.Follow(l.running)
+		case <-l.running.Done():
+		}
+	})
+}
+
+// admit reports whether a client that fills the log may write some bytes now. f may be nil, or not take part.
+func (f *Feed) admit(bytes int) bool { return f == nil || f.mirror == nil || f.mirror.Admit(bytes) }
+
+// Check implements Workload. It lets the consumer catch up, and compares its server with the cluster.
+func (f *Feed) Check(l *Load) error {
+	err := f.consumerErr
+	if err == nil {
+		err = cmp.Or(f.mirror.CatchUp(), f.matchVersion(l.cluster))
+	}
+	if err == nil {
+		err = f.mirror.Compare()
+	}
+	if err != nil {
+		err = fmt.Errorf("the feed: %w", err)
+	}
+	return errors.Join(err, f.writerErr)
+}
+
+// matchVersion makes the cluster compute digests as the server does. Versions after 7.0 hash scores in another form.
+func (f *Feed) matchVersion(c *testbed.Cluster) error {
+	info, err := f.Target.Ask(testbed.Timeout, "INFO", "server")
+	if err != nil {
+		return err
+	}
+	version := "8.6"
+	if strings.Contains(fmt.Sprint(info), "redis_version:7.0.") {
+		version = "7.0"
+	}
+	_, err = c.Ask("CONFIG", "SET", "redis-version", version)
+	return err
+}
+
+// String implements Workload.
+func (f *Feed) String() string {
+	return fmt.Sprintf("feed from %s, %d changes, %d consumer restarts", f.mirror.Start, f.mirror.Changes, f.mirror.Restarts)
+}

@@ -1,0 +1,62 @@
+package workload
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// Lasting stores keys with long deadlines before the faults. None of them may lose more time than has passed.
+type Lasting struct {
+	// BeganBehind says that the clock of the node that has created the cluster was behind.
+	BeganBehind bool
+
+	since time.Time // just before the keys were stored
+}
+
+const (
+	// lastingTTL is longer than a run, and shorter than the offset of any wrong clock.
+	lastingTTL = 50 * time.Minute
+	// lastingSlack is by how much the time of a log may run ahead in a whole run, because clocks are read over the network.
+	lastingSlack = time.Second
+)
+
+// lastingKey returns the name of a key. Its slot has static keys in a spread run.
+func lastingKey(n int) string { return "lasting{" + testbed.StaticTag(n) + "}" }
+
+// Prepare implements Workload.
+func (w *Lasting) Prepare(l *Load) error {
+	w.since = time.Now()
+	for n := range testbed.StaticTags {
+		if _, err := l.cluster.Ask("SET", lastingKey(n), "v", "PX", fmt.Sprint(lastingTTL.Milliseconds())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Start implements Workload.
+func (*Lasting) Start(*Load) {}
+
+// Check implements Workload.
+func (w *Lasting) Check(l *Load) error {
+	for n := range testbed.StaticTags {
+		left, err := l.cluster.AskNumber("PTTL", lastingKey(n))
+		if err != nil {
+			return err
+		}
+		passed := time.Since(w.since)
+		least := lastingTTL - passed - lastingSlack
+		if w.BeganBehind { // the time of the log may still be catching up
+			least -= passed / 10
+		}
+		if left < least.Milliseconds() {
+			return fmt.Errorf("%s: PTTL is %d after %v of %v", lastingKey(n), left, passed.Round(time.Millisecond), lastingTTL)
+		}
+	}
+	return nil
+}
+
+// String implements Workload.
+func (*Lasting) String() string { return fmt.Sprintf("%d long deadlines", testbed.StaticTags) }

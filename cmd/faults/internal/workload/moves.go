@@ -1,0 +1,149 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// Moves spreads the cluster, and keeps slots moving until Load.Calm. Keys that no client changes must be the same afterwards, and each slot
+// must have one owner.
+type Moves struct {
+	// Reshape means that the cluster begins with one group, and is spread, drained and gathered amid the faults.
+	Reshape bool
+	// LargeSlots means that some slots do not fit into one item.
+	LargeSlots bool
+
+	digests  map[int]string // of the slots with keys, at the start
+	operator *operator
+}
+
+// Start implements Workload.
+func (m *Moves) Start(l *Load) {
+	c := l.newClient("moves")
+	c.ended.Store(true) // it owes no progress
+	m.operator = &operator{worker: c, reshape: m.Reshape, owners: map[int]int{}}
+	l.spawn(m.operator.run)
+}
+
+// Moved returns how often a slot with keys of clients was seen in another group than before, after the clients have ended.
+func (m *Moves) Moved() int { return m.operator.moves }
+
+// String implements Workload.
+func (m *Moves) String() string { return fmt.Sprintf("%d moves", m.Moved()) }
+
+// staticScript stores keys of all types, in small and large encodings. Every other one has a deadline that no clock of a run reaches.
+// KEYS[1] is the prefix, and ARGV[1] the number of elements.
+const staticScript = `
+local p, n = KEYS[1], tonumber(ARGV[1])
+redis.call('SET', p..'string', string.rep(p, 10 * n))
+redis.call('SET', p..'number', n)
+for i = 1, n do
+	redis.call('RPUSH', p..'list', p..i)
+	redis.call('HSET', p..'hash', 'f'..i, p..i)
+	redis.call('SADD', p..'set', p..i)
+	redis.call('SADD', p..'integers', i * 7)
+	redis.call('ZADD', p..'zset', i / 3, p..i)
+	redis.call('XADD', p..'stream', i..'-1', 'f', p..i)
+	redis.call('PFADD', p..'hll', p..i)
+end
+redis.call('XGROUP', 'CREATE', p..'stream', 'readers', '0')
+redis.call('XREADGROUP', 'GROUP', 'readers', 'one', 'COUNT', 2, 'STREAMS', p..'stream', '>')
+for i, name in ipairs{'string', 'number', 'list', 'hash', 'set', 'integers', 'zset', 'stream', 'hll'} do
+	if (i + n) % 2 == 0 then redis.call('EXPIRE', p..name, 30 * 86400 + i) end
+end`
+
+// Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 has them all. Then it
+// spreads the cluster, unless that is to happen amid the faults.
+func (m *Moves) Prepare(l *Load) error {
+	c := l.cluster
+	for n := range testbed.StaticTags {
+		elements := 3 + n
+		if n%16 == 0 && m.LargeSlots {
+			elements = 1000 + n/16
+		}
+		if _, err := c.Ask("EVAL", staticScript, "1", "{"+testbed.StaticTag(n)+"}:", strconv.Itoa(elements)); err != nil {
+			return err
+		}
+	}
+	err := testbed.Await("the digests of the slots", func() error {
+		first, err := testbed.ReadCopy(c.Nodes[0], 0, true)
+		m.digests = first.Digests
+		return err
+	})
+	if err == nil && len(m.digests) < testbed.StaticTags {
+		err = fmt.Errorf("%d slots have keys, want %d", len(m.digests), testbed.StaticTags)
+	}
+	if err != nil || m.Reshape {
+		return err
+	}
+	if _, err := c.Ask("RAFT", "SPREAD"); err != nil {
+		return err
+	}
+	return c.Settle()
+}
+
+// Check implements Workload. It compares the groups with each other, with the map, and with the keys at the start. It waits until
+// the members of each group agree, because they are asked one after the other, and expired keys may still be deleted in between.
+func (m *Moves) Check(l *Load) error {
+	var groups []testbed.Group
+	var copies [][]testbed.GroupCopy
+	err := testbed.AwaitFor(testbed.Timeout, 200*time.Millisecond, "the members of a group differ", func() (err error) {
+		groups, copies, err = l.cluster.Copies(true)
+		for at, g := range groups {
+			err = errors.Join(err, checkMembers(g.Number, copies[at]))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	var firsts []testbed.GroupCopy
+	for _, list := range copies {
+		firsts = append(firsts, list[0])
+	}
+	return errors.Join(checkSlots(groups, firsts, m.digests)...)
+}
+
+// checkMembers returns an error unless all copies of a group own the same slots, and have the same keys.
+func checkMembers(number int, copies []testbed.GroupCopy) error {
+	for _, c := range copies[1:] {
+		if first := copies[0]; !slices.Equal(c.Owned, first.Owned) || !maps.Equal(c.Digests, first.Digests) {
+			return fmt.Errorf("group %d has other slots or keys on %s than on %s", number, c.Node, first.Node)
+		}
+	}
+	return nil
+}
+
+// checkSlots returns the first violations among the slots. copies has one copy of each group, and before the digests at the start.
+func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, before map[int]string) (violations []error) {
+	for slot := 0; slot < testbed.SlotCount && len(violations) < 20; slot++ {
+		var owners, mapped, stored []int
+		digest := ""
+		for at, g := range groups {
+			if copies[at].Owned.Has(slot) {
+				owners, digest = append(owners, g.Number), copies[at].Digests[slot]
+			}
+			if g.Slots.Has(slot) {
+				mapped = append(mapped, g.Number)
+			}
+			if copies[at].Digests[slot] != "" {
+				stored = append(stored, g.Number)
+			}
+		}
+		switch {
+		case len(owners) != 1 || !slices.Equal(owners, mapped):
+			violations = append(violations, fmt.Errorf("slot %d is owned by the groups %v, and the map has it in %v", slot, owners, mapped))
+		case len(stored) > 0 && !slices.Equal(stored, owners):
+			violations = append(violations, fmt.Errorf("slot %d is owned by group %d, and has keys in the groups %v", slot, owners[0], stored))
+		case digest != before[slot] && !testbed.IsBusy(slot):
+			violations = append(violations, fmt.Errorf("slot %d had the digest %q, and has %q in group %d", slot, before[slot], digest, owners[0]))
+		}
+	}
+	return violations
+}

@@ -1,0 +1,52 @@
+package workload
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/history"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// complete stores the result of a command in its event.
+func complete(e *history.Event, answer any, err error, returned time.Duration) {
+	if e.Outcome = outcome(err); e.Outcome != history.Unknown {
+		e.Returned = returned
+	}
+	e.Answer = history.AnswerText(e.Verb(), answer, err)
+	if lacksIndex(e) {
+		e.Outcome = history.NotApplied
+	}
+}
+
+// outcome returns whether a command was applied, as far as its answer tells. An error that is not one of the cluster's own is an
+// answer like any other: the model knows which ones are correct.
+func outcome(err error) history.Outcome {
+	var refusal node.ErrorReply
+	if err != nil && !errors.As(err, &refusal) {
+		return history.Unknown
+	}
+	if strings.HasPrefix(string(refusal), "ERR the command needs more work") {
+		return history.NotApplied
+	}
+	switch code, _, _ := strings.Cut(string(refusal), " "); code {
+	case "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "MOVED", "CROSSSLOT", "EXECABORT", "NOTAPPLIED":
+		return history.NotApplied
+	case "UNCERTAIN":
+		return history.Unknown
+	}
+	return history.Acknowledged
+}
+
+// transient reports whether a fault or a redirection can have caused an error.
+func transient(err error) bool { return outcome(err) != history.Acknowledged }
+
+// errNotSent stands for the reply to a command that has reached no node.
+const errNotSent = node.ErrorReply("NOTAPPLIED the command was not sent")
+
+// breaks reports whether a connection is unusable after an error.
+func breaks(err error) bool {
+	var refusal node.ErrorReply
+	return err != nil && !errors.As(err, &refusal)
+}

@@ -1,0 +1,164 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/history"
+)
+
+// Pipelines sends commands, transactions and scripts while earlier replies are outstanding. Some clients share a connection. The history
+// checks them.
+type Pipelines struct {
+	load *Load
+}
+
+// Prepare implements Workload.
+func (*Pipelines) Prepare(*Load) error { return nil }
+
+// Start implements Workload. It starts two single clients with long pipelines, and two sets of eight that share a connection.
+func (w *Pipelines) Start(l *Load) {
+	w.load = l
+	for _, shape := range []struct{ clients, depth int }{{1, 16}, {1, 16}, {8, 2}, {8, 2}} {
+		p := &pipeliner{depth: shape.depth}
+		for range shape.clients {
+			p.clients = append(p.clients, l.newClient("pipelines"))
+		}
+		l.spawn(func() { p.run(l.running) })
+	}
+}
+
+// Check implements Workload.
+func (*Pipelines) Check(*Load) error { return nil }
+
+// String implements Workload.
+func (w *Pipelines) String() string {
+	isPipelined := func(e *history.Event) bool { return e.Seq != 0 && e.Outcome == history.Acknowledged }
+	return fmt.Sprintf("%d pipelined commands", w.load.History.Count(isPipelined))
+}
+
+// A pipeliner is a set of clients that use one connection at a time, and send requests while earlier replies are outstanding.
+type pipeliner struct {
+	clients []*worker
+	depth   int // the most requests that a client sends at once
+}
+
+// run uses one connection after the other, each to a random node, until ctx is done. Then it does not wait for outstanding replies.
+func (p *pipeliner) run(ctx context.Context) {
+	first := p.clients[0]
+	for ctx.Err() == nil {
+		conn := first.connect(first.anyNode())
+		if conn == nil {
+			first.rest(10 * time.Millisecond)
+			continue
+		}
+		shared := &sharedConn{conn: conn, h: first.load.History, patience: 2 * first.patience()}
+		if first.rnd.IntN(4) == 0 {
+			shared.patience = 12 * time.Second // longer than request-timeout, so that the node's refusals arrive
+		}
+		stop := context.AfterFunc(ctx, conn.Close)
+		for left := 5 + first.rnd.IntN(30/min(first.load.Pace, 6)); left > 0 && !shared.broken.Load(); left-- {
+			p.burst(shared, first.rnd.IntN(4))
+			first.rest(80 * time.Millisecond)
+		}
+		stop()
+		conn.Close()
+	}
+}
+
+// burst lets each client send a pipeline within about the time of a commit, and waits for the replies. Bursts make the requests overlap at
+// a low average rate, which leaves the processors to the other clients.
+func (p *pipeliner) burst(shared *sharedConn, slot int) {
+	var running sync.WaitGroup
+	for _, c := range p.clients {
+		running.Go(func() {
+			pipeline := make([]request, 1+c.rnd.IntN(p.depth))
+			for i := range pipeline {
+				pipeline[i] = c.drawRequest(slot, shared.conn.level)
+			}
+			time.Sleep(time.Duration(c.rnd.IntN(4000)) * time.Microsecond)
+			shared.do(c, pipeline)
+		})
+	}
+	running.Wait()
+}
+
+// sharedConn is a connection on which several goroutines send pipelines. Each reads its own replies, after the previous sender has read
+// all of its. So the events of the connection enter the history in the order in which they were sent.
+type sharedConn struct {
+	conn     *levelConn
+	h        *history.History
+	patience time.Duration // for all replies, from the last send on
+	broken   atomic.Bool   // replies can no longer be matched with requests
+
+	mu       sync.Mutex    // held while sending
+	sent     int           // requests
+	lastRead chan struct{} // closed when the last sender has its replies; nil at first
+}
+
+// do sends a pipeline in one write, waits for its replies, and records the events. It does nothing if the connection is broken.
+func (s *sharedConn) do(client *worker, pipeline []request) {
+	if s.broken.Load() {
+		return
+	}
+	var commands [][]string
+	for _, r := range pipeline {
+		commands = append(commands, r.wire()...)
+	}
+	read := make(chan struct{})
+	defer close(read)
+
+	s.mu.Lock()
+	e := history.Event{Client: client.id, Conn: s.conn.number, Seq: s.sent, Node: s.conn.node, Level: s.conn.level,
+		Called: time.Since(s.h.Began)}
+	previous := s.lastRead
+	s.sent, s.lastRead = s.sent+len(pipeline), read
+	s.conn.SetDeadline(time.Now().Add(s.patience))
+	s.closeIfBroken(s.conn.Send(commands...))
+	s.mu.Unlock()
+
+	if previous != nil {
+		<-previous
+	}
+	for _, r := range pipeline {
+		e.Seq++
+		s.record(client, r, e)
+	}
+}
+
+// record reads the replies to a request, and adds a copy of template to the history for each of its commands.
+func (s *sharedConn) record(client *worker, r request, template history.Event) {
+	answers, failed := r.receive(s.next)
+	returned := time.Since(s.h.Began)
+	for i, words := range r.commands {
+		e, answer, err := template, any(nil), failed
+		if failed == nil {
+			answer, err = firstElement(answers[i:], nil)
+		}
+		e.Words = words
+		complete(&e, answer, err, returned)
+		s.h.Add(&e)
+		client.count(e.Outcome)
+	}
+}
+
+// next reads the next reply.
+func (s *sharedConn) next() (any, error) {
+	if s.broken.Load() {
+		return nil, net.ErrClosed
+	}
+	answer, err := s.conn.Receive()
+	s.closeIfBroken(err)
+	return answer, err
+}
+
+func (s *sharedConn) closeIfBroken(err error) {
+	if breaks(err) {
+		s.broken.Store(true)
+		s.conn.Close()
+	}
+}

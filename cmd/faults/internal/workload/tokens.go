@@ -1,0 +1,107 @@
+package workload
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/retry"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// Tokens repeats its writes until they get a reply. With RAFT ONCE each must be applied exactly once. Some clients have no tokens, to show
+// that the faults do cause repetitions.
+type Tokens struct {
+	withTokens, control []*retry.Client
+	counts, controls    retry.Counts // set by Check
+}
+
+// retriers is the number of clients with tokens. As many have none.
+const retriers = 3
+
+// Prepare implements Workload. It makes the cluster keep tokens for longer than any clock of a run is wrong.
+func (*Tokens) Prepare(l *Load) error {
+	if err := l.needsLevel(onceLevel); err != nil {
+		return err
+	}
+	_, err := l.cluster.Ask("CONFIG", "SET", "once-keep-seconds", "86400")
+	return err
+}
+
+// Start implements Workload.
+func (t *Tokens) Start(l *Load) {
+	tags := []string{testbed.BusyTag(0), testbed.BusyTag(3), testbed.BusyTag(5), testbed.BusyTag(6)}
+	for i := range 2 * retriers {
+		w := l.newClient("repeated writes")
+		c := &retry.Client{ID: w.id, Tokens: i < retriers, Tags: tags, Nodes: w.addresses(), Dial: w.nodes[0].Dialer, Rand: w.rnd,
+			Transient: transient, Pace: l.Pace, Answered: w.succeeded}
+		if c.Tokens {
+			t.withTokens = append(t.withTokens, c)
+		} else {
+			t.control = append(t.control, c)
+		}
+		l.spawn(func() {
+			defer w.ended.Store(true) // Check reports why
+			c.Run(l.running)
+		})
+	}
+}
+
+// addresses returns those of the nodes for clients.
+func (c *worker) addresses() (list []string) {
+	for _, n := range c.nodes {
+		list = append(list, n.Addr)
+	}
+	return list
+}
+
+// Check implements Workload. It lets the clients complete their last writes first.
+func (t *Tokens) Check(l *Load) error {
+	var errTokens, errControl error
+	t.counts, errTokens = retry.Check(t.withTokens, l.cluster.Ask)
+	t.controls, errControl = retry.Check(t.control, l.cluster.Ask)
+	return errors.Join(errTokens, errControl)
+}
+
+// Writes returns the number of tokens, after Check.
+func (t *Tokens) Writes() int { return t.counts.Writes }
+
+// String implements Workload.
+func (t *Tokens) String() string {
+	return fmt.Sprintf("%d tokens, %d repetitions; without tokens %d writes, %d doubled",
+		t.counts.Writes, t.counts.Repetitions, t.controls.Writes, t.controls.Doubled)
+}
+
+// ExpiringTokens uses tokens again at about the time when they expire. Either outcome is right, but all copies of a group must come to the
+// same, or their counters differ for good. It cannot be mixed with Tokens.
+type ExpiringTokens struct {
+}
+
+// Prepare implements Workload.
+func (*ExpiringTokens) Prepare(l *Load) error {
+	if err := l.needsLevel(sameTokensLevel); err != nil {
+		return err
+	}
+	_, err := l.cluster.Ask("CONFIG", "SET", "once-keep-seconds", "1")
+	return err
+}
+
+// Start implements Workload.
+func (t *ExpiringTokens) Start(l *Load) {
+	for tag := range testbed.BusyTags { // a client for each slot, because one of them may wait for a move
+		c := l.newClient("expiring tokens")
+		l.spawn(func() {
+			for c.runs() {
+				token := fmt.Sprintf("%d.%d", tag, c.rnd.IntN(4))
+				_, _ = c.askAny([]string{"RAFT", "ONCE", token, "INCR", "expiring{" + testbed.BusyTag(tag) + "}"})
+				c.sleep(time.Duration(c.rnd.IntN(400)) * time.Millisecond)
+			}
+		})
+	}
+}
+
+// Check implements Workload. The digests of the copies are the check.
+func (*ExpiringTokens) Check(*Load) error { return nil }
+
+// String implements Workload.
+func (*ExpiringTokens) String() string { return "expiring tokens" }

@@ -1,0 +1,103 @@
+package workload
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// This file has the client whose writes the change feed cannot simply pass on: they read other keys, draw random numbers, or use the clock.
+// It moves on to new keys every few seconds, so that no later write repairs a wrong value.
+
+// newerPrefix begins the keys whose values Redis 7.0 cannot hold.
+const newerPrefix = "newer:"
+
+// variedScript moves a random member of a set to a list, and logs the time.
+const variedScript = `redis.call('SADD', KEYS[1], ARGV[1])
+redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]), math.random(1000))
+return redis.call('APPEND', KEYS[3], redis.call('TIME')[2])`
+
+// variedWrites returns patterns of writes. Commands that are separated by semicolons form a transaction. A word with @ is a key, and one with
+// % is a key with newerPrefix. $id is a unique text, $n a small number, and $ttl a short time to live.
+func variedWrites() []string {
+	return []string{
+		"APPEND @s $id", "SETRANGE @s $n $id", "INCRBYFLOAT @float 0.1", "BITFIELD @bits INCRBY u8 $n 3", "BITOP XOR @xor @xor @s",
+		"MSET @a $id @b $n", "MSETNX @a $n @c $id", "GETDEL @c", "UNLINK @a @b", "APPEND @a $id; RENAME @a @b", "COPY @list @copy REPLACE",
+		"RPUSH @list $id $n $n", "LMOVE @list @moved LEFT RIGHT", "RPOPLPUSH @list @list", "LMPOP 2 @copy @list RIGHT", "LREM @list 1 $n",
+		"BLPOP @copy @list 0.01", "SORT @set ALPHA STORE @sorted",
+		"SADD @set $id $n $n", "SPOP @set 2", "SMOVE @set @set2 $n", "SUNIONSTORE @union @union @set",
+		"ZINCRBY @zset 0.1 $n", "ZADD @zset $n $id", "ZPOPMIN @zset", "ZUNIONSTORE @sum 2 @sum @zset", "ZRANGESTORE @top @zset 0 2",
+		"HINCRBYFLOAT @hash $n 0.5", "HDEL @hash $n", "XADD @stream * f $id", "XADD @stream MAXLEN ~ 3 * f $id",
+		"PFADD @hll $id", "PFMERGE @merged @hll", "GEOADD @geo $n $n $id",
+		"EVAL $script 3 @set @moved @s $id", "INCR @n; LPUSH @list $id; LMOVE @list @moved RIGHT LEFT; INCR @n",
+		"EXPIRE @moved 2592000", "PERSIST @moved", "SET @b $id EX 2592000",
+		"SET @brief $id PX $ttl", "APPEND @brief $id", "GETEX @brief PERSIST", "PEXPIRE @copy $ttl", "COPY @brief @c REPLACE",
+	}
+}
+
+// newerWrites returns more patterns, for database 0.
+func newerWrites() []string {
+	return []string{
+		`JSON.SET %json $ {"n":0,"a":[]} NX; JSON.NUMINCRBY %json $.n 1; JSON.ARRAPPEND %json $.a $n`, "BF.ADD %bloom $id",
+		"COPY %json %copy REPLACE", "HINCRBY %hash $n 1", "HSETEX %hash EX 2592000 FIELDS 1 $n 1",
+		"HPEXPIRE %hash $ttl FIELDS 3 $n $n $n", "HPERSIST %hash FIELDS 2 $n $n",
+	}
+}
+
+// writeVaried sends such writes until the end, some to the databases 1 and 2. With flushes, it also flushes and swaps these two. It returns
+// early if a write gets an error that no fault excuses.
+func (c *worker) writeVaried(flushes bool) error {
+	for ; c.runs(); c.seq++ {
+		db, patterns := 0, append(variedWrites(), newerWrites()...)
+		if c.rnd.IntN(5) == 0 {
+			db, patterns = 1+c.rnd.IntN(2), variedWrites()
+		}
+		commands := [][]string{{"SELECT", strconv.Itoa(db)}}
+		if db > 0 && flushes && c.rnd.IntN(10) == 0 {
+			commands = append(commands, [][]string{{"FLUSHDB"}, {"SWAPDB", "1", "2"}}[c.rnd.IntN(2)])
+		}
+		stem := c.key("varied", c.rnd.IntN(2))
+		for range 1 + c.rnd.IntN(8) {
+			if pattern := patterns[c.rnd.IntN(len(patterns))]; !c.load.NoExpiry || !strings.Contains(pattern, "$ttl") {
+				commands = append(commands, c.expand(pattern, stem)...)
+			}
+		}
+		if len(commands) == 1 {
+			continue
+		}
+		if _, err := c.askAny(commands...); err != nil && !transient(err) {
+			return fmt.Errorf("%q: %w", commands[len(commands)-1], err)
+		}
+		c.rest(40 * time.Millisecond)
+	}
+	return nil
+}
+
+// expand returns the commands for a pattern. The names of their keys contain stem.
+func (c *worker) expand(pattern, stem string) (commands [][]string) {
+	for command := range strings.SplitSeq(pattern, ";") {
+		words := strings.Fields(command)
+		for i, word := range words {
+			switch {
+			case word[0] == '@':
+				words[i] = stem + ":" + word[1:]
+			case word[0] == '%':
+				words[i] = newerPrefix + stem + ":" + word[1:]
+			case word == "$id":
+				words[i] = c.token()
+			case word == "$n":
+				words[i] = strconv.Itoa(c.rnd.IntN(10))
+			case word == "$ttl":
+				words[i] = c.ttl()
+			case word == "$script":
+				words[i] = variedScript
+			}
+		}
+		commands = append(commands, words)
+	}
+	if len(commands) > 1 {
+		return inTransaction(commands)
+	}
+	return commands
+}

@@ -1,0 +1,208 @@
+package workload
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/history"
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+	"github.com/redraftdb/redraft/cmd/faults/node"
+)
+
+// worker is a client. One goroutine at a time uses it, except for the fields that are atomic.
+type worker struct {
+	id    int
+	role  string
+	load  *Load
+	rnd   *rand.Rand
+	nodes []*testbed.Node
+
+	late            bool // see readLate
+	conn, spareConn *levelConn
+	left            int // commands until it switches to the spare connection
+	seq             int
+
+	acknowledged atomic.Int64 // successful requests
+	progressed   atomic.Bool  // see Load.AwaitProgress
+	ended        atomic.Bool  // it has stopped before the others, and owes no progress
+}
+
+// levelConn is a connection with a random consistency level for its reads.
+type levelConn struct {
+	*node.Client
+	number int    // over the whole run
+	node   string // its ID
+	level  string
+}
+
+// runs reports whether the client is to go on.
+func (c *worker) runs() bool { return c.load.running.Err() == nil }
+
+// rest pauses for a random time of up to most, times the pace. It returns early at the end of the run.
+func (c *worker) rest(most time.Duration) {
+	c.sleep(time.Duration(c.rnd.Int64N(int64(most) * int64(c.load.Pace))))
+}
+
+// sleep pauses for a time, or until the end of the run.
+func (c *worker) sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-c.load.running.Done():
+	}
+}
+
+// count records the outcome of a request.
+func (c *worker) count(how history.Outcome) {
+	if how == history.Acknowledged {
+		c.succeeded()
+	}
+}
+
+func (c *worker) succeeded() {
+	c.acknowledged.Add(1)
+	c.progressed.Store(true)
+}
+
+func (c *worker) anyNode() *testbed.Node { return c.nodes[c.rnd.IntN(len(c.nodes))] }
+
+// run sends the commands that draw returns until the end, one after the other, and rests for up to pause between them.
+//
+// The client has a spare connection to another node, and switches to it when something fails, or after a while. That node may be
+// suspended. When it resumes, it finds a command that is newer than everything it knows.
+func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
+	for ; c.runs(); c.seq++ {
+		c.left--
+		if c.left <= 0 || c.conn == nil {
+			c.switchConn()
+		}
+		if c.conn == nil {
+			c.rest(10 * time.Millisecond)
+			continue
+		}
+		took := c.do(draw(c))
+		if took < 50*time.Millisecond { // or it has waited enough
+			c.rest(pause)
+		}
+	}
+	c.close(&c.conn)
+	c.close(&c.spareConn)
+}
+
+// switchConn switches to the spare connection, and makes sure that there is a new spare one, sometimes with another
+// consistency level.
+func (c *worker) switchConn() {
+	c.conn, c.spareConn = c.spareConn, c.conn
+	c.left = 20 + c.rnd.IntN(100)
+	if c.rnd.IntN(3) == 0 {
+		c.close(&c.spareConn)
+	}
+	for _, conn := range []**levelConn{&c.conn, &c.spareConn} {
+		if *conn == nil {
+			*conn = c.connect(c.anyNode())
+		}
+	}
+}
+
+// patience returns the timeout for this client's next answer.
+func (c *worker) patience() time.Duration {
+	if c.late {
+		return 6 * time.Second
+	}
+	return time.Duration(300+c.rnd.IntN(1500)) * time.Millisecond
+}
+
+// connect opens a connection. It returns nil if that fails.
+func (c *worker) connect(n *testbed.Node) *levelConn {
+	conn, err := n.Connect(c.patience())
+	if err != nil {
+		return nil
+	}
+	levels := []string{"linearizable", "linearizable", "linearizable-strict", "linearizable-strict", "session", "session",
+		"bounded:150", "stale"}
+	if c.late {
+		levels = levels[:4]
+	}
+	level := levels[c.rnd.IntN(len(levels))]
+	if _, err := conn.Do("RAFT", "CONSISTENCY", level); err != nil {
+		conn.Close()
+		return nil
+	}
+	return &levelConn{Client: conn, number: c.load.History.Connection(), node: n.ID, level: level}
+}
+
+func (c *worker) close(conn **levelConn) {
+	if *conn != nil {
+		(*conn).Close()
+		*conn = nil
+	}
+}
+
+// do sends a command, records the event, and returns how long it took.
+func (c *worker) do(words []string) time.Duration {
+	e := &history.Event{Client: c.id, Conn: c.conn.number, Node: c.conn.node, Level: c.conn.level, Words: words}
+	c.conn.SetDeadline(time.Now().Add(c.patience()))
+	e.Called = c.load.now()
+	answer, err := c.send(spellOut(words))
+	returned := c.load.now()
+	complete(e, answer, err, returned)
+	c.load.History.Add(e)
+	c.count(e.Outcome)
+	if breaks(err) {
+		c.close(&c.conn)
+	}
+	switch to := c.redirection(err); {
+	case to != nil && c.late: // it stays with its node
+		c.progressed.Store(true)
+	case to != nil:
+		c.close(&c.conn)
+		c.conn = c.connect(to)
+	case e.Outcome == history.NotApplied: // an election is in progress
+		c.rest(20 * time.Millisecond)
+		if c.rnd.IntN(4) == 0 {
+			c.left = 0
+		}
+	}
+	return returned - e.Called
+}
+
+// redirection returns the node to which an error sends the client, or nil.
+func (c *worker) redirection(err error) *testbed.Node {
+	reply, _ := errors.AsType[node.ErrorReply](err)
+	words := strings.Fields(string(reply))
+	if len(words) != 3 || words[0] != "MOVED" {
+		return nil
+	}
+	if at := slices.IndexFunc(c.nodes, func(n *testbed.Node) bool { return n.Announced == words[2] }); at >= 0 {
+		return c.nodes[at]
+	}
+	return nil
+}
+
+// longPatience is the timeout of askAny.
+const longPatience = 4 * time.Second
+
+// askAny sends commands to a random node on a new connection, and returns the answer to the last one.
+func (c *worker) askAny(commands ...[]string) (answer any, err error) {
+	conn := c.connect(c.anyNode())
+	if conn == nil {
+		return nil, errNotSent
+	}
+	defer conn.Close()
+	conn.SetDeadline(time.Now().Add(longPatience))
+	if len(commands) > 1 { // the others must not run if this is refused
+		if _, err := conn.Do(commands[0]...); err != nil {
+			return nil, errNotSent
+		}
+		commands = commands[1:]
+	}
+	err = conn.Send(commands...)
+	for i := 0; i < len(commands) && outcome(err) != history.Unknown; i++ {
+		answer, err = conn.Receive()
+	}
+	c.count(outcome(err))
+	return answer, err
+}

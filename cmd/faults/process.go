@@ -1,0 +1,25 @@
+package faults
+
+import "github.com/redraftdb/redraft/cmd/faults/node"
+
+// process implements testbed.Machine with a process.
+type process struct {
+	*node.Node
+	newest string   // the program to test; the node may have an older one
+	later  []string // arguments that it gets after its first start
+}
+
+func (p *process) Start() error {
+	err := p.Node.Start()
+	p.Args, p.later = append(p.Args, p.later...), nil
+	return err
+}
+
+func (p *process) AllowExit(allowed bool) { p.MayFail = allowed }
+func (p *process) MayExit() bool          { return p.MayFail }
+func (p *process) LogFile() string        { return p.Log }
+
+func (p *process) Renew() error {
+	p.Bin = p.newest
+	return p.Empty()
+}
