@@ -87,20 +87,20 @@ const (
 //
 // If that node answers and belongs to another cluster, awaitMaster restarts this node. The next start gives up the empty
 // cluster, and joins the other one. With bootstrap-expect, awaitMaster returns at once: package cluster does the waiting.
-func (in *instance) awaitMaster(ctx context.Context, m *member) {
+func (in *instance) awaitMaster(ctx context.Context) {
 	o, log := in.options, in.log
-	if !hasMaster(o) || !isAlone(m.Node) || m.catchUp(ctx, log) != nil {
+	if !hasMaster(o) || !isAlone(in.node) || catchUp(ctx, in.node, log) != nil {
 		return
 	}
 	defer in.wait.Set("", nil)
 	last, logged := "", time.Time{}
-	for isAlone(m.Node) {
+	for isAlone(in.node) {
 		if held := contents(in.machine); held != "" {
 			log.Warn("this node is the only member of a cluster that holds "+held+", so it goes on alone. To give these data up and join, "+
 				"start it with an empty directory", "replicaof", o.Config.Get("join"), "dir", o.Config.Get("dir"))
 			return
 		}
-		err := m.CheckJoin(ctx)
+		err := in.node.CheckJoin(ctx)
 		switch {
 		case errors.Is(err, link.ErrCluster):
 			in.end(masterRestart{})

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
 	"github.com/redraftdb/redraft/server/config"
+	"github.com/redraftdb/redraft/server/internal/adapter"
 	"github.com/redraftdb/redraft/server/node/internal/httpport"
 	"github.com/redraftdb/redraft/server/node/internal/joining"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
@@ -145,6 +148,13 @@ func (in *instance) build(events *event.Journal) (err error) {
 	return nil
 }
 
+// randomHex returns n random bytes in hexadecimal.
+func randomHex(n int) string {
+	b := make([]byte, n)
+	_, _ = rand.Read(b) // never fails
+	return hex.EncodeToString(b)
+}
+
 // listen opens all ports but the cluster port, which cluster.Open opens.
 func (in *instance) listen() error {
 	if err := in.server.Listen(); err != nil {
@@ -164,8 +174,8 @@ func (in *instance) listen() error {
 
 // becomeReady connects the server to the cluster, and waits until the node may serve all commands. It returns early if ctx ends.
 func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
-	member, wasAlone := newMember(in.node, &in.wait), isAlone(in.node)
-	in.awaitMaster(ctx, member)
+	member, wasAlone := adapter.New(in.node), isAlone(in.node)
+	in.awaitMaster(ctx)
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -175,7 +185,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	}
 	in.server.Attach(member)
 	in.http.Metrics.Attach(in.node)
-	if err := member.catchUp(ctx, in.log); err != nil {
+	if err := catchUp(ctx, in.node, in.log); err != nil {
 		return err
 	}
 	if err := (renaming{in.options.Config, in.machine, wasAlone}).check(); err != nil { // before the node asks for its vote
@@ -187,7 +197,7 @@ func (in *instance) becomeReady(ctx context.Context, gates *startGates) error {
 	if err := in.node.AwaitVoters(ctx); err != nil {
 		return err
 	}
-	member.caughtUp.Store(true)
+	member.SetCaughtUp()
 	return reconcile(ctx, in.options, in.server, in.machine, wasAlone, in.log)
 }
 
