@@ -72,53 +72,59 @@ func TestACLFiles(t *testing.T) {
 // crashes.
 func TestACLFileUnmatched(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c := start(t, "aclfile", path).dial()
-	if err := os.WriteFile(path, []byte("user a on (+get"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c.expect("acl load", "-ERR "+path+":1: Unmatched parenthesis in selector definition."+
-		"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+	simulate(t, func(t testing.TB) {
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := start(t, "aclfile", path).dial()
+		if err := os.WriteFile(path, []byte("user a on (+get"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c.expect("acl load", "-ERR "+path+":1: Unmatched parenthesis in selector definition."+
+			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
+	})
 }
 
 // TestACLSaveQuotes: ACL SAVE must write rules with quotes and backslashes, in selectors too, so that ACL LOAD restores the same
 // users.
 func TestACLSaveQuotes(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c := start(t, "aclfile", path).dial()
-	c.expect(`acl setuser a '(~"a\\\"b" ~"c\'d" +get)'`, "+OK")
-	before := c.do("acl list")
-	c.expect("acl save", "+OK")
-	c.expect("acl load", "+OK")
-	c.expect("acl list", before)
-	if !strings.Contains(before, `~a\"b ~c'd`) {
-		t.Errorf("ACL LIST returned %s, want the unescaped patterns", before)
-	}
+	simulate(t, func(t testing.TB) {
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := start(t, "aclfile", path).dial()
+		c.expect(`acl setuser a '(~"a\\\"b" ~"c\'d" +get)'`, "+OK")
+		before := c.do("acl list")
+		c.expect("acl save", "+OK")
+		c.expect("acl load", "+OK")
+		c.expect("acl list", before)
+		if !strings.Contains(before, `~a\"b ~c'd`) {
+			t.Errorf("ACL LIST returned %s, want the unescaped patterns", before)
+		}
+	})
 }
 
 // TestACLLoadDisconnects: ACL LOAD must disconnect the clients of all users in the file, even if their rules have not changed.
 func TestACLLoadDisconnects(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, []byte("user a on nopass +@all\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n := start(t, "aclfile", path)
-	admin, other, itself := n.dial(), n.dial(), n.dial()
-	admin.expect("acl load", "+OK")
-	other.expect("auth a x", "+OK")
-	itself.expect("auth a x", "+OK")
-	itself.expect("acl load", "+OK")
-	itself.expectClosed()
-	other.expectClosed()
-	admin.expect("ping", "+PONG")
+	simulate(t, func(t testing.TB) {
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, []byte("user a on nopass +@all\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n := start(t, "aclfile", path)
+		admin, other, itself := n.dial(), n.dial(), n.dial()
+		admin.expect("acl load", "+OK")
+		other.expect("auth a x", "+OK")
+		itself.expect("auth a x", "+OK")
+		itself.expect("acl load", "+OK")
+		itself.expectClosed()
+		other.expectClosed()
+		admin.expect("ping", "+PONG")
+	})
 }
 
 func TestConfiguredUsers(t *testing.T) {
@@ -195,41 +201,45 @@ func TestACLCat(t *testing.T) {
 // TestACLRulesNeedLevel: a node of an earlier version cannot start with an ACL file that names a later command or category.
 func TestACLRulesNeedLevel(t *testing.T) {
 	t.Parallel()
-	for rule, level := range map[string]uint64{
-		"+json.get": fsm.LevelModules, "(-bf.add)": fsm.LevelModules, "+ft.search|i": fsm.LevelModules, "+ft.cursor|read": fsm.LevelModules,
-		"+@json": fsm.LevelModules, "-delex": fsm.LevelRedis8,
-	} {
-		path, settings := filepath.Join(t.TempDir(), "users.acl"), config.New()
-		if err := errors.Join(os.WriteFile(path, []byte("user a "+rule), 0o600), settings.Set("aclfile", path)); err != nil {
-			t.Fatal(err)
-		}
-		n := startAtLevel(t, settings, level-1)
-		n.srv.Attach(n.cluster)
-		n.srv.Ready()
-		c := n.dial()
-		for _, line := range []string{"acl setuser a " + rule, "acl load"} {
-			if got := c.do(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, strings.Trim(rule, "()")) {
-				t.Errorf("%s, with %s at level %d: got %s", line, rule, level-1, got)
+	simulate(t, func(t testing.TB) {
+		for rule, level := range map[string]uint64{
+			"+json.get": fsm.LevelModules, "(-bf.add)": fsm.LevelModules, "+ft.search|i": fsm.LevelModules, "+ft.cursor|read": fsm.LevelModules,
+			"+@json": fsm.LevelModules, "-delex": fsm.LevelRedis8,
+		} {
+			path, settings := filepath.Join(t.TempDir(), "users.acl"), config.New()
+			if err := errors.Join(os.WriteFile(path, []byte("user a "+rule), 0o600), settings.Set("aclfile", path)); err != nil {
+				t.Fatal(err)
 			}
+			n := startAtLevel(t, settings, level-1)
+			n.srv.Attach(n.cluster)
+			n.srv.Ready()
+			c := n.dial()
+			for _, line := range []string{"acl setuser a " + rule, "acl load"} {
+				if got := c.do(line); !strings.HasPrefix(got, "-ERR") || !strings.Contains(got, strings.Trim(rule, "()")) {
+					t.Errorf("%s, with %s at level %d: got %s", line, rule, level-1, got)
+				}
+			}
+			c.expect("acl setuser b +@read -get +client -client|kill +vadd", "+OK")
+			c.expect("acl save", "+OK")
+			c.expect("acl load", "+OK")
+			n.raiseLevel()
+			c.expect("acl setuser a "+rule, "+OK")
+			c.expect("acl save", "+OK")
+			c.expect("acl load", "+OK")
 		}
-		c.expect("acl setuser b +@read -get +client -client|kill +vadd", "+OK")
-		c.expect("acl save", "+OK")
-		c.expect("acl load", "+OK")
-		n.raiseLevel()
-		c.expect("acl setuser a "+rule, "+OK")
-		c.expect("acl save", "+OK")
-		c.expect("acl load", "+OK")
-	}
+	})
 }
 
 // TestACLRulesOfEarlierVersions: released versions accept rules about these commands at any feature level.
 func TestACLRulesOfEarlierVersions(t *testing.T) {
 	t.Parallel()
-	n := startAtLevel(t, config.New(), fsm.LevelFailover)
-	n.srv.Attach(n.cluster)
-	n.srv.Ready()
-	c := n.dial()
-	for _, rule := range []string{"+psync", "+raft|backup", "-raft|salvage"} {
-		c.expect("acl setuser a "+rule, "+OK")
-	}
+	simulate(t, func(t testing.TB) {
+		n := startAtLevel(t, config.New(), fsm.LevelFailover)
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c := n.dial()
+		for _, rule := range []string{"+psync", "+raft|backup", "-raft|salvage"} {
+			c.expect("acl setuser a "+rule, "+OK")
+		}
+	})
 }

@@ -6,44 +6,26 @@ import (
 	"context"
 	"io"
 	"math"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+
+	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// quickCluster is a cluster of one node that applies proposals at once. Unlike fakeCluster, it records nothing and does not
-// allocate.
-type quickCluster struct {
-	*fakeCluster
-	groups []*fakeCluster // by number
+// withoutLease is a cluster whose reads use no lease. On an only voter, each use of the lease makes another goroutine renew it, and that
+// allocates at moments which a test cannot predict.
+type withoutLease struct{ *testCluster }
+
+func (c withoutLease) WaitLinearizable(ctx context.Context, group int, _ bool) error {
+	return c.testCluster.WaitLinearizable(ctx, group, true)
 }
 
-func (q quickCluster) Propose(_ context.Context, group int, items [][]byte, local []any) (uint64, error) {
-	g := q.groups[group]
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.index++
-	g.m.Apply(g.index, 1, g.m.Clock()+1, g.index, items, local)
-	return g.index, nil
-}
-
-func (q quickCluster) WaitLinearizable(context.Context, int, bool) error { return nil }
-func (q quickCluster) ClockLag(int) int64                                { return 0 }
-
-// dialQuick returns a client of a new server with a quickCluster.
-func dialQuick(t testing.TB, spread bool, settings ...string) *client {
-	var n *node
-	if spread {
-		c := startThreeGroups(t, settings...)
-		n = c.node
-		setCluster(n.srv, quickCluster{n.cluster, c.groups})
-	} else {
-		n = startLoading(t, settings...)
-		n.srv.Attach(quickCluster{n.cluster, []*fakeCluster{n.cluster}})
-		n.srv.Ready()
-	}
-	l := listenLocal(t)
-	n.srv.Serve(l)
-	return dialAddr(t, l.Addr().String())
+// dialWithoutLease puts a withoutLease between the server and its node, and returns a client.
+func (n *node) dialWithoutLease() *client {
+	setCluster(n.srv, withoutLease{n.cluster})
+	return n.dial()
 }
 
 // repeater returns a function that sends a line batch times and checks the replies, without allocating. ";" separates commands.
@@ -69,24 +51,78 @@ func (c *client) repeater(line string, batch int) (run func()) {
 	}
 }
 
-// allocations returns how often the process allocates for a batch. It is the lowest average of many short rounds, so the periodic work does
-// not count, however slow the machine is.
-func (c *client) allocations(line string, batch int) float64 {
-	run, lowest := c.repeater(line, batch), math.Inf(1)
-	for range 50 {
-		lowest = min(lowest, testing.AllocsPerRun(20, run))
+// allocations returns how often the process allocates for a call of run. It is the lowest average of many short rounds, so the periodic
+// work does not count, however slow the machine is.
+func allocations(run func()) float64 {
+	lowest := math.Inf(1)
+	for range 20 {
+		lowest = min(lowest, testing.AllocsPerRun(10, run))
 	}
 	return lowest
 }
 
-// TestHotPathDoesNotAllocate: a session must execute GET and SET without allocating memory, also mixed and in several groups.
+// replayer calls run, and returns a function that makes the same requests to the node without a server: the entries, and the waits of reads.
+func (n *node) replayer(run func()) (replay func()) {
+	type entry struct {
+		group int
+		items [][]byte
+	}
+	var mu sync.Mutex
+	var entries []entry
+	var reads []int // their groups
+	n.cluster.onPropose(func(_ context.Context, group int, items [][]byte) error {
+		mu.Lock()
+		defer mu.Unlock()
+		entries = append(entries, entry{group, cloneItems(items)})
+		return nil
+	})
+	n.cluster.onRead(func(_ context.Context, group int) error {
+		mu.Lock()
+		defer mu.Unlock()
+		reads = append(reads, group)
+		return nil
+	})
+	run()
+	n.cluster.onPropose(nil)
+	n.cluster.onRead(nil)
+	mu.Lock() // the race detector does not see the order that a socket gives
+	defer mu.Unlock()
+
+	member := n.cluster.Member
+	submission := member.NewSubmission(func() {})
+	sinks := slices.Repeat([]any{reply.Discard}, 1000)
+	return func() {
+		for _, group := range reads {
+			err := member.WaitLinearizable(context.Background(), group, true)
+			if err != nil {
+				n.t.Fatal(err)
+			}
+		}
+		for _, e := range entries {
+			submission.Propose(e.group, e.items, sinks[:len(e.items)])
+			_, _, err := submission.Wait(context.Background())
+			if err != nil {
+				n.t.Fatal(err)
+			}
+		}
+	}
+}
+
+// TestHotPathDoesNotAllocate: the server must execute GET and SET without allocating memory, also mixed and in several groups.
+//
+// The test counts all allocations of the process, from the client's socket to the log and back. Raft and the log allocate a few dozen
+// times for each entry, and a few times for a read without a lease. So a batch must allocate exactly as often as its requests to the node do
+// without a server.
 func TestHotPathDoesNotAllocate(t *testing.T) {
-	for _, spread := range []bool{false, true} {
-		c := dialQuick(t, spread)
+	for name, n := range map[string]*node{"one group": start(t), "three groups": startThreeGroups(t).node} {
+		c := n.dialWithoutLease()
 		for _, line := range []string{"get key", "set key value2", "get key;set a 1;get a;set b 2;get b;set c 3;set a 4;get a"} {
 			for _, batch := range []int{1, 16} {
-				if n := c.allocations(line, batch); n > 0 {
-					t.Errorf("spread %v: a batch of %d × %s allocates %.1f times, want 0", spread, batch, line, n)
+				run := c.repeater(line, batch)
+				want := allocations(n.replayer(run))
+				got := allocations(run)
+				if got != want {
+					t.Errorf("%s: a batch of %d × %s allocates %.0f times, want %.0f", name, batch, line, got, want)
 				}
 			}
 		}
@@ -95,9 +131,10 @@ func TestHotPathDoesNotAllocate(t *testing.T) {
 
 // TestSlotGateDoesNotAllocate: cluster mode must add no allocation to a command.
 func TestSlotGateDoesNotAllocate(t *testing.T) {
-	plain, clustered := dialQuick(t, false), dialQuick(t, false, "cluster-enabled", "yes")
+	plain, clustered := start(t).dialWithoutLease(), start(t, "cluster-enabled", "yes").dialWithoutLease()
 	for _, line := range []string{"get key", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace", "mset {a}1 v {a}2 v"} {
-		if got, want := clustered.allocations(line, 1), plain.allocations(line, 1); got > want {
+		got, want := allocations(clustered.repeater(line, 1)), allocations(plain.repeater(line, 1))
+		if got > want {
 			t.Errorf("%s allocates %.0f times in cluster mode, want %.0f", line, got, want)
 		}
 	}
@@ -106,7 +143,7 @@ func TestSlotGateDoesNotAllocate(t *testing.T) {
 func BenchmarkServe(b *testing.B) {
 	for _, line := range []string{"get key", "set key value2"} {
 		b.Run(words(line)[0], func(b *testing.B) {
-			run := dialQuick(b, false).repeater(line, 16)
+			run := start(b).dial().repeater(line, 16)
 			b.ReportAllocs()
 			for b.Loop() {
 				run()

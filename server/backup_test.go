@@ -46,37 +46,39 @@ func startWithBackups(t testing.TB, r io.Reader) (*client, *fakeBackups) {
 
 func TestRaftBackup(t *testing.T) {
 	t.Parallel()
-	c, b := startWithBackups(t, iotest.OneByteReader(strings.NewReader("abc")))
-	c.expect("raft backup next", "-"+errNoBackup)
-	c.expect("raft backup all", "-"+errs.Syntax)
-	c.expect("raft backup begin", ":3")
-	c.expect("raft backup next", "abc")
-	c.expect("raft backup next", "")
-	b.awaitClosed(t)
-	f := c.info("persistence")
-	if f["rdb_file_status"] != "foreign" || f["archive_last_index"] != "7" || f["backup_last_status"] != "err" ||
-		f["backup_last_error"] != "no space" || f["backup_last_time"] != "0" || f["archive_last_status"] != "ok" {
-		t.Errorf("INFO is %v", f)
-	}
+	simulate(t, func(t testing.TB) {
+		c, b := startWithBackups(t, iotest.OneByteReader(strings.NewReader("abc")))
+		c.expect("raft backup next", "-"+errNoBackup)
+		c.expect("raft backup all", "-"+errs.Syntax)
+		c.expect("raft backup begin", ":3")
+		c.expect("raft backup next", "abc")
+		c.expect("raft backup next", "")
+		b.awaitClosed(t)
+		f := c.info("persistence")
+		if f["rdb_file_status"] != "foreign" || f["archive_last_index"] != "7" || f["backup_last_status"] != "err" ||
+			f["backup_last_error"] != "no space" || f["backup_last_time"] != "0" || f["archive_last_status"] != "ok" {
+			t.Errorf("INFO is %v", f)
+		}
+	})
 }
 
 // TestBackupIsClosed: an error, the end of the connection, and a client that stops asking must all close the file.
 func TestBackupIsClosed(t *testing.T) {
 	t.Parallel()
-	c, b := startWithBackups(t, io.MultiReader(strings.NewReader("a"), iotest.ErrReader(io.ErrUnexpectedEOF)))
-	c.expect("raft backup begin", ":3")
-	if got := c.do("raft backup next"); !strings.HasPrefix(got, "-ERR the backup cannot be read") {
-		t.Errorf("a damaged backup is answered with %q", got)
-	}
-	b.awaitClosed(t)
-
-	c, b = startWithBackups(t, strings.NewReader("abc"))
-	c.expect("raft backup begin", ":3")
-	c.expect("quit", "+OK")
-	b.awaitClosed(t)
-
 	simulate(t, func(t testing.TB) {
-		c, b := startWithBackups(t, strings.NewReader("abc"))
+		c, b := startWithBackups(t, io.MultiReader(strings.NewReader("a"), iotest.ErrReader(io.ErrUnexpectedEOF)))
+		c.expect("raft backup begin", ":3")
+		if got := c.do("raft backup next"); !strings.HasPrefix(got, "-ERR the backup cannot be read") {
+			t.Errorf("a damaged backup is answered with %q", got)
+		}
+		b.awaitClosed(t)
+
+		c, b = startWithBackups(t, strings.NewReader("abc"))
+		c.expect("raft backup begin", ":3")
+		c.expect("quit", "+OK")
+		b.awaitClosed(t)
+
+		c, b = startWithBackups(t, strings.NewReader("abc"))
 		c.expect("raft backup begin", ":3")
 		time.Sleep(time.Minute)
 		b.awaitClosed(t)

@@ -12,9 +12,11 @@ import (
 
 func TestManyArguments(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	c.write("*1100002\r\n$5\r\nRPUSH\r\n$1\r\nl\r\n", strings.Repeat("$1\r\nx\r\n", 1_100_000))
-	c.expectReplies(":1100000")
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.write("*1100002\r\n$5\r\nRPUSH\r\n$1\r\nl\r\n", strings.Repeat("$1\r\nx\r\n", 1_100_000))
+		c.expectReplies(":1100000")
+	})
 }
 
 // TestPipelineBeyondReadAhead: a client sends 72 MiB before it reads, and takes longer than the write timeout for that.
@@ -88,28 +90,30 @@ func TestDefaultOutputLimitIsNamed(t *testing.T) {
 // its receivers.
 func TestLargeMessages(t *testing.T) {
 	t.Parallel()
-	n, mb := start(t, "client-output-buffer-limit", "pubsub 3mb 0 0"), strings.Repeat("x", 1<<20)
-	setEntryBudget(n.srv, 3*len(mb)/push.BytesEncoded)
-	c, other, receivers := n.dial(), n.dial(), []*client{n.dial(), n.dial(), n.dial()}
-	other.expect("subscribe other", "[subscribe other :1]")
-	for _, r := range receivers {
-		r.expect("subscribe c", "[subscribe c :1]")
-	}
-	messages := []string{"a", mb, "b", mb + "y", "c"}
-	for _, m := range messages {
-		c.write(request("publish", "c", m))
-		c.expectReplies(":3")
-	}
-	for _, r := range receivers {
-		for i, m := range messages {
-			if r.read() != "[message c "+m+"]" {
-				t.Fatalf("message %d is wrong", i)
+	simulate(t, func(t testing.TB) {
+		n, mb := start(t, "client-output-buffer-limit", "pubsub 3mb 0 0"), strings.Repeat("x", 1<<20)
+		setEntryBudget(n.srv, 3*len(mb)/push.BytesEncoded)
+		c, other, receivers := n.dial(), n.dial(), []*client{n.dial(), n.dial(), n.dial()}
+		other.expect("subscribe other", "[subscribe other :1]")
+		for _, r := range receivers {
+			r.expect("subscribe c", "[subscribe c :1]")
+		}
+		messages := []string{"a", mb, "b", mb + "y", "c"}
+		for _, m := range messages {
+			c.write(request("publish", "c", m))
+			c.expectReplies(":3")
+		}
+		for _, r := range receivers {
+			for i, m := range messages {
+				if r.read() != "[message c "+m+"]" {
+					t.Fatalf("message %d is wrong", i)
+				}
 			}
 		}
-	}
-	c.write(request("publish", "c", strings.Repeat(mb, 4)))
-	c.expectReplies(":3")
-	receivers[0].expectClosed()
-	c.expect("publish other x", ":1")
-	other.expectReplies("[message other x]")
+		c.write(request("publish", "c", strings.Repeat(mb, 4)))
+		c.expectReplies(":3")
+		receivers[0].expectClosed()
+		c.expect("publish other x", ":1")
+		other.expectReplies("[message other x]")
+	})
 }

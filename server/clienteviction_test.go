@@ -39,40 +39,42 @@ func TestClientMemoryParameter(t *testing.T) {
 // those with CLIENT NO-EVICT ON.
 func TestClientEviction(t *testing.T) {
 	t.Parallel()
-	const mb = 1 << 20
-	n := start(t)
-	c := n.dial()
-	c.expect("client no-evict on", "+OK")
-	hold := func(bytes int) *client { // the memory is used by a transaction that is not executed
-		h := n.dial()
-		h.expect("multi", "+OK")
-		h.expect("set k "+strings.Repeat("x", bytes), "+QUEUED")
-		return h
-	}
-	small, large, middle := hold(mb), hold(6*mb), hold(4*mb)
-	shielded := n.dial()
-	shielded.expect("client no-evict on", "+OK")
-	shielded.expect("multi", "+OK")
-	shielded.expect("set k "+strings.Repeat("x", 8*mb), "+QUEUED")
-	held := func() int { return c.infoNumber("memory", "mem_clients_normal") }
-	redistest.Eventually(t, "the memory of the clients to be measured", func() bool { return held() > 19*mb })
+	simulate(t, func(t testing.TB) {
+		const mb = 1 << 20
+		n := start(t)
+		c := n.dial()
+		c.expect("client no-evict on", "+OK")
+		hold := func(bytes int) *client { // the memory is used by a transaction that is not executed
+			h := n.dial()
+			h.expect("multi", "+OK")
+			h.expect("set k "+strings.Repeat("x", bytes), "+QUEUED")
+			return h
+		}
+		small, large, middle := hold(mb), hold(6*mb), hold(4*mb)
+		shielded := n.dial()
+		shielded.expect("client no-evict on", "+OK")
+		shielded.expect("multi", "+OK")
+		shielded.expect("set k "+strings.Repeat("x", 8*mb), "+QUEUED")
+		held := func() int { return c.infoNumber("memory", "mem_clients_normal") }
+		redistest.Eventually(t, "the memory of the clients to be measured", func() bool { return held() > 19*mb })
 
-	c.expect(fmt.Sprint("config set maxmemory-clients ", 16*mb), "+OK")
-	large.expectClosed()
-	redistest.Eventually(t, "the largest client to be disconnected", func() bool { return held() < 16*mb })
-	c.expect("config set maxmemory 1gb maxmemory-clients 1%", "+OK")
-	middle.expectClosed()
-	redistest.Eventually(t, "the next client to be disconnected", func() bool { return held() < 12*mb })
-	small.expect("exec", "[+OK]")
-	if got := c.info("stats")["evicted_clients"]; got != "2" {
-		t.Errorf("evicted_clients is %s, want 2", got)
-	}
-	c.expect("config set maxmemory-clients 1", "+OK")
-	small.expectClosed()
-	redistest.Eventually(t, "all clients without protection to be disconnected", func() bool { return clientCount(n.srv) == 2 })
-	shielded.expect("exec", "[+OK]")
-	c.expect("config resetstat", "+OK")
-	if got := c.info("stats")["evicted_clients"]; got != "0" {
-		t.Errorf("evicted_clients is %s after CONFIG RESETSTAT, want 0", got)
-	}
+		c.expect(fmt.Sprint("config set maxmemory-clients ", 16*mb), "+OK")
+		large.expectClosed()
+		redistest.Eventually(t, "the largest client to be disconnected", func() bool { return held() < 16*mb })
+		c.expect("config set maxmemory 1gb maxmemory-clients 1%", "+OK")
+		middle.expectClosed()
+		redistest.Eventually(t, "the next client to be disconnected", func() bool { return held() < 12*mb })
+		small.expect("exec", "[+OK]")
+		if got := c.info("stats")["evicted_clients"]; got != "2" {
+			t.Errorf("evicted_clients is %s, want 2", got)
+		}
+		c.expect("config set maxmemory-clients 1", "+OK")
+		small.expectClosed()
+		redistest.Eventually(t, "all clients without protection to be disconnected", func() bool { return clientCount(n.srv) == 2 })
+		shielded.expect("exec", "[+OK]")
+		c.expect("config resetstat", "+OK")
+		if got := c.info("stats")["evicted_clients"]; got != "0" {
+			t.Errorf("evicted_clients is %s after CONFIG RESETSTAT, want 0", got)
+		}
+	})
 }

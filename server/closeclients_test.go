@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -45,23 +46,30 @@ func TestCloseClients(t *testing.T) {
 // once, so that they send no more commands there.
 func TestCloseClientsQuiet(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	prolongClose(n.srv, 0)
-	slow, idle := n.dial(), n.dial()
-	slow.expect("ping", "+PONG")
-	idle.expect("ping", "+PONG")
-	release := make(chan struct{})
-	var waits atomic.Bool
-	n.cluster.set(func(f *fakeCluster) { f.catchUp = func() { waits.Store(true); <-release } })
-	slow.send("get key")
-	redistest.Eventually(t, "the command to be executed", waits.Load)
-	ended := make(chan error)
-	go func() { ended <- n.srv.Close(t.Context()) }()
-	idle.expectClosed()
-	close(release)
-	slow.expectReplies("(nil)")
-	slow.expectClosed()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		prolongClose(n.srv, 0)
+		slow, idle := n.dial(), n.dial()
+		slow.expect("ping", "+PONG")
+		idle.expect("ping", "+PONG")
+		release := make(chan struct{})
+		var waits atomic.Bool
+		n.cluster.onRead(func(ctx context.Context, _ int) error {
+			ctx.Done() // other sessions get their turns
+			waits.Store(true)
+			<-release
+			return nil
+		})
+		slow.send("get key")
+		redistest.Eventually(t, "the command to be executed", waits.Load)
+		ended := make(chan error)
+		go func() { ended <- n.srv.Close(t.Context()) }()
+		idle.expectClosed()
+		close(release)
+		slow.expectReplies("(nil)")
+		slow.expectClosed()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -25,11 +25,11 @@ func (c *lateMap) Status(group int) Status {
 	return st
 }
 
-func (c *lateMap) WaitLinearizable(_ context.Context, group int, _ bool) error {
+func (c *lateMap) WaitLinearizable(ctx context.Context, group int, strict bool) error {
 	if group == 0 {
 		return c.catchUp()
 	}
-	return nil
+	return c.threeGroups.WaitLinearizable(ctx, group, strict)
 }
 
 func startWithLateMap(t testing.TB) *lateMap {
@@ -44,22 +44,26 @@ func startWithLateMap(t testing.TB) *lateMap {
 // client back, or it runs out of redirections.
 func TestNoRedirectionByOldMap(t *testing.T) {
 	t.Parallel()
-	c := startWithLateMap(t)
-	c.catchUp = sync.OnceValue(func() error {
-		c.move(slots.Range(12182, 12182), 2, 1)
-		return nil
+	simulate(t, func(t testing.TB) {
+		c := startWithLateMap(t)
+		c.catchUp = sync.OnceValue(func() error {
+			c.move(slots.Range(12182, 12182), 2, 1)
+			return nil
+		})
+		setCluster(c.srv, c)
+		c.client.send("set foo 1", "incr foo")
+		c.client.expectReplies("+OK", ":2")
+		c.client.expect("set a 1", "-MOVED 15495 127.0.0.1:7001")
 	})
-	setCluster(c.srv, c)
-	c.client.send("set foo 1", "incr foo")
-	c.client.expectReplies("+OK", ":2")
-	c.client.expect("set a 1", "-MOVED 15495 127.0.0.1:7001")
 }
 
 // TestRedirectionWithoutRoot: a node that cannot update its map redirects by the one that it has.
 func TestRedirectionWithoutRoot(t *testing.T) {
 	t.Parallel()
-	c := startWithLateMap(t)
-	c.catchUp = func() error { return &fakeError{} }
-	setCluster(c.srv, c)
-	c.client.expect("set foo 1", movedFoo)
+	simulate(t, func(t testing.TB) {
+		c := startWithLateMap(t)
+		c.catchUp = func() error { return &clusterError{} }
+		setCluster(c.srv, c)
+		c.client.expect("set foo 1", movedFoo)
+	})
 }

@@ -45,6 +45,9 @@ func startShardPair(t *testing.T) *shardPair {
 		redistest.Eventually(t, "the replica to be online", func() bool { return strings.Contains(c.do("cluster slots"), p.theirs[1]) })
 	}
 	p.nodes[0], p.nodes[1] = startShard(t, p.addrs)
+	for _, n := range p.nodes {
+		setCluster(n.srv, oneLink{n.cluster}) // as in Redis; a real node has several links to each other node
+	}
 	return p
 }
 

@@ -3,6 +3,7 @@ package server
 import (
 	"flag"
 	"fmt"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -70,32 +71,55 @@ func TestConfigCommands(t *testing.T) {
 			c.expect(step.line, step.want)
 		}
 		// The cluster refuses the replicated parameter, so the node's own parameter must not change either.
-		n.cluster.set(func(f *fakeCluster) { f.propose = &fakeError{queueFull: true} })
+		n.cluster.failProposals(&clusterError{queueFull: true})
 		c.expect("config set timeout 9 hash-max-listpack-value 9", "-"+errs.MovingOn)
 		c.expect("config get timeout hash-max-listpack-value", "[timeout 5 hash-max-listpack-value 64]")
 	})
 }
 
+// logLimits is a cluster that records the last arguments of KeepLog and LimitLog.
+type logLimits struct {
+	*testCluster
+	kept, limited atomic.Int64
+}
+
+func (c *logLimits) KeepLog(bytes int64) {
+	c.kept.Store(bytes)
+	c.testCluster.KeepLog(bytes)
+}
+
+func (c *logLimits) LimitLog(bytes int64) {
+	c.limited.Store(bytes)
+	c.testCluster.LimitLog(bytes)
+}
+
 // TestBacklogSize: repl-backlog-size must be passed to the cluster, at the start and when it changes.
 func TestBacklogSize(t *testing.T) {
 	t.Parallel()
-	n := start(t, "repl-backlog-size", "1mb")
-	if got := n.cluster.kept.Load(); got != 1<<20 {
-		t.Errorf("at the start, KeepLog was called with %d, want 1 MiB", got)
-	}
-	n.dial().expect("config set repl-backlog-size 2mb", "+OK")
-	if got := n.cluster.kept.Load(); got != 2<<20 {
-		t.Errorf("after CONFIG SET, KeepLog was called with %d, want 2 MiB", got)
-	}
+	simulate(t, func(t testing.TB) {
+		n := startLoading(t, "repl-backlog-size", "1mb")
+		limits := &logLimits{testCluster: n.cluster}
+		n.srv.Attach(limits)
+		n.srv.Ready()
+		if got := limits.kept.Load(); got != 1<<20 {
+			t.Errorf("at the start, KeepLog was called with %d, want 1 MiB", got)
+		}
+		n.dial().expect("config set repl-backlog-size 2mb", "+OK")
+		if got := limits.kept.Load(); got != 2<<20 {
+			t.Errorf("after CONFIG SET, KeepLog was called with %d, want 2 MiB", got)
+		}
+	})
 }
 
 // TestHiddenAndImmutable: CONFIG GET must return a hidden parameter only for its full name. CONFIG SET must accept an immutable
 // parameter with its current value.
 func TestHiddenAndImmutable(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	c.expect("config get key-load-*", "[]")
-	c.expect("config get key-load-delay", "[key-load-delay 0]")
-	c.expect("config set daemonize no key-load-delay 0", "+OK")
-	c.expect("config set daemonize yes", "-ERR CONFIG SET failed (possibly related to argument 'daemonize') - can't set immutable config")
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.expect("config get key-load-*", "[]")
+		c.expect("config get key-load-delay", "[key-load-delay 0]")
+		c.expect("config set daemonize no key-load-delay 0", "+OK")
+		c.expect("config set daemonize yes", "-ERR CONFIG SET failed (possibly related to argument 'daemonize') - can't set immutable config")
+	})
 }

@@ -61,32 +61,36 @@ func TestFunctionKill(t *testing.T) {
 // TestFunctionCounts: INFO must show the number of libraries and functions.
 func TestFunctionCounts(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	for i := range 3 {
-		c.expect(fmt.Sprintf(`function load "#!lua name=l%[1]d\nlocal f = redis.register_function f('a%[1]d', f) f('b%[1]d', f)"`, i), fmt.Sprintf("l%d", i))
-	}
-	c.expect("function delete l1", "+OK")
-	info := c.info("memory")
-	if info["number_of_libraries"] != "2" || info["number_of_functions"] != "4" {
-		t.Errorf("INFO shows %s libraries and %s functions, want 2 and 4", info["number_of_libraries"], info["number_of_functions"])
-	}
-	c.expect("function list \"X\\r\\n+INJECTED\"", "-ERR Unknown argument X  +INJECTED")
-	c.expect("function flush", "+OK")
-	if info := c.info("memory"); info["number_of_libraries"] != "0" || info["number_of_functions"] != "0" {
-		t.Errorf("after FUNCTION FLUSH, INFO shows %s libraries and %s functions, want 0 and 0", info["number_of_libraries"], info["number_of_functions"])
-	}
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		for i := range 3 {
+			c.expect(fmt.Sprintf(`function load "#!lua name=l%[1]d\nlocal f = redis.register_function f('a%[1]d', f) f('b%[1]d', f)"`, i), fmt.Sprintf("l%d", i))
+		}
+		c.expect("function delete l1", "+OK")
+		info := c.info("memory")
+		if info["number_of_libraries"] != "2" || info["number_of_functions"] != "4" {
+			t.Errorf("INFO shows %s libraries and %s functions, want 2 and 4", info["number_of_libraries"], info["number_of_functions"])
+		}
+		c.expect("function list \"X\\r\\n+INJECTED\"", "-ERR Unknown argument X  +INJECTED")
+		c.expect("function flush", "+OK")
+		if info := c.info("memory"); info["number_of_libraries"] != "0" || info["number_of_functions"] != "0" {
+			t.Errorf("after FUNCTION FLUSH, INFO shows %s libraries and %s functions, want 0 and 0", info["number_of_libraries"], info["number_of_functions"])
+		}
+	})
 }
 
 // TestFunctionReload: DEBUG RELOAD NOFLUSH must fail if a library exists already, unless MERGE is given.
 func TestFunctionReload(t *testing.T) {
 	t.Parallel()
-	c := start(t, "enable-debug-command", "yes").dial()
-	c.expect("debug reload noflush", "+OK")
-	c.expect("function load "+endless, "endless")
-	c.expect("debug reload noflush", "-ERR Error trying to load the RDB dump")
-	c.expect("debug reload noflush merge", "+OK")
-	c.expect("debug reload", "+OK")
-	c.expect("function load "+endless, "-ERR Library 'endless' already exists")
-	c.expect("debug reload sometimes", "-"+errs.ReloadOption)
-	c.expect("debug reload nosave", "-"+errs.ReloadNoSave)
+	simulate(t, func(t testing.TB) {
+		c := start(t, "enable-debug-command", "yes").dial()
+		c.expect("debug reload noflush", "+OK")
+		c.expect("function load "+endless, "endless")
+		c.expect("debug reload noflush", "-ERR Error trying to load the RDB dump")
+		c.expect("debug reload noflush merge", "+OK")
+		c.expect("debug reload", "+OK")
+		c.expect("function load "+endless, "-ERR Library 'endless' already exists")
+		c.expect("debug reload sometimes", "-"+errs.ReloadOption)
+		c.expect("debug reload nosave", "-"+errs.ReloadNoSave)
+	})
 }

@@ -19,7 +19,7 @@ const testElection = 20 * time.Millisecond
 
 // An outage is a cluster that has no leader from begin to end. The first request in that time hangs until the test lets it go on.
 type outage struct {
-	Cluster
+	*testCluster
 	hanging chan struct{} // gets a value when the request has begun to hang
 
 	mu      sync.Mutex
@@ -30,9 +30,12 @@ type outage struct {
 }
 
 // interrupt puts an outage between a server and its cluster.
-func interrupt(srv *Server, c Cluster) *outage {
-	o := &outage{Cluster: c, hanging: make(chan struct{}, 1), changed: make(chan struct{})}
-	setCluster(srv, o)
+func interrupt(n *node) *outage {
+	o := &outage{testCluster: n.cluster, hanging: make(chan struct{}, 1), changed: make(chan struct{})}
+	o.set(func(f *faults) {
+		f.beforeRead, f.beforePropose, f.beforeForward = o.beforeRead, o.beforePropose, o.beforeForward
+	})
+	setCluster(n.srv, o)
 	return o
 }
 
@@ -81,30 +84,30 @@ func (o *outage) LeaderChanged(int) <-chan struct{} {
 // AwaitRetry does not notice that ctx has ended, as when a new leader comes in the same moment.
 func (o *outage) AwaitRetry(context.Context, int, int) error { return nil }
 
-func (o *outage) WaitLinearizable(ctx context.Context, group int, strict bool) error {
+func (o *outage) beforeRead(ctx context.Context, _ int) error {
 	if _, ofSession := ctx.(interface{ Began() time.Time }); ofSession {
 		o.hang(ctx)
 	}
-	return o.Cluster.WaitLinearizable(ctx, group, strict)
+	return nil
 }
 
-func (o *outage) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
+func (o *outage) beforePropose(ctx context.Context, _ int, _ [][]byte) error {
 	if _, ofSession := ctx.(interface{ Began() time.Time }); ofSession && o.hang(ctx) && !o.applies {
-		return 0, &fakeError{}
+		return &clusterError{}
 	}
-	return o.Cluster.Propose(ctx, group, items, local)
+	return nil
 }
 
-func (o *outage) Forward(ctx context.Context, group int, frame []byte, items int, local []any) ([]byte, uint64, error) {
+func (o *outage) beforeForward(ctx context.Context) error {
 	w, ofSession := ctx.(interface{ Withdrawn() bool })
 	switch {
 	case !ofSession || !o.hang(ctx) || o.applies:
 	case !o.resends:
-		return nil, 0, &fakeError{}
+		return &clusterError{}
 	case w.Withdrawn():
-		return nil, 0, &fakeError{unknown: true}
+		return &clusterError{unknown: true}
 	}
-	return o.Cluster.Forward(ctx, group, frame, items, local)
+	return nil
 }
 
 // A writePath is a way from a client to the log.
@@ -122,16 +125,16 @@ func writePaths() map[string]func(t *testing.T) writePath {
 	viaFollower := func(t *testing.T) writePath {
 		leader := start(t, "max-item-bytes", smallItems)
 		f := leader.follower("max-item-bytes", smallItems)
-		return writePath{f, interrupt(f.srv, f.cluster), f.dial, leader.dial()}
+		return writePath{f, interrupt(f), f.dial, leader.dial()}
 	}
 	return map[string]func(t *testing.T) writePath{
 		"leader": func(t *testing.T) writePath {
 			n := start(t, "max-item-bytes", smallItems)
-			return writePath{n, interrupt(n.srv, n.cluster), n.dial, n.dial()}
+			return writePath{n, interrupt(n), n.dial, n.dial()}
 		},
 		"TLS": func(t *testing.T) writePath {
 			n := startTLS(t, "max-item-bytes", smallItems, "tls-auth-clients", "no")
-			return writePath{n.node, interrupt(n.srv, n.cluster), func() *client { return n.dialTLS(n.config()) }, n.dial()}
+			return writePath{n.node, interrupt(n.node), func() *client { return n.dialTLS(n.config()) }, n.dial()}
 		},
 		"follower": viaFollower,
 		"resend": func(t *testing.T) writePath {
@@ -141,11 +144,11 @@ func writePaths() map[string]func(t *testing.T) writePath {
 		},
 		"copy": func(t *testing.T) writePath {
 			c := startThreeGroups(t, "max-item-bytes", smallItems)
-			return writePath{c.node, interrupt(c.srv, c), at(t, c.client.conn.RemoteAddr().String()), c.client}
+			return writePath{c.node, interrupt(c.node), at(t, c.client.conn.RemoteAddr().String()), c.client}
 		},
 		"relay": func(t *testing.T) writePath {
 			origin, member := startRelay(t)
-			return writePath{origin.node, interrupt(member.srv, member), at(t, origin.client.conn.RemoteAddr().String()), member.client}
+			return writePath{origin.node, interrupt(member.node), at(t, origin.client.conn.RemoteAddr().String()), member.client}
 		},
 	}
 }
@@ -256,6 +259,7 @@ func TestWriteBehindLateCommitIsDropped(t *testing.T) {
 			setElectionLimit(p.srv, testElection)
 			p.outage.applies = true
 			c, _ := p.connect()
+			c.expect("DEL foo", ":0") // a follower connects to its leader, so that the next write is sent at once
 			p.outage.during(t, func() { c.send("INCR foo", "PING", "INCR foo", "PING") }, c.closeWrite)
 			c.expectReplies(":1", "+PONG", "-"+errs.NoLeader)
 			c.expectClosed()
@@ -305,7 +309,7 @@ func TestLongWaitIsForgotten(t *testing.T) {
 		n := start(t)
 		setElectionLimit(n.srv, testElection)
 		c := n.dial()
-		interrupt(n.srv, n.cluster).during(t, func() { c.send("INCR a") }, func() {})
+		interrupt(n).during(t, func() { c.send("INCR a") }, func() {})
 		c.expectReplies(":1")
 		n.delayLog(testElection) // so that the end has arrived before the last write
 		c.send("INCR a", "PING", "INCR a")
@@ -319,7 +323,7 @@ func TestEndBehindUnreadCommands(t *testing.T) {
 	t.Parallel()
 	n := start(t, "client-query-buffer-limit", "1mb", "enable-debug-command", "yes")
 	setElectionLimit(n.srv, testElection)
-	o, c := interrupt(n.srv, n.cluster), n.dial()
+	o, c := interrupt(n), n.dial()
 	c.expect("DEBUG PAUSE-CRON 1", "+OK")
 	o.during(t, func() { c.send("INCR a") }, func() {
 		changeConnLimits(n.srv, func(l *resp.Limits) { l.MaxQuery = 100 })
@@ -332,16 +336,18 @@ func TestEndBehindUnreadCommands(t *testing.T) {
 
 func TestWriteForFrozenSlotIsDropped(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t)
-	setElectionLimit(c.srv, testElection)
-	thaw := c.freezeUpperHalf()
-	gone := dialAddr(t, c.client.conn.RemoteAddr().String())
-	gone.send("INCR foo", "PING")
-	gone.closeWrite()
-	gone.expectReplies("-" + errs.NoLeader)
-	gone.expectClosed()
-	thaw()
-	c.client.expect("EXISTS foo", ":0")
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t)
+		setElectionLimit(c.srv, testElection)
+		thaw := c.freezeUpperHalf()
+		gone := dialAddr(t, c.client.conn.RemoteAddr().String())
+		gone.send("INCR foo", "PING")
+		gone.closeWrite()
+		gone.expectReplies("-" + errs.NoLeader)
+		gone.expectClosed()
+		thaw()
+		c.client.expect("EXISTS foo", ":0")
+	})
 }
 
 func TestWriteDuringLongStartIsDropped(t *testing.T) {

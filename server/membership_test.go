@@ -30,7 +30,10 @@ func TestReplicasWith(t *testing.T) {
 	} {
 		simulate(t, func(t testing.TB) {
 			n := start(t)
-			n.cluster.set(func(f *fakeCluster) { f.index, f.members = 8, c.members })
+			for n.applied() < 8 {
+				n.cluster.applyItems()
+			}
+			n.cluster.setMembers(c.members...)
 			writer := n.dial()
 			writer.expect("set k v", "+OK")
 			if got := writer.do("wait 0 0"); got != fmt.Sprint(":", c.want) {
@@ -78,9 +81,9 @@ func TestGoodReplicasCatchUp(t *testing.T) {
 			{"has what it had before", 900, 300, 300, 0},
 			{"has caught up again", 900, 900, 900, 1},
 		} {
-			n.cluster.set(func(f *fakeCluster) { f.index = step.leader })
+			n.cluster.changeStatus(func(s *Status) { s.Applied = step.leader })
 			time.Sleep(3 * time.Second)
-			n.cluster.set(func(f *fakeCluster) { f.index += 1000 }) // the follower's status is older than these entries
+			n.cluster.changeStatus(func(s *Status) { s.Applied += 1000 }) // the follower's status is older than these entries
 			time.Sleep(time.Second)
 			n.cluster.setMembers(Member{ID: "n2", Known: true, Last: step.last, Applied: step.applied})
 			time.Sleep(recountTime)

@@ -44,7 +44,7 @@ func TestCgroupLimit(t *testing.T) {
 		n.srv.Ready()
 	})
 	testCgroupLimit(t, func(t testing.TB, n *node) {
-		_, spread := attachThreeGroups(t, n)
+		_, spread := attachThreeGroups(n)
 		spread()
 	})
 }
@@ -84,7 +84,7 @@ func testCgroupLimit(t *testing.T, attach func(testing.TB, *node)) {
 
 // limitedCluster has a voter with little memory.
 type limitedCluster struct {
-	*fakeCluster
+	*testCluster
 	limit atomic.Int64
 }
 
@@ -95,7 +95,7 @@ func TestLimitOfVoter(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n := startLoading(t)
-		cluster := &limitedCluster{fakeCluster: n.cluster}
+		cluster := &limitedCluster{testCluster: n.cluster}
 		n.srv.Attach(cluster)
 		n.srv.Ready()
 		c := n.dial()
@@ -112,7 +112,7 @@ func TestLimitOfVoter(t *testing.T) {
 // startWithRoom starts a leader whose other voter has room for so many more bytes.
 func startWithRoom(t testing.TB, room int64, settings ...string) *node {
 	n := startLoading(t, settings...)
-	cluster := &limitedCluster{fakeCluster: n.cluster}
+	cluster := &limitedCluster{testCluster: n.cluster}
 	cluster.limit.Store(n.cluster.m.Used() + room)
 	n.srv.Attach(cluster)
 	n.srv.Ready()
@@ -156,10 +156,7 @@ func TestMigrationLimitsIndexes(t *testing.T) {
 		})
 		const room = 1 << 20 // the key and the tables of slots take most of it
 		n := startWithRoom(t, room)
-		n.cluster.set(func(f *fakeCluster) {
-			f.index++
-			f.applyLocked([][]byte{fsm.FollowSource(strings.Replace(source, " ", ":", 1))}, nil)
-		})
+		n.cluster.applyItems(fsm.FollowSource(strings.Replace(source, " ", ":", 1)))
 		n.finishLoad()
 		time.Sleep(time.Second)
 		n.dial().expect("exists doc", ":1")

@@ -140,38 +140,40 @@ func TestMigrateAnswers(t *testing.T) {
 // deleted. Only then may the source delete its key.
 func TestMigrateChanges(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	other, c := n.dial(), n.dial()
-	changes := []string{"append k 1", "set k 2", "del k"}
-	s := newTarget(t, func(words []string) string {
-		if words[0] == "RESTORE" && len(changes) > 0 {
-			other.do(changes[0])
-			changes = changes[1:]
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		other, c := n.dial(), n.dial()
+		changes := []string{"append k 1", "set k 2", "del k"}
+		s := newTarget(t, func(words []string) string {
+			if words[0] == "RESTORE" && len(changes) > 0 {
+				other.do(changes[0])
+				changes = changes[1:]
+			}
+			if words[0] == "DEL" {
+				return ":1\r\n"
+			}
+			return "+OK\r\n"
+		})
+		c.expect("mset k 0 l 0", "+OK")
+		c.expect(migrate(s.l.Addr().String())+"'' 0 10000 keys k l", "+OK")
+		c.expect("exists k l", ":0")
+		// Key l has not changed, but is sent before the change of k is noticed.
+		if got, want := s.commands(), "SELECT 0, RESTORE k, RESTORE l, "+
+			"SELECT 0, RESTORE k REPLACE, SELECT 0, DEL k"; got != want {
+			t.Errorf("the target received\n %s, want\n %s", got, want)
 		}
-		if words[0] == "DEL" {
-			return ":1\r\n"
-		}
-		return "+OK\r\n"
-	})
-	c.expect("mset k 0 l 0", "+OK")
-	c.expect(migrate(s.l.Addr().String())+"'' 0 10000 keys k l", "+OK")
-	c.expect("exists k l", ":0")
-	// Key l has not changed, but is sent before the change of k is noticed.
-	if got, want := s.commands(), "SELECT 0, RESTORE k, RESTORE l, "+
-		"SELECT 0, RESTORE k REPLACE, SELECT 0, DEL k"; got != want {
-		t.Errorf("the target received\n %s, want\n %s", got, want)
-	}
 
-	const attempts = 16 // after which MIGRATE gives up
-	changes = nil
-	for i := range 2 * attempts {
-		changes = append(changes, fmt.Sprint("set k ", i))
-	}
-	c.expect("set k x", "+OK")
-	c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-"+errMigrateChanges)
-	c.expect("get k", fmt.Sprint(attempts-1))
-	c.expect("multi", "+OK")
-	c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-ERR Command not allowed inside a transaction")
+		const attempts = 16 // after which MIGRATE gives up
+		changes = nil
+		for i := range 2 * attempts {
+			changes = append(changes, fmt.Sprint("set k ", i))
+		}
+		c.expect("set k x", "+OK")
+		c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-"+errMigrateChanges)
+		c.expect("get k", fmt.Sprint(attempts-1))
+		c.expect("multi", "+OK")
+		c.expect(migrate(s.l.Addr().String())+"k 0 10000", "-ERR Command not allowed inside a transaction")
+	})
 }
 
 // TestMigrateInterrupted: the target stops responding after the first key. Only that key may be deleted at the source. A client
@@ -209,31 +211,33 @@ func TestMigrateInterrupted(t *testing.T) {
 // TestMigrateLargeValue: MIGRATE reads a value of any size. If that exceeds the target's limit of work, it must not delete the value.
 func TestMigrateLargeValue(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c := n.dial()
-	n.raiseLevel()
-	for i := range 2 {
-		words := []string{"sadd", "s"}
-		for j := range 100_000 {
-			words = append(words, strconv.Itoa(i*100_000+j)+"x")
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c := n.dial()
+		n.raiseLevel()
+		for i := range 2 {
+			words := []string{"sadd", "s"}
+			for j := range 100_000 {
+				words = append(words, strconv.Itoa(i*100_000+j)+"x")
+			}
+			if _, err := c.conn.Write([]byte(request(words...))); err != nil {
+				t.Fatal(err)
+			}
+			c.read()
 		}
-		if _, err := c.conn.Write([]byte(request(words...))); err != nil {
-			t.Fatal(err)
+		c.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
+		target := start(t)
+		target.raiseLevel()
+		there, migrate := target.dial(), "migrate "+strings.Replace(target.addr, ":", " ", 1)+" s 0 60000"
+		there.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
+		if got := c.do(migrate); !strings.Contains(got, "max-command-work") {
+			t.Fatalf("got %.200s, want the target's error", got)
 		}
-		c.read()
-	}
-	c.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
-	target := start(t)
-	target.raiseLevel()
-	there, migrate := target.dial(), "migrate "+strings.Replace(target.addr, ":", " ", 1)+" s 0 60000"
-	there.expect("config set max-command-work 1000000 lua-max-steps 1000000", "+OK")
-	if got := c.do(migrate); !strings.Contains(got, "max-command-work") {
-		t.Fatalf("got %.200s, want the target's error", got)
-	}
-	c.expect("scard s", ":200000")
-	there.expect("config set max-command-work 100000000", "+OK")
-	c.expect(migrate, "+OK")
-	there.expect("scard s", ":200000")
+		c.expect("scard s", ":200000")
+		there.expect("config set max-command-work 100000000", "+OK")
+		c.expect(migrate, "+OK")
+		there.expect("scard s", ":200000")
+	})
 }
 
 const errMigrateChanges = "ERR a key changes faster than it can be moved; the other server has an older state of it, and it stays here"

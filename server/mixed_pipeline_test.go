@@ -38,85 +38,98 @@ func TestUnreadRepliesStopAPipeline(t *testing.T) {
 	}
 }
 
-// oneFailedRead is a cluster whose first linearizable read finds no leader.
-type oneFailedRead struct {
-	*fakeCluster
-	failed atomic.Bool
-}
-
-func (c *oneFailedRead) WaitLinearizable(ctx context.Context, group int, strict bool) error {
-	if !c.failed.Swap(true) {
-		return &fakeError{}
-	}
-	return c.fakeCluster.WaitLinearizable(ctx, group, strict)
+// startWithFailedRead starts a server whose first read finds no leader.
+func startWithFailedRead(t testing.TB) *node {
+	n := start(t)
+	var failed atomic.Bool
+	n.cluster.onRead(func(context.Context, int) error {
+		isFirst := !failed.Swap(true)
+		if isFirst {
+			return &clusterError{}
+		}
+		return nil
+	})
+	return n
 }
 
 // Libraries repeat a pipeline whose first reply is CLUSTERDOWN, even if it is longer than the query buffer.
 func TestLongPipelineSharesItsRefusal(t *testing.T) {
-	n := startLoading(t)
-	n.srv.Attach(&oneFailedRead{fakeCluster: n.cluster})
-	n.srv.Ready()
-	c := n.dial()
-	c.send("GET a", "SET page "+strings.Repeat("v", 5000), "INCR n")
-	if first, _, last := c.read(), c.read(), c.read(); strings.HasPrefix(first, "-CLUSTERDOWN") && last != first {
-		t.Errorf("INCR has answered %s behind %s", last, first)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startWithFailedRead(t).dial()
+		c.send("GET a", "SET page "+strings.Repeat("v", 5000), "INCR n")
+		if first, _, last := c.read(), c.read(), c.read(); strings.HasPrefix(first, "-CLUSTERDOWN") && last != first {
+			t.Errorf("INCR has answered %s behind %s", last, first)
+		}
+	})
 }
 
 // Confirmations go through the outbox. A shared refusal must not overtake them.
 func TestRefusalKeepsItsPlaceBehindConfirmations(t *testing.T) {
-	n := startLoading(t)
-	n.srv.Attach(&oneFailedRead{fakeCluster: n.cluster})
-	n.srv.Ready()
-	c := n.dial()
-	c.send("GET a", "UNSUBSCRIBE", "INCR n")
-	if first, second, last := c.read(), c.read(), c.read(); !strings.Contains(second, "unsubscribe") || last != first {
-		t.Errorf("the replies are %s, %s and %s", first, second, last)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := startWithFailedRead(t).dial()
+		c.send("GET a", "UNSUBSCRIBE", "INCR n")
+		if first, second, last := c.read(), c.read(), c.read(); !strings.Contains(second, "unsubscribe") || last != first {
+			t.Errorf("the replies are %s, %s and %s", first, second, last)
+		}
+	})
 }
 
 // An error that a script makes up says nothing about the cluster.
 func TestErrorOfAScriptIsNoRefusal(t *testing.T) {
-	loading := startLoading(t).dial().do("GET a")
-	c := start(t).dial()
-	c.send(`EVAL "return {err = ARGV[1]}" 0 `+strconv.Quote(loading[1:]), "INCR n")
-	c.expectReplies(loading, ":1")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		loading := startLoading(t).dial().do("GET a")
+		c := start(t).dial()
+		c.send(`EVAL "return {err = ARGV[1]}" 0 `+strconv.Quote(loading[1:]), "INCR n")
+		c.expectReplies(loading, ":1")
+	})
 }
 
 func TestPipelineUsesTheMemoryThatItFrees(t *testing.T) {
-	c := start(t).dial()
-	c.expect("SETRANGE large 15000000 v", ":15000001")
-	_, rest, _ := strings.Cut(c.do("INFO memory"), "used_memory:")
-	used, _ := strconv.Atoi(strings.Fields(rest)[0])
-	c.expect("CONFIG SET maxmemory "+strconv.Itoa(used-5000000), "+OK")
-	c.send("DEL large", "EXISTS large", "SET a 1")
-	c.expectReplies(":1", ":0", "+OK")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.expect("SETRANGE large 15000000 v", ":15000001")
+		_, rest, _ := strings.Cut(c.do("INFO memory"), "used_memory:")
+		used, _ := strconv.Atoi(strings.Fields(rest)[0])
+		c.expect("CONFIG SET maxmemory "+strconv.Itoa(used-5000000), "+OK")
+		c.send("DEL large", "EXISTS large", "SET a 1")
+		c.expectReplies(":1", ":0", "+OK")
+	})
 }
 
 func TestPipelineStopsAtMaxmemory(t *testing.T) {
-	c := start(t).dial()
-	_, rest, _ := strings.Cut(c.do("INFO memory"), "used_memory:")
-	used, _ := strconv.Atoi(strings.Fields(rest)[0])
-	c.expect("CONFIG SET maxmemory "+strconv.Itoa(used+2000000), "+OK")
-	var lines []string
-	for i := range 30 {
-		lines = append(lines, "MULTI", "SETRANGE k"+strconv.Itoa(i)+" 1000000 v", "EXEC")
-	}
-	c.send(lines...)
-	for range lines {
-		c.read()
-	}
-	if keys, _ := strconv.Atoi(c.do("DBSIZE")[1:]); keys > 3 {
-		t.Errorf("%d values of 1 MB were stored in 2 MB", keys)
-	}
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		_, rest, _ := strings.Cut(c.do("INFO memory"), "used_memory:")
+		used, _ := strconv.Atoi(strings.Fields(rest)[0])
+		c.expect("CONFIG SET maxmemory "+strconv.Itoa(used+2000000), "+OK")
+		var lines []string
+		for i := range 30 {
+			lines = append(lines, "MULTI", "SETRANGE k"+strconv.Itoa(i)+" 1000000 v", "EXEC")
+		}
+		c.send(lines...)
+		for range lines {
+			c.read()
+		}
+		if keys, _ := strconv.Atoi(c.do("DBSIZE")[1:]); keys > 3 {
+			t.Errorf("%d values of 1 MB were stored in 2 MB", keys)
+		}
+	})
 }
 
 func TestTooFewReplicasAffectOnlyWrites(t *testing.T) {
-	c := start(t).dial()
-	c.expect("CONFIG SET min-replicas-to-write 2", "+OK")
-	alone := c.do("PUBLISH channel m")
-	c.send("PUBLISH channel m", "SET a 1")
-	c.expectReplies(alone, "-NOREPLICAS Not enough good replicas to write.")
+	t.Parallel()
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.expect("CONFIG SET min-replicas-to-write 2", "+OK")
+		alone := c.do("PUBLISH channel m")
+		c.send("PUBLISH channel m", "SET a 1")
+		c.expectReplies(alone, "-NOREPLICAS Not enough good replicas to write.")
+	})
 }
 
 // A connection that stays busy does not keep the buffers of its longest pipeline.
@@ -128,7 +141,6 @@ func TestBusyConnectionFreesItsRequest(t *testing.T) {
 		return int(m.HeapAlloc)
 	}
 	n, lines := start(t), slices.Repeat([]string{"INCR n"}, 40000)
-	n.cluster.set(func(f *fakeCluster) { f.entries = make([][][]byte, 1000) }) // it records no more
 	c, before := n.dial(), heap()
 	c.send(lines...)
 	for range lines {
@@ -136,6 +148,9 @@ func TestBusyConnectionFreesItsRequest(t *testing.T) {
 	}
 	for range 500 {
 		c.do("INCR n")
+	}
+	for range 512 { // the node keeps so many of the newest entries in memory
+		n.cluster.applyItems()
 	}
 	if kept := heap() - before; kept > 2<<20 {
 		t.Errorf("the connection keeps %d KiB", kept>>10)

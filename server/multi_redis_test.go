@@ -19,22 +19,11 @@ func TestMultiRandom(t *testing.T) {
 			n := start(t)
 			if follows {
 				n = n.follower()
+				n.cluster.setMembers(Member{ID: "n2"}) // WAIT would count the leader, but redis-server has no replica
 			}
 			compareMulti(t, n, theirs)
 		})
 	}
-}
-
-// follower starts a node that follows n. It applies the entries of n, and forwards writes to n.
-func (n *node) follower(settings ...string) *node {
-	f := startLoading(n.t, settings...)
-	f.cluster.follows.Store(true)
-	f.cluster.set(func(c *fakeCluster) { c.status.NodeID = "n2" })
-	f.srv.Attach(f.cluster)
-	f.srv.Ready()
-	f.cluster.set(func(c *fakeCluster) { c.peer = n.srv })
-	n.cluster.set(func(c *fakeCluster) { c.others = append(c.others, f.cluster.m) })
-	return f
 }
 
 func compareMulti(t *testing.T, n *node, theirs string) {

@@ -92,6 +92,7 @@ func TestNetworkIsUsed(t *testing.T) {
 		}
 		dialAddr(t, fmt.Sprint("127.0.0.1:", port+1)).expect("ping", "+PONG")
 		n := start(t)
+		n.cluster.changeStatus(func(s *Status) { s.ClusterID = target.cluster.ClusterID() })
 		c := n.dial()
 		c.expect("set k v", "+OK")
 		c.expect(fmt.Sprintf("migrate 127.0.0.1 %d k 0 1000", port), "+OK")

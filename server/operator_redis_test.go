@@ -164,12 +164,14 @@ func field(line, name string) string {
 
 func TestLolwut(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	for _, line := range []string{"lolwut", "lolwut version 5", "lolwut version -1 1 1", "lolwut version 6 3 2", "lolwut version 7 100000 600", "lolwut 10"} {
-		got := c.do(line)
-		if !strings.HasSuffix(got, "\nredraft ver. 1.2.3, Redis ver. 7.0.15\n") || !strings.ContainsAny(got, "~(") {
-			t.Errorf("%s returned\n%s\nwant a picture and the versions", line, got)
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		for _, line := range []string{"lolwut", "lolwut version 5", "lolwut version -1 1 1", "lolwut version 6 3 2", "lolwut version 7 100000 600", "lolwut 10"} {
+			got := c.do(line)
+			if !strings.HasSuffix(got, "\nredraft ver. 1.2.3, Redis ver. 7.0.15\n") || !strings.ContainsAny(got, "~(") {
+				t.Errorf("%s returned\n%s\nwant a picture and the versions", line, got)
+			}
 		}
-	}
-	c.expect("lolwut version x", "-"+errs.NotInteger)
+		c.expect("lolwut version x", "-"+errs.NotInteger)
+	})
 }

@@ -90,47 +90,51 @@ func TestSubscriberThatDoesNotRead(t *testing.T) {
 // TestLimitsByClass: the output limits for normal clients and for subscribers must be independent.
 func TestLimitsByClass(t *testing.T) {
 	t.Parallel()
-	n := start(t, "client-output-buffer-limit", "normal 50kb 0 0 pubsub 1mb 0 0")
-	c, p := n.dial(), n.dial()
-	big := strings.Repeat("x", 60<<10)
-	c.do("hello 3")
-	c.do("subscribe c")
-	p.expect("publish c "+big, ":1")
-	if got := c.read(); got != ">[message c "+big+"]" {
-		t.Errorf("the subscriber received %.80s…", got)
-	}
-	p.expect("config set client-output-buffer-limit 'pubsub 50kb 0 0'", "+OK")
-	p.expect("config get client-output-buffer-limit", "[client-output-buffer-limit normal 51200 0 0 slave 268435456 67108864 60 pubsub 51200 0 0]")
-	p.expect("publish c "+big, ":1")
-	c.expectClosed()
-	p.expect("config set client-output-buffer-limit 'replica 1 1 1'", "+OK")
-	p.expect("config set client-output-buffer-limit ''", "+OK")
+	simulate(t, func(t testing.TB) {
+		n := start(t, "client-output-buffer-limit", "normal 50kb 0 0 pubsub 1mb 0 0")
+		c, p := n.dial(), n.dial()
+		big := strings.Repeat("x", 60<<10)
+		c.do("hello 3")
+		c.do("subscribe c")
+		p.expect("publish c "+big, ":1")
+		if got := c.read(); got != ">[message c "+big+"]" {
+			t.Errorf("the subscriber received %.80s…", got)
+		}
+		p.expect("config set client-output-buffer-limit 'pubsub 50kb 0 0'", "+OK")
+		p.expect("config get client-output-buffer-limit", "[client-output-buffer-limit normal 51200 0 0 slave 268435456 67108864 60 pubsub 51200 0 0]")
+		p.expect("publish c "+big, ":1")
+		c.expectClosed()
+		p.expect("config set client-output-buffer-limit 'replica 1 1 1'", "+OK")
+		p.expect("config set client-output-buffer-limit ''", "+OK")
+	})
 }
 
 // TestPushToBlockedClient: a message must reach a client at once while it waits in a blocking command, even after CLIENT REPLY
 // OFF.
 func TestPushToBlockedClient(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	for _, silent := range []bool{false, true} {
-		c, p := n.dial(), n.dial()
-		c.do("hello 3")
-		c.do("subscribe c")
-		if silent {
-			c.send("client reply off")
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		for _, silent := range []bool{false, true} {
+			c, p := n.dial(), n.dial()
+			c.do("hello 3")
+			c.do("subscribe c")
+			if silent {
+				c.send("client reply off")
+			}
+			c.send("blpop list 0")
+			redistest.Eventually(t, "a blocked client", func() bool { return blockedCount(n.srv) == 1 })
+			p.expect("publish c hello", ":1")
+			c.expectReplies(">[message c hello]")
+			p.expect("rpush list a", ":1")
+			if !silent {
+				c.expectReplies("[list a]")
+			}
+			redistest.Eventually(t, "no blocked client", func() bool { return blockedCount(n.srv) == 0 })
+			p.expect("publish c bye", ":1")
+			c.expectReplies(">[message c bye]")
+			c.send("unsubscribe")
+			c.expectReplies(">[unsubscribe c :0]")
 		}
-		c.send("blpop list 0")
-		redistest.Eventually(t, "a blocked client", func() bool { return blockedCount(n.srv) == 1 })
-		p.expect("publish c hello", ":1")
-		c.expectReplies(">[message c hello]")
-		p.expect("rpush list a", ":1")
-		if !silent {
-			c.expectReplies("[list a]")
-		}
-		redistest.Eventually(t, "no blocked client", func() bool { return blockedCount(n.srv) == 0 })
-		p.expect("publish c bye", ":1")
-		c.expectReplies(">[message c bye]")
-		c.send("unsubscribe")
-		c.expectReplies(">[unsubscribe c :0]")
-	}
+	})
 }

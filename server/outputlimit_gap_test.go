@@ -23,33 +23,35 @@ func TestNoReplyAfterDroppedReplies(t *testing.T) {
 		"writes": {"getex k persist", "ping"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			wrong := 0
-			for range 5 {
-				n := start(t, "client-output-buffer-limit", "normal 2mb 0 0")
-				c := n.dial()
-				c.expect("set k "+strings.Repeat("x", 100_000), "+OK")
-				c.expect("set small wrong", "+OK")
-				if name == "writes" {
-					all := []string{}
-					for range 60 {
-						all = append(all, lines[0])
+			simulate(t, func(t testing.TB) {
+				wrong := 0
+				for range 5 {
+					n := start(t, "client-output-buffer-limit", "normal 2mb 0 0")
+					c := n.dial()
+					c.expect("set k "+strings.Repeat("x", 100_000), "+OK")
+					c.expect("set small wrong", "+OK")
+					if name == "writes" {
+						all := []string{}
+						for range 60 {
+							all = append(all, lines[0])
+						}
+						c.send(append(all, lines[1])...)
+					} else {
+						c.send(lines...)
 					}
-					c.send(append(all, lines[1])...)
-				} else {
-					c.send(lines...)
-				}
-				_ = c.conn.SetReadDeadline(time.Now().Add(5 * time.Second))
-				b, _ := io.ReadAll(c.in)
-				if len(b) > 0 {
-					wrong++
-					if wrong == 1 {
-						t.Logf("the first client received %.40q", b)
+					_ = c.conn.SetReadDeadline(time.Now().Add(5 * time.Second))
+					b, _ := io.ReadAll(c.in)
+					if len(b) > 0 {
+						wrong++
+						if wrong == 1 {
+							t.Logf("the first client received %.40q", b)
+						}
 					}
 				}
-			}
-			if wrong > 0 {
-				t.Errorf("%d of 5 clients received data after the dropped replies", wrong)
-			}
+				if wrong > 0 {
+					t.Errorf("%d of 5 clients received data after the dropped replies", wrong)
+				}
+			})
 		})
 	}
 }
@@ -69,10 +71,10 @@ func TestSilentSubscriberLosesNothing(t *testing.T) {
 		publish := func(mark byte, size int) (received bool) {
 			var out resp.Writer
 			item := logitem.Append(nil, 0, [][]byte{[]byte("publish"), []byte("ch"), bytes.Repeat([]byte{mark}, size)})
-			n.cluster.set(func(f *fakeCluster) { // without the delay
-				f.index++
-				f.applyLocked([][]byte{item}, []any{&out})
-			})
+			_, err := n.cluster.Member.Propose(t.Context(), 0, [][]byte{item}, []any{&out}) // without the delay
+			if err != nil {
+				t.Fatal(err)
+			}
 			return string(out.Buf) != ":0\r\n"
 		}
 		c.send("set a 1", "get a", "set b 1", "get b")

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -24,11 +23,11 @@ import (
 
 // loadSpread gives a node that is loading the state of a spread cluster, as a snapshot of group 0 does. The node has no data group yet.
 // Group 1 has the key bar, and group 2 the key foo.
-func loadSpread(t *testing.T, n *node) *threeGroups {
-	c := &threeGroups{fakeCluster: n.cluster, t: t, srv: n.srv,
-		groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
+func loadSpread(n *node) *threeGroups {
+	c := &threeGroups{testCluster: n.cluster, srv: n.srv}
 	c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
 	for number := 1; number <= 2; number++ {
+		c.openGroup(number)
 		shared, _ := c.m.SharedItem()
 		c.apply(number, shared)
 		c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
@@ -41,19 +40,21 @@ func loadSpread(t *testing.T, n *node) *threeGroups {
 // TestKeysOfOtherNodeWhileLoading: these commands are allowed while a node loads, but it cannot reach the group of their keys yet.
 func TestKeysOfOtherNodeWhileLoading(t *testing.T) {
 	t.Parallel()
-	n := startLoading(t, "enable-debug-command", "yes")
-	loadSpread(t, n)
-	c := n.dial()
-	for _, line := range []string{"WATCH foo", "DEBUG OBJECT foo", "DEBUG DIGEST-VALUE foo"} {
-		c.expect(line, "-"+errs.Loading)
-	}
+	simulate(t, func(t testing.TB) {
+		n := startLoading(t, "enable-debug-command", "yes")
+		loadSpread(n)
+		c := n.dial()
+		for _, line := range []string{"WATCH foo", "DEBUG OBJECT foo", "DEBUG DIGEST-VALUE foo"} {
+			c.expect(line, "-"+errs.Loading)
+		}
+	})
 }
 
 // TestUsersChangeWhileLoading: a node that loads may learn of other users between the check of a command and its relay.
 func TestUsersChangeWhileLoading(t *testing.T) {
 	t.Parallel()
 	n := startLoading(t)
-	loadSpread(t, n)
+	loadSpread(n)
 	var stop atomic.Bool
 	var loader sync.WaitGroup
 	defer loader.Wait()
@@ -77,12 +78,12 @@ type phase struct {
 }
 
 // phasesOf returns the phases of a node that is loading, in their order. In a spread cluster the node gets a copy of group 1 only.
-func phasesOf(t *testing.T, n *node, spread bool) []phase {
+func phasesOf(n *node, spread bool) []phase {
 	var cluster Cluster = n.cluster
 	openGroup, dropGroup := func() {}, func() {}
 	if spread {
-		c := loadSpread(t, n)
-		cluster = c
+		c := loadSpread(n)
+		cluster = hiddenGroups{n.cluster}
 		openGroup = func() { openDataGroup(n.srv, 1, c.groups[1].m)() }
 		dropGroup = func() { dropDataGroup(n.srv, 1) }
 	}
@@ -171,28 +172,32 @@ func TestEveryCommandInEveryPhase(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	_, port, _ := strings.Cut(deadAddress(t), " ")
+	var phases []phase
+	simulate(t, func(t testing.TB) { phases = phasesOf(startLoading(t), false) })
 	for _, spread := range []bool{false, true} {
 		for _, clusterMode := range []string{"no", "yes"} {
-			for i, p := range phasesOf(t, startLoading(t), false) {
+			for i, p := range phases {
 				t.Run(fmt.Sprintf("spread=%v/cluster-enabled=%s/%s", spread, clusterMode, p.name), func(t *testing.T) {
-					n := startLoading(t, "enable-debug-command", "yes", "request-timeout", "10", "cluster-enabled", clusterMode)
-					calls, last := everyCommand(n, rand.New(rand.NewPCG(seed, uint64(i))), port)
-					clients := make([]*client, len(calls)+len(last)) // a node that stops accepts no connections
-					for j := range clients {
-						clients[j] = n.dial()
-					}
-					clients[len(clients)-1].expect("PING", "-"+errs.Loading)
-					ready := false
-					for _, p := range phasesOf(t, n, spread)[:i+1] {
-						p.enter()
-						ready = ready || p.name == "ready"
-					}
-					if ready { // PFSELFTEST uses nothing of the node, and computes for a second
-						calls = slices.DeleteFunc(calls, func(call []string) bool { return strings.EqualFold(call[0], "pfselftest") })
-					}
-					sendEach(t, clients, calls)
-					sendEach(t, clients[len(calls):], last)
+					simulate(t, func(t testing.TB) {
+						_, port, _ := strings.Cut(deadAddress(t), " ")
+						n := startLoading(t, "enable-debug-command", "yes", "request-timeout", "10", "cluster-enabled", clusterMode)
+						calls, last := everyCommand(n, rand.New(rand.NewPCG(seed, uint64(i))), port)
+						clients := make([]*client, len(calls)+len(last)) // a node that stops accepts no connections
+						for j := range clients {
+							clients[j] = n.dial()
+						}
+						clients[len(clients)-1].expect("PING", "-"+errs.Loading)
+						ready := false
+						for _, p := range phasesOf(n, spread)[:i+1] {
+							p.enter()
+							ready = ready || p.name == "ready"
+						}
+						if ready { // PFSELFTEST uses nothing of the node, and computes for a second
+							calls = slices.DeleteFunc(calls, func(call []string) bool { return strings.EqualFold(call[0], "pfselftest") })
+						}
+						sendEach(t, clients, calls)
+						sendEach(t, clients[len(calls):], last)
+					})
 				})
 			}
 		}
@@ -200,11 +205,11 @@ func TestEveryCommandInEveryPhase(t *testing.T) {
 }
 
 // sendEach sends each call on a connection of its own, alone and in a transaction, and waits until the sessions have ended.
-func sendEach(t *testing.T, clients []*client, calls [][]string) {
+func sendEach(t testing.TB, clients []*client, calls [][]string) {
 	for i, call := range calls { // an error means that CLIENT KILL has been faster
 		_ = clients[i].conn.SetDeadline(time.Now().Add(clientTimeout))
 		_, _ = io.WriteString(clients[i].conn, request(call...)+request("MULTI")+request(call...)+request("EXEC"))
-		_ = clients[i].conn.(*net.TCPConn).CloseWrite()
+		_ = clients[i].conn.(interface{ CloseWrite() error }).CloseWrite()
 	}
 	for i, call := range calls {
 		if _, err := io.Copy(io.Discard, clients[i].in); errors.Is(err, os.ErrDeadlineExceeded) {

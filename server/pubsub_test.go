@@ -87,16 +87,18 @@ func (c *client) upTo(mark string) string {
 // it was published in a transaction.
 func TestPublishToOneself(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	c.do("hello 3")
-	c.do("subscribe c")
-	c.expect("publish c 1", ":1")
-	c.expect("multi", ">[message c 1]")
-	c.expectReplies("+OK")
-	c.expect("publish c 2", "+QUEUED")
-	c.expect("publish c 3", "+QUEUED")
-	c.expect("exec", "[:1 :1]")
-	c.expectReplies(">[message c 2]", ">[message c 3]")
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		c.do("hello 3")
+		c.do("subscribe c")
+		c.expect("publish c 1", ":1")
+		c.expect("multi", ">[message c 1]")
+		c.expectReplies("+OK")
+		c.expect("publish c 2", "+QUEUED")
+		c.expect("publish c 3", "+QUEUED")
+		c.expect("exec", "[:1 :1]")
+		c.expectReplies(">[message c 2]", ">[message c 3]")
+	})
 }
 
 // TestSubscribeOnFollower: subscribers of a follower must receive what is published on the leader. SUBSCRIBE must wait until the
@@ -109,27 +111,27 @@ func TestSubscribeOnFollower(t *testing.T) {
 		const patience = time.Second // for which SUBSCRIBE waits for a leader
 		c, p, observer := f.dial(), n.dial(), f.dial()
 		observer.expect("ping", "+PONG")
-		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		f.cluster.failReads(&clusterError{})
 		c.send("subscribe c")
 		time.Sleep(50 * time.Millisecond)
 		if observer.infoNumber("stats", "pubsub_channels") != 0 {
 			t.Error("the client was subscribed before the follower knew what was published")
 		}
-		f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
+		f.cluster.failReads(nil)
 		c.expectReplies("[subscribe c :1]")
-		p.expect("publish c hello", ":0") // see fakeCluster.Ask
+		p.expect("publish c hello", ":1")
 		c.expectReplies("[message c hello]")
-		f.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		f.cluster.failReads(&clusterError{})
 		began := time.Now()
 		c.expect("subscribe d", "[subscribe d :2]")
 		if took := time.Since(began); took < patience*9/10 || redistest.TooSlow(took, 10*patience) {
 			t.Errorf("without a leader, SUBSCRIBE took %v, want about %v", took, patience)
 		}
-		// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers there.
+		// PUBLISH on a follower is forwarded to the leader, and returns the number of subscribers on both nodes.
 		leading, sends := n.dial(), f.dial()
 		leading.do("subscribe c")
-		f.cluster.set(func(f *fakeCluster) { f.readIndex = nil })
-		sends.expect("publish c again", ":1")
+		f.cluster.failReads(nil)
+		sends.expect("publish c again", ":2")
 		for _, subscriber := range []*client{c, leading} {
 			subscriber.expectReplies("[message c again]")
 		}
@@ -142,132 +144,143 @@ func TestSubscribeOnFollower(t *testing.T) {
 // While it is loading, clients cannot subscribe.
 func TestOldMessagesAreNotDelivered(t *testing.T) {
 	t.Parallel()
-	n := startLoading(t, "notify-keyspace-events", "KEA")
-	c := n.dial()
-	c.expect("subscribe c", "-"+errs.Loading)
-	c.expect("publish c x", "-"+errs.Loading)
-	n.cluster.status.LastIndex = 6
-	n.srv.Attach(n.cluster)
-	n.srv.Ready()
-	c.expect("psubscribe *", "[psubscribe * :1]")
-	p := n.dial()
-	for i := range 7 { // these are the entries 2 to 8
-		p.do(fmt.Sprintf("publish c %d", i+1))
-	}
-	p.expect("set k v", "+OK")
-	c.expectReplies("[pmessage * c 6]", "[pmessage * c 7]", "[pmessage * __keyspace@0__:k set]", "[pmessage * __keyevent@0__:set k]")
+	simulate(t, func(t testing.TB) {
+		n := startLoading(t, "notify-keyspace-events", "KEA")
+		c := n.dial()
+		c.expect("subscribe c", "-"+errs.Loading)
+		c.expect("publish c x", "-"+errs.Loading)
+		last := n.applied() + 5
+		n.cluster.changeStatus(func(s *Status) { s.LastIndex = last })
+		n.srv.Attach(n.cluster)
+		n.srv.Ready()
+		c.expect("psubscribe *", "[psubscribe * :1]")
+		p := n.dial()
+		for i := range 7 { // the first five seem to be from before the start
+			p.do(fmt.Sprintf("publish c %d", i+1))
+		}
+		p.expect("set k v", "+OK")
+		c.expectReplies("[pmessage * c 6]", "[pmessage * c 7]", "[pmessage * __keyspace@0__:k set]", "[pmessage * __keyevent@0__:set k]")
+	})
 }
 
 // TestSnapshotDisconnects: a node that installs a snapshot has missed the messages before it. It must disconnect its subscribers,
 // so that they subscribe again.
 func TestSnapshotDisconnects(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	subscribers := []*client{n.dial(), n.dial(), n.dial()}
-	subscribers[0].do("subscribe c")
-	subscribers[1].do("psubscribe c")
-	subscribers[2].do("ssubscribe c")
-	c := n.dial()
-	c.expect("set k v", "+OK")
-	write, release, err := n.cluster.m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var file bytes.Buffer
-	if err := write(&file); err != nil {
-		t.Fatal(err)
-	}
-	release()
-	if err := n.cluster.m.Restore(&file); err != nil {
-		t.Fatal(err)
-	}
-	for _, s := range subscribers {
-		s.expectClosed()
-	}
-	c.expect("get k", "v")
-	redistest.Eventually(t, "all subscriptions to be removed", func() bool {
-		f := c.info("stats")
-		return f["pubsub_channels"] == "0" && f["pubsub_patterns"] == "0" && f["pubsubshard_channels"] == "0"
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		subscribers := []*client{n.dial(), n.dial(), n.dial()}
+		subscribers[0].do("subscribe c")
+		subscribers[1].do("psubscribe c")
+		subscribers[2].do("ssubscribe c")
+		c := n.dial()
+		c.expect("set k v", "+OK")
+		write, release, err := n.cluster.m.Snapshot()
+		if err != nil {
+			t.Fatal(err)
+		}
+		var file bytes.Buffer
+		if err := write(&file); err != nil {
+			t.Fatal(err)
+		}
+		release()
+		if err := n.cluster.m.Restore(&file); err != nil {
+			t.Fatal(err)
+		}
+		for _, s := range subscribers {
+			s.expectClosed()
+		}
+		c.expect("get k", "v")
+		redistest.Eventually(t, "all subscriptions to be removed", func() bool {
+			f := c.info("stats")
+			return f["pubsub_channels"] == "0" && f["pubsub_patterns"] == "0" && f["pubsubshard_channels"] == "0"
+		})
+		c.expect("publish c x", ":0")
 	})
-	c.expect("publish c x", ":0")
 }
 
 // TestSubscribersComeAndGo: a subscriber that disconnects must no longer count. An idle subscriber must not be disconnected
 // because of the parameter timeout.
 func TestSubscribersComeAndGo(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	stays, goes, p := n.dial(), n.dial(), n.dial()
-	for _, c := range []*client{stays, goes} {
-		c.do("subscribe c d")
-		c.read()
-		c.do("psubscribe *")
-		c.do("ssubscribe c")
-	}
-	p.expect("pubsub numsub c d", "[c :2 d :2]")
-	info := p.do("info stats")
-	for _, field := range []string{"pubsub_channels:2", "pubsub_patterns:1", "pubsubshard_channels:1"} {
-		if !strings.Contains(info, field+"\r\n") {
-			t.Errorf("INFO stats lacks the field %s", field)
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		stays, goes, p := n.dial(), n.dial(), n.dial()
+		for _, c := range []*client{stays, goes} {
+			c.do("subscribe c d")
+			c.read()
+			c.do("psubscribe *")
+			c.do("ssubscribe c")
 		}
-	}
-	_ = goes.conn.Close()
-	redistest.Eventually(t, "one subscriber to be left", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
-	p.expect("config set timeout 1", "+OK")
-	p.expectClosed()
-	stays.expect("ping", "[pong ]")
+		p.expect("pubsub numsub c d", "[c :2 d :2]")
+		info := p.do("info stats")
+		for _, field := range []string{"pubsub_channels:2", "pubsub_patterns:1", "pubsubshard_channels:1"} {
+			if !strings.Contains(info, field+"\r\n") {
+				t.Errorf("INFO stats lacks the field %s", field)
+			}
+		}
+		_ = goes.conn.Close()
+		redistest.Eventually(t, "one subscriber to be left", func() bool { return p.do("pubsub numsub c") == "[c :1]" })
+		p.expect("config set timeout 1", "+OK")
+		p.expectClosed()
+		stays.expect("ping", "[pong ]")
+	})
 }
 
 // TestChannelNames: a channel name can contain any bytes, be empty, or be long. Later commands of the client must not change it.
 func TestChannelNames(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c, p := n.dial(), n.dial()
-	long := strings.Repeat("n", 1<<16)
-	c.expect(`subscribe "" "\x00\r\n" `+long, "[subscribe  :1]")
-	c.read()
-	c.read()
-	c.do("ping " + strings.Repeat("z", 1<<17))
-	p.expect(`publish "\x00\r\n" "\r\n"`, ":1")
-	c.expectReplies("[message \x00\r\n \r\n]")
-	p.expect("publish "+long+" x", ":1")
-	p.expect(`publish "" x`, ":1")
-	p.expect("pubsub channels n*", "["+long+"]")
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c, p := n.dial(), n.dial()
+		long := strings.Repeat("n", 1<<16)
+		c.expect(`subscribe "" "\x00\r\n" `+long, "[subscribe  :1]")
+		c.read()
+		c.read()
+		c.do("ping " + strings.Repeat("z", 1<<17))
+		p.expect(`publish "\x00\r\n" "\r\n"`, ":1")
+		c.expectReplies("[message \x00\r\n \r\n]")
+		p.expect("publish "+long+" x", ":1")
+		p.expect(`publish "" x`, ":1")
+		p.expect("pubsub channels n*", "["+long+"]")
+	})
 }
 
 // TestExpensivePatterns: an entry may spend only a limited time on comparing channels with patterns. Clients that may have missed
 // a message because of this must be disconnected, and all others must get it.
 func TestExpensivePatterns(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	setEntryBudget(n.srv, 14_000)
-	patterns, channels, sends := n.dial(), n.dial(), n.dial()
-	long := strings.Repeat("a", 1000)
-	channels.do("subscribe " + long)
-	for i := range 4 {
-		patterns.do(fmt.Sprintf("psubscribe *a*b%d", i))
-	}
-	for range 5 { // each of these is a separate entry
-		sends.expect("publish "+long+" 1", ":1")
-	}
-	patterns.do("psubscribe a*")
-	sends.expect("publish "+long+" 2", ":2")
-	patterns.expectReplies("[pmessage a* " + long + " 2]")
-	sends.do("multi") // the transaction is a single entry
-	for range 5 {
-		sends.do("publish " + long + " 3")
-	}
-	if got := sends.do("exec"); !strings.HasPrefix(got, "[:2 ") || !strings.HasSuffix(got, " :1]") {
-		t.Errorf("EXEC returned %s, want 2 receivers for the first message and 1 for the last", got)
-	}
-	_, _ = io.Copy(io.Discard, patterns.in) // until the client is disconnected
-	sends.expect("pubsub numpat", ":0")
-	for range 6 {
-		channels.read()
-	}
-	for range 5 {
-		channels.expectReplies("[message " + long + " 3]")
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		setEntryBudget(n.srv, 14_000)
+		patterns, channels, sends := n.dial(), n.dial(), n.dial()
+		long := strings.Repeat("a", 1000)
+		channels.do("subscribe " + long)
+		for i := range 4 {
+			patterns.do(fmt.Sprintf("psubscribe *a*b%d", i))
+		}
+		for range 5 { // each of these is a separate entry
+			sends.expect("publish "+long+" 1", ":1")
+		}
+		patterns.do("psubscribe a*")
+		sends.expect("publish "+long+" 2", ":2")
+		patterns.expectReplies("[pmessage a* " + long + " 2]")
+		sends.do("multi") // the transaction is a single entry
+		for range 5 {
+			sends.do("publish " + long + " 3")
+		}
+		if got := sends.do("exec"); !strings.HasPrefix(got, "[:2 ") || !strings.HasSuffix(got, " :1]") {
+			t.Errorf("EXEC returned %s, want 2 receivers for the first message and 1 for the last", got)
+		}
+		_, _ = io.Copy(io.Discard, patterns.in) // until the client is disconnected
+		sends.expect("pubsub numpat", ":0")
+		for range 6 {
+			channels.read()
+		}
+		for range 5 {
+			channels.expectReplies("[message " + long + " 3]")
+		}
+	})
 }
 
 // TestExpensiveMessages: the number of messages, of their receivers and of their bytes must count towards the limit of an entry,
@@ -284,33 +297,35 @@ func TestExpensiveMessages(t *testing.T) {
 		"patterns": {[]string{"psubscribe c", "psubscribe c*", "psubscribe *c", "psubscribe ?"}, strings.Repeat("m", 5_000), 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := start(t)
-			setEntryBudget(n.srv, 25_000)
-			other, sends := n.dial(), n.dial()
-			other.do("ssubscribe c")
-			var clients []*client
-			for range 10 {
-				c := n.dial()
-				for _, line := range test.subscribe {
-					c.do(line)
+			simulate(t, func(t testing.TB) {
+				n := start(t)
+				setEntryBudget(n.srv, 25_000)
+				other, sends := n.dial(), n.dial()
+				other.do("ssubscribe c")
+				var clients []*client
+				for range 10 {
+					c := n.dial()
+					for _, line := range test.subscribe {
+						c.do(line)
+					}
+					clients = append(clients, c)
 				}
-				clients = append(clients, c)
-			}
-			for range 10 { // each of these is a separate entry
-				sends.expect("publish c 1", fmt.Sprint(":", 10*len(test.subscribe)))
-			}
-			sends.do("multi")
-			for range test.times {
-				sends.do("publish c " + test.message)
-			}
-			if got := sends.do("exec"); !strings.HasSuffix(got, ":0]") && name != "patterns" {
-				t.Errorf("EXEC returned %s, want no receiver for the last message", got)
-			}
-			for _, c := range clients {
-				_, _ = io.Copy(io.Discard, c.in) // until the client is disconnected
-			}
-			sends.expect("spublish c 2", ":1")
-			other.read()
+				for range 10 { // each of these is a separate entry
+					sends.expect("publish c 1", fmt.Sprint(":", 10*len(test.subscribe)))
+				}
+				sends.do("multi")
+				for range test.times {
+					sends.do("publish c " + test.message)
+				}
+				if got := sends.do("exec"); !strings.HasSuffix(got, ":0]") && name != "patterns" {
+					t.Errorf("EXEC returned %s, want no receiver for the last message", got)
+				}
+				for _, c := range clients {
+					_, _ = io.Copy(io.Discard, c.in) // until the client is disconnected
+				}
+				sends.expect("spublish c 2", ":1")
+				other.read()
+			})
 		})
 	}
 }
@@ -319,24 +334,28 @@ func TestExpensiveMessages(t *testing.T) {
 // several minutes. The comparison must stop at the limit.
 func TestExpensivePattern(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	setEntryBudget(n.srv, 5_000_000)
-	c, other, sends := n.dial(), n.dial(), n.dial()
-	long := strings.Repeat("a", 1<<20)
-	c.do("psubscribe *" + long[:1<<19] + "b")
-	other.do("subscribe " + long)
-	sends.expect("publish "+long+" 1", ":1")
-	_, _ = io.Copy(io.Discard, c.in)
-	other.read()
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		setEntryBudget(n.srv, 5_000_000)
+		c, other, sends := n.dial(), n.dial(), n.dial()
+		long := strings.Repeat("a", 1<<20)
+		c.do("psubscribe *" + long[:1<<19] + "b")
+		other.do("subscribe " + long)
+		sends.expect("publish "+long+" 1", ":1")
+		_, _ = io.Copy(io.Discard, c.in)
+		other.read()
+	})
 }
 
 // TestListingWithExpensivePattern: PUBSUB CHANNELS must return an error for a pattern whose comparison would take minutes.
 func TestListingWithExpensivePattern(t *testing.T) {
 	// Not parallel: with the race detector, one command computes for a good part of clientTimeout.
-	n := start(t)
-	long := strings.Repeat("a", 1<<20)
-	n.dial().do("subscribe " + long)
-	c := n.dial()
-	c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errs.PatternTooSlow(1<<19+2, 1))
-	c.expect("pubsub channels a*", "["+long+"]")
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		long := strings.Repeat("a", 1<<20)
+		n.dial().do("subscribe " + long)
+		c := n.dial()
+		c.expect("pubsub channels *"+long[:1<<19]+"b", "-"+errs.PatternTooSlow(1<<19+2, 1))
+		c.expect("pubsub channels a*", "["+long+"]")
+	})
 }

@@ -21,7 +21,7 @@ func TestMinReplicas(t *testing.T) {
 			for _, d := range contacts {
 				members = append(members, Member{ID: "n", Known: d >= 0, Last: 1000, Contact: d})
 			}
-			n.cluster.set(func(c *fakeCluster) { c.members = members })
+			n.cluster.setMembers(members...)
 			time.Sleep(recountTime)
 		}
 		hear(time.Second, 11*time.Second, -1)
@@ -66,13 +66,15 @@ func TestMinReplicas(t *testing.T) {
 // TestMinReplicasWithoutData: a follower that answers, but has no entry yet, does not count.
 func TestMinReplicasWithoutData(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c := n.dial()
-	c.expect("set k v", "+OK")
-	n.cluster.setMembers(Member{ID: "n1", Leader: true, Known: true}, Member{ID: "emptied", Voter: true, Known: true})
-	c.expect("config set min-replicas-to-write 1", "+OK")
-	c.expect("set k w", "-"+errs.NoReplicas)
-	if got := c.info("replication")["min_slaves_good_slaves"]; got != "0" {
-		t.Errorf("min_slaves_good_slaves is %s, want 0", got)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c := n.dial()
+		c.expect("set k v", "+OK")
+		n.cluster.setMembers(Member{ID: "n1", Leader: true, Known: true}, Member{ID: "emptied", Voter: true, Known: true})
+		c.expect("config set min-replicas-to-write 1", "+OK")
+		c.expect("set k w", "-"+errs.NoReplicas)
+		if got := c.info("replication")["min_slaves_good_slaves"]; got != "0" {
+			t.Errorf("min_slaves_good_slaves is %s, want 0", got)
+		}
+	})
 }

@@ -47,28 +47,30 @@ func TestRepliesOverLimit(t *testing.T) {
 		"script":                     "eval 'redis.call(\"set\", \"j\", 1) local t = {} for i = 1, 60 do t[i] = redis.call(\"get\", \"k\") end return t' 0",
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := start(t, "client-output-buffer-limit", "normal 2mb 0 0")
-			c := n.dial()
-			c.expect("set k "+strings.Repeat("x", limit/20), "+OK")
-			lines := make([]string, 60)
-			for i := range lines {
-				lines[i] = line
-			}
-			if strings.HasPrefix(name, "transaction") {
-				lines = append(append([]string{"multi"}, lines...), "exec")
-			}
-			c.send("client reply off")
-			c.send(lines...)
-			c.send("client reply on")
-			if got := c.read(); got != "+OK" {
-				t.Errorf("after CLIENT REPLY OFF: got %s, want +OK", got)
-			}
-			replyPeak := watchReplyPeak(n.srv)
-			c.send(lines...)
-			redistest.Eventually(t, "the client to be disconnected", func() bool { return clientCount(n.srv) == 0 })
-			if peak := replyPeak(); peak > limit {
-				t.Errorf("replies of %d bytes were in memory, want at most %d", peak, limit)
-			}
+			simulate(t, func(t testing.TB) {
+				n := start(t, "client-output-buffer-limit", "normal 2mb 0 0")
+				c := n.dial()
+				c.expect("set k "+strings.Repeat("x", limit/20), "+OK")
+				lines := make([]string, 60)
+				for i := range lines {
+					lines[i] = line
+				}
+				if strings.HasPrefix(name, "transaction") {
+					lines = append(append([]string{"multi"}, lines...), "exec")
+				}
+				c.send("client reply off")
+				c.send(lines...)
+				c.send("client reply on")
+				if got := c.read(); got != "+OK" {
+					t.Errorf("after CLIENT REPLY OFF: got %s, want +OK", got)
+				}
+				replyPeak := watchReplyPeak(n.srv)
+				c.send(lines...)
+				redistest.Eventually(t, "the client to be disconnected", func() bool { return clientCount(n.srv) == 0 })
+				if peak := replyPeak(); peak > limit {
+					t.Errorf("replies of %d bytes were in memory, want at most %d", peak, limit)
+				}
+			})
 		})
 	}
 }

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bufio"
-	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
@@ -222,19 +220,6 @@ func TestRawSessionReplies(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	theirs := redistest.StartTCP(t, "--enable-debug-command", "yes")
 	n := start(t, "enable-debug-command", "yes")
-	done, ended := make(chan struct{}), make(chan struct{})
-	go func() { // the machine's clock advances with each entry
-		defer close(ended)
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(5 * time.Millisecond):
-				_, _ = n.cluster.Propose(context.Background(), 0, nil, nil)
-			}
-		}
-	}()
-	defer func() { close(done); <-ended }()
 	for _, protocol := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
 			p := dialPair(t, n, theirs, protocol)

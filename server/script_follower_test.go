@@ -28,16 +28,18 @@ func TestScriptKillAtFollower(t *testing.T) {
 
 func TestQueueAtFollowerWithoutMemory(t *testing.T) {
 	t.Parallel()
-	leader := start(t)
-	admin, c := leader.dial(), leader.follower().dial()
-	c.expect("set k v", "+OK")
-	for _, step := range [][2]string{{"maxmemory 1", "+QUEUED"}, {"redis-version 8.6", "-OOM"}, {"maxmemory-policy allkeys-lru", "+QUEUED"}} {
-		admin.expect("config set "+step[0], "+OK")
-		c.do("get k") // the follower has applied the change
-		c.expect("multi", "+OK")
-		if got := c.do("set k w"); !strings.HasPrefix(got, step[1]) {
-			t.Errorf("after %s: got %s, want %s", step[0], got, step[1])
+	simulate(t, func(t testing.TB) {
+		leader := start(t)
+		admin, c := leader.dial(), leader.follower().dial()
+		c.expect("set k v", "+OK")
+		for _, step := range [][2]string{{"maxmemory 1", "+QUEUED"}, {"redis-version 8.6", "-OOM"}, {"maxmemory-policy allkeys-lru", "+QUEUED"}} {
+			admin.expect("config set "+step[0], "+OK")
+			c.do("get k") // the follower has applied the change
+			c.expect("multi", "+OK")
+			if got := c.do("set k w"); !strings.HasPrefix(got, step[1]) {
+				t.Errorf("after %s: got %s, want %s", step[0], got, step[1])
+			}
+			c.expect("discard", "+OK")
 		}
-		c.expect("discard", "+OK")
-	}
+	})
 }

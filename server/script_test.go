@@ -21,82 +21,83 @@ func (n *node) applied() uint64 {
 // the first EVAL stores the script.
 func TestScriptEntries(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c := n.dial()
-	c.expect("set key value", "+OK")
-	c.expect(`eval "return redis.call('get',KEYS[1])" 1 key`, "value")
-	before := n.applied()
-	c.expect(`eval "return redis.call('get',KEYS[1])" 1 key`, "value")
-	c.expect(`eval_ro "return redis.call('get',KEYS[1])" 1 key`, "value")
-	c.expect(`eval "return redis.call('ping')" 0`, "+PONG")
-	c.expect(`eval "return redis.call('ping')" 0`, "+PONG")
-	if got := n.applied(); got != before+1 {
-		t.Errorf("scripts that only read caused %d entries, want one that stores the new script", got-before)
-	}
-	before = n.applied()
-	for i := range 20 {
-		c.expect(`eval "return redis.call('incr',KEYS[1])" 1 counter`, fmt.Sprint(":", i+1))
-	}
-	if got := n.applied(); got != before+20 {
-		t.Errorf("20 scripts that write caused %d entries, want 20", got-before)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c := n.dial()
+		c.expect("set key value", "+OK")
+		c.expect(`eval "return redis.call('get',KEYS[1])" 1 key`, "value")
+		before := n.applied()
+		c.expect(`eval "return redis.call('get',KEYS[1])" 1 key`, "value")
+		c.expect(`eval_ro "return redis.call('get',KEYS[1])" 1 key`, "value")
+		c.expect(`eval "return redis.call('ping')" 0`, "+PONG")
+		c.expect(`eval "return redis.call('ping')" 0`, "+PONG")
+		if got := n.applied(); got != before+1 {
+			t.Errorf("scripts that only read caused %d entries, want one that stores the new script", got-before)
+		}
+		before = n.applied()
+		for i := range 20 {
+			c.expect(`eval "return redis.call('incr',KEYS[1])" 1 counter`, fmt.Sprint(":", i+1))
+		}
+		if got := n.applied(); got != before+20 {
+			t.Errorf("20 scripts that write caused %d entries, want 20", got-before)
+		}
+	})
 }
 
 // TestScriptNodeCommands calls commands about the node or the connection from scripts. SELECT must have an effect only within the
 // script.
 func TestScriptNodeCommands(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	for _, step := range [][2]string{
-		{`eval "return redis.call('ping')" 0`, "+PONG"},
-		{`eval "return redis.call('ping','x')" 0`, "x"},
-		{`eval "return redis.call('echo','x')" 0`, "x"},
-		{`eval "return #redis.call('time')" 0`, ":2"},
-		{`eval "return redis.call('select',1)" 0`, "+OK"},
-		{`eval "redis.call('select',1) redis.call('set','there',1) return redis.call('dbsize')" 0`, ":1"},
-		{"dbsize", ":0"},
-		{`eval "return redis.pcall('select',99).err" 0`, "ERR DB index is out of range"},
-		{`eval "return redis.pcall('multi').err" 0`, "ERR This Redis command is not allowed from script"},
-		{`eval "return redis.pcall('config','get','x').err" 0`, "ERR This Redis command is not allowed from script"},
-		{`eval "return redis.pcall('eval','return 1',0).err" 0`, "ERR This Redis command is not allowed from script"},
-		{`eval "return redis.pcall('redraft-digest').err" 0`, "ERR Unknown Redis command called from script"},
-		{"script debug no", "+OK"},
-		{"script debug maybe", "-ERR Use SCRIPT DEBUG YES/SYNC/NO"},
-		{"script kill", "-NOTBUSY No scripts in execution right now."},
-	} {
-		c.expect(step[0], step[1])
-	}
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		for _, step := range [][2]string{
+			{`eval "return redis.call('ping')" 0`, "+PONG"},
+			{`eval "return redis.call('ping','x')" 0`, "x"},
+			{`eval "return redis.call('echo','x')" 0`, "x"},
+			{`eval "return #redis.call('time')" 0`, ":2"},
+			{`eval "return redis.call('select',1)" 0`, "+OK"},
+			{`eval "redis.call('select',1) redis.call('set','there',1) return redis.call('dbsize')" 0`, ":1"},
+			{"dbsize", ":0"},
+			{`eval "return redis.pcall('select',99).err" 0`, "ERR DB index is out of range"},
+			{`eval "return redis.pcall('multi').err" 0`, "ERR This Redis command is not allowed from script"},
+			{`eval "return redis.pcall('config','get','x').err" 0`, "ERR This Redis command is not allowed from script"},
+			{`eval "return redis.pcall('eval','return 1',0).err" 0`, "ERR This Redis command is not allowed from script"},
+			{`eval "return redis.pcall('redraft-digest').err" 0`, "ERR Unknown Redis command called from script"},
+			{"script debug no", "+OK"},
+			{"script debug maybe", "-ERR Use SCRIPT DEBUG YES/SYNC/NO"},
+			{"script kill", "-NOTBUSY No scripts in execution right now."},
+		} {
+			c.expect(step[0], step[1])
+		}
+	})
 }
 
 // TestScriptEverywhere executes scripts in transactions and in pipelines, on the leader and on a follower.
 func TestScriptEverywhere(t *testing.T) {
 	t.Parallel()
-	leader := start(t)
-	for name, n := range map[string]*node{"leader": leader, "follower": leader.follower()} {
-		t.Run(name, func(t *testing.T) {
-			c := n.dial()
-			c.expect("flushall", "+OK")
-			c.expect(`eval "return redis.call('incr',KEYS[1])" 1 n`, ":1")
-			for _, line := range []string{"multi", `eval "return redis.call('incr',KEYS[1])" 1 n`,
-				`eval_ro "return redis.call('get',KEYS[1])" 1 n`, "get n"} {
-				c.do(line)
+	onLeaderAndFollower(t, func(t testing.TB, _, n *node) {
+		c := n.dial()
+		c.expect("flushall", "+OK")
+		c.expect(`eval "return redis.call('incr',KEYS[1])" 1 n`, ":1")
+		for _, line := range []string{"multi", `eval "return redis.call('incr',KEYS[1])" 1 n`,
+			`eval_ro "return redis.call('get',KEYS[1])" 1 n`, "get n"} {
+			c.do(line)
+		}
+		c.expect("exec", "[:2 2 2]")
+		c.expect("multi", "+OK")
+		c.expect(`eval_ro "return redis.call('get',KEYS[1])" 1 n`, "+QUEUED")
+		c.expect("exec", "[2]")
+		var lines []string
+		for range 30 {
+			lines = append(lines, `eval "return redis.call('incr',KEYS[1])" 1 n`, "get n")
+		}
+		c.send(lines...)
+		for i := range 30 {
+			if a, b := c.read(), c.read(); a != fmt.Sprint(":", i+3) || b != fmt.Sprint(i+3) {
+				t.Fatalf("pair %d of the pipeline: got %s and %s, want %d for both", i, a, b, i+3)
 			}
-			c.expect("exec", "[:2 2 2]")
-			c.expect("multi", "+OK")
-			c.expect(`eval_ro "return redis.call('get',KEYS[1])" 1 n`, "+QUEUED")
-			c.expect("exec", "[2]")
-			var lines []string
-			for range 30 {
-				lines = append(lines, `eval "return redis.call('incr',KEYS[1])" 1 n`, "get n")
-			}
-			c.send(lines...)
-			for i := range 30 {
-				if a, b := c.read(), c.read(); a != fmt.Sprint(":", i+3) || b != fmt.Sprint(i+3) {
-					t.Fatalf("pair %d of the pipeline: got %s and %s, want %d for both", i, a, b, i+3)
-				}
-			}
-		})
-	}
+		}
+	})
 }
 
 // TestScriptBusy: while a script that only reads runs for too long, other clients must get -BUSY. SCRIPT KILL must stop it.
@@ -180,61 +181,67 @@ func TestScriptDeterminism(t *testing.T) {
 // TestScriptMonitored: MONITOR must show the commands that a script calls, after the script itself.
 func TestScriptMonitored(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c, seen := n.dial(), n.dial()
-	seen.expect("monitor", "+OK")
-	c.expect(`eval "redis.call('select',3) return redis.call('set',KEYS[1],'v')" 1 k`, "+OK")
-	c.expect(`eval_ro "return redis.pcall('get')" 0`, "-ERR Wrong number of args calling Redis command from script")
-	for _, want := range []string{`"eval"`, ` lua] "select" "3"`, `[3 lua] "set" "k" "v"`, `"eval_ro"`} {
-		got := seen.read()
-		for want == `[3 lua] "set" "k" "v"` && strings.Contains(got, "select") {
-			got = seen.read() // the script was first run as a read, up to its first write
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c, seen := n.dial(), n.dial()
+		seen.expect("monitor", "+OK")
+		c.expect(`eval "redis.call('select',3) return redis.call('set',KEYS[1],'v')" 1 k`, "+OK")
+		c.expect(`eval_ro "return redis.pcall('get')" 0`, "-ERR Wrong number of args calling Redis command from script")
+		for _, want := range []string{`"eval"`, ` lua] "select" "3"`, `[3 lua] "set" "k" "v"`, `"eval_ro"`} {
+			got := seen.read()
+			for want == `[3 lua] "set" "k" "v"` && strings.Contains(got, "select") {
+				got = seen.read() // the script was first run as a read, up to its first write
+			}
+			if !strings.Contains(got, want) {
+				t.Errorf("MONITOR shows %s, want %s", got, want)
+			}
 		}
-		if !strings.Contains(got, want) {
-			t.Errorf("MONITOR shows %s, want %s", got, want)
-		}
-	}
+	})
 }
 
 // TestMonitorShowsOriginalScript: a script that has written before is proposed at once, in an internal form. MONITOR and SLOWLOG
 // must still show the command that the client sent.
 func TestMonitorShowsOriginalScript(t *testing.T) {
 	t.Parallel()
-	n := start(t, "slowlog-log-slower-than", "0")
-	c, seen := n.dial(), n.dial()
-	const line = `eval "return redis.call('incr',KEYS[1])" 1 k`
-	for i := range 20 {
-		c.expect(line, fmt.Sprintf(":%d", i+1))
-	}
-	seen.expect("monitor", "+OK")
-	c.expect(line, ":21")
-	if got := seen.read(); !strings.Contains(got, `"eval" "return redis.call('incr',KEYS[1])" "1" "k"`) {
-		t.Errorf("MONITOR shows the script as %s", got)
-	}
-	if got := c.do("slowlog get -1"); strings.Contains(got, "redraft-") || !strings.Contains(got, "[eval return redis.call('incr',KEYS[1]) 1 k]") {
-		t.Errorf("SLOWLOG GET returned %s", got)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t, "slowlog-log-slower-than", "0")
+		c, seen := n.dial(), n.dial()
+		const line = `eval "return redis.call('incr',KEYS[1])" 1 k`
+		for i := range 20 {
+			c.expect(line, fmt.Sprintf(":%d", i+1))
+		}
+		seen.expect("monitor", "+OK")
+		c.expect(line, ":21")
+		if got := seen.read(); !strings.Contains(got, `"eval" "return redis.call('incr',KEYS[1])" "1" "k"`) {
+			t.Errorf("MONITOR shows the script as %s", got)
+		}
+		if got := c.do("slowlog get -1"); strings.Contains(got, "redraft-") || !strings.Contains(got, "[eval return redis.call('incr',KEYS[1]) 1 k]") {
+			t.Errorf("SLOWLOG GET returned %s", got)
+		}
+	})
 }
 
 // TestScriptMonitoredExpensive: an entry may spend only a limited time on showing the commands of its scripts. If it takes
 // longer, the monitoring client must be disconnected. There is no such limit for scripts that run without an entry.
 func TestScriptMonitoredExpensive(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	setEntryBudget(n.srv, 20_000)
-	c, seen := n.dial(), n.dial()
-	seen.expect("monitor", "+OK")
-	const line = `eval%s "%s for i=1,%d do redis.call('echo',string.rep('x',1000)) end" 0`
-	c.expect(fmt.Sprintf(line, "_ro", "", 100), "(nil)")
-	for range 5 { // each of these is a separate entry
-		c.expect(fmt.Sprintf(line, "", "redis.call('set','k','v')", 5), "(nil)")
-	}
-	c.expect(fmt.Sprintf(line, "", "redis.call('set','k','v')", 100), "(nil)")
-	_, _ = io.Copy(io.Discard, seen.in) // until the client is disconnected
-	seen = n.dial()
-	seen.expect("monitor", "+OK")
-	c.expect("echo 1", "1")
-	if got := seen.read(); !strings.HasSuffix(got, `"echo" "1"`) {
-		t.Errorf("got %q, want a reply that ends with %q", got, `"echo" "1"`)
-	}
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		setEntryBudget(n.srv, 20_000)
+		c, seen := n.dial(), n.dial()
+		seen.expect("monitor", "+OK")
+		const line = `eval%s "%s for i=1,%d do redis.call('echo',string.rep('x',1000)) end" 0`
+		c.expect(fmt.Sprintf(line, "_ro", "", 100), "(nil)")
+		for range 5 { // each of these is a separate entry
+			c.expect(fmt.Sprintf(line, "", "redis.call('set','k','v')", 5), "(nil)")
+		}
+		c.expect(fmt.Sprintf(line, "", "redis.call('set','k','v')", 100), "(nil)")
+		_, _ = io.Copy(io.Discard, seen.in) // until the client is disconnected
+		seen = n.dial()
+		seen.expect("monitor", "+OK")
+		c.expect("echo 1", "1")
+		if got := seen.read(); !strings.HasSuffix(got, `"echo" "1"`) {
+			t.Errorf("got %q, want a reply that ends with %q", got, `"echo" "1"`)
+		}
+	})
 }

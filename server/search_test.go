@@ -62,7 +62,7 @@ func TestStalledIndexLetsOthersBuild(t *testing.T) {
 	t.Parallel()
 	simulate(t, func(t testing.TB) {
 		n := startLoading(t)
-		cluster := &limitedCluster{fakeCluster: n.cluster}
+		cluster := &limitedCluster{testCluster: n.cluster}
 		n.srv.Attach(cluster)
 		n.srv.Ready()
 		c := n.dial()

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,40 +19,16 @@ import (
 
 // rootAndData is a Cluster with group 0, and group 1 which has all slots. The node leads both. No controller copies the shared state.
 type rootAndData struct {
-	*fakeCluster
-	data *fakeCluster
+	*testCluster
+	data *testGroup
 	node *node
-}
-
-func (c *rootAndData) of(group int) *fakeCluster {
-	if group == 0 {
-		return c.fakeCluster
-	}
-	return c.data
-}
-
-func (c *rootAndData) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
-	return c.of(group).Propose(ctx, group, items, local)
-}
-
-func (c *rootAndData) WaitLinearizable(ctx context.Context, group int, strict bool) error {
-	return c.of(group).WaitLinearizable(ctx, group, strict)
-}
-
-func (c *rootAndData) WaitApplied(ctx context.Context, group int, index uint64) error {
-	return c.of(group).WaitApplied(ctx, group, index)
-}
-
-func (f *fakeCluster) applyItems(items ...[]byte) {
-	_, _ = f.Propose(context.Background(), 0, items, nil)
 }
 
 func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 	t.Helper()
 	n := startLoading(t, settings...)
-	m := fsm.NewDataMachine(1)
-	serve := openDataGroup(n.srv, 1, m)
-	c := &rootAndData{fakeCluster: n.cluster, data: newFakeCluster(m, fsm.NewestLevel), node: n}
+	c := &rootAndData{testCluster: n.cluster, data: n.cluster.openGroup(1), node: n}
+	serve := openDataGroup(n.srv, 1, c.data.m)
 	shared, _ := c.m.SharedItem()
 	a, mode := fsm.Attempt{From: 0, To: 1, Number: 1, Slots: slots.All()}, clustermap.Spread
 	c.data.applyItems(shared, fsm.Arrive(a))
@@ -72,7 +47,7 @@ func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 		clustermap.Step{AddGroup: &clustermap.AddGroup{Home: "n2", Founder: 1}},
 		clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}},
 		clustermap.Step{Moved: &clustermap.Moved{Slots: a.Slots, Attempt: 1, To: 1}})))
-	n.srv.Attach(c)
+	setCluster(n.srv, c) // not Attach, which starts the controller
 	serve()
 	n.srv.Ready()
 	return c
@@ -80,7 +55,7 @@ func startRootAndData(t testing.TB, settings ...string) *rootAndData {
 
 // changeElsewhere applies items as if another node had proposed them, and this node's copy of group 0 were behind: the data group gets the
 // shared state now, and group 0 gets the items when somebody waits for it.
-func (c *rootAndData) changeElsewhere(t *testing.T, items ...[]byte) {
+func (c *rootAndData) changeElsewhere(t testing.TB, items ...[]byte) {
 	t.Helper()
 	ahead := fsm.New()
 	var image bytes.Buffer
@@ -97,19 +72,12 @@ func (c *rootAndData) changeElsewhere(t *testing.T, items ...[]byte) {
 	shared, _ := ahead.SharedItem()
 	c.data.applyItems(shared)
 	catchUp := sync.OnceFunc(func() { c.applyItems(items...) })
-	c.set(func(f *fakeCluster) { f.catchUp = catchUp })
-}
-
-// count returns how many items of the log contain a text.
-func (f *fakeCluster) count(text string) (n int) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, item := range slices.Concat(f.entries...) {
-		if bytes.Contains(item, []byte(text)) {
-			n++
+	c.onRead(func(_ context.Context, group int) error {
+		if group == 0 {
+			catchUp()
 		}
-	}
-	return n
+		return nil
+	})
 }
 
 func loadLibraryLine(name string) string {
@@ -118,39 +86,44 @@ func loadLibraryLine(name string) string {
 
 func TestSharedStateIsCopiedBeforeReply(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	client := c.node.dial()
-	for _, lines := range [][]string{
-		{"ACL SETUSER alice on"}, {"ACL DELUSER alice"}, {"CONFIG SET hash-max-listpack-entries 1"}, {loadLibraryLine("a")},
-		{"FUNCTION DELETE a"}, {"FUNCTION FLUSH"}, {"SCRIPT FLUSH"}, {"MULTI", loadLibraryLine("b"), "EXEC"},
-		{"MULTI", "SET k 1", "ACL SETUSER bob", "EXEC"}, {"SELECT 1", "MULTI", "SET k 1", "FUNCTION FLUSH", "EXEC", "SELECT 0"},
-	} {
-		before := c.m.SharedVersion()
-		for _, line := range lines {
-			client.do(line)
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		client := c.node.dial()
+		for _, lines := range [][]string{
+			{"ACL SETUSER alice on"}, {"ACL DELUSER alice"}, {"CONFIG SET hash-max-listpack-entries 1"}, {loadLibraryLine("a")},
+			{"FUNCTION DELETE a"}, {"FUNCTION FLUSH"}, {"SCRIPT FLUSH"}, {"MULTI", loadLibraryLine("b"), "EXEC"},
+			{"MULTI", "SET k 1", "ACL SETUSER bob", "EXEC"}, {"SELECT 1", "MULTI", "SET k 1", "FUNCTION FLUSH", "EXEC", "SELECT 0"},
+		} {
+			before := c.m.SharedVersion()
+			for _, line := range lines {
+				client.do(line)
+			}
+			if root, data := c.m.SharedVersion(), c.data.m.SharedVersion(); root == before || data != root {
+				t.Errorf("%q: the version was %d, and is %d in group 0 and %d in the data group", lines, before, root, data)
+			}
 		}
-		if root, data := c.m.SharedVersion(), c.data.m.SharedVersion(); root == before || data != root {
-			t.Errorf("%q: the version was %d, and is %d in group 0 and %d in the data group", lines, before, root, data)
-		}
-	}
-	client.send("SET k 1", loadLibraryLine("c"), "FCALL c 1 k", loadLibraryLine("c"), "FUNCTION DELETE c", "FCALL c 1 k")
-	client.expectReplies("+OK", "c", ":2", "-ERR Library 'c' already exists", "+OK", "-ERR Function not found")
+		client.send("SET k 1", loadLibraryLine("c"), "FCALL c 1 k", loadLibraryLine("c"), "FUNCTION DELETE c", "FCALL c 1 k")
+		client.expectReplies("+OK", "c", ":2", "-ERR Library 'c' already exists", "+OK", "-ERR Function not found")
 
-	client.send("MULTI", "INCR k", loadLibraryLine("d"), "EXEC")
-	client.expectReplies("+OK", "+QUEUED", "+QUEUED",
-		"[:3 -ERR This command concerns all groups of the cluster, so it cannot be in a transaction that has keys]")
+		client.send("MULTI", "INCR k", loadLibraryLine("d"), "EXEC")
+		client.expectReplies("+OK", "+QUEUED", "+QUEUED",
+			"[:3 -ERR This command concerns all groups of the cluster, so it cannot be in a transaction that has keys]")
+	})
 }
 
 func TestSharedStateInParts(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t, "max-item-bytes", "1mb")
-	client := c.node.dial()
-	for _, name := range []string{"a", "b", "c"} {
-		client.expect("ACL SETUSER "+name+" ~"+strings.Repeat("k", 500<<10), "+OK")
-	}
-	if c.data.m.Access().Users.Named("c") == nil || c.data.count("redraft-run-parts") != 1 {
-		t.Error("the data group has not got the last user in parts")
-	}
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t, "max-item-bytes", "1mb")
+		client := c.node.dial()
+		entries := c.data.recordEntries()
+		for _, name := range []string{"a", "b", "c"} {
+			client.expect("ACL SETUSER "+name+" ~"+strings.Repeat("k", 500<<10), "+OK")
+		}
+		if c.data.m.Access().Users.Named("c") == nil || entries.count("redraft-run-parts") != 1 {
+			t.Error("the data group has not got the last user in parts")
+		}
+	})
 }
 
 func TestSharedStateWithGroupDown(t *testing.T) {
@@ -158,7 +131,7 @@ func TestSharedStateWithGroupDown(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		c := startRootAndData(t, "request-timeout", "200")
 		client := c.node.dial()
-		c.data.set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
+		c.data.failProposals(&clusterError{unknown: true})
 		began := time.Now()
 		client.expect("ACL SETUSER alice on", "+OK")
 		if took := time.Since(began); took < 200*time.Millisecond || c.data.m.Access().Users.Named("alice") != nil {
@@ -169,122 +142,138 @@ func TestSharedStateWithGroupDown(t *testing.T) {
 
 func TestFunctionsSentToEveryMaster(t *testing.T) {
 	t.Parallel()
-	client := startRootAndData(t, "cluster-enabled", "yes").node.dial()
-	for _, step := range [][2]string{{loadLibraryLine("a"), "a"}, {"FUNCTION DELETE a", "+OK"}, {loadLibraryLine("a"), "a"},
-		{strings.Replace(loadLibraryLine("a"), "INCR", "DECR", 1), "-ERR Library 'a' already exists"},
-		{"FUNCTION DELETE b", "-ERR Library not found"}} {
-		client.expect(step[0], step[1])
-		client.expect(step[0], step[1])
-	}
-	unspread := start(t, "cluster-enabled", "yes").dial()
-	unspread.expect(loadLibraryLine("a"), "a")
-	unspread.expect(loadLibraryLine("a"), "-ERR Library 'a' already exists")
+	simulate(t, func(t testing.TB) {
+		client := startRootAndData(t, "cluster-enabled", "yes").node.dial()
+		for _, step := range [][2]string{{loadLibraryLine("a"), "a"}, {"FUNCTION DELETE a", "+OK"}, {loadLibraryLine("a"), "a"},
+			{strings.Replace(loadLibraryLine("a"), "INCR", "DECR", 1), "-ERR Library 'a' already exists"},
+			{"FUNCTION DELETE b", "-ERR Library not found"}} {
+			client.expect(step[0], step[1])
+			client.expect(step[0], step[1])
+		}
+		unspread := start(t, "cluster-enabled", "yes").dial()
+		unspread.expect(loadLibraryLine("a"), "a")
+		unspread.expect(loadLibraryLine("a"), "-ERR Library 'a' already exists")
+	})
 }
 
 // TestRightsRevokedElsewhere revokes rights through another node. Only the data group knows of it when the next command comes.
 func TestRightsRevokedElsewhere(t *testing.T) {
 	t.Parallel()
-	for _, lines := range [][]string{
-		{"SET k secret"}, {"GET k"}, {"MGET k k"}, {"EVAL_RO \"return 'secret'\" 1 k"}, {"EVAL \"return 'secret'\" 1 k"},
-		{"MULTI", "GET k", "EXEC"}, {"MULTI", "GETSET k 1", "EXEC"}, {"BLPOP list 1"}, {"XREAD BLOCK 1 STREAMS stream 0"},
-	} {
-		c := startRootAndData(t)
-		client := c.node.dial()
-		client.send("SET k secret", "RPUSH list secret", "XADD stream 1 f secret", "ACL SETUSER alice on nopass ~* +@all", "AUTH alice x")
-		client.expectReplies("+OK", ":1", "1-0", "+OK", "+OK")
-		last := len(lines) - 1
-		for _, line := range lines[:last] {
-			client.do(line)
+	simulate(t, func(t testing.TB) {
+		for _, lines := range [][]string{
+			{"SET k secret"}, {"GET k"}, {"MGET k k"}, {"EVAL_RO \"return 'secret'\" 1 k"}, {"EVAL \"return 'secret'\" 1 k"},
+			{"MULTI", "GET k", "EXEC"}, {"MULTI", "GETSET k 1", "EXEC"}, {"BLPOP list 1"}, {"XREAD BLOCK 1 STREAMS stream 0"},
+		} {
+			c := startRootAndData(t)
+			client := c.node.dial()
+			client.send("SET k secret", "RPUSH list secret", "XADD stream 1 f secret", "ACL SETUSER alice on nopass ~* +@all", "AUTH alice x")
+			client.expectReplies("+OK", ":1", "1-0", "+OK", "+OK")
+			last := len(lines) - 1
+			for _, line := range lines[:last] {
+				client.do(line)
+			}
+			c.changeElsewhere(t, fsm.SetUser("alice", []string{"resetkeys"}))
+			if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errs.Rights {
+				t.Errorf("%q: got %s", lines, got)
+			}
 		}
-		c.changeElsewhere(t, fsm.SetUser("alice", []string{"resetkeys"}))
-		if got := client.do(lines[last]); !strings.HasPrefix(got, "-NOPERM") && got != "-"+errs.Rights {
-			t.Errorf("%q: got %s", lines, got)
-		}
-	}
+	})
 }
 
 func TestOtherUserChangedElsewhere(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	client := c.node.dial()
-	for i, step := range [][2]string{{"SET k v", "+OK"}, {"GET k", "v"}, {"EVAL \"return 1\" 1 k", ":1"}} {
-		c.changeElsewhere(t, fsm.SetUser(fmt.Sprint("user", i), nil))
-		client.expect(step[0], step[1])
-	}
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		client := c.node.dial()
+		for i, step := range [][2]string{{"SET k v", "+OK"}, {"GET k", "v"}, {"EVAL \"return 1\" 1 k", ":1"}} {
+			c.changeElsewhere(t, fsm.SetUser(fmt.Sprint("user", i), nil))
+			client.expect(step[0], step[1])
+		}
+	})
 }
 
 func TestFrameOlderThanUsersOfDataGroup(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	c.changeElsewhere(t, fsm.SetUser("alice", nil))
-	changed := c.data.m.Access().Index
-	for known, want := range map[uint64]forward.Outcome{changed - 1: forward.StaleACL, changed: forward.Applied} {
-		f := forward.Frame{Group: 1, Node: "n2", User: "default", ACLIndex: known, Protocol: 2,
-			Items: [][]byte{logitem.Append(nil, 0, bytes.Fields([]byte("SET k v")))}}
-		var a forward.Answer
-		if err := a.Decode(c.node.srv.HandleForward(t.Context(), 1, "n2", f.Append(nil))); err != nil || a.Outcome != want {
-			t.Errorf("index %d of %d: got %+v and error %v, want outcome %d", known, changed, a, err, want)
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		c.changeElsewhere(t, fsm.SetUser("alice", nil))
+		changed := c.data.m.Access().Index
+		for known, want := range map[uint64]forward.Outcome{changed - 1: forward.StaleACL, changed: forward.Applied} {
+			f := forward.Frame{Group: 1, Node: "n2", User: "default", ACLIndex: known, Protocol: 2,
+				Items: [][]byte{logitem.Append(nil, 0, bytes.Fields([]byte("SET k v")))}}
+			var a forward.Answer
+			if err := a.Decode(c.node.srv.HandleForward(t.Context(), 1, "n2", f.Append(nil))); err != nil || a.Outcome != want {
+				t.Errorf("index %d of %d: got %+v and error %v, want outcome %d", known, changed, a, err, want)
+			}
 		}
-	}
+	})
 }
 
 const noScript = "-NOSCRIPT No matching script. Please use EVAL."
 
 func TestScriptsOfGroup0RunInDataGroups(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	client := c.node.dial()
-	const source = "return redis.call('INCR', KEYS[1])"
-	load, call := `SCRIPT LOAD "`+source+`"`, "EVALSHA "+string(fsm.ScriptDigest([]byte(source)))+" 1 k"
-	client.expect(call, noScript)
-	digest := client.do(load)
-	for i := range 5 {
-		client.expect(call, fmt.Sprint(":", i+1))
-	}
-	if n := c.data.count(source); n != 1 {
-		t.Errorf("the data group got the source %d times", n)
-	}
-	client.send("SCRIPT FLUSH", call, load, "MULTI", call, call, "EXEC")
-	client.expectReplies("+OK", noScript, digest, "+OK", "+QUEUED", "+QUEUED", "[:6 :7]")
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		client := c.node.dial()
+		const source = "return redis.call('INCR', KEYS[1])"
+		load, call := `SCRIPT LOAD "`+source+`"`, "EVALSHA "+string(fsm.ScriptDigest([]byte(source)))+" 1 k"
+		entries := c.data.recordEntries()
+		client.expect(call, noScript)
+		digest := client.do(load)
+		for i := range 5 {
+			client.expect(call, fmt.Sprint(":", i+1))
+		}
+		if n := entries.count(source); n != 1 {
+			t.Errorf("the data group got the source %d times", n)
+		}
+		client.send("SCRIPT FLUSH", call, load, "MULTI", call, call, "EXEC")
+		client.expectReplies("+OK", noScript, digest, "+OK", "+QUEUED", "+QUEUED", "[:6 :7]")
 
-	reader := client.do(`SCRIPT LOAD "return redis.call('GET', KEYS[1])"`)
-	client.send("MULTI", "EVALSHA_RO "+reader+" 1 k", "EXEC", "SCRIPT FLUSH", load, "EVALSHA_RO "+digest+" 1 k")
-	client.expectReplies("+OK", "+QUEUED", "[7]", "+OK", digest)
-	if got := client.read(); !strings.Contains(got, "Write commands are not allowed") {
-		t.Errorf("EVALSHA_RO of a script that writes: got %s", got)
-	}
+		reader := client.do(`SCRIPT LOAD "return redis.call('GET', KEYS[1])"`)
+		client.send("MULTI", "EVALSHA_RO "+reader+" 1 k", "EXEC", "SCRIPT FLUSH", load, "EVALSHA_RO "+digest+" 1 k")
+		client.expectReplies("+OK", "+QUEUED", "[7]", "+OK", digest)
+		if got := client.read(); !strings.Contains(got, "Write commands are not allowed") {
+			t.Errorf("EVALSHA_RO of a script that writes: got %s", got)
+		}
 
-	client.send("ACL SETUSER alice on nopass ~* +evalsha +incr", "SCRIPT FLUSH", load, "AUTH alice x", call)
-	client.expectReplies("+OK", "+OK", digest, "+OK", ":8")
+		client.send("ACL SETUSER alice on nopass ~* +evalsha +incr", "SCRIPT FLUSH", load, "AUTH alice x", call)
+		client.expectReplies("+OK", "+OK", digest, "+OK", ":8")
+	})
 }
 
 func TestScriptsChangedElsewhere(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	client := c.node.dial()
-	call := "EVALSHA " + string(fsm.ScriptDigest([]byte("return 1"))) + " 1 k"
-	c.changeElsewhere(t, fsm.LoadedScript([]byte("return 1")))
-	client.expect(call, ":1")
-	c.changeElsewhere(t, logitem.Append(nil, 0, bytes.Fields([]byte("SCRIPT FLUSH"))))
-	client.expect(call, noScript)
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		client := c.node.dial()
+		call := "EVALSHA " + string(fsm.ScriptDigest([]byte("return 1"))) + " 1 k"
+		c.changeElsewhere(t, fsm.LoadedScript([]byte("return 1")))
+		client.expect(call, ":1")
+		c.changeElsewhere(t, logitem.Append(nil, 0, bytes.Fields([]byte("SCRIPT FLUSH"))))
+		client.expect(call, noScript)
+	})
 }
 
 func TestEvalKeepsScriptInGroup0(t *testing.T) {
 	t.Parallel()
-	c := startRootAndData(t)
-	client := c.node.dial()
-	for i, lines := range [][]string{{"%s"}, {"MULTI", "%s", "EXEC"}} {
-		source := fmt.Sprintf("return redis.call('INCRBY', KEYS[1], %d)", i)
-		for range 3 {
-			for _, line := range lines {
-				client.do(strings.Replace(line, "%s", `EVAL "`+source+`" 1 k`, 1))
+	simulate(t, func(t testing.TB) {
+		c := startRootAndData(t)
+		client := c.node.dial()
+		entries := c.recordEntries()
+		for i, lines := range [][]string{{"%s"}, {"MULTI", "%s", "EXEC"}} {
+			source := fmt.Sprintf("return redis.call('INCRBY', KEYS[1], %d)", i)
+			for range 3 {
+				for _, line := range lines {
+					client.do(strings.Replace(line, "%s", `EVAL "`+source+`" 1 k`, 1))
+				}
+			}
+			client.expect("SCRIPT EXISTS "+string(fsm.ScriptDigest([]byte(source))), "[:1]")
+			if n := entries.count(source); n != 1 {
+				t.Errorf("%q: group 0 got the source %d times", lines, n)
 			}
 		}
-		client.expect("SCRIPT EXISTS "+string(fsm.ScriptDigest([]byte(source))), "[:1]")
-		if n := c.count(source); n != 1 {
-			t.Errorf("%q: group 0 got the source %d times", lines, n)
-		}
-	}
-	c.set(func(f *fakeCluster) { f.propose = &fakeError{} })
-	client.expect(`EVAL "return redis.call('INCR', KEYS[1])" 1 k`, ":4")
+		c.failProposals(&clusterError{})
+		client.expect(`EVAL "return redis.call('INCR', KEYS[1])" 1 k`, ":4")
+	})
 }

@@ -20,7 +20,7 @@ import (
 
 // brokenCluster panics in one of its methods.
 type brokenCluster struct {
-	*fakeCluster
+	*testCluster
 	method string
 	armed  atomic.Bool
 }
@@ -33,28 +33,34 @@ func (b *brokenCluster) reach(method string) {
 	}
 }
 
-func (b *brokenCluster) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
-	b.reach("Propose")
-	return b.fakeCluster.Propose(ctx, group, items, local)
-}
-
 func (b *brokenCluster) WaitLinearizable(ctx context.Context, group int, strict bool) error {
 	b.reach("WaitLinearizable")
-	return b.fakeCluster.WaitLinearizable(ctx, group, strict)
+	return b.testCluster.WaitLinearizable(ctx, group, strict)
 }
 
-func (b *brokenCluster) TakeSnapshot(context.Context, int) error { b.reach("TakeSnapshot"); return nil }
-func (b *brokenCluster) ReplicationBytes() (_, _ int64)          { b.reach("ReplicationBytes"); return 0, 0 }
-func (b *brokenCluster) LeaderChanged(int) <-chan struct{}       { b.reach("LeaderChanged"); return nil }
+func (b *brokenCluster) TakeSnapshotUnless(ctx context.Context, group int, cancelled *atomic.Bool) error {
+	b.reach("TakeSnapshotUnless")
+	return b.testCluster.TakeSnapshotUnless(ctx, group, cancelled)
+}
 
-func (b *brokenCluster) Ask(context.Context, int, string, []byte) ([]byte, error) {
+func (b *brokenCluster) ReplicationBytes() (received, sent int64) {
+	b.reach("ReplicationBytes")
+	return b.testCluster.ReplicationBytes()
+}
+
+func (b *brokenCluster) LeaderChanged(group int) <-chan struct{} {
+	b.reach("LeaderChanged")
+	return b.testCluster.LeaderChanged(group)
+}
+
+func (b *brokenCluster) Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error) {
 	b.reach("Ask")
-	return nil, &fakeError{}
+	return b.testCluster.Ask(ctx, group, id, request)
 }
 
-func (b *brokenCluster) BetweenSnapshots(context.Context, int, func(func(io.Writer) io.Writer) error) error {
+func (b *brokenCluster) BetweenSnapshots(ctx context.Context, group int, f func(func(io.Writer) io.Writer) error) error {
 	b.reach("BetweenSnapshots")
-	return errors.ErrUnsupported
+	return b.testCluster.BetweenSnapshots(ctx, group, f)
 }
 
 // TestPanic: Fatal must get a panic with its stack, once. Clients must be disconnected, and Close must leave no goroutine.
@@ -67,7 +73,7 @@ func TestPanic(t *testing.T) {
 	}{
 		{"Propose", "eventloop.", sends("set k v")},
 		{"WaitLinearizable", "eventloop.", sends("get k")},
-		{"TakeSnapshot", "StartTask", sends("bgsave")},
+		{"TakeSnapshotUnless", "StartTask", sends("bgsave")},
 		{"BetweenSnapshots", "replicas.", sends("sync")},
 		{"ReplicationBytes", "(*Server).tick", func(*node) {}},
 		{"Ask", "peers.", func(n *node) { n.cluster.setMembers(Member{ID: "n1"}, Member{ID: "n2"}) }},
@@ -103,8 +109,12 @@ func startBroken(t testing.TB, method string) (*node, *brokenCluster, <-chan err
 	if err := errors.Join(c.Set("sentinel-port", "26379"), c.Set("dir", t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
-	n := startWith(t, Options{Config: c, Fatal: func(err error) { failures <- err }}, fsm.NewestLevel)
-	broken := &brokenCluster{fakeCluster: n.cluster, method: method}
+	n := startWith(t, Options{Config: c, SharedProcess: true, Fatal: func(err error) { failures <- err }}, fsm.NewestLevel)
+	broken := &brokenCluster{testCluster: n.cluster, method: method}
+	n.cluster.onPropose(func(context.Context, int, [][]byte) error {
+		broken.reach("Propose")
+		return nil
+	})
 	n.srv.Attach(broken)
 	n.srv.Ready()
 	return n, broken, failures

@@ -33,18 +33,20 @@ func TestAllKeysWithOldMap(t *testing.T) {
 		{"EVAL return(redis.call(ARGV[1])) 0 FLUSHALL", errScriptAllKeys, spreadKeyCount},
 	} {
 		t.Run(test.lines, func(t *testing.T) {
-			c, spread := startBeforeSpread(t)
-			c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
-			lines := strings.Split(test.lines, ", ")
-			for _, line := range lines[:len(lines)-1] {
-				c.client.do(line)
-			}
-			c.onRequest(sync.OnceFunc(spread))
-			if got := c.client.do(lines[len(lines)-1]); !strings.HasPrefix(got, test.want) || !c.m.ClusterMap().IsSpread() {
-				t.Errorf("got %s, want %s", got, test.want)
-			}
-			c.client.expect("SELECT 0", "+OK")
-			c.client.expect("DBSIZE", fmt.Sprint(":", test.left))
+			simulate(t, func(t testing.TB) {
+				c, spread := startBeforeSpread(t)
+				c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+				lines := strings.Split(test.lines, ", ")
+				for _, line := range lines[:len(lines)-1] {
+					c.client.do(line)
+				}
+				c.onRequest(sync.OnceFunc(spread))
+				if got := c.client.do(lines[len(lines)-1]); !strings.HasPrefix(got, test.want) || !c.m.ClusterMap().IsSpread() {
+					t.Errorf("got %s, want %s", got, test.want)
+				}
+				c.client.expect("SELECT 0", "+OK")
+				c.client.expect("DBSIZE", fmt.Sprint(":", test.left))
+			})
 		})
 	}
 }
@@ -52,32 +54,34 @@ func TestAllKeysWithOldMap(t *testing.T) {
 // A client writes while a flush waits for a move. The groups that have been flushed must not delete that write.
 func TestFlushTakesEffectOnce(t *testing.T) {
 	t.Parallel()
-	set := func(db int, key string) []byte {
-		return logitem.Append(nil, db, [][]byte{[]byte("SET"), []byte(key), []byte("new")})
-	}
-	const key = "a" // in group 2
-	for _, target := range []int{0, 2} {
-		c := startThreeGroups(t)
-		steps := c.moveSteps(slots.Range(0, 4000), 1, target)
-		for _, step := range steps[:4] { // up to Take
-			step()
+	simulate(t, func(t testing.TB) {
+		set := func(db int, key string) []byte {
+			return logitem.Append(nil, db, [][]byte{[]byte("SET"), []byte(key), []byte("new")})
 		}
-		requests := 0
-		c.onRequest(func() {
-			if requests++; requests == 5 { // groups 0 and 2 have been flushed, and group 1 has refused
-				c.apply(2, set(0, key))
-				c.apply(0, set(1, key))
-				steps[4]()
-				steps[5]()
+		const key = "a" // in group 2
+		for _, target := range []int{0, 2} {
+			c := startThreeGroups(t)
+			steps := c.moveSteps(slots.Range(0, 4000), 1, target)
+			for _, step := range steps[:4] { // up to Take
+				step()
 			}
-		})
-		c.client.expect("FLUSHALL", "+OK")
-		c.onRequest(nil)
-		for db := range 2 {
-			c.client.expect(fmt.Sprint("SELECT ", db), "+OK")
-			c.client.expect("KEYS *", "["+c.client.do("ECHO "+key)+"]")
+			requests := 0
+			c.onRequest(func() {
+				if requests++; requests == 5 { // groups 0 and 2 have been flushed, and group 1 has refused
+					c.apply(2, set(0, key))
+					c.apply(0, set(1, key))
+					steps[4]()
+					steps[5]()
+				}
+			})
+			c.client.expect("FLUSHALL", "+OK")
+			c.onRequest(nil)
+			for db := range 2 {
+				c.client.expect(fmt.Sprint("SELECT ", db), "+OK")
+				c.client.expect("KEYS *", "["+c.client.do("ECHO "+key)+"]")
+			}
 		}
-	}
+	})
 }
 
 const errScriptAllKeys = "-ERR Commands on all keys of a spread cluster are not allowed from script"
@@ -91,31 +95,33 @@ func (c *threeGroups) expectScriptRefused(line string) {
 
 func TestAllKeysInScripts(t *testing.T) {
 	t.Parallel()
-	const call = "EVAL return(redis.call(unpack(ARGV))) "
-	g := startThreeGroups(t)
-	for _, line := range []string{"FLUSHALL", "FLUSHDB", "DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"} {
-		g.expectScriptRefused(call + "0 " + line)
-		g.expectScriptRefused(call + "1 a " + line)
-	}
-	g.client.expect("SELECT 1", "+OK")
-	g.client.expect("SET a 1", "+OK")
-	g.client.expect(call+"0 DBSIZE", ":1")
-	g.expectScriptRefused(call + "0 FLUSHALL")
-	g.client.expect(call+"0 FLUSHDB", "+OK")
-	g.client.expect("SELECT 0", "+OK")
-	g.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+	simulate(t, func(t testing.TB) {
+		const call = "EVAL return(redis.call(unpack(ARGV))) "
+		g := startThreeGroups(t)
+		for _, line := range []string{"FLUSHALL", "FLUSHDB", "DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"} {
+			g.expectScriptRefused(call + "0 " + line)
+			g.expectScriptRefused(call + "1 a " + line)
+		}
+		g.client.expect("SELECT 1", "+OK")
+		g.client.expect("SET a 1", "+OK")
+		g.client.expect(call+"0 DBSIZE", ":1")
+		g.expectScriptRefused(call + "0 FLUSHALL")
+		g.client.expect(call+"0 FLUSHDB", "+OK")
+		g.client.expect("SELECT 0", "+OK")
+		g.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
 
-	g = startThreeGroups(t, "cluster-enabled", "yes")
-	g.groups[1].follows.Store(true)
-	own := fmt.Sprint(":", len(populatedKeys(slots.Range(8192, 16383))))
-	g.client.expect(call+"0 DBSIZE", own)
-	g.client.expect("MULTI", "+OK")
-	g.client.expect(call+"1 a DBSIZE", "+QUEUED")
-	g.client.expect("EXEC", "["+own+"]")
-	g.client.expect(call+"0 FLUSHDB", "+OK")
-	g.client.expect("DBSIZE", ":0")
-	g.groups[2].follows.Store(true) // so the script runs in group 0
-	g.expectScriptRefused(call + "0 DBSIZE")
+		g = startThreeGroups(t, "cluster-enabled", "yes")
+		g.groups[1].follows.Store(true)
+		own := fmt.Sprint(":", len(populatedKeys(slots.Range(8192, 16383))))
+		g.client.expect(call+"0 DBSIZE", own)
+		g.client.expect("MULTI", "+OK")
+		g.client.expect(call+"1 a DBSIZE", "+QUEUED")
+		g.client.expect("EXEC", "["+own+"]")
+		g.client.expect(call+"0 FLUSHDB", "+OK")
+		g.client.expect("DBSIZE", ":0")
+		g.groups[2].follows.Store(true) // so the script runs in group 0
+		g.expectScriptRefused(call + "0 DBSIZE")
+	})
 }
 
 // formerLeader is threeGroups in which the node has lost the leadership of group 1. leader has it now, or is empty.
@@ -136,15 +142,17 @@ func (c formerLeader) Status(group int) Status {
 // A master has lost one of its two groups. Until another node leads that group, clients ask only this one for its keys.
 func TestAllKeysIncludeLeaderlessGroup(t *testing.T) {
 	t.Parallel()
-	for leader, want := range map[string]slots.Set{"": slots.All(), "n3": slots.Range(8192, 16383)} {
-		c := startThreeGroups(t, "cluster-enabled", "yes")
-		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n1"}}})
-		setCluster(c.srv, formerLeader{c, leader})
-		keys := len(populatedKeys(want))
-		if got := c.client.info("keyspace")["db0"]; !strings.HasPrefix(got, fmt.Sprintf("keys=%d,", keys)) { // DBSIZE would wait
-			t.Errorf("with the leader %q, INFO shows %q, want the %d keys of the slots %v", leader, got, keys, want)
+	simulate(t, func(t testing.TB) {
+		for leader, want := range map[string]slots.Set{"": slots.All(), "n3": slots.Range(8192, 16383)} {
+			c := startThreeGroups(t, "cluster-enabled", "yes")
+			c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n1"}}})
+			setCluster(c.srv, formerLeader{c, leader})
+			keys := len(populatedKeys(want))
+			if got := c.client.info("keyspace")["db0"]; !strings.HasPrefix(got, fmt.Sprintf("keys=%d,", keys)) { // DBSIZE would wait
+				t.Errorf("with the leader %q, INFO shows %q, want the %d keys of the slots %v", leader, got, keys, want)
+			}
 		}
-	}
+	})
 }
 
 // passingLeader is threeGroups in which n3 has won an election in group 1. It passes the group on to the node when it has been asked twice.
@@ -167,21 +175,23 @@ func (c *passingLeader) Ask(context.Context, int, string, []byte) ([]byte, error
 // A replica has won the election in one of the two groups of a master. Clients do not know it, so the master must wait for the group.
 func TestAllKeysWaitForPassedGroup(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t, "cluster-enabled", "yes")
-	passing := &passingLeader{threeGroups: c}
-	setCluster(c.srv, passing)
-	for _, line := range []string{"KEYS *", "SCAN 0 COUNT 1000"} {
-		passing.asked.Store(2)
-		want := c.client.do(line)
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t, "cluster-enabled", "yes")
+		passing := &passingLeader{threeGroups: c}
+		setCluster(c.srv, passing)
+		for _, line := range []string{"KEYS *", "SCAN 0 COUNT 1000"} {
+			passing.asked.Store(2)
+			want := c.client.do(line)
+			passing.asked.Store(0)
+			c.client.expect(line, want)
+		}
 		passing.asked.Store(0)
-		c.client.expect(line, want)
-	}
-	passing.asked.Store(0)
-	c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
-	passing.asked.Store(0)
-	c.client.expect("FLUSHALL", "+OK")
-	passing.asked.Store(2)
-	c.client.expect("DBSIZE", ":0")
+		c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+		passing.asked.Store(0)
+		c.client.expect("FLUSHALL", "+OK")
+		passing.asked.Store(2)
+		c.client.expect("DBSIZE", ":0")
+	})
 }
 
 // electingGroup is threeGroups in which group 1 has no leader. The node wins the election when it has looked at the group a few times.
@@ -202,10 +212,12 @@ func (c *electingGroup) Status(group int) Status {
 // The only master has failed, and this node has won the first of the elections. It must not answer for that group alone.
 func TestAllKeysWaitForElection(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t, "cluster-enabled", "yes")
-	c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}})
-	setCluster(c.srv, &electingGroup{threeGroups: c})
-	c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t, "cluster-enabled", "yes")
+		c.change(clustermap.Step{Report: &clustermap.Report{Group: 1, Status: clustermap.Status{Term: 1, Leader: "n2"}}})
+		setCluster(c.srv, &electingGroup{threeGroups: c})
+		c.client.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+	})
 }
 
 // A node that replays its log may have a cluster map from before the cluster was spread, in which one node is the master of all slots.

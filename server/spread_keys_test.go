@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/waitlock"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -17,41 +17,31 @@ import (
 
 // threeGroups is one node with group 0 and two data groups. Tests take the steps of moves themselves, between the requests of a command.
 type threeGroups struct {
-	*fakeCluster
-	t      testing.TB
-	groups []*fakeCluster // by number
+	*testCluster
 	client *client
 	srv    *Server
 	node   *node
 
-	stepMu  sync.Mutex
-	request func() // called before each proposal and each wait for a read
+	stepMu waitlock.Mutex // held during the function of onRequest
 }
 
-func (c *threeGroups) Leads(group int) bool { return c.groups[group].Leads(group) }
-
-func (c *threeGroups) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
-	c.noteRequest()
-	return c.groups[group].Propose(ctx, group, items, local)
-}
-
-func (c *threeGroups) WaitLinearizable(context.Context, int, bool) error {
-	c.noteRequest()
-	return nil
-}
-
-func (c *threeGroups) noteRequest() {
+// onRequest calls do before each proposal and each wait for a read, one call at a time. nil ends that.
+func (c *threeGroups) onRequest(do func()) {
 	c.stepMu.Lock()
 	defer c.stepMu.Unlock()
-	if c.request != nil {
-		c.request()
+	if do == nil {
+		c.onPropose(nil)
+		c.onRead(nil)
+		return
 	}
-}
-
-func (c *threeGroups) onRequest(f func()) {
-	c.stepMu.Lock()
-	defer c.stepMu.Unlock()
-	c.request = f
+	step := func() error {
+		c.stepMu.Lock()
+		defer c.stepMu.Unlock()
+		do()
+		return nil
+	}
+	c.onPropose(func(context.Context, int, [][]byte) error { return step() })
+	c.onRead(func(context.Context, int) error { return step() })
 }
 
 const spreadKeyCount = 60
@@ -66,19 +56,19 @@ func startThreeGroups(t testing.TB, settings ...string) *threeGroups {
 
 // startBeforeSpread returns an empty cluster that is not spread, and the function that spreads it.
 func startBeforeSpread(t testing.TB, settings ...string) (c *threeGroups, spread func()) {
-	return attachThreeGroups(t, startLoading(t, append(settings, "enable-debug-command", "yes")...))
+	return attachThreeGroups(startLoading(t, append(settings, "enable-debug-command", "yes")...))
 }
 
 // attachThreeGroups is startBeforeSpread for a node that has no cluster yet.
-func attachThreeGroups(t testing.TB, n *node) (c *threeGroups, spread func()) {
-	c = &threeGroups{fakeCluster: n.cluster, t: t, groups: []*fakeCluster{n.cluster, {m: fsm.NewDataMachine(1)}, {m: fsm.NewDataMachine(2)}}}
+func attachThreeGroups(n *node) (c *threeGroups, spread func()) {
+	c = &threeGroups{testCluster: n.cluster}
 	setCluster(n.srv, c) // not Attach, which starts the controller
 	n.srv.Ready()
 	c.client, c.srv, c.node = n.dial(), n.srv, n
 	return c, func() {
 		c.change(clustermap.Step{SetMode: new(clustermap.Spread)})
 		for number := 1; number <= 2; number++ {
-			serve := openDataGroup(n.srv, number, c.groups[number].m)
+			serve := openDataGroup(n.srv, number, c.openGroup(number).m)
 			shared, _ := c.m.SharedItem()
 			c.apply(number, shared)
 			c.change(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", number), Founder: 1}})
@@ -89,11 +79,7 @@ func attachThreeGroups(t testing.TB, n *node) (c *threeGroups, spread func()) {
 	}
 }
 
-func (c *threeGroups) apply(group int, item []byte) {
-	if _, err := c.groups[group].Propose(context.Background(), group, [][]byte{item}, nil); err != nil {
-		c.t.Error(err)
-	}
-}
+func (c *threeGroups) apply(group int, item []byte) { c.groups[group].applyItems(item) }
 
 func (c *threeGroups) change(step clustermap.Step) { c.apply(0, fsm.ChangeMap(clustermap.Do(step))) }
 
@@ -200,9 +186,12 @@ func TestSpreadKeysDuringMove(t *testing.T) {
 	t.Parallel()
 	all := populatedKeys(slots.All())
 	list, count := strings.Join(all, " "), fmt.Sprint(":", spreadKeyCount)
-	single := start(t, "enable-debug-command", "yes").dial()
-	single.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
-	values, digest := single.do("MGET "+list), single.do("DEBUG DIGEST")
+	var values, digest string
+	simulate(t, func(t testing.TB) {
+		single := start(t, "enable-debug-command", "yes").dial()
+		single.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
+		values, digest = single.do("MGET "+list), single.do("DEBUG DIGEST")
+	})
 	for name, run := range map[string]func(c *threeGroups){
 		"DBSIZE":   func(c *threeGroups) { c.client.expect("DBSIZE", count) },
 		"KEYS":     func(c *threeGroups) { c.expectKeys("KEYS", keysIn(c.raw("KEYS *")), all) },
@@ -213,111 +202,119 @@ func TestSpreadKeysDuringMove(t *testing.T) {
 		"FLUSHALL": func(c *threeGroups) { c.client.expect("FLUSHALL", "+OK"); c.client.expect("DBSIZE", ":0") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := startThreeGroups(t)
-			moving := slots.Range(0, 4000)
-			for schedule := range 2 * 7 * 7 {
-				from, before, between := 1+schedule%2, schedule/2%7, schedule/14
-				if owner := c.m.ClusterMap().Owner(0).Number; owner != from {
-					c.move(moving, owner, from)
-				}
-				steps, requests := c.moveSteps(moving, from, 3-from), 0
-				take := func(n int) {
-					for ; n > 0 && len(steps) > 0; n, steps = n-1, steps[1:] {
-						steps[0]()
+			simulate(t, func(t testing.TB) {
+				c := startThreeGroups(t)
+				moving := slots.Range(0, 4000)
+				for schedule := range 2 * 7 * 7 {
+					from, before, between := 1+schedule%2, schedule/2%7, schedule/14
+					if owner := c.m.ClusterMap().Owner(0).Number; owner != from {
+						c.move(moving, owner, from)
 					}
-				}
-				take(before)
-				first := 1 + strings.Count(name, "DIGEST") // DEBUG DIGEST begins with group 0
-				c.onRequest(func() {
-					if requests++; requests == first+1 {
-						take(between)
-					} else if requests > first+2 {
-						take(len(steps))
+					steps, requests := c.moveSteps(moving, from, 3-from), 0
+					take := func(n int) {
+						for ; n > 0 && len(steps) > 0; n, steps = n-1, steps[1:] {
+							steps[0]()
+						}
 					}
-				})
-				if run(c); t.Failed() {
-					t.Fatalf("from group %d, with %d steps before and %d between", from, before, between)
+					take(before)
+					first := 1 + strings.Count(name, "DIGEST") // DEBUG DIGEST begins with group 0
+					c.onRequest(func() {
+						if requests++; requests == first+1 {
+							take(between)
+						} else if requests > first+2 {
+							take(len(steps))
+						}
+					})
+					if run(c); t.Failed() {
+						t.Fatalf("from group %d, with %d steps before and %d between", from, before, between)
+					}
+					c.onRequest(nil)
+					take(len(steps))
+					c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
 				}
-				c.onRequest(nil)
-				take(len(steps))
-				c.client.expect(fmt.Sprint("DEBUG POPULATE ", spreadKeyCount), "+OK")
-			}
+			})
 		})
 	}
 }
 
 func TestSplitCommands(t *testing.T) {
 	t.Parallel()
-	g := startThreeGroups(t)
-	c := g.client
-	c.expect("MSET a 1 b 2 a 3 {b}x 4", "+OK") // a is in group 2, b in group 1
-	c.expect("MSET a 5 b", "-"+errs.Arity("mset"))
-	c.expect("EXISTS a b a nothing {b}x", ":4")
-	c.expect("TOUCH a b", ":2")
-	c.expect("GET a", c.do("ECHO 3"))
-	c.expect("UNLINK a b a", ":2")
-	c.expect("MSETNX a 1 b 2", "-"+errs.CrossSlot)
-	c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", 128<<10)+" b 1", 2), "+OK")
+	simulate(t, func(t testing.TB) {
+		g := startThreeGroups(t)
+		c := g.client
+		c.expect("MSET a 1 b 2 a 3 {b}x 4", "+OK") // a is in group 2, b in group 1
+		c.expect("MSET a 5 b", "-"+errs.Arity("mset"))
+		c.expect("EXISTS a b a nothing {b}x", ":4")
+		c.expect("TOUCH a b", ":2")
+		c.expect("GET a", c.do("ECHO 3"))
+		c.expect("UNLINK a b a", ":2")
+		c.expect("MSETNX a 1 b 2", "-"+errs.CrossSlot)
+		c.expect("MSET"+strings.Repeat(" a "+strings.Repeat("v", 128<<10)+" b 1", 2), "+OK")
 
-	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{unknown: true} })
-	c.expect("DEL b a", "-"+errs.Uncertain)
-	c.expect("FLUSHDB", "-"+errs.Uncertain)
-	g.groups[2].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
-	c.expect("MSET a 1 b 2", "-"+errs.Partial+errs.ItemLength)
-	g.groups[1].set(func(f *fakeCluster) { f.propose = &fakeError{tooLarge: true} })
-	c.expect("MSET a 1 b 2", "-"+errs.ItemLength)
+		g.groups[2].failProposals(&clusterError{unknown: true})
+		c.expect("DEL b a", "-"+errs.Uncertain)
+		c.expect("FLUSHDB", "-"+errs.Uncertain)
+		g.groups[2].failProposals(&clusterError{tooLarge: true})
+		c.expect("MSET a 1 b 2", "-"+errs.Partial+errs.ItemLength)
+		g.groups[1].failProposals(&clusterError{tooLarge: true})
+		c.expect("MSET a 1 b 2", "-"+errs.ItemLength)
+	})
 }
 
 func TestSpreadDatabases(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t).client
-	for _, line := range []string{"MOVE a 1", "COPY a {a}2 DB 1", "SWAPDB 1 0"} {
-		c.expect(line, "-"+errs.SpreadDatabase)
-	}
-	c.expect("SORT a BY w*", "-ERR BY option of SORT denied in database 0 of a spread cluster")
-	c.expect("MULTI", "+OK")
-	c.expect("DBSIZE", "-"+errs.SpreadMulti)
-	c.expect("DISCARD", "+OK")
-	c.expect("SCAN x", "-ERR invalid cursor")
-	c.expect("FLUSHDB x", "-"+errs.Syntax)
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t).client
+		for _, line := range []string{"MOVE a 1", "COPY a {a}2 DB 1", "SWAPDB 1 0"} {
+			c.expect(line, "-"+errs.SpreadDatabase)
+		}
+		c.expect("SORT a BY w*", "-ERR BY option of SORT denied in database 0 of a spread cluster")
+		c.expect("MULTI", "+OK")
+		c.expect("DBSIZE", "-"+errs.SpreadMulti)
+		c.expect("DISCARD", "+OK")
+		c.expect("SCAN x", "-ERR invalid cursor")
+		c.expect("FLUSHDB x", "-"+errs.Syntax)
 
-	c.expect("SELECT 1", "+OK")
-	c.expect("MSET a 1 b 2", "+OK")
-	c.expect("MOVE a 0", "-"+errs.SpreadDatabase)
-	c.expect("MOVE a 2", ":1")
-	c.expect("MULTI", "+OK")
-	c.expect("DBSIZE", "+QUEUED")
-	c.expect("FLUSHALL", "-"+errs.SpreadMulti)
-	c.expect("DISCARD", "+OK")
-	c.expect("FLUSHDB", "+OK")
-	c.expect("DBSIZE", ":0")
-	c.expect("SELECT 0", "+OK")
-	c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
-	if key := c.do("RANDOMKEY"); !strings.Contains(key, "key:") {
-		t.Errorf("RANDOMKEY returns %s", key)
-	}
-	c.expect("SELECT 2", "+OK")
-	c.expect("FLUSHALL", "+OK")
-	c.expect("DBSIZE", ":0")
-	c.expect("SELECT 0", "+OK")
-	c.expect("RANDOMKEY", c.do("GET a"))
+		c.expect("SELECT 1", "+OK")
+		c.expect("MSET a 1 b 2", "+OK")
+		c.expect("MOVE a 0", "-"+errs.SpreadDatabase)
+		c.expect("MOVE a 2", ":1")
+		c.expect("MULTI", "+OK")
+		c.expect("DBSIZE", "+QUEUED")
+		c.expect("FLUSHALL", "-"+errs.SpreadMulti)
+		c.expect("DISCARD", "+OK")
+		c.expect("FLUSHDB", "+OK")
+		c.expect("DBSIZE", ":0")
+		c.expect("SELECT 0", "+OK")
+		c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount))
+		if key := c.do("RANDOMKEY"); !strings.Contains(key, "key:") {
+			t.Errorf("RANDOMKEY returns %s", key)
+		}
+		c.expect("SELECT 2", "+OK")
+		c.expect("FLUSHALL", "+OK")
+		c.expect("DBSIZE", ":0")
+		c.expect("SELECT 0", "+OK")
+		c.expect("RANDOMKEY", c.do("GET a"))
+	})
 }
 
 func TestSpreadShard(t *testing.T) {
 	t.Parallel()
-	g := startThreeGroups(t, "cluster-enabled", "yes")
-	g.groups[1].follows.Store(true)
-	c, own := g.client, populatedKeys(slots.Range(8192, 16383))
-	c.expect("DBSIZE", fmt.Sprint(":", len(own)))
-	g.expectKeys("KEYS", keysIn(g.raw("KEYS *")), own)
-	g.expectKeys("SCAN", g.scanAll(), own)
-	c.expect("MGET a b", "-"+errs.CrossSlot)
-	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(own[0]))), ":1")
-	c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(populatedKeys(slots.Range(0, 8191))[0]))), ":0")
-	c.expect("FLUSHALL", "+OK")
-	g.groups[1].follows.Store(false)
-	g.groups[2].follows.Store(true)
-	g.expectKeys("SCAN", g.scanAll(), populatedKeys(slots.Range(0, 8191)))
-	g.groups[2].follows.Store(false)
-	c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount-len(own)))
+	simulate(t, func(t testing.TB) {
+		g := startThreeGroups(t, "cluster-enabled", "yes")
+		g.groups[1].follows.Store(true)
+		c, own := g.client, populatedKeys(slots.Range(8192, 16383))
+		c.expect("DBSIZE", fmt.Sprint(":", len(own)))
+		g.expectKeys("KEYS", keysIn(g.raw("KEYS *")), own)
+		g.expectKeys("SCAN", g.scanAll(), own)
+		c.expect("MGET a b", "-"+errs.CrossSlot)
+		c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(own[0]))), ":1")
+		c.expect(fmt.Sprint("CLUSTER COUNTKEYSINSLOT ", command.Slot([]byte(populatedKeys(slots.Range(0, 8191))[0]))), ":0")
+		c.expect("FLUSHALL", "+OK")
+		g.groups[1].follows.Store(false)
+		g.groups[2].follows.Store(true)
+		g.expectKeys("SCAN", g.scanAll(), populatedKeys(slots.Range(0, 8191)))
+		g.groups[2].follows.Store(false)
+		c.expect("DBSIZE", fmt.Sprint(":", spreadKeyCount-len(own)))
+	})
 }

@@ -22,41 +22,40 @@ func (c *threeGroups) freezeUpperHalf() (thaw func()) {
 	return func() { c.apply(2, fsm.Abort(a)) }
 }
 
-// watchedProposals calls before with each item that is proposed.
-type watchedProposals struct {
-	*threeGroups
-	before func(item []byte)
-}
-
-func (c watchedProposals) Propose(ctx context.Context, group int, items [][]byte, local []any) (uint64, error) {
-	for _, item := range items {
-		c.before(item)
-	}
-	return c.threeGroups.Propose(ctx, group, items, local)
+// watchProposals calls before with each item that the server proposes.
+func (c *threeGroups) watchProposals(before func(item []byte)) {
+	c.onPropose(func(_ context.Context, _ int, items [][]byte) error {
+		for _, item := range items {
+			before(item)
+		}
+		return nil
+	})
 }
 
 // The slot of foo is frozen at first. That of bar is in the other group.
 func TestPublishFollowsEarlierWrites(t *testing.T) {
 	t.Parallel()
-	for _, publish := range []string{"PUBLISH", "SPUBLISH"} {
-		c := startThreeGroups(t)
-		thaw := c.freezeUpperHalf()
-		var tries, messages atomic.Int32
-		setCluster(c.srv, watchedProposals{c, func(item []byte) {
-			switch {
-			case bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2:
-				thaw()
-			case bytes.Contains(item, []byte("has-changed")):
-				if messages.Add(1); tries.Load() < 2 {
-					t.Errorf("%s has overtaken the write", publish)
+	simulate(t, func(t testing.TB) {
+		for _, publish := range []string{"PUBLISH", "SPUBLISH"} {
+			c := startThreeGroups(t)
+			thaw := c.freezeUpperHalf()
+			var tries, messages atomic.Int32
+			c.watchProposals(func(item []byte) {
+				switch {
+				case bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2:
+					thaw()
+				case bytes.Contains(item, []byte("has-changed")):
+					if messages.Add(1); tries.Load() < 2 {
+						t.Errorf("%s has overtaken the write", publish)
+					}
+				case bytes.Contains(item, []byte("afterwards")) && publish == "SPUBLISH" && messages.Load() == 0:
+					t.Error("a write has overtaken a message of its slot")
 				}
-			case bytes.Contains(item, []byte("afterwards")) && publish == "SPUBLISH" && messages.Load() == 0:
-				t.Error("a write has overtaken a message of its slot")
-			}
-		}})
-		c.client.send("SET foo new-value", publish+" bar has-changed", "SET bar afterwards", publish+" foo done", "GET foo")
-		c.client.expectReplies("+OK", ":0", "+OK", ":0", "new-value")
-	}
+			})
+			c.client.send("SET foo new-value", publish+" bar has-changed", "SET bar afterwards", publish+" foo done", "GET foo")
+			c.client.expectReplies("+OK", ":0", "+OK", ":0", "new-value")
+		}
+	})
 }
 
 // After an overflow, a refused write is not repeated. A client that gets no replies must not go on as if the write were applied.
@@ -65,20 +64,22 @@ func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
 	// At later levels group 0 runs nothing behind a refused write, so there is no large reply.
 	for name, level := range map[string]uint64{"old map": fsm.LevelOnce, "spread": fsm.NewestLevel} {
 		t.Run(name, func(t *testing.T) {
-			c, spread := startGroupsAtLevel(t, level)
-			c.client.expect(`CONFIG SET client-output-buffer-limit "normal 2mb 0 0"`, "+OK")
-			source := 0
-			if name == "spread" {
-				spread()
-				source = 2
-			}
-			c.client.expect("SETRANGE {foo}large 3000000 x", ":3000001")
-			refused := slots.Range(15495, 15495) // the slot of the key a
-			a := fsm.Attempt{From: source, To: 1, Number: c.groups[source].m.Ownership().LastAttempt + 1, Slots: refused}
-			c.apply(source, fsm.Leave(a))
-			c.apply(source, fsm.Freeze(a))
-			c.client.send("CLIENT REPLY OFF", "SET a 1", "GETEX {foo}large PERSIST", "CLIENT REPLY ON")
-			c.client.expectClosed()
+			simulate(t, func(t testing.TB) {
+				c, spread := startGroupsAtLevel(t, level)
+				c.client.expect(`CONFIG SET client-output-buffer-limit "normal 2mb 0 0"`, "+OK")
+				source := 0
+				if name == "spread" {
+					spread()
+					source = 2
+				}
+				c.client.expect("SETRANGE {foo}large 3000000 x", ":3000001")
+				refused := slots.Range(15495, 15495) // the slot of the key a
+				a := fsm.Attempt{From: source, To: 1, Number: c.groups[source].m.Ownership().LastAttempt + 1, Slots: refused}
+				c.apply(source, fsm.Leave(a))
+				c.apply(source, fsm.Freeze(a))
+				c.client.send("CLIENT REPLY OFF", "SET a 1", "GETEX {foo}large PERSIST", "CLIENT REPLY ON")
+				c.client.expectClosed()
+			})
 		})
 	}
 }
@@ -86,42 +87,44 @@ func TestSilentClientIsClosedAfterLostRefusal(t *testing.T) {
 // A frozen slot takes reads. So a script that runs as a read would miss the refused write before it.
 func TestRelayedScriptFollowsRefusal(t *testing.T) {
 	t.Parallel()
-	c := startThreeGroups(t)
-	thaw := c.freezeUpperHalf()
-	pool := relay.NewPool(0, func(context.Context, string) (net.Conn, error) {
-		origin, member := net.Pipe()
-		go c.srv.HandleSession("n2", member)
-		return origin, nil
-	})
-	defer pool.Close()
-	request := func() (replies string) {
-		client := pool.NewClient()
-		stream, err := client.Acquire(t.Context(), relay.Route{Group: 2, Members: []string{"n1"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Release(2, stream)
-		commands := resp.AppendCommand(nil, bytes.Fields([]byte("SET foo 1")))
-		commands = resp.AppendCommand(commands, bytes.Fields([]byte("EVAL return(redis.call('exists',KEYS[1])) 1 foo")))
-		commands = resp.AppendCommand(commands, bytes.Fields([]byte("INCR foo")))
-		u := c.m.Access().Users.Named(acl.Default)
-		stream.Send(&relay.Header{Group: 2, User: u.Name(), Generation: u.Generation(), Protocol: 2}, commands)
-		for {
-			switch p, ok := stream.Next(); {
-			case !ok:
-				<-stream.Arrivals()
-			case p.Kind == relay.Reply:
-				replies += string(p.Data)
-			default:
-				return replies
+	simulate(t, func(t testing.TB) {
+		c := startThreeGroups(t)
+		thaw := c.freezeUpperHalf()
+		pool := relay.NewPool(0, func(context.Context, string) (net.Conn, error) {
+			origin, member := net.Pipe()
+			go c.srv.HandleSession("n2", member)
+			return origin, nil
+		})
+		defer pool.Close()
+		request := func() (replies string) {
+			client := pool.NewClient()
+			stream, err := client.Acquire(t.Context(), relay.Route{Group: 2, Members: []string{"n1"}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer client.Release(2, stream)
+			commands := resp.AppendCommand(nil, bytes.Fields([]byte("SET foo 1")))
+			commands = resp.AppendCommand(commands, bytes.Fields([]byte("EVAL return(redis.call('exists',KEYS[1])) 1 foo")))
+			commands = resp.AppendCommand(commands, bytes.Fields([]byte("INCR foo")))
+			u := c.m.Access().Users.Named(acl.Default)
+			stream.Send(&relay.Header{Group: 2, User: u.Name(), Generation: u.Generation(), Protocol: 2}, commands)
+			for {
+				switch p, ok := stream.Next(); {
+				case !ok:
+					<-stream.Arrivals()
+				case p.Kind == relay.Reply:
+					replies += string(p.Data)
+				default:
+					return replies
+				}
 			}
 		}
-	}
-	if got := request(); got != relayedRefusal+relayedRefusal+relayedRefusal {
-		t.Errorf("while the slot is frozen: %q", got)
-	}
-	thaw()
-	if got := request(); got != "+OK\r\n:1\r\n:2\r\n" {
-		t.Errorf("afterwards: %q", got)
-	}
+		if got := request(); got != relayedRefusal+relayedRefusal+relayedRefusal {
+			t.Errorf("while the slot is frozen: %q", got)
+		}
+		thaw()
+		if got := request(); got != "+OK\r\n:1\r\n:2\r\n" {
+			t.Errorf("afterwards: %q", got)
+		}
+	})
 }

@@ -2,11 +2,13 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -76,163 +78,187 @@ func (c *client) expectStream(want ...string) {
 // TestSync: each client of SYNC must get the data, SELECT, and the writes that follow, without anything else.
 func TestSync(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	c.expect("select 9", "+OK")
-	c.expect("set before 1", "+OK")
-	for range 2 {
-		r := n.dial()
-		r.do("hello 3")
-		r.expect("subscribe channel", ">[subscribe channel :1]")
-		r.send("sync")
-		if !strings.Contains(r.readRDB(), "before") {
-			t.Error("the snapshot lacks a key")
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		c.expect("select 9", "+OK")
+		c.expect("set before 1", "+OK")
+		for range 2 {
+			r := n.dial()
+			r.do("hello 3")
+			r.expect("subscribe channel", ">[subscribe channel :1]")
+			r.send("sync")
+			if !strings.Contains(r.readRDB(), "before") {
+				t.Error("the snapshot lacks a key")
+			}
+			r.send("replconf ack 5", "replconf getack *", "sync", "psync ? -1", "monitor")
+			c.expect("set k v", "+OK")
+			c.expect("publish channel m", ":0")
+			c.expect("del k", ":1")
+			r.expectStream("select 9", "set k v", "publish channel m", "del k")
 		}
-		r.send("replconf ack 5", "replconf getack *", "sync", "psync ? -1", "monitor")
-		c.expect("set k v", "+OK")
-		c.expect("publish channel m", ":0")
-		c.expect("del k", ":1")
-		r.expectStream("select 9", "set k v", "publish channel m", "del k")
-	}
+	})
+}
+
+// pacedExport is a cluster that records what is written to the paced writers of BetweenSnapshots.
+type pacedExport struct {
+	*testCluster
+	paced bytes.Buffer
+}
+
+func (c *pacedExport) BetweenSnapshots(ctx context.Context, group int, f func(func(io.Writer) io.Writer) error) error {
+	return c.testCluster.BetweenSnapshots(ctx, group, func(paced func(io.Writer) io.Writer) error {
+		return f(func(w io.Writer) io.Writer { return io.MultiWriter(paced(w), &c.paced) })
+	})
 }
 
 // TestExportIsPaced: the snapshot for a replica must go through the cluster's writer, which pauses while clients write.
 func TestExportIsPaced(t *testing.T) {
 	t.Parallel()
-	n, _ := startMaster(t)
-	r := n.dial()
-	r.send("sync")
-	rdb := r.readRDB()
-	n.cluster.snapshots.Lock()
-	defer n.cluster.snapshots.Unlock()
-	if paced := n.cluster.paced.String(); paced != rdb {
-		t.Errorf("%d of the snapshot's %d bytes were paced", len(paced), len(rdb))
-	}
+	simulate(t, func(t testing.TB) {
+		n, _ := startMaster(t)
+		export := &pacedExport{testCluster: n.cluster}
+		setCluster(n.srv, export)
+		r := n.dial()
+		r.send("sync")
+		rdb := r.readRDB()
+		synctest.Wait()
+		if paced := export.paced.String(); paced != rdb {
+			t.Errorf("%d of the snapshot's %d bytes were paced", len(paced), len(rdb))
+		}
+	})
 }
 
 // TestPsyncAtAnotherNode: a replica must be able to continue at a node that has never had a replica. That node catches up first.
 func TestPsyncAtAnotherNode(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	other := n.follower()
-	r := n.dial()
-	id, offset := r.fullResync()
-	c.expect("set a 1", "+OK")
-	r.expectStream("select 0", "set a 1")
-	offset += len(request("select", "0") + request("set", "a", "1"))
-	c.expect("set b 2", "+OK")
-	r = other.dial()
-	r.expect("replconf capa eof capa psync2", "+OK")
-	r.expect(fmt.Sprintf("psync %s %d", id, offset+1), "+CONTINUE "+id)
-	other.cluster.set(func(f *fakeCluster) {
-		if !strings.Contains(strings.Join(f.read, ","), "WaitLinearizable") {
-			t.Errorf("the node has answered PSYNC after %q", f.read)
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		other := n.follower()
+		r := n.dial()
+		id, offset := r.fullResync()
+		c.expect("set a 1", "+OK")
+		r.expectStream("select 0", "set a 1")
+		offset += len(request("select", "0") + request("set", "a", "1"))
+		c.expect("set b 2", "+OK")
+		r = other.dial()
+		r.expect("replconf capa eof capa psync2", "+OK")
+		waits := other.cluster.recordWaits()
+		r.expect(fmt.Sprintf("psync %s %d", id, offset+1), "+CONTINUE "+id)
+		if got := waits(); !strings.Contains(strings.Join(got, ","), "WaitLinearizable") {
+			t.Errorf("the node has answered PSYNC after %q", got)
+		}
+		c.expect("set c 3", "+OK")
+		r.expectStream("set b 2", "set c 3")
+
+		other.cluster.changeStatus(func(s *Status) { s.ClusterID = "recovered" })
+		other.dial().expect("config set repl-diskless-sync no repl-diskless-sync-delay 3600", "+OK")
+		r = other.dial()
+		r.send(fmt.Sprintf("psync %s %d", id, offset+1))
+		if line := r.syncLine(); !strings.HasPrefix(line, "+FULLRESYNC") || strings.Contains(line, id) {
+			t.Errorf("PSYNC in a cluster with a new id: %s", line)
+		}
+		if f := other.dial().info("stats"); f["sync_full"] != "1" || f["sync_partial_ok"] != "1" || f["sync_partial_err"] != "1" {
+			t.Errorf("INFO stats: %v", f)
 		}
 	})
-	c.expect("set c 3", "+OK")
-	r.expectStream("set b 2", "set c 3")
-
-	other.cluster.set(func(f *fakeCluster) { f.status.ClusterID = "recovered" })
-	other.dial().expect("config set repl-diskless-sync no repl-diskless-sync-delay 3600", "+OK")
-	r = other.dial()
-	r.send(fmt.Sprintf("psync %s %d", id, offset+1))
-	if line := r.syncLine(); !strings.HasPrefix(line, "+FULLRESYNC") || strings.Contains(line, id) {
-		t.Errorf("PSYNC in a cluster with a new id: %s", line)
-	}
-	if f := other.dial().info("stats"); f["sync_full"] != "1" || f["sync_partial_ok"] != "1" || f["sync_partial_err"] != "1" {
-		t.Errorf("INFO stats: %v", f)
-	}
 }
 
 func TestInfoOfRedisReplicas(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	n.cluster.setMembers(Member{ID: "n2", Known: true, Applied: 1000, Last: 1000})
-	r := n.dial()
-	r.expect("replconf listening-port 7777 ip-address replica.example version 8.0.1", "+OK")
-	id, _ := r.fullResync()
-	c.expect("set a 1", "+OK")
-	r.expectStream("select 0", "set a 1")
-	end := strconv.Itoa(len(request("select", "0") + request("set", "a", "1")))
-	c.expect("client pause 100000 write", "+OK")
-	r.send("replconf ack 23 fack 0")
-	redistest.Eventually(t, "the acknowledgement", func() bool {
-		return strings.HasPrefix(c.info("replication")["slave1"], "ip=replica.example,port=7777,state=online,offset=23,lag=")
-	})
-	f := c.info("all")
-	for name, want := range map[string]string{"connected_slaves": "1", "connected_redis_replicas": "1", "connected_clients": "1",
-		"master_replid":      id,
-		"master_repl_offset": end, "repl_backlog_first_byte_offset": "1", "repl_backlog_histlen": end, "mem_replication_backlog": end,
-		"slave0": "ip=?,port=0,state=online,offset=" + end + ",lag=0", "sync_snapshots": "1"} {
-		if f[name] != want {
-			t.Errorf("field %s is %s, want %s", name, f[name], want)
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		n.cluster.setMembers(Member{ID: "n2", Known: true, Applied: 1000, Last: 1000})
+		r := n.dial()
+		r.expect("replconf listening-port 7777 ip-address replica.example version 8.0.1", "+OK")
+		id, _ := r.fullResync()
+		c.expect("set a 1", "+OK")
+		r.expectStream("select 0", "set a 1")
+		end := strconv.Itoa(len(request("select", "0") + request("set", "a", "1")))
+		c.expect("client pause 100000 write", "+OK")
+		r.send("replconf ack 23 fack 0")
+		redistest.Eventually(t, "the acknowledgement", func() bool {
+			return strings.HasPrefix(c.info("replication")["slave1"], "ip=replica.example,port=7777,state=online,offset=23,lag=")
+		})
+		f := c.info("all")
+		for name, want := range map[string]string{"connected_slaves": "1", "connected_redis_replicas": "1", "connected_clients": "1",
+			"master_replid":      id,
+			"master_repl_offset": end, "repl_backlog_first_byte_offset": "1", "repl_backlog_histlen": end, "mem_replication_backlog": end,
+			"slave0": "ip=?,port=0,state=online,offset=" + end + ",lag=0", "sync_snapshots": "1"} {
+			if f[name] != want {
+				t.Errorf("field %s is %s, want %s", name, f[name], want)
+			}
 		}
-	}
-	if f["total_net_repl_output_bytes"] == "0" {
-		t.Error("total_net_repl_output_bytes is 0")
-	}
-	c.expect("role", "[master :"+end+" [[? 0 "+end+"] [replica.example 7777 23]]]")
-	c.expect("wait 2 1", ":1")
-	if list := c.do("client list type replica"); strings.Count(list, "\n") != 1 || !strings.Contains(list, " flags=S ") {
-		t.Errorf("CLIENT LIST TYPE replica: %s", list)
-	}
-	c.expect("client kill type master", ":0")
-	c.expect("client kill type normal", ":0")
-	c.expect("client kill type replica", ":1")
-	r.expectClosed()
-	redistest.Eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_redis_replicas"] == "0" })
+		if f["total_net_repl_output_bytes"] == "0" {
+			t.Error("total_net_repl_output_bytes is 0")
+		}
+		c.expect("role", "[master :"+end+" [[? 0 "+end+"] [replica.example 7777 23]]]")
+		c.expect("wait 2 1", ":1")
+		if list := c.do("client list type replica"); strings.Count(list, "\n") != 1 || !strings.Contains(list, " flags=S ") {
+			t.Errorf("CLIENT LIST TYPE replica: %s", list)
+		}
+		c.expect("client kill type master", ":0")
+		c.expect("client kill type normal", ":0")
+		c.expect("client kill type replica", ":1")
+		r.expectClosed()
+		redistest.Eventually(t, "the replica to be gone", func() bool { return c.info("replication")["connected_redis_replicas"] == "0" })
+	})
 }
 
 // TestSnapshotOnly: a backup must not switch the stream on, and must contain only what was asked for.
 func TestSnapshotOnly(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	c.expect("set the-key 1", "+OK")
-	c.expect(`function load "#!lua name=thelibrary\nredis.register_function('f', function() end)"`, "thelibrary")
-	for options, want := range map[string][2]bool{"": {true, true}, "rdb-filter-only functions": {false, true}, "rdb-filter-only ''": {}} {
-		r := n.dial()
-		r.expect("replconf rdb-only 1 "+options, "+OK")
-		r.send("sync")
-		rdb := r.readRDB()
-		if got := [2]bool{strings.Contains(rdb, "the-key"), strings.Contains(rdb, "thelibrary")}; got != want {
-			t.Errorf("with %q the snapshot has the key and the library: %v, want %v", options, got, want)
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		c.expect("set the-key 1", "+OK")
+		c.expect(`function load "#!lua name=thelibrary\nredis.register_function('f', function() end)"`, "thelibrary")
+		for options, want := range map[string][2]bool{"": {true, true}, "rdb-filter-only functions": {false, true}, "rdb-filter-only ''": {}} {
+			r := n.dial()
+			r.expect("replconf rdb-only 1 "+options, "+OK")
+			r.send("sync")
+			rdb := r.readRDB()
+			if got := [2]bool{strings.Contains(rdb, "the-key"), strings.Contains(rdb, "thelibrary")}; got != want {
+				t.Errorf("with %q the snapshot has the key and the library: %v, want %v", options, got, want)
+			}
+			r.expectClosed()
 		}
-		r.expectClosed()
-	}
-	if at := n.cluster.m.Replication(); at.ID != "" {
-		t.Errorf("the stream is on, at %v", at)
-	}
+		if at := n.cluster.m.Replication(); at.ID != "" {
+			t.Errorf("the stream is on, at %v", at)
+		}
+	})
 }
 
 func TestSyncErrors(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	for _, line := range [][2]string{
-		{"psync ? x", errs.NotInteger},
-		{"psync ? -1 failover", errs.FailoverToMaster},
-		{"replconf capa", errs.Syntax},
-		{"replconf nosuch 1", "ERR Unrecognized REPLCONF option: nosuch"},
-		{"replconf listening-port x", errs.NotInteger},
-		{"replconf rdb-only 2", errs.ZeroOrOne},
-		{"replconf rdb-filter-only keys", "ERR Unsupported rdb-filter-only option: keys"},
-		{`replconf rdb-filter-only '"'`, errs.FilterValues},
-		{`replconf ip-address "a\r\nrole:slave"`, errs.Syntax},
-		{"replconf ip-address " + strings.Repeat("a", 256), "ERR REPLCONF ip-address provided by replica instance is too long: 256 bytes"},
-	} {
-		c.expect(line[0], "-"+line[1])
-	}
-	c.send("replconf ack 1", "multi", "replconf ack 1", "exec", "multi", "sync", "discard")
-	c.expectReplies("+OK", "+QUEUED", "[+OK]", "+OK", "-"+errs.InsideMulti, "+OK")
-	c.expect("acl setuser app on nopass +@all -@admin ~*", "+OK")
-	app := n.dial()
-	app.expect("auth app x", "+OK")
-	if got := app.do("psync ? -1"); !strings.HasPrefix(got, "-NOPERM") {
-		t.Errorf("PSYNC without the right: %s", got)
-	}
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		for _, line := range [][2]string{
+			{"psync ? x", errs.NotInteger},
+			{"psync ? -1 failover", errs.FailoverToMaster},
+			{"replconf capa", errs.Syntax},
+			{"replconf nosuch 1", "ERR Unrecognized REPLCONF option: nosuch"},
+			{"replconf listening-port x", errs.NotInteger},
+			{"replconf rdb-only 2", errs.ZeroOrOne},
+			{"replconf rdb-filter-only keys", "ERR Unsupported rdb-filter-only option: keys"},
+			{`replconf rdb-filter-only '"'`, errs.FilterValues},
+			{`replconf ip-address "a\r\nrole:slave"`, errs.Syntax},
+			{"replconf ip-address " + strings.Repeat("a", 256), "ERR REPLCONF ip-address provided by replica instance is too long: 256 bytes"},
+		} {
+			c.expect(line[0], "-"+line[1])
+		}
+		c.send("replconf ack 1", "multi", "replconf ack 1", "exec", "multi", "sync", "discard")
+		c.expectReplies("+OK", "+QUEUED", "[+OK]", "+OK", "-"+errs.InsideMulti, "+OK")
+		c.expect("acl setuser app on nopass +@all -@admin ~*", "+OK")
+		app := n.dial()
+		app.expect("auth app x", "+OK")
+		if got := app.do("psync ? -1"); !strings.HasPrefix(got, "-NOPERM") {
+			t.Errorf("PSYNC without the right: %s", got)
+		}
 
-	old := startAtLevel(t, config.New(), fsm.LevelFailover)
-	old.srv.Attach(old.cluster)
-	old.srv.Ready()
-	old.dial().expect("psync ? -1", "-"+errs.SyncLevel)
+		old := startAtLevel(t, config.New(), fsm.LevelFailover)
+		old.srv.Attach(old.cluster)
+		old.srv.Ready()
+		old.dial().expect("psync ? -1", "-"+errs.SyncLevel)
+	})
 }
 
 // TestSyncWithoutCluster: a node that cannot catch up must disconnect its replicas, and refuse them with the one error after which a
@@ -244,7 +270,7 @@ func TestSyncWithoutCluster(t *testing.T) {
 		r := n.dial()
 		r.fullResync()
 		c.expect("config set request-timeout 50", "+OK")
-		n.cluster.set(func(f *fakeCluster) { f.readIndex = &fakeError{} })
+		n.cluster.failReads(&clusterError{})
 		r.expectClosed()
 		starting := startLoading(t, "request-timeout", "1")
 		starting.srv.Attach(starting.cluster)
@@ -259,35 +285,39 @@ func TestSyncWithoutCluster(t *testing.T) {
 // TestReplicaGetsNoReply: a reply would damage the stream, so the replica is disconnected instead. It must not change data.
 func TestReplicaGetsNoReply(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	for _, input := range []string{"ping\r\n", "set k v\r\n", "*x\r\n"} {
-		r := n.dial()
-		r.fullResync()
-		_, _ = io.WriteString(r.conn, input)
-		r.expectClosed()
-	}
-	c.expect("exists k", ":0")
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		for _, input := range []string{"ping\r\n", "set k v\r\n", "*x\r\n"} {
+			r := n.dial()
+			r.fullResync()
+			_, _ = io.WriteString(r.conn, input)
+			r.expectClosed()
+		}
+		c.expect("exists k", ":0")
+	})
 }
 
 // TestReplicaAfterSnapshot: a node that was sent a snapshot lacks a part of the stream.
 func TestReplicaAfterSnapshot(t *testing.T) {
 	t.Parallel()
-	n, c := startMaster(t)
-	other := n.follower()
-	id, offset := n.dial().fullResync()
-	psync := fmt.Sprintf("psync %s %d", id, offset+1)
-	r := other.dial()
-	r.expect(psync, "+CONTINUE")
-	n.cluster.set(func(f *fakeCluster) { f.others = nil })
-	c.expect("set missed 1", "+OK")
-	if err := other.cluster.m.Restore(strings.NewReader(n.image())); err != nil {
-		t.Fatal(err)
-	}
-	r.expectClosed()
-	if f := other.dial().info("replication"); f["master_repl_offset"] != c.info("replication")["master_repl_offset"] ||
-		f["repl_backlog_histlen"] != "0" {
-		t.Errorf("INFO replication after the snapshot: %v", f)
-	}
+	simulate(t, func(t testing.TB) {
+		n, c := startMaster(t)
+		other := n.follower()
+		id, offset := n.dial().fullResync()
+		psync := fmt.Sprintf("psync %s %d", id, offset+1)
+		r := other.dial()
+		r.expect(psync, "+CONTINUE")
+		other.cluster.applier.set(func(a *testApplier) { a.discards = true })
+		c.expect("set missed 1", "+OK")
+		if err := other.cluster.m.Restore(strings.NewReader(n.image())); err != nil {
+			t.Fatal(err)
+		}
+		r.expectClosed()
+		if f := other.dial().info("replication"); f["master_repl_offset"] != c.info("replication")["master_repl_offset"] ||
+			f["repl_backlog_histlen"] != "0" {
+			t.Errorf("INFO replication after the snapshot: %v", f)
+		}
+	})
 }
 
 func TestPingAndLimitsOfReplicas(t *testing.T) {

@@ -17,79 +17,87 @@ func inQuotes(text string) string { return string(command.AppendQuoted(nil, []by
 // made from ACL LIST.
 func TestFirstArgumentStaysOneWord(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	n := start(t, "aclfile", path)
-	c := n.dial()
-	rules := func(n *node) string { return fmt.Sprintf("%q", n.cluster.m.Access().Users.Named("u").Words()) }
-	for _, arg := range []string{"1 on", "a\nb", "a\nuser v on nopass", "a\t", "a\r", "\x00", `a" b\`, "a) (+@all", "é \xff"} {
-		for _, rule := range []string{"(" + inQuotes("+select|"+arg) + ")", "+select|" + arg} {
-			c.expect("acl setuser u reset "+inQuotes(rule), "+OK")
-			before := rules(n)
-			c.expect("acl save", "+OK")
-			c.expect("acl load", "+OK")
-			c.expect("acl users", "[default u]")
-			if after := rules(n); after != before {
-				t.Errorf("%q: the rules %s were loaded as %s", rule, before, after)
+	simulate(t, func(t testing.TB) {
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		n := start(t, "aclfile", path)
+		c := n.dial()
+		rules := func(n *node) string { return fmt.Sprintf("%q", n.cluster.m.Access().Users.Named("u").Words()) }
+		for _, arg := range []string{"1 on", "a\nb", "a\nuser v on nopass", "a\t", "a\r", "\x00", `a" b\`, "a) (+@all", "é \xff"} {
+			for _, rule := range []string{"(" + inQuotes("+select|"+arg) + ")", "+select|" + arg} {
+				c.expect("acl setuser u reset "+inQuotes(rule), "+OK")
+				before := rules(n)
+				c.expect("acl save", "+OK")
+				c.expect("acl load", "+OK")
+				c.expect("acl users", "[default u]")
+				if after := rules(n); after != before {
+					t.Errorf("%q: the rules %s were loaded as %s", rule, before, after)
+				}
+				if got := c.do("acl list") + c.do("acl getuser u"); strings.ContainsAny(got, "\r\n\t\x00") || strings.Contains(got, "1 on") {
+					t.Errorf("%q is shown as %q", rule, got)
+				}
 			}
-			if got := c.do("acl list") + c.do("acl getuser u"); strings.ContainsAny(got, "\r\n\t\x00") || strings.Contains(got, "1 on") {
-				t.Errorf("%q is shown as %q", rule, got)
+			c.expect("acl setuser u reset "+inQuotes("+select|"+arg), "+OK")
+			_, line, _ := strings.Cut(strings.TrimSuffix(c.do("acl list"), "]"), "user u ")
+			configured, _ := withFile(t, "user u "+line+"\n")
+			users, err := configured.srv.ConfiguredUsers()
+			if err != nil || len(users.All()) != 2 || fmt.Sprintf("%q", users.Named("u").Words()) != rules(n) {
+				t.Errorf("the configuration has other users for %q: %v", line, err)
 			}
 		}
-		c.expect("acl setuser u reset "+inQuotes("+select|"+arg), "+OK")
-		_, line, _ := strings.Cut(strings.TrimSuffix(c.do("acl list"), "]"), "user u ")
-		configured, _ := withFile(t, "user u "+line+"\n")
-		users, err := configured.srv.ConfiguredUsers()
-		if err != nil || len(users.All()) != 2 || fmt.Sprintf("%q", users.Named("u").Words()) != rules(n) {
-			t.Errorf("the configuration has other users for %q: %v", line, err)
-		}
-	}
+	})
 }
 
 // TestOldACLFile loads what earlier versions have written: quotes have a meaning only in selectors.
 func TestOldACLFile(t *testing.T) {
 	t.Parallel()
-	const text = `user default on nopass ~* &* +@all
+	simulate(t, func(t testing.TB) {
+		const text = `user default on nopass ~* &* +@all
 user u off ~"a ~b" ~c\x20 resetchannels &'d -@all +select|"0" (~x "~\"y)" resetchannels -@all +get)
 `
-	path := filepath.Join(t.TempDir(), "users.acl")
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	c := start(t, "aclfile", path).dial()
-	c.expect("acl load", "+OK")
-	c.expect("acl save", "+OK")
-	if got, err := os.ReadFile(path); err != nil || string(got) != text {
-		t.Errorf("got\n%s\n%v", got, err)
-	}
+		path := filepath.Join(t.TempDir(), "users.acl")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c := start(t, "aclfile", path).dial()
+		c.expect("acl load", "+OK")
+		c.expect("acl save", "+OK")
+		if got, err := os.ReadFile(path); err != nil || string(got) != text {
+			t.Errorf("got\n%s\n%v", got, err)
+		}
+	})
 }
 
 // TestInfoKeepsItsLines lets scripts choose the codes of errors.
 func TestInfoKeepsItsLines(t *testing.T) {
 	t.Parallel()
-	n := start(t)
-	c := n.dial()
-	for _, code := range []string{"role:slave", "role#slave", "A\r\nrole:slave", "B\vrole:slave", "C\u2028role", "D\xff"} {
-		c.do("eval 'return {err=ARGV[1]}' 0 " + inQuotes(code+" text"))
-	}
-	const want = "# Errorstats\r\nerrorstat_A:count=1\r\nerrorstat_B_role_slave:count=1\r\nerrorstat_C_role:count=1\r\n" +
-		"errorstat_D_:count=1\r\nerrorstat_role_slave:count=2\r\n"
-	c.expect("info errorstats", want)
+	simulate(t, func(t testing.TB) {
+		n := start(t)
+		c := n.dial()
+		for _, code := range []string{"role:slave", "role#slave", "A\r\nrole:slave", "B\vrole:slave", "C\u2028role", "D\xff"} {
+			c.do("eval 'return {err=ARGV[1]}' 0 " + inQuotes(code+" text"))
+		}
+		const want = "# Errorstats\r\nerrorstat_A:count=1\r\nerrorstat_B_role_slave:count=1\r\nerrorstat_C_role:count=1\r\n" +
+			"errorstat_D_:count=1\r\nerrorstat_role_slave:count=2\r\n"
+		c.expect("info errorstats", want)
+	})
 }
 
 // TestScriptsCannotCrowdOutErrors: the number of codes has a limit, but those of the server always count. Alerts depend on them.
 func TestScriptsCannotCrowdOutErrors(t *testing.T) {
 	t.Parallel()
-	c := start(t).dial()
-	for i := range 200 {
-		c.do(fmt.Sprintf("eval 'return {err=ARGV[1]}' 0 E%d", i))
-	}
-	c.do("auth nobody wrong")
-	if got := c.info("errorstats"); got["errorstat_WRONGPASS"] != "count=1" || len(got) > 130 {
-		t.Errorf("got %d codes, and %q for WRONGPASS", len(got), got["errorstat_WRONGPASS"])
-	}
+	simulate(t, func(t testing.TB) {
+		c := start(t).dial()
+		for i := range 200 {
+			c.do(fmt.Sprintf("eval 'return {err=ARGV[1]}' 0 E%d", i))
+		}
+		c.do("auth nobody wrong")
+		if got := c.info("errorstats"); got["errorstat_WRONGPASS"] != "count=1" || len(got) > 130 {
+			t.Errorf("got %d codes, and %q for WRONGPASS", len(got), got["errorstat_WRONGPASS"])
+		}
+	})
 }
 
 // TestAddressesStayText checks the addresses that the configuration puts into CLUSTER NODES and the events of Sentinel.

@@ -435,7 +435,6 @@ func TestTLSLimits(t *testing.T) {
 func TestTLSSessions(t *testing.T) {
 	t.Parallel()
 	n := startTLS(t, "tls-auth-clients", "no")
-	n.applyTicks()
 	c, plain := n.dialTLS(n.config()), n.dial()
 	c.expect("blpop nothing 0.01", "(nil)")
 	c.send("blpop list 0", "echo behind")

@@ -287,6 +287,7 @@ func (m *trackingCache) listen() {
 // compare checks, after the last write, that all cached values are equal to those of the node. It also checks that the client is
 // notified of a change of a key that it reads now.
 func (m *trackingCache) compare() {
+	m.at.cluster.catchUp()
 	m.listen()
 	other := m.at.dial()
 	for key, value := range m.kept {
@@ -300,6 +301,7 @@ func (m *trackingCache) compare() {
 	}
 	m.kept = map[string]string{"k1": ""}
 	m.w.c.do("SET k1 other")
+	m.at.cluster.catchUp()
 	m.listen()
 	if _, kept := m.kept["k1"]; kept {
 		m.t.Errorf("tracking%s: there was no invalidation for a key that was read and changed", m.track)

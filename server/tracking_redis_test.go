@@ -31,6 +31,7 @@ func TestTrackingRandom(t *testing.T) {
 type trackingPeers struct {
 	t       *testing.T
 	addr    string
+	catchUp func() // waits until the server has applied all writes
 	control *client
 	conns   [trackingConns]*client
 	multi   [trackingConns]bool
@@ -76,6 +77,7 @@ func (p *trackingPeers) do(i, round int, line string) {
 	default:
 		p.quiet[i] = false
 	}
+	p.catchUp()
 	marker := fmt.Sprint("round", round)
 	for j := range p.conns {
 		if !p.quiet[j] {
@@ -104,7 +106,8 @@ func compareTracking(t *testing.T, n *node, theirs string) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	us, them := &trackingPeers{t: t, addr: n.addr}, &trackingPeers{t: t, addr: theirs}
+	us := &trackingPeers{t: t, addr: n.addr, catchUp: n.cluster.catchUp}
+	them := &trackingPeers{t: t, addr: theirs, catchUp: func() {}}
 	us.control, them.control = us.dial(), them.dial()
 	them.control.do("FLUSHALL")
 	for _, p := range []*trackingPeers{us, them} {

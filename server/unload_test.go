@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"context"
 	"strings"
 	"testing"
 
@@ -40,7 +41,7 @@ func TestReadsDuringInstall(t *testing.T) {
 		if info := c.info("persistence keyspace"); info["loading"] != "1" || !strings.HasPrefix(info["db0"], "keys=1,") {
 			t.Errorf("INFO has loading:%s and db0:%s", info["loading"], info["db0"])
 		}
-		n.cluster.set(func(f *fakeCluster) { f.catchUp = func() { _ = m.Restore(&image) } })
+		n.cluster.onRead(func(context.Context, int) error { return m.Restore(&image) })
 		c.expect("llen k", ":1")
 	})
 }
