@@ -11,22 +11,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
-
-// withoutLease is a cluster whose reads use no lease. On an only voter, each use of the lease makes another goroutine renew it, and that
-// allocates at moments which a test cannot predict.
-type withoutLease struct{ *testCluster }
-
-func (c withoutLease) WaitLinearizable(ctx context.Context, group int, _ bool) error {
-	return c.testCluster.WaitLinearizable(ctx, group, true)
-}
-
-// dialWithoutLease puts a withoutLease between the server and its node, and returns a client.
-func (n *node) dialWithoutLease() *client {
-	setCluster(n.srv, withoutLease{n.cluster})
-	return n.dial()
-}
 
 // repeater returns a function that sends a line batch times and checks the replies, without allocating. ";" separates commands.
 func (c *client) repeater(line string, batch int) (run func()) {
@@ -61,7 +48,7 @@ func allocations(run func()) float64 {
 	return lowest
 }
 
-// replayer calls run, and returns a function that makes the same requests to the node without a server: the entries, and the waits of reads.
+// replayer calls run, and returns a function that submits the same entries to the node without a server.
 func (n *node) replayer(run func()) (replay func()) {
 	type entry struct {
 		group int
@@ -69,35 +56,20 @@ func (n *node) replayer(run func()) (replay func()) {
 	}
 	var mu sync.Mutex
 	var entries []entry
-	var reads []int // their groups
 	n.cluster.onPropose(func(_ context.Context, group int, items [][]byte) error {
 		mu.Lock()
 		defer mu.Unlock()
 		entries = append(entries, entry{group, cloneItems(items)})
 		return nil
 	})
-	n.cluster.onRead(func(_ context.Context, group int) error {
-		mu.Lock()
-		defer mu.Unlock()
-		reads = append(reads, group)
-		return nil
-	})
 	run()
 	n.cluster.onPropose(nil)
-	n.cluster.onRead(nil)
 	mu.Lock() // the race detector does not see the order that a socket gives
 	defer mu.Unlock()
 
-	member := n.cluster.Member
-	submission := member.NewSubmission(func() {})
+	submission := n.cluster.Member.NewSubmission(func() {})
 	sinks := slices.Repeat([]any{reply.Discard}, 1000)
 	return func() {
-		for _, group := range reads {
-			err := member.WaitLinearizable(context.Background(), group, true)
-			if err != nil {
-				n.t.Fatal(err)
-			}
-		}
 		for _, e := range entries {
 			submission.Propose(e.group, e.items, sinks[:len(e.items)])
 			_, _, err := submission.Wait(context.Background())
@@ -108,14 +80,24 @@ func (n *node) replayer(run func()) (replay func()) {
 	}
 }
 
+// awaitLeases waits until the nodes that were just started hold leases. Until then, reads allocate.
+func awaitLeases(t testing.TB, clients ...*client) {
+	for _, c := range clients {
+		for _, line := range []string{"get key", "get a", "get b"} { // a and b are in different groups
+			run := c.repeater(line, 1)
+			redistest.Eventually(t, "reads without allocations", func() bool { return testing.AllocsPerRun(20, run) == 0 })
+		}
+	}
+}
+
 // TestHotPathDoesNotAllocate: the server must execute GET and SET without allocating memory, also mixed and in several groups.
 //
 // The test counts all allocations of the process, from the client's socket to the log and back. Raft and the log allocate a few dozen
-// times for each entry, and a few times for a read without a lease. So a batch must allocate exactly as often as its requests to the node do
-// without a server.
+// times for each entry. So a batch must allocate exactly as often as its entries do without a server, and reads must not allocate at all.
 func TestHotPathDoesNotAllocate(t *testing.T) {
 	for name, n := range map[string]*node{"one group": start(t), "three groups": startThreeGroups(t).node} {
-		c := n.dialWithoutLease()
+		c := n.dial()
+		awaitLeases(t, c)
 		for _, line := range []string{"get key", "set key value2", "get key;set a 1;get a;set b 2;get b;set c 3;set a 4;get a"} {
 			for _, batch := range []int{1, 16} {
 				run := c.repeater(line, batch)
@@ -131,7 +113,8 @@ func TestHotPathDoesNotAllocate(t *testing.T) {
 
 // TestSlotGateDoesNotAllocate: cluster mode must add no allocation to a command.
 func TestSlotGateDoesNotAllocate(t *testing.T) {
-	plain, clustered := start(t).dialWithoutLease(), start(t, "cluster-enabled", "yes").dialWithoutLease()
+	plain, clustered := start(t).dial(), start(t, "cluster-enabled", "yes").dial()
+	awaitLeases(t, plain, clustered)
 	for _, line := range []string{"get key", "zunionstore {a} 2 {a}1 {a}2", "copy {a}1 {a}2 replace", "mset {a}1 v {a}2 v"} {
 		got, want := allocations(clustered.repeater(line, 1)), allocations(plain.repeater(line, 1))
 		if got > want {

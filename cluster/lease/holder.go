@@ -207,8 +207,12 @@ func (h *Holder) set(fresh *held) {
 // been elected up to the call. A commit index that was read before the call covers everything that was acknowledged anywhere
 // before it was read.
 func (h *Holder) Valid(leadership any) bool {
-	h.Wake()
-	return h.isValid(h.current.Load(), leadership)
+	l := h.current.Load()
+	valid := h.isValid(l, leadership)
+	if !valid || l.expires != forever { // the lease of an only voter needs no renewal
+		h.Wake()
+	}
+	return valid
 }
 
 func (h *Holder) isValid(l *held, leadership any) bool {
