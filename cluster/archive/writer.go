@@ -258,9 +258,6 @@ func (w *Writer) prepareDir() ([]File, error) {
 	if err := w.Disk.MkdirAll(w.dir, 0o700); err != nil {
 		return nil, err
 	}
-	if err := w.Disk.Sync(filepath.Dir(w.dir)); err != nil {
-		return nil, err
-	}
 	files, err := List(w.dir)
 	if err != nil {
 		return nil, err

@@ -51,11 +51,24 @@ func (d Disk) Transact(name string, change func() error) error {
 // Space implements FS.
 func (d Disk) Space(dir string) (free, total int64, err error) { return d.files().Space(dir) }
 
-// MkdirAll is like os.MkdirAll.
+// MkdirAll is like os.MkdirAll, and makes the name of the directory durable. It also does that for a directory that exists, because a
+// process may have been killed just after creating it.
 func (d Disk) MkdirAll(path string, perm fs.FileMode) error {
-	if isDir(path) {
+	path = filepath.Clean(path)
+	if !isDir(path) {
+		if err := d.mkdirWithParents(path, perm); err != nil {
+			return err
+		}
+	}
+	err := d.Sync(filepath.Dir(path))
+	// The parent may be somebody else's, or part of a container's image.
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS) {
 		return nil
 	}
+	return err
+}
+
+func (d Disk) mkdirWithParents(path string, perm fs.FileMode) error {
 	if parent := filepath.Dir(path); parent != path {
 		if err := d.MkdirAll(parent, perm); err != nil {
 			return err

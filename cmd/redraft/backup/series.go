@@ -133,9 +133,6 @@ func (r *series) write(now time.Time, open func(context.Context) (io.ReadCloser,
 	if err := disk.MkdirAll(r.dir, 0o700); err != nil {
 		return err
 	}
-	if err := disk.Sync(filepath.Dir(r.dir)); err != nil {
-		return err
-	}
 	// The temporary name is always the same, so that crashes leave one such file at most.
 	temporary, err := disk.OpenFile(filepath.Join(r.dir, r.kind+"-"+r.node+".tmp"), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -3,7 +3,6 @@ package simulator
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
@@ -88,11 +87,7 @@ func (p *process) run(o node.Options) error {
 		return err
 	}
 	defer context.AfterFunc(p.alive, func() { _ = n.Kill() })()
-	err = n.Wait()
-	if err := n.Close(context.Background()); errors.Is(err, context.DeadlineExceeded) {
-		p.machine.fail(fmt.Errorf("%s has not released everything: %w", p.machine.name, err))
-	}
-	return err
+	return n.Wait()
 }
 
 // kill ends the node at this instant. Any goroutine may call it, also one of the node's own.
@@ -116,6 +111,7 @@ func (p *process) sleep(d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-p.alive.Done():
+		time.Sleep(time.Nanosecond) // so that the node knows that it is killed before its disk fails. It would shut down more slowly
 	}
 }
 

@@ -143,6 +143,9 @@ func (s *sharedConn) record(client *worker, r request, template history.Event) {
 		complete(&e, answer, err, returned)
 		s.h.Add(&e)
 		client.count(e.Outcome)
+		if s.conn.redirects && e.Outcome == history.NotApplied { // pipelines do not follow MOVED
+			client.progressed.Store(true)
+		}
 	}
 }
 

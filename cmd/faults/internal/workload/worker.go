@@ -34,9 +34,10 @@ type worker struct {
 // levelConn is a connection with a random consistency level for its reads.
 type levelConn struct {
 	*node.Client
-	number int    // over the whole run
-	node   string // its ID
-	level  string
+	number    int    // over the whole run
+	node      string // its ID
+	redirects bool   // the node is in cluster mode
+	level     string
 }
 
 // runs reports whether the client is to go on.
@@ -131,7 +132,7 @@ func (c *worker) connect(n *testbed.Node) *levelConn {
 		conn.Close()
 		return nil
 	}
-	return &levelConn{Client: conn, number: c.load.History.Connection(), node: n.ID, level: level}
+	return &levelConn{Client: conn, number: c.load.History.Connection(), node: n.ID, redirects: n.Redirects, level: level}
 }
 
 func (c *worker) close(conn **levelConn) {

@@ -46,10 +46,7 @@ func parseName(name string) (start uint64, ok bool) {
 }
 
 func (f *file) append(frames []byte) error {
-	if err := f.disk.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
-		return err
-	}
-	out, err := f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+	out, err := f.openForWriting()
 	if err != nil {
 		return err
 	}
@@ -58,6 +55,18 @@ func (f *file) append(frames []byte) error {
 		f.end += uint64(len(frames))
 	}
 	return err
+}
+
+// openForWriting creates the file and its directory if they are missing.
+func (f *file) openForWriting() (fileutil.File, error) {
+	out, err := f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return out, err
+	}
+	if err := f.disk.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
+		return nil, err
+	}
+	return f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 }
 
 // read returns the intact frames between two offsets, as far as they fit into buf. A file that is gone has none.
