@@ -1,0 +1,124 @@
+package simulator
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var bugsFlag = flag.String("simulate.bugs", "", "the `names` of the seeded bugs to find, separated by commas; empty for all")
+
+// bugSeeds is the number of seeds, from 1 on, of which one has to reveal each bug.
+const bugSeeds = 200
+
+// seededBugs has the name of each bug in the packages named seeded, and the faults that are likely to reveal it. Seeds with those faults are
+// played first, which only saves time.
+var seededBugs = []struct {
+	name   string
+	faults []string
+}{
+	{"lease", []string{"late", "isolate", "stall"}},
+	{"verify-leader", []string{"late"}},
+	{"definite", []string{"isolate", "one-way", "flap"}},
+	{"late-snapshot", []string{"late-snapshot"}},
+	{"crash-installing", []string{"install-crash"}},
+	{"damaged-log", []string{"damage"}},
+	{"damaged-snapshot", []string{"damage"}},
+	{"emptied-voter", []string{"damage"}},
+	{"copied-member", []string{"clone", "clone-all"}},
+	{"full-disks", []string{"full-disks"}},
+	{"own-clock", []string{"wrong-clocks"}},
+	{"directory-sync", []string{"power", "crash-at"}},
+	{"early-acknowledgement", []string{"slow-disk"}},
+	{"last-keys", []string{"step"}},
+	{"retake-unasked", []string{"step"}},
+	{"drop-unasked", []string{"step"}},
+	{"repeat-uncertain", []string{"kill", "isolate", "power"}},
+	{"early-token-expiry", []string{"restore-paused"}},
+}
+
+// TestFindBugs shows that the simulator finds real bugs. It gives the nodes one bug at a time, and plays seeds until one has a violation.
+func TestFindBugs(t *testing.T) {
+	if info, _ := debug.ReadBuildInfo(); !slices.Contains(info.Settings, debug.BuildSetting{Key: "-tags", Value: "seededbug"}) {
+		t.Skip("skipped: make simulate-bugs runs it")
+	}
+	wanted := strings.FieldsFunc(*bugsFlag, func(r rune) bool { return r == ',' })
+	for _, name := range wanted {
+		if !slices.Contains(listedBugs(), name) {
+			t.Fatalf("there is no bug %q; the bugs are %q", name, listedBugs())
+		}
+	}
+	for _, bug := range seededBugs {
+		if len(wanted) > 0 && !slices.Contains(wanted, bug.name) {
+			continue
+		}
+		t.Run(bug.name, func(t *testing.T) {
+			b, runs := newBatch(t, "REDRAFT_SEEDED_BUG="+bug.name), 0
+			b.Keep = *keepFlag
+			for o := range b.Play(seedsByFaults(bug.faults)) {
+				runs++
+				if len(o.Violations) > 0 {
+					t.Logf("%s: found in run %d, by %v", bug.name, runs, o)
+					return
+				}
+			}
+			t.Errorf("none of the seeds 1 to %d has revealed the bug %s", bugSeeds, bug.name)
+		})
+	}
+}
+
+// seedsByFaults returns the seeds from 1 to bugSeeds. The more of some faults a seed has, the earlier it comes.
+func seedsByFaults(faults []string) (seeds []uint64) {
+	counts := map[uint64]int{}
+	for seed := uint64(1); seed <= bugSeeds; seed++ {
+		seeds = append(seeds, seed)
+		for _, name := range NewPlan(seed).Faults {
+			if slices.Contains(faults, name) {
+				counts[seed]++
+			}
+		}
+	}
+	slices.SortStableFunc(seeds, func(a, b uint64) int { return counts[b] - counts[a] })
+	return seeds
+}
+
+func listedBugs() (names []string) {
+	for _, bug := range seededBugs {
+		names = append(names, bug.name)
+	}
+	return names
+}
+
+// TestBugsAreListed compares seededBugs with the source, and with the table of faults.
+func TestBugsAreListed(t *testing.T) {
+	files, err := filepath.Glob("../../../../*/internal/seeded/bugs.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var inSource []string
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, match := range regexp.MustCompile(`\w = "([a-z-]+)"`).FindAllStringSubmatch(string(text), -1) {
+			inSource = append(inSource, match[1])
+		}
+	}
+	slices.Sort(inSource)
+	if listed := slices.Sorted(slices.Values(listedBugs())); !slices.Equal(listed, inSource) {
+		t.Errorf("seededBugs has\n%q, and the source has\n%q", listed, inSource)
+	}
+	for _, bug := range seededBugs {
+		for _, name := range bug.faults {
+			if !slices.ContainsFunc(faults(), func(f fault) bool { return f.name == name }) {
+				t.Errorf("%s: there is no fault %q", bug.name, name)
+			}
+		}
+	}
+}
