@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/subcommands"
 )
 
 // TestCLIPage: docs/reference/cli.md must end with what the program prints as its help.
@@ -32,11 +33,12 @@ func TestCLIPage(t *testing.T) {
 // cliReference returns the generated part of the page. It leaves out the parameters, which have a page of their own.
 func cliReference() string {
 	section := func(title, text string) string { return "\n## " + title + "\n\n```text\n" + text + "```\n" }
-	page := section("redraft", shortHelp())
-	for _, s := range append(cli.SharedFlags(subcommands()), cmdline.FlagHelp(), environmentHelp()) {
+	shortHelp, _, _ := execute("help")
+	page := section("redraft", shortHelp)
+	for _, s := range append(cli.SharedFlags(newProgram().Commands()), cmdline.FlagHelp(), subcommands.EnvironmentHelp()) {
 		page += section(s.Title, cli.List(s.Items))
 	}
-	for _, c := range cli.All(subcommands()) {
+	for _, c := range cli.All(newProgram().Commands()) {
 		_, shared := c.FlagSections()
 		page += section("redraft "+c.Name, strings.TrimSuffix(c.Help(), shared.String()))
 		if title := strings.ToLower(shared.Title); title != "" {

@@ -1,10 +1,12 @@
 package main
 
 import (
-	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
 // inDirWith changes to a new directory that has these files.
@@ -43,17 +45,25 @@ func TestMistakes(t *testing.T) {
 		"completion bsah":           "did you mean bash?",
 		"ping -h -a sesame":         "want a host",
 	} {
-		if got := fmt.Sprint(dispatch(strings.Fields(line))); !strings.Contains(got, want) || strings.Contains(got, "sesame") {
+		_, got, _ := execute(strings.Fields(line)...)
+		if !strings.Contains(got, want) || strings.Contains(got, "sesame") {
 			t.Errorf("redraft %s: %s; want %s", line, got, want)
 		}
 	}
 }
 
 func TestFileNamedLikeSubcommand(t *testing.T) {
-	inDirWith(t, map[string]string{"completion": "port 7000", "ping": "port 7000", "version": "", "man": ".TH REDRAFT 1"})
+	inDirWith(t, map[string]string{"completion": "port 7000", "check": "port 7000", "version": "", "man": ".TH REDRAFT 1"})
 	for line, want := range map[string]bool{"completion": true, "completion --port 1": true, "completion bash": false,
-		"completion --help": false, "ping": false, "version": false, "version --port 1": false, "man": false} {
-		if got := isConfigFile(strings.Fields(line)); got != want {
+		"completion --help": false, "check": false, "version": false, "version --port 1": false, "man": false} {
+		got, program := false, newProgram()
+		program.Stdout, program.Stderr = io.Discard, io.Discard
+		program.RunNode = func(*cmdline.Line) error {
+			got = true
+			return nil
+		}
+		program.Main(strings.Fields(line))
+		if got != want {
 			t.Errorf("redraft %s runs a node: %v, want %v", line, got, want)
 		}
 	}

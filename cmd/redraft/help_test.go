@@ -1,29 +1,31 @@
 package main
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 	"github.com/redraftdb/redraft/server/config"
 )
 
 // TestHelp: the short help must name every subcommand, and no help may be wider than cli.Width.
 func TestHelp(t *testing.T) {
-	text := shortHelp()
+	text, _ := printed(t, "help")
 	if n := strings.Count(text, "\n"); n > 50 {
 		t.Errorf("the short help has %d lines, which is more than two screens", n)
 	}
-	for _, name := range append(cli.Names(subcommands()), "--join", "redraft help parameters") {
+	for _, name := range append(cli.Names(newProgram().Commands()), "--join", "redraft help parameters") {
 		if !strings.Contains(text, "\n  "+name+" ") {
 			t.Errorf("the short help lacks %s", name)
 		}
 	}
-	for _, topic := range append(helpTopics(), "", "--port") {
-		text, err := helpAbout(topic)
-		if err != nil || !strings.Contains(text, strings.TrimSuffix(topic, "s")) {
-			t.Errorf("help %s: %v\n%s", topic, err, text)
+	for _, topic := range slices.Concat(cli.Names(cli.All(newProgram().Commands())), cmdline.Names(), []string{"parameters", "", "--port"}) {
+		text, errs, status := execute(strings.Fields("help " + topic)...)
+		if status != 0 || !strings.Contains(text, strings.TrimSuffix(topic, "s")) {
+			t.Errorf("help %s: %v\n%s", topic, errs, text)
 		}
 		for _, line := range strings.Split(text, "\n") {
 			if utf8.RuneCountInString(line) > cli.Width {
@@ -36,7 +38,8 @@ func TestHelp(t *testing.T) {
 // TestAllIsDescribed: the long help and the man page must have every parameter, and the man page every subcommand.
 func TestAllIsDescribed(t *testing.T) {
 	text, _ := printed(t, "help", "parameters")
-	man := strings.ReplaceAll(manPage(), `\-`, "-")
+	man, _ := printed(t, "man")
+	man = strings.ReplaceAll(man, `\-`, "-")
 	for _, p := range config.Parameters() {
 		if strings.Count(text, "\n  --"+p.Name+" ") != 1 || strings.Count(text, "\n"+p.Group+":\n") != 1 {
 			t.Errorf("the help does not have --%s and its group exactly once", p.Name)
@@ -45,7 +48,7 @@ func TestAllIsDescribed(t *testing.T) {
 			t.Errorf("the man page lacks --%s", p.Name)
 		}
 	}
-	for _, c := range cli.All(subcommands()) {
+	for _, c := range cli.All(newProgram().Commands()) {
 		if !strings.Contains(man, "\n.B redraft "+c.Name+"\n") {
 			t.Errorf("the man page lacks %s", c.Name)
 		}

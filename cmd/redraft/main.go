@@ -1,15 +1,15 @@
 // Command redraft runs a node of a redraft cluster. Subcommands are tools for one.
 //
 //	redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
-//	redraft SUBCOMMAND        run a tool; subcommands.go has the table, and `redraft help` prints it
+//	redraft SUBCOMMAND        run a tool; `redraft help` lists them
 //
-// The node itself is package server/node. This package adds what belongs to a process: the command line, signals, the pidfile, systemd,
-// the garbage collector's settings, and restarts by exec.
+// The node itself is package server/node, and the command line is package internal/subcommands. This package adds what belongs to a
+// process: signals, the pidfile, systemd, the garbage collector's settings, restarts by exec, and `redraft dev`.
 package main
 
 import (
+	"context"
 	"errors"
-	"fmt"
 	"os"
 	"syscall"
 	"time"
@@ -17,58 +17,33 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/daemon"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/subcommands"
 	"github.com/redraftdb/redraft/server/node"
 )
 
-func main() {
-	err, status := dispatch(os.Args[1:]), 1
-	if err == nil {
-		return
-	}
-	if exit, ok := errors.AsType[*cli.ExitError](err); ok {
-		err, status = exit.Err, exit.Status
-	}
-	if err != nil {
-		fmt.Fprint(os.Stderr, cmdline.ErrorText(err))
-	}
-	os.Exit(status)
+// version is shown by `redraft version`, INFO and the metrics. It comes from the source, so every way to build gives the same one. Only
+// tests let the linker replace it.
+var version = node.Version
+
+func main() { os.Exit(newProgram().Main(os.Args[1:])) }
+
+// newProgram returns the program with the environment of this process.
+func newProgram() *subcommands.Program {
+	env := &cli.Env{Context: context.Background(), Stdout: os.Stdout, Stderr: os.Stderr, Getenv: os.Getenv, Notify: notify, Exclusive: true}
+	return &subcommands.Program{Env: env, Version: version, RunNode: serve, UntilSignal: untilSignal,
+		ProcessCommands: []cli.Command{devCommand()}}
 }
 
-// serve executes a command line without a subcommand.
-func serve(args []string) error {
-	line, err := cmdline.Parse(args, os.Getenv)
-	if line != nil && line.Check { // even after an error, so that the operator sees which lines are refused
-		fmt.Print(line.Directives)
-	}
-	switch {
-	case err != nil:
-		return err
-	case line.Help:
-		return printHelp(nil)
-	case line.Version:
-		return printVersion(nil)
-	case line.Check:
-		return checkConfig(line.Node)
-	case mustDetach(line.Node.Config):
+// serve runs a node, in the background if its configuration says so.
+func serve(line *cmdline.Line) error {
+	if mustDetach(line.Node.Config) {
 		return detach()
 	}
-	if err := line.OpenLog(os.Stdout); err != nil {
+	err := line.OpenLog(os.Stdout)
+	if err != nil {
 		return err
 	}
 	return run(line.Node)
-}
-
-// checkConfig ends --check-config. It makes the checks that a node makes at its start, and prints the result.
-func checkConfig(o node.Options) error {
-	warnings, err := o.Check()
-	if err != nil {
-		return err
-	}
-	for _, text := range warnings {
-		fmt.Fprintln(os.Stderr, "warning: "+text)
-	}
-	fmt.Println("the configuration is OK")
-	return nil
 }
 
 // run runs a node as the only job of this process, until a signal, SHUTDOWN or an error stops it.

@@ -51,6 +51,12 @@ func detach() error {
 // when the directory and all ports are open. After it the start counts as a success: a node may wait for other nodes for any time.
 const startTimeout = 3 * time.Second
 
+// notify is cli.Env.Notify for the signals of this process.
+func notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
+	signal.Notify(c, signals...)
+	return func() { signal.Stop(c) }
+}
+
 // untilSignal returns a context that ends with the first SIGTERM or SIGINT. The second one ends the process.
 func untilSignal() context.Context {
 	ctx, end := context.WithCancelCause(context.Background())

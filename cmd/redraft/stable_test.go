@@ -2,8 +2,7 @@ package main
 
 import (
 	"flag"
-	"os"
-	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -37,31 +36,28 @@ func TestStableFlags(t *testing.T) {
 		}
 		add("redraft", f.Name, f.Shorthand, value)
 	})
-	for _, sub := range cli.All(subcommands()) {
+	for _, sub := range cli.All(newProgram().Commands()) {
 		have = append(have, "redraft "+sub.Name)
 		sub.Flags().VisitAll(func(f *pflag.Flag) { add("redraft "+sub.Name, f.Name, f.Shorthand, cli.Default(f)) })
 	}
 	policy.StableList{Path: "testdata/stable/flags.txt", Rewrite: *rewrite}.Check(t, have)
 }
 
-// printed executes a command line, and returns its standard output. The test must not be parallel.
+// execute executes a command line in this process, and returns what it prints.
+func execute(args ...string) (stdout, stderr string, status int) {
+	var out, errs strings.Builder
+	program := newProgram()
+	program.Stdout, program.Stderr = &out, &errs
+	status = program.Main(args)
+	return out.String(), errs.String(), status
+}
+
+// printed is like execute, but logs the standard error.
 func printed(t *testing.T, args ...string) (stdout string, status int) {
 	t.Helper()
-	file, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
-	if err != nil {
-		t.Fatal(err)
+	stdout, stderr, status := execute(args...)
+	if stderr != "" {
+		t.Log(stderr)
 	}
-	defer file.Close()
-	usual := os.Stdout
-	os.Stdout = file
-	if err := dispatch(args); err != nil {
-		t.Log(err)
-		status = 1
-	}
-	os.Stdout = usual
-	text, err := os.ReadFile(file.Name())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text), status
+	return stdout, status
 }

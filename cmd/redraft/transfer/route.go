@@ -3,7 +3,6 @@ package transfer
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -90,11 +89,11 @@ func (s *server) learnOwners(ctx context.Context) {
 
 // dialMember connects with TLS to a node that the cluster has named. The nodes may share a certificate, or each may have its own.
 func (s *server) dialMember(ctx context.Context, network, addr string) (net.Conn, error) {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.options.TLSConfig.Clone()}
-	conn, err := dialer.DialContext(ctx, network, addr)
+	secure := s.options.TLSConfig.Clone()
+	conn, err := s.dial(ctx, network, addr, secure)
 	if _, wrongName := errors.AsType[x509.HostnameError](err); wrongName {
-		dialer.Config.ServerName = "" // stands for the host in addr
-		return dialer.DialContext(ctx, network, addr)
+		secure.ServerName = "" // stands for the host in addr
+		return s.dial(ctx, network, addr, secure)
 	}
 	return conn, err
 }

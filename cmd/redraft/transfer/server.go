@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/dial"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // An Endpoint says how to reach a server.
@@ -72,6 +75,7 @@ type result struct {
 // A server is a pool of connections to one process. Any goroutine may use it.
 type server struct {
 	addr    string
+	dialer  client.Dialer // nil for TCP
 	options redis.Options
 
 	// connect sets these, and they do not change afterwards.
@@ -98,12 +102,17 @@ const adviceRepeat = "run the command again (an import with --overwrite, unless 
 var errRestarted = errors.New("the server has restarted or was replaced, and may have lost data; " +
 	"look at it, and " + adviceRepeat)
 
-// connect connects to a server, and finds out what it can do. secure is nil without TLS.
-func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, error) {
-	s := &server{addr: net.JoinHostPort(e.Host, e.Port), clients: map[pool]*redis.Client{}}
+// connect connects to a server, and finds out what it can do. dialer is nil for TCP, and secure is nil without TLS.
+func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.Config) (*server, error) {
+	s := &server{addr: net.JoinHostPort(e.Host, e.Port), dialer: dialer, clients: map[pool]*redis.Client{}}
 	s.options = redis.Options{Addr: s.addr, Username: e.User, Password: e.Password, TLSConfig: secure, Protocol: 2,
 		DisableIdentity: true, MaxRetries: -1, DialerRetries: 1, DialTimeout: dialTimeout, ReadTimeout: replyTimeout,
 		WriteTimeout: replyTimeout, PoolSize: 2 * parallelChunks, PoolTimeout: replyTimeout, OnConnect: s.prepare}
+	if dialer != nil {
+		s.options.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			return s.dial(ctx, network, addr, secure)
+		}
+	}
 	info, err := s.info(ctx, "default")
 	var probes []result
 	if err == nil {
@@ -118,6 +127,13 @@ func connect(ctx context.Context, e Endpoint, secure *tls.Config) (*server, erro
 	major, _, _ := strings.Cut(info["redis_version"], ".")
 	s.functions = asInt(major) >= 7
 	return s, nil
+}
+
+// dial opens a connection within dialTimeout. secure is nil without TLS.
+func (s *server) dial(ctx context.Context, network, addr string, secure *tls.Config) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return dial.Conn(ctx, s.dialer, network, addr, secure)
 }
 
 // prepare is called for each new connection. The cursors of SCAN are valid for all nodes of redraft, but only for one process of Redis.

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	redisspec "github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // Options are what Import, Add and Compare have in common.
@@ -28,6 +29,8 @@ type Options struct {
 	SkipUnsupported bool
 	// Log gets lines about the progress. It is written to by one goroutine at a time.
 	Log io.Writer
+	// Dialer opens all connections, before TLS; nil means TCP.
+	Dialer client.Dialer
 }
 
 const (
@@ -108,13 +111,13 @@ func checkAllKeys(ctx context.Context, nodes ...*server) error {
 // connect connects to a server. With TLS, its certificate must be valid for name.
 func (s *sides) connect(ctx context.Context, e Endpoint, name string) (*server, error) {
 	if !e.Secure {
-		return connect(ctx, e, nil)
+		return connect(ctx, s.Dialer, e, nil)
 	}
 	secure, err := s.TLS(name)
 	if err != nil {
 		return nil, err
 	}
-	return connect(ctx, e, secure)
+	return connect(ctx, s.Dialer, e, secure)
 }
 
 func (s *sides) close() {

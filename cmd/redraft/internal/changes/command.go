@@ -41,7 +41,7 @@ type options struct {
 }
 
 // Command returns the subcommand. It runs until the context that untilSignal returns has ended.
-func Command(untilSignal func() context.Context) cli.Command {
+func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 	return cli.Command{
 		Name: "changes", Usage: "[-h HOST] [-p PORT] [--cursor-file FILE] [--copy | --cursor CURSOR] [--match PATTERN] [--db N]",
 		Summary: "print each change of the data as a line of JSON, through failovers",
@@ -53,17 +53,20 @@ func Command(untilSignal func() context.Context) cli.Command {
 			"After SIGINT or SIGTERM the command completes the batch that it is printing, and exits with status 0. " +
 			"The status is 2 if the feed cannot continue at the cursor, and 1 after other errors.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			parsed := defineFlags(flags)
+			parsed := defineFlags(env, flags)
 			return func([]string) error {
 				o, err := parsed()
 				if err != nil {
 					return err
 				}
-				if o.cursorFile != "" && wasClosed(os.Stdout) {
+				file, isFile := env.Stdout.(*os.File)
+				if o.cursorFile != "" && isFile && wasClosed(file) {
 					return errors.New("the standard output is closed; to skip changes on purpose, add >/dev/null")
 				}
-				signal.Ignore(syscall.SIGPIPE) // a write fails instead
-				return run(untilSignal(), o, os.Stdout, os.Stderr)
+				if env.Exclusive {
+					signal.Ignore(syscall.SIGPIPE) // a write fails instead
+				}
+				return run(untilSignal(), o, env.Stdout, env.Stderr)
 			}
 		},
 	}
@@ -73,7 +76,7 @@ func Command(untilSignal func() context.Context) cli.Command {
 const exitLost = 2
 
 // defineFlags declares the flags. The function that it returns checks them when they are parsed.
-func defineFlags(flags *pflag.FlagSet) func() (options, error) {
+func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	var o options
 	flags.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `file`, and continue there if it exists")
 	flags.BoolVar(&o.copy, "copy", false, "begin with a copy of the keys, unless the cursor file exists")
@@ -83,7 +86,7 @@ func defineFlags(flags *pflag.FlagSet) func() (options, error) {
 	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit when no more changes wait")
 	flags.BoolVar(&o.progress, "progress", false, "also print cursor and status for a batch without changes, if they are new")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "ask another node if one is silent for this long")
-	where := remote.AddFlags(flags)
+	where := remote.AddFlags(env, flags)
 	return func() (_ options, err error) {
 		for _, name := range []string{"cursor-file", "cursor"} {
 			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably a variable that is not set

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -23,46 +20,47 @@ const (
 )
 
 // Command returns `redraft member`.
-func Command() cli.Command {
+func Command(env *cli.Env) cli.Command {
 	return cli.Command{Name: "member", Usage: "SUBCOMMAND [flags]", Summary: "list, remove and replace nodes, and change votes or the leader",
 		Sub: []cli.Command{
-			{Name: "list", Usage: "[flags]", Summary: "list the nodes with their ids, roles and groups", Define: defineList},
+			{Name: "list", Usage: "[flags]", Summary: "list the nodes with their ids, roles and groups",
+				Define: func(flags *pflag.FlagSet) cli.Run { return defineList(env, flags) }},
 			{Name: "remove", Usage: "[flags] NODE...", Summary: "remove nodes for good", MaxArgs: cli.AnyArgs,
 				Details: "A node that runs hands over its slots, groups and leadership first. Stop it afterwards." + aboutNames + aboutWaits,
-				Define:  change(1, func(ctx context.Context, o *Operator, args []string) (string, error) { return o.Remove(ctx, args...) })},
+				Define:  change(env, 1, func(ctx context.Context, o *Operator, args []string) (string, error) { return o.Remove(ctx, args...) })},
 			{Name: "replace", Usage: "[flags] OLD [NEW]", Summary: "let a new node take the place of a running or dead one", MaxArgs: 2,
 				Details: "Start NEW with an empty directory and --join, before or after this command. Without NEW, the new node has the " +
 					"address of OLD: start it when the command says so." + aboutNames + aboutWaits,
-				Define: change(1, func(ctx context.Context, o *Operator, args []string) (string, error) {
+				Define: change(env, 1, func(ctx context.Context, o *Operator, args []string) (string, error) {
 					return o.Replace(ctx, args[0], optional(args, 1))
 				})},
 			{Name: "promote", Usage: "[flags] NODE", Summary: "give a node a vote", MaxArgs: 1,
-				Details: "The node has to catch up first." + aboutNames, Define: change(1, withNode((*Operator).Promote))},
+				Details: "The node has to catch up first." + aboutNames, Define: change(env, 1, withNode((*Operator).Promote))},
 			{Name: "demote", Usage: "[flags] NODE", Summary: "take a node's vote away", MaxArgs: 1,
-				Details: "The node keeps its data, and serves clients." + aboutNames, Define: change(1, withNode((*Operator).Demote))},
+				Details: "The node keeps its data, and serves clients." + aboutNames, Define: change(env, 1, withNode((*Operator).Demote))},
 			{Name: "transfer", Usage: "[flags] [NODE]", Summary: "make a node the leader, or any other voter", MaxArgs: 1,
-				Details: "In a spread cluster this concerns group 0." + aboutNames, Define: change(0, withNode((*Operator).Transfer))},
+				Details: "In a spread cluster this concerns group 0." + aboutNames, Define: change(env, 0, withNode((*Operator).Transfer))},
 		}}
 }
 
 // SpreadCommand returns `redraft spread`.
-func SpreadCommand() cli.Command {
+func SpreadCommand(env *cli.Env) cli.Command {
 	return cli.Command{Name: "spread", Usage: "[flags]", Summary: "shard the cluster, or balance its slots again",
 		Details: "Each node gets a group with an equal share of the slots. Most commands then need all their keys in one slot." + aboutWaits,
-		Define:  change(0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
+		Define:  change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
 }
 
 // DrainCommand returns `redraft drain`.
-func DrainCommand() cli.Command {
+func DrainCommand(env *cli.Env) cli.Command {
 	return cli.Command{Name: "drain", Usage: "[flags] NODE", Summary: "move a node's slots and groups to the other nodes", MaxArgs: 1,
-		Details: "The node stays a member, and serves clients." + aboutNames + aboutWaits, Define: change(1, withNode((*Operator).Drain))}
+		Details: "The node stays a member, and serves clients." + aboutNames + aboutWaits, Define: change(env, 1, withNode((*Operator).Drain))}
 }
 
 // GatherCommand returns `redraft gather`.
-func GatherCommand() cli.Command {
+func GatherCommand(env *cli.Env) cli.Command {
 	return cli.Command{Name: "gather", Usage: "[flags]", Summary: "move all slots back into one group",
 		Details: "Every node needs the memory for all keys." + aboutWaits,
-		Define:  change(0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Gather(ctx) })}
+		Define:  change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Gather(ctx) })}
 }
 
 // An action is the work of a command. It returns the text for the standard output.
@@ -82,20 +80,22 @@ func optional(args []string, i int) string {
 	return ""
 }
 
-func defineList(flags *pflag.FlagSet) cli.Run {
+func defineList(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 	asJSON := flags.Bool("json", false, "print JSON")
-	return define(flags, lookTimeout, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.List(ctx, *asJSON) })
+	return define(env, flags, lookTimeout, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) {
+		return o.List(ctx, *asJSON)
+	})
 }
 
 // change returns the Define of a command that changes the cluster.
-func change(minArgs int, act action) func(*pflag.FlagSet) cli.Run {
-	return func(flags *pflag.FlagSet) cli.Run { return define(flags, time.Hour, minArgs, act) }
+func change(env *cli.Env, minArgs int, act action) func(*pflag.FlagSet) cli.Run {
+	return func(flags *pflag.FlagSet) cli.Run { return define(env, flags, time.Hour, minArgs, act) }
 }
 
 // define declares the flags that all commands have.
-func define(flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action) cli.Run {
+func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action) cli.Run {
 	flags.DurationVar(&timeout, "timeout", timeout, "stop waiting after this `duration`; 0 for no limit")
-	target := remote.AddFlags(flags)
+	target := remote.AddFlags(env, flags)
 	return func(args []string) error {
 		server, err := target.Server()
 		switch {
@@ -106,22 +106,22 @@ func define(flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action
 		case timeout < 0:
 			return errors.New("--timeout must not be negative")
 		}
-		return run(server, timeout, args, act)
+		return run(env, server, timeout, args, act)
 	}
 }
 
 // run runs an action until it ends, the time is over, or a signal arrives.
-func run(server remote.Server, timeout time.Duration, args []string, act action) error {
-	ctx, cancel := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+func run(env *cli.Env, server remote.Server, timeout time.Duration, args []string, act action) error {
+	ctx, cancel := env.Interruptible()
 	defer cancel()
 	if timeout > 0 {
 		ctx, cancel = context.WithTimeoutCause(ctx, timeout, fmt.Errorf("not done after %v", timeout))
 		defer cancel()
 	}
-	result, err := act(ctx, NewOperator(server.ConnectAt, server.Addr, os.Stderr), args)
+	result, err := act(ctx, NewOperator(server.ConnectAt, server.Addr, env.Stderr), args)
 	if err != nil {
 		return server.Explain(err)
 	}
-	_, err = fmt.Println(result)
+	_, err = fmt.Fprintln(env.Stdout, result)
 	return err
 }

@@ -132,10 +132,15 @@ func allowedImports() map[string][]string {
 // programImports is allowedImports for the programs.
 func programImports() map[string][]string {
 	return map[string][]string{
-		"cmd/redraft":          {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "cluster/event", "cluster/link", "server", "server/*", "cmd/redraft/*"},
+		"cmd/redraft": {"server/config", "server/node", "server/resp/client", "cmd/redraft/*"},
+		"cmd/redraft/internal/subcommands": {"fsm", "fsm/*", "snapshot", "snapshot/meter", "cluster", "cluster/datadir", "server", "server/*",
+			"cmd/redraft/*"},
+		"cmd/redraft/internal/dial": {"server/resp/client"},
+
 		"cmd/redraft/datafile": {"fsm", "fsm/command", "snapshot", "snapshot/aof", "snapshot/meter"},
 		"cmd/redraft/top":      {"cmd/redraft/observe"},
-		"cmd/redraft/transfer": {"cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp", "snapshot/meter"},
+		"cmd/redraft/transfer": {"cmd/redraft/internal/dial", "cmd/redraft/internal/rdbkeys", "fsm", "fsm/command", "fsm/glob", "server/resp",
+			"server/resp/client", "snapshot/meter"},
 		"cmd/redraft/metrics":  {"cluster", "server"},
 		"cmd/redraft/daemon":   nil,
 		"cmd/redraft/backup":   {"cluster", "cluster/archive", "cluster/fileutil", "cluster/periodic", "snapshot", "fsm", "fsm/*"},
@@ -295,8 +300,9 @@ func nodeImports() map[string][]string {
 		"cmd/redraft/internal/member": {"cmd/redraft/internal/cli", "cmd/redraft/internal/overview", "cmd/redraft/internal/remote",
 			"server/placement", "server/resp/client"},
 
-		"cmd/redraft/internal/cli":    nil,
-		"cmd/redraft/internal/remote": {"cmd/redraft/internal/cli", "cmd/redraft/transfer", "server/identity", "server/resp/client"},
+		"cmd/redraft/internal/cli": nil,
+		"cmd/redraft/internal/remote": {"cmd/redraft/internal/cli", "cmd/redraft/internal/dial", "cmd/redraft/transfer", "server/identity",
+			"server/resp/client"},
 
 		"cmd/redraft/internal/overview": {"fsm/slots", "server/placement", "server/resp/client", "snapshot/meter"},
 		"cmd/redraft/internal/status":   {"cmd/redraft/internal/overview", "server/resp/client", "snapshot/meter"},
@@ -359,6 +365,7 @@ func testImports() map[string][]string {
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
+			"cmd/redraft/internal/cli", "cmd/redraft/internal/subcommands",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
 	const topics = "clients cluster feed interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"

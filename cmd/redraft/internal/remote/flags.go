@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +19,7 @@ import (
 
 // Flags are the flags that name a server.
 type Flags struct {
+	env                *cli.Env
 	set                *pflag.FlagSet
 	host               hostValue
 	port               int
@@ -29,13 +28,12 @@ type Flags struct {
 	addrFlag, addrText string // the name and the value of the flag of AddAddress
 	tls                tlsFlags
 
-	warnings io.Writer
-	warned   sync.Once
+	warned sync.Once
 }
 
 // AddFlags declares -h, -p, -s, -u, -a, --user and the flags for TLS.
-func AddFlags(flags *pflag.FlagSet) *Flags {
-	f := &Flags{set: flags, host: "127.0.0.1", warnings: os.Stderr}
+func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
+	f := &Flags{env: env, set: flags, host: "127.0.0.1"}
 	shared := pflag.NewFlagSet("Connection flags", pflag.ContinueOnError)
 	shared.VarP(&f.host, "host", "h", "`host` of a node")
 	shared.IntVarP(&f.port, "port", "p", 6379, "its `port` for clients")
@@ -61,8 +59,9 @@ func (f *Flags) Server() (Server, error) {
 	if err != nil {
 		return Server{}, err
 	}
-	s := Server{Addr: cmp.Or(f.socket, net.JoinHostPort(e.Host, e.Port)), User: e.User, Password: e.Password, socket: f.socket}
-	if password := os.Getenv(PasswordVariable); s.Password == "" && password != "" {
+	s := Server{Addr: cmp.Or(f.socket, net.JoinHostPort(e.Host, e.Port)), User: e.User, Password: e.Password, socket: f.socket,
+		dialer: f.env.Network}
+	if password := f.env.Getenv(PasswordVariable); s.Password == "" && password != "" {
 		s.Password, s.PasswordInEnv = password, true
 	}
 	switch {
@@ -83,9 +82,9 @@ func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endp
 	if err != nil {
 		return e, err
 	}
-	e.Password, e.PasswordVariable = cmp.Or(e.Password, os.Getenv(variable)), variable
+	e.Password, e.PasswordVariable = cmp.Or(e.Password, f.env.Getenv(variable)), variable
 	if len(f.given("host", "port", "uri")) > 0 {
-		e.Password, e.Secure = cmp.Or(e.Password, os.Getenv(PasswordVariable)), e.Secure || f.tls.on
+		e.Password, e.Secure = cmp.Or(e.Password, f.env.Getenv(PasswordVariable)), e.Secure || f.tls.on
 	}
 	switch {
 	case f.socket != "":

@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/dial"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
@@ -36,6 +37,7 @@ type Server struct {
 
 	socket string                                 // the value of Addr that means a Unix socket
 	tls    func(host string) (*tls.Config, error) // nil without TLS
+	dialer client.Dialer                          // nil for the network of the system
 }
 
 // String returns the address, so that printing a Server does not show its password.
@@ -54,9 +56,9 @@ func (s Server) At(addr string) Server {
 func (s Server) Dial(ctx context.Context) (net.Conn, error) {
 	switch {
 	case s.socket != "" && s.Addr == s.socket:
-		return new(net.Dialer).DialContext(ctx, "unix", s.Addr)
+		return dial.Conn(ctx, s.dialer, "unix", s.Addr, nil)
 	case s.tls == nil:
-		return new(net.Dialer).DialContext(ctx, "tcp", s.Addr)
+		return dial.Conn(ctx, s.dialer, "tcp", s.Addr, nil)
 	}
 	host, _, err := net.SplitHostPort(s.Addr)
 	if err != nil {
@@ -66,7 +68,7 @@ func (s Server) Dial(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.Addr)
+	conn, err := dial.Conn(ctx, s.dialer, "tcp", s.Addr, config)
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s with TLS: %w", s.Addr, err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
@@ -20,7 +21,7 @@ import (
 func parse(t *testing.T, line string) *Flags {
 	t.Helper()
 	set := pflag.NewFlagSet("test", pflag.ContinueOnError)
-	f := AddFlags(set)
+	f := AddFlags(&cli.Env{Getenv: os.Getenv}, set)
 	f.AddAddress("to", "127.0.0.1:6379")
 	if err := set.Parse(strings.Fields(line)); err != nil {
 		t.Fatal(err)
@@ -40,7 +41,7 @@ func TestMalformedCAWarning(t *testing.T) {
 		}
 		var warnings strings.Builder
 		f := parse(t, "--tls --cacert "+bundle)
-		f.warnings = &warnings
+		f.env.Stderr = &warnings
 		for range 2 {
 			if _, err := f.Server(); err != nil {
 				t.Fatal(err)

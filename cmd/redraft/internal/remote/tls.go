@@ -2,7 +2,6 @@ package remote
 
 import (
 	"crypto/tls"
-	"fmt"
 
 	"github.com/spf13/pflag"
 
@@ -36,7 +35,7 @@ func (f *Flags) TLS(host string) (*tls.Config, error) {
 	}
 	f.warned.Do(func() {
 		for _, file := range own.MalformedCAFiles() {
-			_, _ = fmt.Fprintf(f.warnings, "warning: %s has a malformed certificate, which is not trusted\n", file)
+			f.env.Notef("warning: %s has a malformed certificate, which is not trusted\n", file)
 		}
 	})
 	if s.serverName != "" {

@@ -137,7 +137,7 @@ func testJoinRedisServer(t *harness.T) {
 	redis := t.NewNode("redis")
 	redis.Bin, redis.Args = "redis-server", []string{"--port", redis.Port(), "--bind", "127.0.0.1", "--save", ""}
 	redis.Start().Ready()
-	out, errs, status := t.Execute(nil, t.Program(), t.NewNode("node", "--maxclients", "100", "--join", redis.Addr).Args...)
+	out, errs, status := t.Redraft(t.NewNode("node", "--maxclients", "100", "--join", redis.Addr).Args...)
 	if status == 0 || !strings.Contains(errs, "this is not a redraft node") || strings.Contains(out, "level=warning") {
 		t.Errorf("the node has exited with %d, and has written %s%s", status, out, errs)
 	}

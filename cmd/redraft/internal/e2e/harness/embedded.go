@@ -2,57 +2,71 @@ package harness
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/subcommands"
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// startEmbedded runs the node in this process. It has the output and the exit status of the command redraft.
+// startEmbedded executes a command line of redraft in this process, with the output and the exit status of the real command. If that
+// starts a node, startEmbedded waits until the node has opened its directory and its ports.
 func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
-	t, r := p.T, &run{done: make(chan struct{})}
-	ctx, stop := context.WithCancelCause(context.Background())
-	n, err := p.open(ctx, args, stdout)
-	r.signal = func(s os.Signal) error {
-		switch {
-		case r.ended() || n == nil:
-			return os.ErrProcessDone
-		case s == os.Kill:
-			return n.Kill()
-		case s == syscall.SIGTERM || s == syscall.SIGINT:
-			stop(fmt.Errorf("signal %v", s))
-			return nil
+	proc, opened := newFakeProcess(), make(chan struct{})
+	program := p.T.embeddedProgram(proc, p.Env, stdout, stderr)
+	program.RunNode = func(line *cmdline.Line) error {
+		n, err := p.open(program.UntilSignal(), line, stdout)
+		if err != nil {
+			return err
 		}
-		return fmt.Errorf("the signal %q needs harness.Processes", s)
+		proc.onKill(n.Kill)
+		close(opened)
+		err = n.Wait()
+		closeErr := n.Close(context.Background())
+		if closeErr != nil {
+			p.T.Errorf("%s has not released everything: %v", p.Name, closeErr)
+		}
+		return err
 	}
+	r := &run{signal: proc.signal, done: make(chan struct{})}
 	go func() {
 		defer close(r.done)
-		if err == nil {
-			err = n.Wait()
-			if err := n.Close(context.Background()); err != nil {
-				t.Errorf("%s has not released everything: %v", p.Name, err)
-			}
-		}
-		if err != nil {
-			r.status = 1
-			_, _ = io.WriteString(stderr, cmdline.ErrorText(err))
-		}
+		defer proc.exit()
+		r.status = program.Main(slices.Clone(args))
 	}()
+	if len(args) == 0 || !slices.Contains(cli.Names(program.Commands()), args[0]) {
+		select {
+		case <-opened:
+		case <-r.done:
+		}
+	}
 	return r
 }
 
-// open starts a node from a command line.
-func (p *Node) open(ctx context.Context, args []string, log io.Writer) (*node.Node, error) {
-	line, err := cmdline.Parse(slices.Clone(args), lookupIn(slices.Concat(p.T.env, p.Env)))
-	if err != nil {
-		return nil, err
+// embeddedProgram returns the command redraft for a process that has more variables than the test. The caller sets RunNode.
+func (t *T) embeddedProgram(proc *fakeProcess, variables []string, stdout, stderr io.Writer) *subcommands.Program {
+	env := &cli.Env{Context: proc.ctx, Stdout: stdout, Stderr: stderr, Getenv: lookupIn(slices.Concat(t.env, variables)), Notify: proc.notify}
+	if t.simulation != nil {
+		env.Network = t.simulation.network
 	}
+	return &subcommands.Program{Env: env, Version: version, UntilSignal: proc.untilSignal}
+}
+
+// SimulatedProgram returns the command redraft, for a test that changes its environment before it runs a subcommand. The test must use
+// [AlwaysSimulated].
+func (t *T) SimulatedProgram(stdout, stderr io.Writer) *subcommands.Program {
+	proc := newFakeProcess()
+	t.Cleanup(proc.exit)
+	return t.embeddedProgram(proc, nil, stdout, stderr)
+}
+
+// open starts a node from a command line.
+func (p *Node) open(ctx context.Context, line *cmdline.Line, log io.Writer) (*node.Node, error) {
 	if err := line.OpenLog(log); err != nil {
 		return nil, err
 	}

@@ -65,12 +65,15 @@ func (t *T) Command(name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// executeTimeout limits a program that a test runs to its end.
+const executeTimeout = 2 * time.Minute
+
 // Execute runs a program, and returns its output and its exit status.
 func (t *T) Execute(stdin []byte, name string, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
 	cmd := t.Command(name, args...)
 	cmd.Stdin = bytes.NewReader(stdin)
-	return t.output(cmd, 2*time.Minute)
+	return t.output(cmd, executeTimeout)
 }
 
 // output runs a command to its end, or kills it after a timeout.

@@ -11,7 +11,14 @@ import (
 
 // Refused runs a command of redraft that must fail. The exit status must be 1, and the standard error must be one line that contains all
 // of words.
-func Refused(t *T, cmd *exec.Cmd, words ...string) {
+func Refused(t *T, args []string, words ...string) {
+	t.Helper()
+	_, said, status := t.Redraft(args...)
+	checkRefusal(t, args, status, said, words)
+}
+
+// RefusedCommand is like Refused for a process that the test has prepared.
+func RefusedCommand(t *T, cmd *exec.Cmd, words ...string) {
 	t.Helper()
 	_, said, status := t.output(cmd, redistest.Timeout)
 	checkRefusal(t, cmd.Args[1:], status, said, words)

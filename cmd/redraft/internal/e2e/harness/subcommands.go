@@ -4,15 +4,62 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
+	"time"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
+// Redraft runs the command redraft to its end, and returns its output and its exit status. In simulated time the command runs in this
+// process, and otherwise in its own.
+func (t *T) Redraft(args ...string) (stdout, stderr string, status int) {
+	t.Helper()
+	if t.simulation == nil {
+		return t.Execute(nil, t.Program(), args...)
+	}
+	var out, errs lockedBuilder
+	r := (&Node{T: t, Name: "redraft"}).launch(args, &out, &errs)
+	select {
+	case <-r.done:
+	case <-time.After(executeTimeout):
+		t.Fatalf("redraft %q does not exit: %s%s", args, &out, &errs)
+	}
+	return out.String(), errs.String(), r.status
+}
+
+// lockedBuilder is a strings.Builder for several goroutines.
+type lockedBuilder struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *lockedBuilder) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *lockedBuilder) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
+
+// StartSubcommand is like Redraft, but does not wait for the end of the subcommand.
+func (t *T) StartSubcommand(args ...string) *Node {
+	t.Helper()
+	p := &Node{T: t, Name: args[0], Args: args, Log: filepath.Join(t.TempDir(), args[0]+".log")}
+	if t.simulation == nil {
+		p.Bin = t.Program()
+	}
+	return p.Start()
+}
+
 // MustRun runs a subcommand that has to succeed, and returns its standard output.
 func (t *T) MustRun(args ...string) string {
 	t.Helper()
-	out, errs, status := t.Execute(nil, t.Program(), args...)
+	out, errs, status := t.Redraft(args...)
 	if status != 0 {
 		t.Fatalf("redraft %q has failed: %s%s", args, out, errs)
 	}
@@ -25,7 +72,7 @@ func (t *T) MustRun(args ...string) string {
 // MustRefuse runs a subcommand that has to fail with a text.
 func (t *T) MustRefuse(want string, args ...string) {
 	t.Helper()
-	if out, errs, status := t.Execute(nil, t.Program(), args...); status == 0 || !strings.Contains(errs, want) {
+	if out, errs, status := t.Redraft(args...); status == 0 || !strings.Contains(errs, want) {
 		t.Fatalf("redraft %q has exited with %d, want an error with %q: %s%s", args, status, want, out, errs)
 	}
 }
@@ -33,7 +80,7 @@ func (t *T) MustRefuse(want string, args ...string) {
 // ExpectRun runs the program. Its output must contain each of want. ExpectRun returns the output.
 func (t *T) ExpectRun(status int, args string, want ...string) string {
 	t.Helper()
-	stdout, stderr, got := t.Execute(nil, t.Program(), strings.Fields(args)...)
+	stdout, stderr, got := t.Redraft(strings.Fields(args)...)
 	if got != status {
 		t.Fatalf("%s: status %d, want %d:\n%s%s", args, got, status, stderr, stdout)
 	}
@@ -57,7 +104,7 @@ func (p *Node) URL() string { return "redis://" + p.Addr }
 func StartImport(t *T, from string, to *Node, flags ...string) *Node {
 	t.Helper()
 	args := append([]string{"import", "--follow", "--from", from, "--to", to.URL()}, flags...)
-	p := (&Node{T: t, Name: "import", Bin: t.Program(), Args: args, Log: filepath.Join(t.TempDir(), "import.log")}).Start()
+	p := t.StartSubcommand(args...)
 	p.AwaitOutput("following: ", 1)
 	return p
 }

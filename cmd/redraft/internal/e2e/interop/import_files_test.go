@@ -116,8 +116,7 @@ func testImportFileDuringFailover(t *harness.T) {
 	})
 	nodes := t.StartSpread(3, "--cluster-enabled", "yes").Running()
 	nodes[1].Must("CLIENT", "PAUSE", "600000", "WRITE") // so that the import cannot end too early
-	p := (&harness.Node{T: t, Name: "import", Bin: t.Program(), Args: []string{"import", "-p", nodes[1].Port(), file},
-		Log: filepath.Join(t.TempDir(), "import.log")}).Start()
+	p := t.StartSubcommand("import", "-p", nodes[1].Port(), file)
 	redistest.Eventually(t, "a write of the import", func() error { return harness.AtLeast(nodes[1].Figure("clients", "blocked_clients"), 1) })
 	nodes[1].Kill()
 	if status := p.Wait(); status != 0 || !strings.Contains(p.LogText(), " 0 kept") {

@@ -267,7 +267,7 @@ func printRenamedFilter(c *client) string {
 	}
 	args := []string{"changes", "-p", c.node.Port(), "--cursor", cursor, "--until-current", "--timeout", "5s"}
 	t.MustRun(append(args, "--match", "a")...)
-	_, notes, status := t.Execute(nil, t.Program(), args...)
+	_, notes, status := t.Redraft(args...)
 	if status != 1 {
 		return "the exit status is " + strconv.Itoa(status)
 	}

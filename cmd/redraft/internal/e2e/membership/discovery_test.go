@@ -19,7 +19,7 @@ func testBootstrapExpectRefusals(t *harness.T) {
 		"--bootstrap-expect 3 --join a:1 --replica":        "is for voters",
 		"--bootstrap-expect 3 --join a:1 --restore my.rdb": "only empty clusters",
 	} {
-		_, text, status := t.Execute(nil, t.Program(), append(strings.Fields(flags), "--check-config")...)
+		_, text, status := t.Redraft(append(strings.Fields(flags), "--check-config")...)
 		if status == 0 || !strings.Contains(text, want) {
 			t.Errorf("%s: got %q, want an error with %q", flags, text, want)
 		}

@@ -142,7 +142,7 @@ func testNewPorts(t *harness.T) {
 		p.Args = append(p.Args, "--join", nodes[(i+1)%3].Addr)
 		if i == 2 { // the others are not lost, although this node does not know where they are
 			redistest.Eventually(t, "a leader", nodes[0].Logs("ready for clients"))
-			harness.Refused(t, t.Command(t.Program(), append([]string{"recover"}, p.Args...)...), "a majority of the voters is left")
+			harness.Refused(t, append([]string{"recover"}, p.Args...), "a majority of the voters is left")
 		}
 		p.Start()
 	}

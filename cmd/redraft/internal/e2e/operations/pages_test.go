@@ -51,7 +51,7 @@ func testHealthPage(t *harness.T) {
 		redistest.Eventually(t, fmt.Sprintf("%s to be ready: %v", p.Name, ready), func() error {
 			for i, command := range commands {
 				words := strings.Fields(strings.Replace(command, "7001", p.Port(), 1))
-				out, errs, status := t.Execute(nil, t.Program(), words[1:]...)
+				out, errs, status := t.Redraft(words[1:]...)
 				if ok := i == 0 || ready; ok != (status == 0) || !strings.Contains(out+errs, []string{"PONG", says}[i]) {
 					return fmt.Errorf("%s: status %d, output %s%s", command, status, out, errs)
 				}
@@ -109,7 +109,7 @@ func testRecoverPage(t *harness.T) {
 		t.Helper()
 		command := strings.Replace(commands[i], file, strings.Join(p.Args, " "), 1)
 		command = strings.Replace(command, "CLUSTER-ID", id, 1)
-		return t.Execute(nil, t.Program(), strings.Fields(command)[1:]...)
+		return t.Redraft(strings.Fields(command)[1:]...)
 	}
 	if out, errs, status := run(0, behind); status != 1 || !strings.Contains(errs, "a majority of the voters is left") {
 		t.Errorf("with a majority: status %d, %s%s", status, out, errs)
@@ -146,7 +146,7 @@ func testRecoverPage(t *harness.T) {
 	best.Args = append(best.Args, "--join", next.Addr)
 	best.Start().Ready()
 	behind.Stop()
-	harness.Refused(t, t.Command(t.Program(), append(behind.Args, "--join", best.Addr)...), "another cluster", "empty directory",
+	harness.Refused(t, append(behind.Args, "--join", best.Addr), "another cluster", "empty directory",
 		"Do not leave out --join")
 }
 
@@ -172,12 +172,12 @@ func testOnlyNodePage(t *harness.T) {
 	storagetest.Change(t, segments[0], func(b []byte) []byte { return bytes.ReplaceAll(b, []byte("damaged "), []byte("DAMAGED ")) })
 
 	args := strings.Fields(strings.Replace(commands[0], "--port 7001 --dir node1", strings.Join(p.Args, " "), 1))[1:]
-	out, errs, status := t.Execute(nil, t.Program(), args...)
+	out, errs, status := t.Redraft(args...)
 	if status != 0 || !strings.Contains(out, "has lost the entries from") {
 		t.Fatalf("status %d, %s%s\nwant the entries that are lost", status, out, errs)
 	}
 	words := strings.Fields(out)
-	if out, errs, status = t.Execute(nil, t.Program(), append(args, words[len(words)-2:]...)...); status != 0 {
+	if out, errs, status = t.Redraft(append(args, words[len(words)-2:]...)...); status != 0 {
 		t.Fatalf("with the flag: status %d, %s%s", status, out, errs)
 	}
 	p.Start().Ready()

@@ -34,7 +34,7 @@ func testChangesThroughFailover(t *harness.T) {
 	follow := func(p *harness.Node, end syscall.Signal, meanwhile func()) {
 		args := []string{"changes", "-p", p.Port(), "--cursor-file", file}
 		lastKey := write()
-		command := (&harness.Node{T: t, Name: "changes", Bin: t.Program(), Args: args, Log: filepath.Join(t.TempDir(), "changes.log")}).Start()
+		command := t.StartSubcommand(args...)
 		command.AwaitOutput(lastKey, 1)
 		t.MustRefuse("another process", args...)
 		meanwhile()

@@ -158,7 +158,7 @@ func testDevRefused(t *harness.T) {
 		}
 	}
 	for _, args := range [][]string{{"dev", "--nodes", "0"}, {"dev", "extra"}, {"dev", "--no-such"}} {
-		_, errs, status := t.Execute(nil, t.Program(), args...)
+		_, errs, status := t.Redraft(args...)
 		if status != 1 || strings.Count(errs, "\n") != 1 {
 			t.Errorf("%q: status %d\n%s", args, status, errs)
 		}
@@ -189,7 +189,7 @@ func TestPing(t *testing.T) { harness.Loopback(t, testPing) }
 
 func testPing(t *harness.T) {
 	port := t.FreePorts(1)[0]
-	_, errs, status := t.Execute(nil, t.Program(), "ping", "--port", strconv.Itoa(port))
+	_, errs, status := t.Redraft("ping", "--port", strconv.Itoa(port))
 	if status != 1 || strings.Count(errs, "\n") != 1 {
 		t.Errorf("ping without a node: status %d\n%s", status, errs)
 	}
@@ -201,7 +201,7 @@ func testPing(t *harness.T) {
 		}
 		return err
 	})
-	if _, errs, status = t.Execute(nil, t.Program(), "ping", "--port", lonely.Port()); status != 1 || !strings.Contains(errs, "LOADING") {
+	if _, errs, status = t.Redraft("ping", "--port", lonely.Port()); status != 1 || !strings.Contains(errs, "LOADING") {
 		t.Errorf("ping of a node that has not joined: status %d\n%s", status, errs)
 	}
 	t.ExpectRun(1, "ping -p "+lonely.Port(), "another node cannot be reached")
@@ -211,7 +211,7 @@ func testPing(t *harness.T) {
 	}
 	lonely.Stop() // the node is still trying to join
 	p := t.NewNode("node", "--requirepass", "pass").Start().Ready()
-	if out, errs, status := t.Execute(nil, t.Program(), "ping", "--port", p.Port()); status != 0 || out != "PONG\n" {
+	if out, errs, status := t.Redraft("ping", "--port", p.Port()); status != 0 || out != "PONG\n" {
 		t.Errorf("ping of a node with a password: status %d\n%s", status, errs)
 	}
 	// -p and -a are the flags of redis-cli.
@@ -276,7 +276,7 @@ func testDevTLS(t *harness.T) {
 		p.Ready()
 		words := strings.Fields(fmt.Sprint(p.Must("CONFIG", "GET", "tls-port")))
 		port := strings.TrimRight(words[len(words)-1], "]")
-		out, errs, status := t.Execute(nil, t.Program(), "ping", "--tls", "--cacert", ca.File, "--port", port)
+		out, errs, status := t.Redraft("ping", "--tls", "--cacert", ca.File, "--port", port)
 		if status != 0 {
 			t.Errorf("redraft ping of %s at the TLS port %s failed: %q %q", p.Name, port, out, errs)
 		}

@@ -50,7 +50,7 @@ func testStockFile(t *harness.T) {
 	p := t.NewNode("stock")
 	p.Args = append([]string{t.WriteFile("redis.conf", text)}, p.Args...)
 
-	out, _, status := t.Execute(nil, t.Program(), append(p.Args, "--check-config")...)
+	out, _, status := t.Redraft(append(p.Args, "--check-config")...)
 	for _, want := range []string{`(?m)^In force \(\d+\):$`, `(?m)^Accepted without effect \(\d+\):$`,
 		`redis.conf:\d+ +appendfsync everysec +# `} {
 		if status != 0 || !regexp.MustCompile(want).MatchString(out) {
@@ -79,7 +79,7 @@ func TestAllProblemsAtOnce(t *testing.T) { harness.Loopback(t, testAllProblemsAt
 
 func testAllProblemsAtOnce(t *harness.T) {
 	file := t.WriteFile("cache.conf", "save \"\"\nhz 50\nappendonly no\nloadmodule a.so\nnosuch 1\n")
-	_, said, status := t.Execute(nil, t.Program(), file, "--what", "ever", "--port", "many")
+	_, said, status := t.Redraft(file, "--what", "ever", "--port", "many")
 	lines := strings.Split(strings.TrimSpace(said), "\n")
 	want := []string{"cache.conf:1: save", "cache.conf:3: appendonly no", "cache.conf:4: loadmodule", "cache.conf:5: nosuch", "--what",
 		"--port many"}
@@ -99,8 +99,8 @@ func TestCheckOfUsers(t *testing.T) { harness.Loopback(t, testCheckOfUsers) }
 func testCheckOfUsers(t *harness.T) {
 	for line, want := range map[string]string{"user bob on +nosuch": "user bob", "aclfile /no/such/file": "Error loading ACLs"} {
 		args := append([]string{t.WriteFile("redis.conf", line+"\n")}, t.NewNode("node1").Args...)
-		harness.Refused(t, t.Command(t.Program(), args...), want)
-		harness.Refused(t, t.Command(t.Program(), append(args, "--check-config")...), want)
+		harness.Refused(t, args, want)
+		harness.Refused(t, append(args, "--check-config"), want)
 	}
 }
 

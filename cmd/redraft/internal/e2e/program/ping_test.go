@@ -64,8 +64,7 @@ func testPingWaitNewPassword(t *harness.T) {
 	first.Kill()
 	nodes[1].Kill()
 	late.Start()
-	args := []string{"ping", "--ready", "--pass", "new", "--wait", redistest.Timeout.String(), "--port", late.Port()}
-	ping := (&harness.Node{T: t, Name: "ping", Bin: t.Program(), Args: args, Log: filepath.Join(t.TempDir(), "ping.log")}).Start()
+	ping := t.StartSubcommand("ping", "--ready", "--pass", "new", "--wait", redistest.Timeout.String(), "--port", late.Port())
 	ping.AwaitOutput("waiting: WRONGPASS", 1)
 	first.Start()
 	nodes[1].Start()

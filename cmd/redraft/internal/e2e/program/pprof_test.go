@@ -27,5 +27,5 @@ func testPprofFlag(t *harness.T) {
 			t.Errorf("%s: got %s, %.200q and error %v, want %q", path, answer.Status, body, err, want)
 		}
 	}
-	harness.Refused(t, nodeCommand(t, "--pprof", addr), "in use", "--pprof")
+	harness.Refused(t, nodeArgs(t, "--pprof", addr), "in use", "--pprof")
 }

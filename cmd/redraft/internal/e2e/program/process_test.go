@@ -51,7 +51,7 @@ func testStopSignals(t *harness.T) {
 	}
 	if files, _ := filepath.Glob(filepath.Join(p.Dir(), "group-0", "snapshots", "*", "state.bin")); len(files) != 1 {
 		t.Errorf("after SHUTDOWN SAVE there are %d snapshots, want 1", len(files))
-	} else if out, errs, status := t.Execute(nil, t.Program(), "check", files[0]); status != 0 {
+	} else if out, errs, status := t.Redraft("check", files[0]); status != 0 {
 		t.Errorf("redraft check failed for the snapshot: %s%s", out, errs)
 	}
 }
@@ -118,7 +118,7 @@ func testDaemonize(t *harness.T) {
 	p := t.NewNode("node")
 	log := filepath.Join(dir, "log")
 	p.Args = append(p.Args, "--daemonize", "--logfile", log, "--pidfile", filepath.Join(dir, "pid"))
-	if out, errs, status := t.Execute(nil, t.Program(), p.Args...); status != 0 || out+errs != "" {
+	if out, errs, status := t.Redraft(p.Args...); status != 0 || out+errs != "" {
 		t.Fatalf("status %d\n%s%s", status, out, errs)
 	}
 	p.Ready()
@@ -146,7 +146,7 @@ func TestDaemonLogsCrash(t *testing.T) { harness.Processes(t, testDaemonLogsCras
 func testDaemonLogsCrash(t *harness.T) {
 	log, pidfile := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "pid")
 	p := t.NewNode("node", "--daemonize", "--logfile", log, "--pidfile", pidfile)
-	_, errs, _ := t.Execute(nil, t.Program(), p.Args...)
+	_, errs, _ := t.Redraft(p.Args...)
 	b, _ := os.ReadFile(pidfile)
 	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil {
@@ -248,9 +248,9 @@ func TestDaemonizeShowsErrors(t *testing.T) { harness.Processes(t, testDaemonize
 
 func testDaemonizeShowsErrors(t *harness.T) {
 	p := t.NewNode("running").Start().Ready()
-	harness.Refused(t, nodeCommand(t, "--daemonize", "--port", p.Port()), "in use", "--port")
-	harness.Refused(t, nodeCommand(t, "--daemonize", "--dir", p.Dir()), "another process", "--dir")
-	harness.Refused(t, nodeCommand(t, "--daemonize", "--logfile", "/no/such/directory/log"), "--logfile")
+	harness.Refused(t, nodeArgs(t, "--daemonize", "--port", p.Port()), "in use", "--port")
+	harness.Refused(t, nodeArgs(t, "--daemonize", "--dir", p.Dir()), "another process", "--dir")
+	harness.Refused(t, nodeArgs(t, "--daemonize", "--logfile", "/no/such/directory/log"), "--logfile")
 }
 
 // TestDaemonizeWhileWaiting: the command must return while the node waits for its master, and say so.
@@ -259,7 +259,7 @@ func TestDaemonizeWhileWaiting(t *testing.T) { harness.Processes(t, testDaemoniz
 func testDaemonizeWhileWaiting(t *harness.T) {
 	pidfile := filepath.Join(t.TempDir(), "pid")
 	p := t.NewNode("node", "--daemonize", "--pidfile", pidfile, "--join", "127.0.0.1:1")
-	_, errs, status := t.Execute(nil, t.Program(), p.Args...)
+	_, errs, status := t.Redraft(p.Args...)
 	b, _ := os.ReadFile(pidfile)
 	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || syscall.Kill(pid, syscall.SIGKILL) != nil {

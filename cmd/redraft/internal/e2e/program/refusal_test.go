@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -14,10 +13,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// nodeCommand returns the command of a node with its own ports and directory. The arguments are added at the end.
-func nodeCommand(t *harness.T, args ...string) *exec.Cmd {
+// nodeArgs returns the command line of a node with its own ports and directory. The arguments are added at the end.
+func nodeArgs(t *harness.T, args ...string) []string {
 	t.Helper()
-	return t.Command(t.Program(), append(t.NewNode("refused").Args, args...)...)
+	return append(t.NewNode("refused").Args, args...)
 }
 
 // TestRefusedConfiguration: errors in the configuration must be found before any file is changed. --check-config must find the
@@ -62,8 +61,8 @@ func testRefusedConfiguration(t *harness.T) {
 		{[]string{"--cluster-secret-file", t.WriteFile("empty", "\n")}, "empty"},
 		{[]string{"--cluster-secret", "a", "--cluster-secret-file", "b"}, "one of them"},
 	} {
-		harness.Refused(t, t.Command(t.Program(), c.args...), c.want)
-		harness.Refused(t, t.Command(t.Program(), append(c.args, "--check-config")...), c.want)
+		harness.Refused(t, c.args, c.want)
+		harness.Refused(t, append(c.args, "--check-config"), c.want)
 	}
 }
 
@@ -77,16 +76,16 @@ func testRefusedPlaces(t *harness.T) {
 	}
 	defer l.Close()
 	_, taken, _ := net.SplitHostPort(l.Addr().String())
-	harness.Refused(t, nodeCommand(t, "--port", taken), "in use", "--port")
-	harness.Refused(t, nodeCommand(t, "--raft-port", taken), "in use", "--raft-port")
-	harness.Refused(t, nodeCommand(t, "--http-port", taken), "in use", "--http-port")
-	harness.Refused(t, nodeCommand(t, "--cluster-secret", "s", "--bind", "192.0.2.1"), "192.0.2.1", "--bind")
-	harness.Refused(t, nodeCommand(t, "--dir", filepath.Join(t.WriteFile("file", ""), "below")), "--dir")
-	harness.Refused(t, nodeCommand(t, "--logfile", "/no/such/directory/log"), "--logfile")
-	harness.Refused(t, nodeCommand(t, "--unixsocket", "/no/such/directory/socket"), "--unixsocket")
+	harness.Refused(t, nodeArgs(t, "--port", taken), "in use", "--port")
+	harness.Refused(t, nodeArgs(t, "--raft-port", taken), "in use", "--raft-port")
+	harness.Refused(t, nodeArgs(t, "--http-port", taken), "in use", "--http-port")
+	harness.Refused(t, nodeArgs(t, "--cluster-secret", "s", "--bind", "192.0.2.1"), "192.0.2.1", "--bind")
+	harness.Refused(t, nodeArgs(t, "--dir", filepath.Join(t.WriteFile("file", ""), "below")), "--dir")
+	harness.Refused(t, nodeArgs(t, "--logfile", "/no/such/directory/log"), "--logfile")
+	harness.Refused(t, nodeArgs(t, "--unixsocket", "/no/such/directory/socket"), "--unixsocket")
 
 	p := t.NewNode("used").Start().Ready()
-	harness.Refused(t, nodeCommand(t, "--dir", p.Dir()), "another process", p.Dir(), "stop that one", "--dir")
+	harness.Refused(t, nodeArgs(t, "--dir", p.Dir()), "another process", p.Dir(), "stop that one", "--dir")
 	p.Stop()
 	id, err := os.ReadFile(filepath.Join(p.Dir(), "node.json"))
 	if err != nil {
@@ -96,7 +95,7 @@ func testRefusedPlaces(t *harness.T) {
 	if err := os.WriteFile(filepath.Join(p.Dir(), "node.json"), []byte(newer), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	harness.Refused(t, nodeCommand(t, "--dir", p.Dir()), "newer", "99", "start it with", "--dir")
+	harness.Refused(t, nodeArgs(t, "--dir", p.Dir()), "newer", "99", "start it with", "--dir")
 }
 
 // TestRefusedPermission tests the error for a directory in which the user may not write.
@@ -104,7 +103,7 @@ func TestRefusedPermission(t *testing.T) { harness.Processes(t, testRefusedPermi
 
 func testRefusedPermission(t *harness.T) {
 	dir := filepath.Join(t.TempDir(), "closed")
-	cmd := nodeCommand(t, "--dir", dir)
+	cmd := t.Command(t.Program(), nodeArgs(t, "--dir", dir)...)
 	if err := os.Mkdir(dir, 0o500); err != nil {
 		t.Fatal(err)
 	}
@@ -121,7 +120,7 @@ func testRefusedPermission(t *harness.T) {
 		}
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	}
-	harness.Refused(t, cmd, dir, "permission", "--dir")
+	harness.RefusedCommand(t, cmd, dir, "permission", "--dir")
 }
 
 // waits starts a node that cannot join. It must log a text, and must not end by itself.

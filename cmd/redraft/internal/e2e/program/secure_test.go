@@ -66,11 +66,11 @@ func toolsOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
 		t.Errorf("redis-cli without TLS got the value: %q", out)
 	}
 	ping := append([]string{"ping", "--port", p.Port()}, with...)
-	if out, errs, status := t.Execute(nil, t.Program(), ping...); status != 0 || out != "PONG\n" {
+	if out, errs, status := t.Redraft(ping...); status != 0 || out != "PONG\n" {
 		t.Errorf("redraft ping printed %q and %q, status %d, want PONG", out, errs, status)
 	}
 	for _, wrong := range [][]string{{"--tls"}, {"--tls", "--cacert", ca}, {"--cacert", ca}, {}} {
-		if out, _, status := t.Execute(nil, t.Program(), append([]string{"ping", "--port", p.Port()}, wrong...)...); status == 0 {
+		if out, _, status := t.Redraft(append([]string{"ping", "--port", p.Port()}, wrong...)...); status == 0 {
 			t.Errorf("redraft ping with the flags %q succeeded: %q", wrong, out)
 		}
 	}
@@ -177,10 +177,10 @@ func testTLSInsteadOfSecret(t *harness.T) {
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
 	files := []string{"--bind", "0.0.0.0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--check-config"}
-	if out, errs, status := t.Execute(nil, t.Program(), append(files, "--tls-cluster", "yes")...); status != 0 {
+	if out, errs, status := t.Redraft(append(files, "--tls-cluster", "yes")...); status != 0 {
 		t.Errorf("the configuration with certificates was refused: %s%s", out, errs)
 	}
-	harness.Refused(t, t.Command(t.Program(), append(files, "--tls-cluster", "no")...), "--tls-cluster", "--cluster-secret")
+	harness.Refused(t, append(files, "--tls-cluster", "no"), "--tls-cluster", "--cluster-secret")
 }
 
 // TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not take nodes for lost that refuse it.
@@ -197,6 +197,6 @@ func testRecoverOverTLS(t *harness.T) {
 	harness.AwaitVoters(t, nodes[0].Ready(), 3)
 	nodes[2].Ready().Stop()
 	args := append([]string{"recover"}, nodes[2].Args...)
-	harness.Refused(t, t.Command(t.Program(), args...), "a majority of the voters is left")
-	harness.Refused(t, t.Command(t.Program(), append(args, "--cluster-secret", "another")...), "runs, and may have more data")
+	harness.Refused(t, args, "a majority of the voters is left")
+	harness.Refused(t, append(args, "--cluster-secret", "another"), "runs, and may have more data")
 }

@@ -78,11 +78,11 @@ func testPlainPort(t *harness.T) {
 // importsOnlyFromPlainPort checks that `redraft import` does not take the keys of one master for all keys.
 func importsOnlyFromPlainPort(t *harness.T, source *harness.Node, keys ...string) {
 	target := t.NewNode("target").Start().Ready()
-	out, errs, status := t.Execute(nil, t.Program(), "import", "--from", "redis://"+source.Addr, "--to", "redis://"+target.Addr)
+	out, errs, status := t.Redraft("import", "--from", "redis://"+source.Addr, "--to", "redis://"+target.Addr)
 	if status == 0 || !strings.Contains(out+errs, "name its plain-port") {
 		t.Errorf("from the usual port: status %d: %s%s", status, out, errs)
 	}
-	out, errs, status = t.Execute(nil, t.Program(), "import", "--from", "redis://"+plainAddr(source), "--to", "redis://"+target.Addr)
+	out, errs, status = t.Redraft("import", "--from", "redis://"+plainAddr(source), "--to", "redis://"+target.Addr)
 	if n := target.Must(append([]string{"EXISTS"}, keys...)...); status != 0 || n != int64(len(keys)) {
 		t.Errorf("from the plain port: status %d, %v of %d keys: %s%s", status, n, len(keys), out, errs)
 	}

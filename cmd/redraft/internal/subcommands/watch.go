@@ -1,10 +1,11 @@
-package main
+package subcommands
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net"
 	"os"
@@ -19,20 +20,20 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/top"
 )
 
-func topCommand() cli.Command {
+func topCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "top", Usage: "[-h HOST] [-p PORT]",
 		Summary: "watch a cluster in the terminal: nodes, charts, events, clients and keys",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			where := remote.AddFlags(flags)
+			where := remote.AddFlags(env, flags)
 			timeout := flags.Duration("timeout", 3*time.Second, "limit for connecting")
-			return func([]string) error { return runTop(where, *timeout) }
+			return func([]string) error { return runTop(env, where, *timeout) }
 		},
 	}
 }
 
 // runTop shows a node and its cluster in the terminal. A timeout of 0 means no limit.
-func runTop(where *remote.Flags, timeout time.Duration) error {
+func runTop(env *cli.Env, where *remote.Flags, timeout time.Duration) error {
 	server, err := where.Server()
 	if err != nil {
 		return err
@@ -40,10 +41,10 @@ func runTop(where *remote.Flags, timeout time.Duration) error {
 	if timeout < 0 {
 		return errors.New("--timeout must not be negative")
 	}
-	if _, err := unix.IoctlGetWinsize(int(os.Stdout.Fd()), unix.TIOCGWINSZ); err != nil {
+	if !isTerminal(env.Stdout) {
 		return errors.New("the output is not a terminal; scripts can use `redraft status --json` and `redis-cli INFO`")
 	}
-	err = top.Run(context.Background(), top.Options{
+	err = top.Run(env.Context, top.Options{
 		Addr:  server.Addr,
 		Login: observe.Login{User: server.User, Password: server.Password},
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
@@ -56,4 +57,13 @@ func runTop(where *remote.Flags, timeout time.Duration) error {
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, remote.PasswordVariable)
 	}
 	return err
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	_, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	return err == nil
 }

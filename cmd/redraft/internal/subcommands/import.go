@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -30,13 +29,14 @@ var errInterrupted = errors.New("interrupted before the end")
 
 // transferFlags are the flags that import and compare have in common.
 type transferFlags struct {
+	env                *cli.Env
 	sourceFlag, source string
 	target             *remote.Flags
 	skip               bool
 }
 
-func newTransferFlags(flags *pflag.FlagSet, sourceFlag string) *transferFlags {
-	f := &transferFlags{sourceFlag: sourceFlag, target: remote.AddFlags(flags)}
+func newTransferFlags(env *cli.Env, flags *pflag.FlagSet, sourceFlag string) *transferFlags {
+	f := &transferFlags{env: env, sourceFlag: sourceFlag, target: remote.AddFlags(env, flags)}
 	flags.StringVar(&f.source, sourceFlag, "", "`URL` of the other server, or of any node of a Redis Cluster: "+
 		"redis://user:password@host:port, or rediss:// for TLS; the password may also be in "+sourcePasswordVariable)
 	f.target.AddAddress("to", "redis://127.0.0.1:6379")
@@ -59,8 +59,9 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 	if o.Target, err = f.target.Target(o.Source, targetPasswordVariable); err != nil {
 		return o, err
 	}
-	o.Source.Password, o.Source.PasswordVariable = cmp.Or(o.Source.Password, os.Getenv(sourcePasswordVariable)), sourcePasswordVariable
-	o.TLS, o.SkipUnsupported, o.Log = f.target.TLS, f.skip, os.Stderr
+	o.Source.Password, o.Source.PasswordVariable = cmp.Or(o.Source.Password, f.env.Getenv(sourcePasswordVariable)), sourcePasswordVariable
+	o.TLS, o.SkipUnsupported, o.Log = f.target.TLS, f.skip, f.env.Stderr
+	o.Dialer = f.env.Network
 	return o, nil
 }
 
@@ -68,13 +69,14 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 const targetHelp = "The connection flags name a node of redraft, whose password may also be in " + targetPasswordVariable +
 	". The flags for certificates serve both sides."
 
-func importCommand() cli.Command {
+func importCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE… | --from redis://host:port [--follow] [--overwrite]",
 		Summary: "copy the data of another server or of RDB files into a cluster",
 		Details: "It copies the keys and function libraries of a running server, a managed service or a Redis Cluster, or those in RDB files " +
 			"of redraft, Redis or Valkey. The cluster must be empty, unless --keep-existing or --overwrite is given. " + targetHelp,
-		MaxArgs: cli.AnyArgs, Files: true, Define: defineImport,
+		MaxArgs: cli.AnyArgs, Files: true,
+		Define: func(flags *pflag.FlagSet) cli.Run { return defineImport(env, flags) },
 	}
 }
 
@@ -86,8 +88,8 @@ type importFlags struct {
 	selection                       transfer.Selection
 }
 
-func defineImport(flags *pflag.FlagSet) cli.Run {
-	f := &importFlags{transferFlags: newTransferFlags(flags, "from")}
+func defineImport(env *cli.Env, flags *pflag.FlagSet) cli.Run {
+	f := &importFlags{transferFlags: newTransferFlags(env, flags, "from")}
 	flags.Lookup("from").Usage += ". Or the path of an RDB file"
 	flags.BoolVar(&f.keepExisting, "keep-existing", false, "accept a cluster that holds keys, and add only the keys and libraries "+
 		"that it lacks. Clients may write meanwhile")
@@ -107,9 +109,9 @@ func (f *importFlags) run(args []string) error {
 		return err
 	}
 	if len(files) > 0 || f.keepExisting {
-		return addData(transfer.AddOptions{Options: o, Selection: f.selection, Files: files, KeepExisting: f.keepExisting})
+		return addData(f.env, transfer.AddOptions{Options: o, Selection: f.selection, Files: files, KeepExisting: f.keepExisting})
 	}
-	return importData(transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
+	return importData(f.env, transfer.ImportOptions{Options: o, Selection: f.selection, Overwrite: f.overwrite, Changes: f.changes}, f.follow)
 }
 
 // sources returns the options, and the files that --from and the arguments name. Without files, the source is a server.
@@ -158,34 +160,34 @@ func (f *importFlags) check(fromFiles bool) error {
 }
 
 // addData copies the keys and libraries that a cluster lacks.
-func addData(o transfer.AddOptions) error {
-	ctx, _, release := importSignals()
+func addData(env *cli.Env, o transfer.AddOptions) error {
+	ctx, _, release := importSignals(env)
 	defer release()
 	began := time.Now()
 	a, err := transfer.Add(ctx, o)
 	if err != nil {
 		return err
 	}
-	fmt.Printf("imported in %v: %d keys restored (%.1f MB), %d kept, %d expired, %d skipped\n",
+	env.Printf("imported in %v: %d keys restored (%.1f MB), %d kept, %d expired, %d skipped\n",
 		time.Since(began).Round(time.Millisecond), a.Restored, float64(a.Bytes)/1e6, a.Kept, a.Expired, a.Skipped)
 	if a.Uncertain > 0 {
-		fmt.Printf("%d more keys were restored or kept: they exist, but the first reply was lost\n", a.Uncertain)
+		env.Printf("%d more keys were restored or kept: they exist, but the first reply was lost\n", a.Uncertain)
 	}
 	if a.RestoredLibraries+a.KeptLibraries > 0 {
-		fmt.Printf("%d function libraries restored, %d kept\n", a.RestoredLibraries, a.KeptLibraries)
+		env.Printf("%d function libraries restored, %d kept\n", a.RestoredLibraries, a.KeptLibraries)
 	}
 	for _, key := range a.FirstKept {
-		fmt.Println("kept:", key)
+		env.Printf("kept: %s\n", key)
 	}
 	if more := a.Kept - int64(len(a.FirstKept)); more > 0 {
-		fmt.Printf("kept: %d more\n", more)
+		env.Printf("kept: %d more\n", more)
 	}
 	return nil
 }
 
 // importData makes a cluster equal to a running server.
-func importData(o transfer.ImportOptions, follow bool) error {
-	ctx, awaitStop, release := importSignals()
+func importData(env *cli.Env, o transfer.ImportOptions, follow bool) error {
+	ctx, awaitStop, release := importSignals(env)
 	defer release()
 	if follow {
 		o.Follow = awaitStop
@@ -195,21 +197,21 @@ func importData(o transfer.ImportOptions, follow bool) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("imported in %v, of which the last pass took %v: redraft holds %d keys and %d function libraries\n",
+	env.Printf("imported in %v, of which the last pass took %v: redraft holds %d keys and %d function libraries\n",
 		time.Since(began).Round(time.Millisecond), s.LastPass.Round(time.Millisecond), s.Keys, s.Libraries)
-	fmt.Printf("%d keys copied (%.1f MB), %d deleted, %d skipped\n", s.Copied, float64(s.Bytes)/1e6, s.Deleted, s.Skipped)
+	env.Printf("%d keys copied (%.1f MB), %d deleted, %d skipped\n", s.Copied, float64(s.Bytes)/1e6, s.Deleted, s.Skipped)
 	return nil
 }
 
 // importSignals handles signals until release is called. A signal ends ctx, so that the import can put the source's configuration back.
 // After a call of awaitStop, the first SIGINT does not end ctx: it closes the channel that awaitStop has returned.
-func importSignals() (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
-	ctx, cancel := context.WithCancelCause(context.Background())
+func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
+	ctx, cancel := context.WithCancelCause(env.Context)
 	signals, stop := make(chan os.Signal, 1), make(chan struct{})
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
+	stopSignals := env.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	var following atomic.Bool
 	go func() {
-		defer signal.Stop(signals) // one more signal ends the process at once
+		defer stopSignals() // one more signal ends the process at once
 		for {
 			select {
 			case s := <-signals:
@@ -225,34 +227,34 @@ func importSignals() (ctx context.Context, awaitStop func() <-chan struct{}, rel
 	}()
 	return ctx, func() <-chan struct{} {
 		following.Store(true)
-		fmt.Fprintln(os.Stderr, "all keys are copied, and changes are followed. To finish, stop the writes to the source, and then press Ctrl-C")
+		env.Notef("all keys are copied, and changes are followed. To finish, stop the writes to the source, and then press Ctrl-C\n")
 		return stop
 	}, func() { cancel(nil) }
 }
 
-func compareCommand() cli.Command {
+func compareCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "compare", Usage: "--with redis://host:port [-h HOST] [-p PORT]",
 		Summary: "exit with status 0 if a cluster has the same data as another server",
 		Details: "Otherwise it names the keys that differ. " + targetHelp,
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			common := newTransferFlags(flags, "with")
+			common := newTransferFlags(env, flags, "with")
 			most := flags.Int("show", 100, "`number` of differences that are named; all are counted")
-			return func([]string) error { return compareData(common, *most) }
+			return func([]string) error { return compareData(env, common, *most) }
 		},
 	}
 }
 
 // compareData succeeds if a cluster has the same data as another server. It names up to most differences.
-func compareData(common *transferFlags, most int) error {
+func compareData(env *cli.Env, common *transferFlags, most int) error {
 	o, err := common.options()
 	if err != nil {
 		return err
 	}
 	shown := 0
-	c, err := transfer.Compare(context.Background(), o, func(difference string) {
+	c, err := transfer.Compare(env.Context, o, func(difference string) {
 		if shown++; shown <= most {
-			fmt.Println(difference)
+			env.Printf("%s\n", difference)
 		}
 	})
 	switch {
@@ -262,6 +264,6 @@ func compareData(common *transferFlags, most int) error {
 		return fmt.Errorf("the data are not equal: %d difference(s); the other server has %d keys and %d function libraries",
 			c.Differences, c.Keys, c.Libraries)
 	}
-	fmt.Printf("equal: %d keys and %d function libraries; %d keys skipped\n", c.Keys-int64(c.Skipped), c.Libraries, c.Skipped)
+	env.Printf("equal: %d keys and %d function libraries; %d keys skipped\n", c.Keys-int64(c.Skipped), c.Libraries, c.Skipped)
 	return nil
 }

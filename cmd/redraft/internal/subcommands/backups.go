@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"context"
@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -22,23 +20,23 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-func backupCommand() cli.Command {
+func backupCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "backup", Usage: "[-h HOST] [-p PORT] FILE", MaxArgs: 1, Files: true,
 		Summary: "write a backup of a cluster to an RDB file, and check it",
 		Details: "The backup has all that the cluster has acknowledged. Any node can send it, to a user who may run RAFT BACKUP.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			where := remote.AddFlags(flags)
+			where := remote.AddFlags(env, flags)
 			where.AddAddress("from", "127.0.0.1:6379")
 			timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
 			retries := flags.Int("retries", 5, "how many times to start over if a node fails or a majority is missing")
-			return func(args []string) error { return takeBackup(where, *timeout, *retries, args) }
+			return func(args []string) error { return takeBackup(env, where, *timeout, *retries, args) }
 		},
 	}
 }
 
 // takeBackup fetches a backup from a node, and writes it to the file in args.
-func takeBackup(where *remote.Flags, timeout time.Duration, retries int, args []string) error {
+func takeBackup(env *cli.Env, where *remote.Flags, timeout time.Duration, retries int, args []string) error {
 	switch {
 	case len(args) == 0:
 		return errors.New("no file given; for example: redraft backup -p 6379 backup.rdb")
@@ -56,9 +54,9 @@ func takeBackup(where *remote.Flags, timeout time.Duration, retries int, args []
 	if err := backup.CheckTarget(args[0]); err != nil {
 		return err
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := env.Interruptible()
 	defer stop()
-	err = (&download{connect: from.Connect, timeout: timeout, retries: retries}).run(ctx, args[0])
+	err = (&download{env: env, connect: from.Connect, timeout: timeout, retries: retries}).run(ctx, args[0])
 	if err != nil && ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
@@ -67,6 +65,7 @@ func takeBackup(where *remote.Flags, timeout time.Duration, retries int, args []
 
 // download reads a backup from a node.
 type download struct {
+	env     *cli.Env
 	connect func(context.Context) (*client.Conn, error)
 	timeout time.Duration // of each reply
 	retries int
@@ -84,7 +83,7 @@ func (d *download) run(ctx context.Context, path string) error {
 		if err == nil || !d.transient || left == 0 || ctx.Err() != nil {
 			return err
 		}
-		fmt.Fprintf(os.Stderr, "starting over in %v: %s\n", pause, cmdline.OneLine(err.Error()))
+		d.env.Notef("starting over in %v: %s\n", pause, cmdline.OneLine(err.Error()))
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -151,7 +150,7 @@ func (d *download) do(words ...string) (any, error) {
 // save writes a backup to path, and prints a summary.
 func (d *download) save(path string) error {
 	began := time.Now()
-	fmt.Fprintln(os.Stderr, "waiting for a snapshot of the node")
+	d.env.Notef("waiting for a snapshot of the node\n")
 	answer, err := d.do("RAFT", "BACKUP", "BEGIN")
 	switch refusal, _ := errors.AsType[client.Error](err); {
 	case strings.HasPrefix(string(refusal), "ERR unknown command"):
@@ -163,7 +162,7 @@ func (d *download) save(path string) error {
 	if !ok || size <= 0 {
 		return client.ErrProtocol
 	}
-	data, stop := printProgress(io.LimitReader(d, size), size, "receiving")
+	data, stop := printProgress(d.env, io.LimitReader(d, size), size, "receiving")
 	info, err := backup.Write(path, data)
 	stop()
 	if err != nil {
@@ -173,7 +172,7 @@ func (d *download) save(path string) error {
 	if info.Groups > 0 {
 		extent = fmt.Sprintf("from %d groups, each at a moment of its own, up to", info.Groups)
 	}
-	fmt.Printf("%s: %d bytes in %v, checked. It has cluster %s %s %s.\n", path, info.Size,
+	d.env.Printf("%s: %d bytes in %v, checked. It has cluster %s %s %s.\n", path, info.Size,
 		time.Since(began).Round(time.Millisecond), info.Cluster, extent, info.Time.Format(backup.TimeLayout))
 	return nil
 }
@@ -195,7 +194,7 @@ func (d *download) Read(p []byte) (int, error) {
 }
 
 // printProgress wraps a reader of size bytes. Until stop is called, it prints to the standard error how many of them have been read.
-func printProgress(from io.Reader, size int64, step string) (_ io.Reader, stop func()) {
+func printProgress(env *cli.Env, from io.Reader, size int64, step string) (_ io.Reader, stop func()) {
 	m := meter.New(size, meter.Bytes)
-	return m.Reader(from), m.Report(func(r meter.Reading) { fmt.Fprintf(os.Stderr, "%s: %v\n", step, r) })
+	return m.Reader(from), m.Report(func(r meter.Reading) { env.Notef("%s: %v\n", step, r) })
 }

@@ -1,9 +1,8 @@
-package main
+package subcommands
 
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 
@@ -17,17 +16,17 @@ import (
 
 var errNoDirectory = errors.New("name the node's data directory with --dir")
 
-func forkCommand() cli.Command {
+func forkCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "fork", Usage: "--dir DIR NAME", MaxArgs: 1,
 		Summary: "turn copies of a cluster's data directories into a separate cluster",
 		Details: "Run it on each copy before you start the nodes, with the same NAME for all of them. It cannot be undone, so never run it on " +
 			"an original. Running it again with the same NAME changes nothing. docs/copies.md describes the steps.",
-		Define: defineFork,
+		Define: func(flags *pflag.FlagSet) cli.Run { return defineFork(env, flags) },
 	}
 }
 
-func defineFork(flags *pflag.FlagSet) cli.Run {
+func defineFork(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 	dir := flags.String("dir", "", "the copied data `directory`")
 	return func(args []string) error {
 		if *dir == "" {
@@ -42,10 +41,10 @@ func defineFork(flags *pflag.FlagSet) cli.Run {
 			return err
 		}
 		if id == before {
-			fmt.Printf("%s already belongs to cluster %s, the fork with this name. Nothing has changed.\n", *dir, id)
+			env.Printf("%s already belongs to cluster %s, the fork with this name. Nothing has changed.\n", *dir, id)
 			return nil
 		}
-		fmt.Printf("%s now belongs to cluster %s. Fork the other copies with the same name, and start each with --join and the address "+
+		env.Printf("%s now belongs to cluster %s. Fork the other copies with the same name, and start each with --join and the address "+
 			"of another copy.\n", *dir, id)
 		return nil
 	}
@@ -59,17 +58,17 @@ func clusterIDOf(dir string) string {
 	return id.ClusterID
 }
 
-func confirmMoveCommand() cli.Command {
+func confirmMoveCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "confirm-move", Usage: "--dir DIR [--force]",
 		Summary: "let a copied data directory take the place of its original",
 		Details: "A node that was refused as a copy, or whose place another process has taken, does not take part again until you run this " +
 			"command. Stop the other process first. docs/copies.md describes the steps.",
-		Define: defineConfirmMove,
+		Define: func(flags *pflag.FlagSet) cli.Run { return defineConfirmMove(env, flags) },
 	}
 }
 
-func defineConfirmMove(flags *pflag.FlagSet) cli.Run {
+func defineConfirmMove(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 	dir := flags.String("dir", "", "the data `directory` of the stopped node")
 	force := flags.Bool("force", false, "let the node vote before a leader has confirmed its address; this can lose acknowledged writes "+
 		"if the original has run since the copy was made, or runs again")
@@ -81,11 +80,11 @@ func defineConfirmMove(flags *pflag.FlagSet) cli.Run {
 			return err
 		}
 		if *force {
-			fmt.Printf("The node in %s may take its member's place, and vote before a leader has confirmed its address. Start it now, "+
+			env.Printf("The node in %s may take its member's place, and vote before a leader has confirmed its address. Start it now, "+
 				"and never start the original again.\n", *dir)
 			return nil
 		}
-		fmt.Printf("The node in %s may ask for its member's place. Start it now. A majority of the voters, not counting this node, must "+
+		env.Printf("The node in %s may ask for its member's place. Start it now. A majority of the voters, not counting this node, must "+
 			"confirm the move.\n", *dir)
 		return nil
 	}

@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/redraftdb/redraft/cmd/redraft/backup"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/server/node"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -72,21 +73,22 @@ func (f *pointFlags) target() (t backup.Target, err error) {
 // rebuild is a backup.Rebuild that prints its progress to the standard error.
 type rebuild struct {
 	backup.Rebuild
+	env         *cli.Env
 	printed     time.Time
 	stopLoading func()
 }
 
 // newRebuild returns a rebuild with a temporary directory. The caller has to call close, which removes that.
-func newRebuild(offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
-	r := &rebuild{printed: time.Now(), stopLoading: func() {}}
+func newRebuild(env *cli.Env, offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
+	r := &rebuild{env: env, printed: time.Now(), stopLoading: func() {}}
 	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
-		Warn: func(err error) { warnOfDamage(err) }}
+		Warn: func(err error) { warnOfDamage(env, err) }}
 	return r
 }
 
-func warnOfDamage(errs ...error) {
+func warnOfDamage(env *cli.Env, errs ...error) {
 	for _, err := range errs {
-		fmt.Fprintln(os.Stderr, "warning: a file is damaged or cannot be read:", err)
+		env.Notef("warning: a file is damaged or cannot be read: %v\n", err)
 	}
 }
 
@@ -109,9 +111,9 @@ func (r *rebuild) to(ctx context.Context, f *pointFlags) (*backup.State, error) 
 }
 
 func (r *rebuild) reading(base backup.Info, from io.Reader, size int64) io.Reader {
-	fmt.Fprintf(os.Stderr, "loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
+	r.env.Notef("loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
 	r.stopLoading() // of the base before this one
-	from, r.stopLoading = printProgress(from, size, "loading")
+	from, r.stopLoading = printProgress(r.env, from, size, "loading")
 	return from
 }
 
@@ -119,7 +121,7 @@ func (r *rebuild) applied(group int, index uint64, timestamp int64) {
 	if now := time.Now(); now.Sub(r.printed) >= meter.Interval {
 		r.printed = now
 		at := time.UnixMilli(timestamp).UTC().Format(backup.TimeLayout)
-		fmt.Fprintf(os.Stderr, "applied entry %s of %s\n", backup.EntryName(group, index), at)
+		r.env.Notef("applied entry %s of %s\n", backup.EntryName(group, index), at)
 	}
 }
 

@@ -1,9 +1,8 @@
-package main
+package subcommands
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
 )
 
-func completionCommand() cli.Command {
+func (p *Program) completionCommand() cli.Command {
 	return cli.Command{
 		Name: "completion", Usage: strings.Join(cli.Shells(), "|"), MaxArgs: cli.AnyArgs, Words: cli.Shells(),
 		Summary: "print the script with which a shell completes subcommands and flags",
@@ -24,33 +23,33 @@ func completionCommand() cli.Command {
 			flags.Lookup("candidates").Hidden = true
 			return func(args []string) error {
 				if *forScript && len(args) > 0 {
-					_, err := fmt.Print(complete(args[:len(args)-1], args[len(args)-1]))
+					_, err := fmt.Fprint(p.Stdout, p.complete(args[:len(args)-1], args[len(args)-1]))
 					return err
 				}
-				return printCompletionScript(args)
+				return p.printCompletionScript(args)
 			}
 		},
 	}
 }
 
-func printCompletionScript(args []string) error {
+func (p *Program) printCompletionScript(args []string) error {
 	if len(args) != 1 {
 		return errors.New("name one shell: " + strings.Join(cli.Shells(), ", "))
 	}
 	script, err := cli.Script(args[0])
 	if err == nil {
-		_, err = os.Stdout.Write(script)
+		_, err = p.Stdout.Write(script)
 	}
 	return err
 }
 
 // complete is cli.Command.Complete for the whole program.
-func complete(before []string, current string) string {
-	program := cli.Command{Sub: subcommands(), PassOn: cmdline.Flags, Files: true}
+func (p *Program) complete(before []string, current string) string {
+	program := cli.Command{Sub: p.Commands(), PassOn: cmdline.Flags, Files: true}
 	switch dashes := slices.Index(before, "--"); {
-	case len(before) > 0 && before[0] == helpCommand().Name:
+	case len(before) > 0 && before[0] == "help":
 		program.Words, program.Files, before = append(cmdline.Names(), parametersTopic), false, before[1:]
-	case dashes > 0 && before[0] == devCommand().Name: // the flags of a node follow
+	case dashes > 0 && before[0] == "dev": // the flags of a node follow
 		program.Sub, before = nil, before[dashes+1:]
 	}
 	return program.Complete(before, current)

@@ -1,11 +1,9 @@
-package main
+package subcommands
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -18,34 +16,34 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-func recoverCommand() cli.Command {
+func (p *Program) recoverCommand() cli.Command {
 	return cli.Command{
 		Name: "recover", Usage: "[file] [flags]", Files: true,
 		Summary: "make a stopped node a cluster of its own, when a majority is lost for good",
 		Details: "It takes the file and the flags with which the node runs, and shows what is left of the cluster. It changes nothing " +
 			"without --force-new-cluster. docs/recovery.md describes the steps.",
-		Define: cli.NoFlags(recoverCluster), PassOn: cmdline.Flags,
+		Define: cli.NoFlags(p.recoverCluster), PassOn: cmdline.Flags,
 	}
 }
 
 // recoverCluster makes a node a cluster of its own when a majority of the voters is lost for good. args are the flags with which the
 // node runs. First it shows what is left of the cluster. It changes nothing unless --force-new-cluster names the cluster.
-func recoverCluster(args []string) error {
-	line, err := cmdline.Parse(args, os.Getenv)
+func (p *Program) recoverCluster(args []string) error {
+	line, err := cmdline.Parse(args, p.Getenv)
 	if err != nil {
 		return err
 	}
 	confirmed := line.Node.Config.Get("force-new-cluster")
-	offline, err := newOffline(line.Node)
+	offline, err := p.newOffline(line.Node)
 	if err != nil {
 		return err
 	}
 	defer offline.Close()
-	survey, err := offline.Survey(context.Background())
+	survey, err := offline.Survey(p.Context)
 	if err != nil {
 		return err
 	}
-	fmt.Print(surveyText(survey))
+	p.Printf("%s", surveyText(survey))
 	if err := refuseRecovery(survey); err != nil {
 		return err
 	}
@@ -55,18 +53,18 @@ func recoverCluster(args []string) error {
 	}
 	switch confirmed {
 	case "":
-		fmt.Printf(advice, survey.ClusterID)
+		p.Printf(advice, survey.ClusterID)
 		return nil
 	case survey.ClusterID:
 	default:
 		return fmt.Errorf("--force-new-cluster names cluster %s, and this node belongs to %s", confirmed, survey.ClusterID)
 	}
-	id, err := offline.Recover(context.Background(), confirmed)
+	id, err := offline.Recover(p.Context, confirmed)
 	if id == "" {
 		return err
 	}
-	fmt.Printf("\nThis node is cluster %s now. %s", id, nextSteps)
-	fmt.Print(stepsForGroups(offline.Machine().ClusterMap()))
+	p.Printf("\nThis node is cluster %s now. %s", id, nextSteps)
+	p.Printf("%s", stepsForGroups(offline.Machine().ClusterMap()))
 	return err
 }
 
@@ -115,8 +113,9 @@ When they have joined, put --join back in this node's flags if it had it.
 }
 
 // newOffline returns the node.Offline of a command line. It logs only errors.
-func newOffline(o node.Options) (*node.Offline, error) {
-	o.Log, o.Process.Version = cmdline.NewLog(os.Stderr, slog.LevelError), version
+func (p *Program) newOffline(o node.Options) (*node.Offline, error) {
+	o.Log, o.Process.Version = cmdline.NewLog(p.Stderr, slog.LevelError), p.Version
+	o.Network = p.Network
 	return node.NewOffline(o)
 }
 

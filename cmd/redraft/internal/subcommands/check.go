@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"errors"
@@ -13,16 +13,16 @@ import (
 
 const snapshotFiles = "the snapshots of a data directory are group-0/snapshots/*/state.bin"
 
-func checkCommand() cli.Command {
+func checkCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "check", Usage: "FILE…", MaxArgs: cli.AnyArgs, Files: true,
 		Summary: "check that backups, snapshots or other RDB files are complete and undamaged",
-		Define:  cli.NoFlags(check),
+		Define:  cli.NoFlags(func(paths []string) error { return check(env, paths) }),
 	}
 }
 
 // check checks snapshot files.
-func check(paths []string) error {
+func check(env *cli.Env, paths []string) error {
 	if len(paths) == 0 {
 		return errors.New("no file given; " + snapshotFiles)
 	}
@@ -45,7 +45,7 @@ func check(paths []string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		fmt.Println(path + ": OK")
+		env.Printf("%s: OK\n", path)
 	}
 	return nil
 }

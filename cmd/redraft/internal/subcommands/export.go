@@ -1,15 +1,13 @@
-package main
+package subcommands
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"text/tabwriter"
 	"time"
 
@@ -26,6 +24,7 @@ const exitIncomplete = 2
 
 // export is the command line of redraft export.
 type export struct {
+	program *Program
 	dirs    []string
 	cluster string
 	list    bool
@@ -33,14 +32,14 @@ type export struct {
 	point   *pointFlags
 }
 
-func exportCommand() cli.Command {
+func exportCommand(program *Program) cli.Command {
 	return cli.Command{
 		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE", MaxArgs: 1, Files: true,
 		Summary: "write an earlier state to an RDB file, such as that before a FLUSHALL",
 		Details: "It reads the files of a node, which may be running, and needs as much memory as the data took. " +
 			"`redraft import --keep-existing FILE` then brings back the keys that are missing. " +
 			"The exit status is 2 if the file lacks some groups of a spread cluster.",
-		Define: new(export).define,
+		Define: (&export{program: program}).define,
 	}
 }
 
@@ -90,10 +89,10 @@ func (e *export) run(args []string) error {
 		return err
 	}
 	if e.list {
-		warnOfDamage(catalog.Damaged()...)
-		return printFlushes(catalog.Flushes())
+		warnOfDamage(e.program.Env, catalog.Damaged()...)
+		return printFlushes(e.program.Env, catalog.Flushes())
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := e.program.Interruptible()
 	defer stop()
 	if err = e.write(ctx, catalog, args[0]); err != nil && ctx.Err() != nil {
 		return errInterrupted
@@ -105,9 +104,9 @@ func (e *export) run(args []string) error {
 // show that idle groups had nothing more.
 func (e *export) awaitFiles() {
 	if e.point.time != "" || e.point.hasIndex() {
-		time.Sleep(cluster.HistoryCurrentDelay)
+		e.program.Sleep(cluster.HistoryCurrentDelay)
 	} else {
-		time.Sleep(cluster.HistoryDelay)
+		e.program.Sleep(cluster.HistoryDelay)
 	}
 }
 
@@ -117,7 +116,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	if err != nil {
 		return err
 	}
-	offline, err := newOffline(defaults.Node)
+	offline, err := e.program.newOffline(defaults.Node)
 	if err != nil {
 		return err
 	}
@@ -126,9 +125,11 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	if err != nil {
 		return err
 	}
-	r := newRebuild(offline, catalog, dir)
+	r := newRebuild(e.program.Env, offline, catalog, dir)
 	defer r.close()
-	yieldToNode()
+	if e.program.Exclusive {
+		yieldToNode()
+	}
 	state, description, err := e.rebuild(ctx, r)
 	if err != nil {
 		return err
@@ -137,7 +138,7 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%s: %d bytes, checked. It has cluster %s %s", path, info.Size, catalog.Cluster, description)
+	e.program.Printf("%s: %d bytes, checked. It has cluster %s %s", path, info.Size, catalog.Cluster, description)
 	if err := state.Check(); err != nil {
 		return &cli.ExitError{Status: exitIncomplete, Err: fmt.Errorf("export: %s is incomplete: %w. "+
 			"Export on the other nodes too and import all files, or name their directories with --dir", path, err)}
@@ -156,11 +157,11 @@ func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, 
 	all := r.Catalog.Flushes()
 	f, err := findFlush(all, e.flush)
 	if err != nil {
-		warnOfDamage(r.Catalog.Damaged()...)
+		warnOfDamage(e.program.Env, r.Catalog.Damaged()...)
 		return nil, "", err
 	}
 	for _, caveat := range f.Caveats(all) {
-		fmt.Fprintln(os.Stderr, "warning:", caveat)
+		e.program.Notef("warning: %v\n", caveat)
 	}
 	state, err = r.Before(ctx, f)
 	return state, fmt.Sprintf("just before %v.\n", f), err
@@ -181,12 +182,12 @@ func findFlush(all []*backup.Flush, name string) (*backup.Flush, error) {
 	return nil, fmt.Errorf("--before-flush %q: want last, or an entry that --list shows", name)
 }
 
-func printFlushes(all []*backup.Flush) error {
+func printFlushes(env *cli.Env, all []*backup.Flush) error {
 	if len(all) == 0 {
-		fmt.Println(noFlushes)
+		env.Printf("%s\n", noFlushes)
 		return nil
 	}
-	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	w := tabwriter.NewWriter(env.Stdout, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "TIME\tCOMMAND\tKEYS\tENTRIES") // Flush returns the error
 	for _, f := range all {
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%d\t%s\n", f.Time.Format(backup.TimeLayout), f.Command, f.Keys, strings.Join(f.Entries, " "))

@@ -1,11 +1,10 @@
-package main
+package subcommands
 
 import (
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -21,25 +20,26 @@ import (
 // pingPause is the time between two attempts of ping with --wait.
 const pingPause = 500 * time.Millisecond
 
-func pingCommand() cli.Command {
+func pingCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "ping", Usage: "[-h HOST] [-p PORT] [--ready] [--safe-to-stop] [--wait 5m]",
 		Summary: "exit with status 0 if a node runs, is ready, or is safe to stop",
 		Details: "A node runs if it answers and belongs to a cluster, with or without a leader. " +
 			"No password is needed, but a wrong one on the command line fails.",
-		Define: new(pinger).define,
+		Define: (&pinger{env: env}).define,
 	}
 }
 
 // pinger is the command line of redraft ping.
 type pinger struct {
+	env               *cli.Env
 	server            remote.Server
 	timeout, wait     time.Duration
 	ready, safeToStop bool
 }
 
 func (p *pinger) define(flags *pflag.FlagSet) cli.Run {
-	where := remote.AddFlags(flags)
+	where := remote.AddFlags(p.env, flags)
 	flags.BoolVar(&p.ready, "ready", false,
 		"fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
 	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
@@ -67,7 +67,7 @@ func (p *pinger) run(where *remote.Flags) (err error) {
 
 // repeat checks the node until that succeeds, the time has passed, or the node refuses the password for good.
 func (p *pinger) repeat() error {
-	for end, said := time.Now().Add(p.wait), ""; ; time.Sleep(pingPause) {
+	for end, said := time.Now().Add(p.wait), ""; ; {
 		err := p.attempt()
 		if err == nil || !time.Now().Before(end) {
 			return err
@@ -79,7 +79,11 @@ func (p *pinger) repeat() error {
 		}
 		if text := cmdline.OneLine(err.Error()); text != said {
 			said = text
-			fmt.Fprintln(os.Stderr, "waiting: "+text)
+			p.env.Notef("waiting: %s\n", text)
+		}
+		awake := p.env.Sleep(pingPause)
+		if !awake {
+			return err
 		}
 	}
 }
@@ -89,7 +93,7 @@ func isPasswordError(err error) bool { return hasCode(err, "WRONGPASS", "NOAUTH"
 
 // mayHaveOldPassword reports whether the node has not caught up or reaches no leader, so that it may not know of a new password.
 func (p *pinger) mayHaveOldPassword() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
+	ctx, cancel := context.WithTimeout(p.env.Context, p.timeout)
 	defer cancel()
 	c, err := p.server.Anonymous().Connect(ctx)
 	if err != nil {
@@ -102,7 +106,7 @@ func (p *pinger) mayHaveOldPassword() bool {
 
 // attempt checks the node once.
 func (p *pinger) attempt() error {
-	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
+	ctx, cancel := context.WithTimeout(p.env.Context, p.timeout)
 	defer cancel()
 	c, err := p.server.Anonymous().Connect(ctx)
 	if err != nil {
@@ -118,7 +122,7 @@ func (p *pinger) attempt() error {
 		_ = p.server.Login(c)
 	}
 	if p.ready || !p.safeToStop {
-		if err := probe(c, p.ready); err != nil || !p.safeToStop {
+		if err := probe(p.env, c, p.ready); err != nil || !p.safeToStop {
 			return err
 		}
 	}
@@ -131,17 +135,17 @@ func (p *pinger) attempt() error {
 	if err != nil {
 		return errors.New("the node is not safe to stop: " + strings.TrimPrefix(err.Error(), "ERR "))
 	}
-	fmt.Println("SAFE TO STOP")
+	p.env.Printf("SAFE TO STOP\n")
 	return nil
 }
 
 // probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.
-func probe(c *client.Conn, ready bool) error {
+func probe(env *cli.Env, c *client.Conn, ready bool) error {
 	if ready {
 		if _, err := c.Do("RAFT", "READY"); err != nil {
 			return fmt.Errorf("the node is not ready: %w", err)
 		}
-		fmt.Println("READY")
+		env.Printf("READY\n")
 		return nil
 	}
 	answer, err := c.Do("PING")
@@ -156,7 +160,7 @@ func probe(c *client.Conn, ready bool) error {
 	case answer != "PONG":
 		return client.ErrProtocol
 	}
-	fmt.Println("PONG")
+	env.Printf("PONG\n")
 	return nil
 }
 

@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"fmt"
@@ -7,23 +7,19 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/server"
-	"github.com/redraftdb/redraft/server/node"
 )
 
-// version is shown by `redraft version`, INFO and the metrics. It comes from the source, so every way to build gives the same one. Only
-// tests let the linker replace it.
-var version = node.Version
-
-func versionCommand() cli.Command {
-	return cli.Command{Name: "version", Summary: "print the version", Define: cli.NoFlags(printVersion)}
+func (p *Program) versionCommand() cli.Command {
+	return cli.Command{Name: "version", Summary: "print the version", Define: cli.NoFlags(p.printVersion)}
 }
 
-func printVersion([]string) error {
+func (p *Program) printVersion([]string) error {
 	commit := ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		commit = commitNote(info.Settings)
 	}
-	_, err := fmt.Printf("redraft %s (compatible with Redis %s and %s)%s\n", version, server.RedisVersion, fsm.NewestDialect().Release, commit)
+	_, err := fmt.Fprintf(p.Stdout, "redraft %s (compatible with Redis %s and %s)%s\n",
+		p.Version, server.RedisVersion, fsm.NewestDialect().Release, commit)
 	return err
 }
 

@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"fmt"
@@ -22,33 +22,33 @@ const (
 // parametersTopic is the argument of help that lists all parameters.
 const parametersTopic = "parameters"
 
-func helpCommand() cli.Command {
+func (p *Program) helpCommand() cli.Command {
 	return cli.Command{
 		Name: "help", Usage: "[SUBCOMMAND | PARAMETER | " + parametersTopic + "]", MaxArgs: cli.AnyArgs,
 		Summary: "print help about a subcommand or a parameter",
-		Define:  cli.NoFlags(printHelp), PassOn: cmdline.Flags, // so that a parameter may have its dashes
+		Define:  cli.NoFlags(p.printHelp), PassOn: cmdline.Flags, // so that a parameter may have its dashes
 	}
 }
 
 // helpTopics returns the arguments that help takes.
-func helpTopics() []string {
-	return slices.Concat(cli.Names(cli.All(subcommands())), []string{parametersTopic}, cmdline.Names())
+func (p *Program) helpTopics() []string {
+	return slices.Concat(cli.Names(cli.All(p.Commands())), []string{parametersTopic}, cmdline.Names())
 }
 
 // printHelp prints the help about the topic in args.
-func printHelp(args []string) error {
-	text, err := helpAbout(strings.Join(args, " "))
+func (p *Program) printHelp(args []string) error {
+	text, err := p.helpAbout(strings.Join(args, " "))
 	if err == nil {
-		_, err = fmt.Print(text)
+		_, err = fmt.Fprint(p.Stdout, text)
 	}
 	return err
 }
 
 // helpAbout returns the help about a topic, or the short help for an empty one.
-func helpAbout(topic string) (string, error) {
+func (p *Program) helpAbout(topic string) (string, error) {
 	switch topic {
 	case "":
-		return shortHelp(), nil
+		return p.shortHelp(), nil
 	case parametersTopic:
 		text := parametersHelp + "\n"
 		for _, group := range cmdline.ParameterHelp() {
@@ -56,7 +56,7 @@ func helpAbout(topic string) (string, error) {
 		}
 		return text + cmdline.FlagHelp().String(), nil
 	}
-	if c, ok := cli.Find(cli.All(subcommands()), topic); ok {
+	if c, ok := cli.Find(cli.All(p.Commands()), topic); ok {
 		return c.Help(), nil
 	}
 	name := strings.TrimPrefix(topic, "--")
@@ -64,11 +64,11 @@ func helpAbout(topic string) (string, error) {
 		return item.Term + "\n" + cli.Wrap("    ", item.Text), nil
 	}
 	return "", fmt.Errorf("%q is neither a subcommand nor a parameter; %s", cli.Redact(topic),
-		cli.Suggest(name, helpTopics(), "`redraft help` and `redraft help parameters` list them"))
+		cli.Suggest(name, p.helpTopics(), "`redraft help` and `redraft help parameters` list them"))
 }
 
 // shortHelp is the output of --help. It has to fit on two screens.
-func shortHelp() string {
+func (p *Program) shortHelp() string {
 	common := cli.Section{Title: "Common flags of a node"}
 	for _, name := range []string{"port", "bind", "dir", "join", "cluster-secret", "requirepass", "http-port", "restore", "check-config"} {
 		item, _ := cmdline.Describe(name)
@@ -79,5 +79,5 @@ func shortHelp() string {
 		{Term: "redraft help " + parametersTopic, Text: "all flags of a node, and the directives of its file"},
 	}}
 	return fmt.Sprintf("redraft is %s.\n\nUsage: redraft %s\n       redraft %s\n\n%s%s%s%s", programSummary, nodeUsage, subcommandUsage,
-		cli.Wrap("", nodeHelp), cli.Section{Title: "Subcommands", Items: cli.Summaries(subcommands())}, common, more)
+		cli.Wrap("", nodeHelp), cli.Section{Title: "Subcommands", Items: cli.Summaries(p.Commands())}, common, more)
 }

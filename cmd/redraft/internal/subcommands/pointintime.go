@@ -1,4 +1,4 @@
-package main
+package subcommands
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -22,18 +21,19 @@ import (
 
 // pointInTime is the command line of redraft restore.
 type pointInTime struct {
+	program  *Program
 	from     []string
 	cluster  string
 	point    *pointFlags
 	nodeArgs []string // the file and the flags with which the new node runs
 }
 
-func restoreCommand() cli.Command {
+func restoreCommand(program *Program) cli.Command {
 	return cli.Command{
 		Name: "restore", Usage: "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]", Files: true,
 		Summary: "create a new cluster from backups and archives, at a point in time",
 		Details: "It also takes the file and the flags with which the new node runs. docs/backups.md describes the steps.",
-		Define:  new(pointInTime).define, PassOn: cmdline.Flags,
+		Define:  (&pointInTime{program: program}).define, PassOn: cmdline.Flags,
 	}
 }
 
@@ -51,7 +51,7 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 		if _, err := p.point.target(); err != nil { // before the directory is touched
 			return err
 		}
-		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		ctx, stop := p.program.Interruptible()
 		defer stop()
 		return p.run(ctx)
 	}
@@ -59,7 +59,7 @@ func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 
 // nodeOptions reads the file and the flags of the new node.
 func (p *pointInTime) nodeOptions() (node.Options, error) {
-	line, err := cmdline.Parse(p.nodeArgs, os.Getenv)
+	line, err := cmdline.Parse(p.nodeArgs, p.program.Getenv)
 	switch {
 	case errors.Is(err, syscall.EISDIR):
 		return node.Options{}, fmt.Errorf("%w; each directory with backups or archives needs its own --from", err)
@@ -78,7 +78,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	offline, err := newOffline(o)
+	offline, err := p.program.newOffline(o)
 	if err != nil {
 		return err
 	}
@@ -88,10 +88,10 @@ func (p *pointInTime) run(ctx context.Context) error {
 		return err
 	}
 	var groups []backup.Result
-	log := cmdline.NewLog(os.Stderr, slog.LevelInfo)
+	log := cmdline.NewLog(p.program.Stderr, slog.LevelInfo)
 	origin := "the backups of cluster " + catalog.Cluster
 	id, err := offline.Create(ctx, origin, log, func(ctx context.Context, load func(path string) error) (err error) {
-		r := newRebuild(offline, catalog, filepath.Join(o.Config.Get("dir"), "restore.tmp"))
+		r := newRebuild(p.program.Env, offline, catalog, filepath.Join(o.Config.Get("dir"), "restore.tmp"))
 		r.Skip = o.SkipEntries
 		defer r.close()
 		var path string
@@ -104,7 +104,7 @@ func (p *pointInTime) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Restored cluster %s %sThis node is cluster %s now. %s", catalog.Cluster, describeGroups(groups), id,
+	p.program.Printf("Restored cluster %s %sThis node is cluster %s now. %s", catalog.Cluster, describeGroups(groups), id,
 		stepsAfterCreation(o.Config))
 	return nil
 }

@@ -1,0 +1,33 @@
+// Package dial connects subcommands to servers over any network, with or without TLS.
+package dial
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+
+	"github.com/redraftdb/redraft/server/resp/client"
+)
+
+// Conn connects to addr through d, or through the system if d is nil. If secure is not nil, it also makes a TLS handshake, as tls.Dialer
+// does. ctx limits both steps, and has no effect on the connection afterwards.
+func Conn(ctx context.Context, d client.Dialer, network, addr string, secure *tls.Config) (net.Conn, error) {
+	if d == nil {
+		d = new(net.Dialer)
+	}
+	conn, err := d.DialContext(ctx, network, addr)
+	if err != nil || secure == nil {
+		return conn, err
+	}
+	if secure.ServerName == "" {
+		secure = secure.Clone()
+		secure.ServerName, _, _ = net.SplitHostPort(addr) // the dialer has accepted addr
+	}
+	encrypted := tls.Client(conn, secure)
+	err = encrypted.HandshakeContext(ctx)
+	if err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return encrypted, nil
+}

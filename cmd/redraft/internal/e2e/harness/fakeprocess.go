@@ -1,0 +1,90 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"syscall"
+)
+
+// A fakeProcess delivers signals to a command that runs in the process of the test. Any goroutine may use it.
+type fakeProcess struct {
+	ctx  context.Context // ends when the command has exited, or is to end at once
+	exit context.CancelFunc
+
+	mu       sync.Mutex
+	handlers map[chan<- os.Signal][]os.Signal
+	kill     func() error // ends the command at once
+}
+
+func newFakeProcess() *fakeProcess {
+	p := &fakeProcess{handlers: map[chan<- os.Signal][]os.Signal{}}
+	p.ctx, p.exit = context.WithCancel(context.Background())
+	p.kill = func() error {
+		p.exit()
+		return nil
+	}
+	return p
+}
+
+// onKill replaces the way in which the command is killed. A node would take the end of its context for a request to shut down in order.
+func (p *fakeProcess) onKill(kill func() error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.kill = kill
+}
+
+// notify is cli.Env.Notify.
+func (p *fakeProcess) notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.handlers[c] = signals
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		delete(p.handlers, c)
+	}
+}
+
+// untilSignal is subcommands.Program.UntilSignal. It ignores further signals.
+func (p *fakeProcess) untilSignal() context.Context {
+	ctx, end := context.WithCancelCause(p.ctx)
+	signals := make(chan os.Signal, 1)
+	p.notify(signals, syscall.SIGTERM, syscall.SIGINT)
+	go func() {
+		select {
+		case s := <-signals:
+			end(fmt.Errorf("signal %v", s))
+		case <-ctx.Done():
+		}
+	}()
+	return ctx
+}
+
+// signal passes a signal to the handlers of the command. Without a handler, the signal kills the command.
+func (p *fakeProcess) signal(s os.Signal) error {
+	if p.ctx.Err() != nil {
+		return os.ErrProcessDone
+	}
+	if s != os.Kill && s != syscall.SIGTERM && s != syscall.SIGINT {
+		return fmt.Errorf("the signal %q needs harness.Processes", s)
+	}
+	p.mu.Lock()
+	handled, kill := false, p.kill
+	for c, signals := range p.handlers {
+		if slices.Contains(signals, s) {
+			handled = true
+			select {
+			case c <- s:
+			default:
+			}
+		}
+	}
+	p.mu.Unlock()
+	if handled {
+		return nil
+	}
+	return kill()
+}

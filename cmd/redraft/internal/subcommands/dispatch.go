@@ -1,0 +1,111 @@
+package subcommands
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/server/node"
+)
+
+// Main executes a command line without the name of the program, prints any error, and returns the exit status.
+func (p *Program) Main(args []string) (status int) {
+	err := p.dispatch(args)
+	if err == nil {
+		return 0
+	}
+	status = 1
+	exit, ok := errors.AsType[*cli.ExitError](err)
+	if ok {
+		err, status = exit.Err, exit.Status
+	}
+	if err != nil {
+		p.Notef("%s", cmdline.ErrorText(err))
+	}
+	return status
+}
+
+// dispatch runs a subcommand, or a node if args do not start with one.
+func (p *Program) dispatch(args []string) error {
+	if len(args) > 0 {
+		switch sub, ok := cli.Find(p.Commands(), args[0]); {
+		case ok && p.isConfigFile(args):
+			p.Notef("warning: %s is taken for the configuration file of that name, not for the subcommand; write ./%[1]s\n", args[0])
+		case ok:
+			return sub.Execute(args[1:], p.Stdout)
+		}
+	}
+	err := p.serve(args)
+	if missing, ok := errors.AsType[*cmdline.MissingFileError](err); ok {
+		return fmt.Errorf("%s is neither a file nor a subcommand; %s", cli.Redact(missing.Path), p.subcommandAdvice(missing.Path))
+	}
+	return err
+}
+
+// serve executes a command line without a subcommand.
+func (p *Program) serve(args []string) error {
+	line, err := cmdline.Parse(args, p.Getenv)
+	if line != nil && line.Check { // even after an error, so that the operator sees which lines are refused
+		p.Printf("%v", line.Directives)
+	}
+	switch {
+	case err != nil:
+		return err
+	case line.Help:
+		return p.printHelp(nil)
+	case line.Version:
+		return p.printVersion(nil)
+	case line.Check:
+		return p.checkConfig(line.Node)
+	}
+	return p.RunNode(line)
+}
+
+// checkConfig ends --check-config. It makes the checks that a node makes at its start, and prints the result.
+func (p *Program) checkConfig(o node.Options) error {
+	o.Network = p.Network
+	warnings, err := o.Check()
+	if err != nil {
+		return err
+	}
+	for _, text := range warnings {
+		p.Notef("warning: %s\n", text)
+	}
+	p.Printf("the configuration is OK\n")
+	return nil
+}
+
+// subcommandAdvice says what the user may have meant by a word that names no file.
+func (p *Program) subcommandAdvice(word string) string {
+	const fallback = "`redraft help` lists the subcommands"
+	if strings.ContainsAny(word, "./") {
+		return fallback
+	}
+	for _, c := range p.Commands() {
+		if c.Name == word {
+			return "a subcommand has to be the first argument"
+		}
+		if _, ok := cli.Find(c.Sub, word); ok {
+			return "did you mean " + c.Name + " " + word + "?"
+		}
+	}
+	return cli.Suggest(word, cli.Names(p.Commands()), fallback)
+}
+
+// isConfigFile reports whether args, which begin with the name of a subcommand, started a node before that subcommand existed. Such a
+// command line keeps its meaning. The file must have a directive, or `redraft version > version` would start a node.
+func (p *Program) isConfigFile(args []string) bool {
+	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"} // never were files
+	if info, err := os.Stat(args[0]); err != nil || !info.Mode().IsRegular() || slices.Contains(reserved, args[0]) {
+		return false
+	}
+	if file, _ := cmdline.Parse(args[:1], p.Getenv); file == nil || len(file.Directives) == 0 {
+		return false
+	}
+	line, err := cmdline.Parse(args, p.Getenv)
+	return err == nil && !line.Help
+}

@@ -1,0 +1,62 @@
+// Package subcommands executes the command line of redraft: it has the table of subcommands, and most of them.
+//
+// A [Program] reaches its process only through a [cli.Env]. Package main gives it the real process. The tests of whole nodes give it a
+// network in memory, and run it in simulated time.
+package subcommands
+
+import (
+	"context"
+	"slices"
+
+	"github.com/redraftdb/redraft/cmd/redraft/internal/changes"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/cmdline"
+	"github.com/redraftdb/redraft/cmd/redraft/internal/member"
+)
+
+// Program is the command redraft, without the parts that need a process of their own.
+type Program struct {
+	*cli.Env
+	Version string
+
+	// RunNode runs a node until it ends. It is called for a valid command line without a subcommand.
+	RunNode func(*cmdline.Line) error
+	// UntilSignal returns a context that ends with the first SIGTERM or SIGINT.
+	UntilSignal func() context.Context
+	// ProcessCommands are the subcommands that start processes. They come first in the help.
+	ProcessCommands []cli.Command
+}
+
+// Commands returns the first arguments with which redraft does not run a node, in the order of the help.
+func (p *Program) Commands() []cli.Command {
+	return slices.Concat(p.ProcessCommands, []cli.Command{
+		// Watching a cluster.
+		statusCommand(p.Env),
+		pingCommand(p.Env),
+		topCommand(p.Env),
+
+		// Changing its members.
+		member.Command(p.Env),
+		member.SpreadCommand(p.Env),
+		member.DrainCommand(p.Env),
+		member.GatherCommand(p.Env),
+		p.recoverCommand(),
+		confirmMoveCommand(p.Env),
+		forkCommand(p.Env),
+
+		// Data.
+		backupCommand(p.Env),
+		restoreCommand(p),
+		checkCommand(p.Env),
+		exportCommand(p),
+		importCommand(p.Env),
+		compareCommand(p.Env),
+		changes.Command(p.Env, p.UntilSignal),
+
+		// The program itself.
+		p.versionCommand(),
+		p.completionCommand(),
+		p.manCommand(),
+		p.helpCommand(),
+	})
+}
