@@ -56,9 +56,8 @@ func (t *T) IdenticalNodes() []*Node {
 // PatientFlags set long timeouts, so that a busy machine does not cause elections.
 var PatientFlags = []string{"--profile", "wan"}
 
-// AvoidElections adds a heartbeat timeout to flags, which a busy machine does not exceed. A spread cluster has many leaders, and an
-// election
-// in any group may rightly cost a client an error, or a subscriber a message.
+// AvoidElections adds a heartbeat timeout to flags, which a busy machine rarely exceeds. A spread cluster has many leaders, and an
+// election in any group may rightly cost a client an error, or a subscriber a message.
 func AvoidElections(args ...string) []string {
 	timeout := "1500"
 	if RaceDetector {

@@ -55,7 +55,25 @@ func (p *Node) Insist(words ...string) {
 // ExpectError checks that a node answers a command with an error that contains a text.
 func (p *Node) ExpectError(text string, words ...string) {
 	p.T.Helper()
-	if answer, err := p.Ask(words...); err == nil || !strings.Contains(err.Error(), text) {
+	answer, err := p.Ask(words...)
+	p.checkError(text, words, answer, err)
+}
+
+// InsistOnError is like ExpectError, but repeats the command while the node lacks a leader.
+func (p *Node) InsistOnError(text string, words ...string) {
+	p.T.Helper()
+	var answer any
+	var err error
+	redistest.Eventually(p.T, p.Name+" to have a leader", func() bool {
+		answer, err = p.Ask(words...)
+		return err == nil || !CertainlyNotApplied(err)
+	})
+	p.checkError(text, words, answer, err)
+}
+
+func (p *Node) checkError(text string, words []string, answer any, err error) {
+	p.T.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
 		p.T.Errorf("%s: %q: got %v and error %v, want an error with %q", p.Name, words, answer, err, text)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
@@ -58,10 +59,17 @@ func (c *SpreadCluster) Admin(words ...string) {
 // Spread spreads the cluster or balances it again, and waits until it has settled. All nodes must run, and none may be drained.
 func (c *SpreadCluster) Spread() {
 	c.T.Helper()
-	c.Admin("RAFT", "SPREAD")
-	c.Settle()
-	c.awaitEvenMembers()
-	c.Settle()
+	const attempts = 3 // RAFT SPREAD leaves out a node that is silent at that moment
+	for range attempts {
+		c.Admin("RAFT", "SPREAD")
+		c.Settle()
+		c.awaitEvenMembers()
+		c.Settle()
+		if !slices.ContainsFunc(c.Groups()[1:], func(g Group) bool { return g.Slots.IsEmpty() }) {
+			return
+		}
+	}
+	c.T.Fatalf("a group gets no slots: %v", c.Groups())
 }
 
 // awaitEvenMembers waits until each node is in three groups, or in all if there are fewer. The planner exchanges members only after the
@@ -115,13 +123,27 @@ func (c *SpreadCluster) Drain(p *Node) {
 // Remove removes a node that is drained or does not run, and waits until the cluster has settled.
 func (c *SpreadCluster) Remove(p *Node) {
 	c.T.Helper()
-	redistest.Eventually(c.T, p.Name+" to be removed", func() error {
-		_, err := c.RootLeader().Ask("RAFT", "REMOVE", p.Addr)
-		return err
-	})
+	c.AwaitRemoval(p)
 	c.Nodes = slices.DeleteFunc(c.Nodes, func(other *Node) bool { return other == p })
 	c.Settle()
 }
+
+// AwaitRemoval sends RAFT REMOVE until a node is no longer a member. An attempt that has failed may have removed it all the same.
+func (c *SpreadCluster) AwaitRemoval(p *Node) {
+	c.T.Helper()
+	failed := false
+	redistest.Eventually(c.T, p.Name+" to be removed", func() error {
+		_, err := c.RootLeader().Ask("RAFT", "REMOVE", p.Addr)
+		if err == nil || failed && strings.Contains(err.Error(), noSuchMember) {
+			return nil
+		}
+		failed = !strings.Contains(err.Error(), noSuchMember)
+		return err
+	})
+}
+
+// noSuchMember is in the reply to RAFT REMOVE for a node that is not a member.
+const noSuchMember = "no node of the cluster has this address"
 
 // RootLeader returns the leader of group 0.
 func (c *SpreadCluster) RootLeader() (p *Node) {
