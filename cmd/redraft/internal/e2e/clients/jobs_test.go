@@ -342,6 +342,7 @@ func awaitFirstJobs(t *harness.T, runs []*jobRun) {
 // requireJobQueues skips the test if Celery, RQ or Sidekiq is missing. In CI, the test fails instead.
 func requireJobQueues(t *harness.T) {
 	t.Helper()
+	t.NeedsRealTime("the job queues")
 	for _, command := range [][]string{{"/usr/bin/python3", "-c", "import celery, rq, redis"}, {"ruby", "-e", "require 'sidekiq'"}} {
 		if exec.Command(command[0], command[1:]...).Run() == nil {
 			continue

@@ -2,7 +2,9 @@ package clients
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
+	"net"
 	"slices"
 	"testing"
 	"time"
@@ -16,9 +18,15 @@ import (
 // TestClientsRueidis takes rueidis through the loss of the leader. It caches on the client's side by default.
 func TestClientsRueidis(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []string{"plain", "sentinel", "cluster", "spread"} {
-		t.Run(mode, func(t *testing.T) { harness.Loopback(t, func(t *harness.T) { testRueidis(t, mode) }) })
+	for _, mode := range []string{"plain", "cluster", "spread"} {
+		t.Run(mode, func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { testRueidis(t, mode) }) })
 	}
+	t.Run("sentinel", func(t *testing.T) {
+		harness.Loopback(t, func(t *harness.T) {
+			t.NeedsRealTime("a client that holds a mutex while it waits for a Sentinel")
+			testRueidis(t, "sentinel")
+		})
+	})
 }
 
 func testRueidis(t *harness.T, mode string) {
@@ -47,6 +55,9 @@ func testRueidis(t *harness.T, mode string) {
 // startForRueidis starts three nodes, of which the first leads. It returns them, and the options of a client in a mode.
 func startForRueidis(t *harness.T, mode string) (*harness.SpreadCluster, rueidis.ClientOption) {
 	c, options := &harness.SpreadCluster{T: t}, rueidis.ClientOption{ClientNoEvict: true, ClientNoTouch: true, ClientName: "test"}
+	options.DialCtxFn = func(ctx context.Context, addr string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
+		return t.DialContext(ctx, "tcp", addr)
+	}
 	flags := []string{"--heartbeat-timeout", "1500", "--election-timeout", "1500"} // a busy machine must not cause an election
 	if mode == "cluster" || mode == "spread" {
 		flags = append(flags, "--cluster-enabled", "yes")

@@ -153,33 +153,37 @@ func expectSubscribers(p *harness.Node, channel string, want int) error {
 	return err
 }
 
-// TestSubscribersOfLostNode: the subscribers of a node that is killed or suspended must soon not count any more. Clients that
-// subscribe at other nodes wait for it at most once.
-func TestSubscribersOfLostNode(t *testing.T) { harness.Processes(t, testSubscribersOfLostNode) }
+// TestSubscribersOfKilledNode: the subscribers of a node that is killed must soon not count any more. Clients that subscribe at other
+// nodes wait for it at most once.
+func TestSubscribersOfKilledNode(t *testing.T) {
+	harness.Simulated(t, func(t *harness.T) {
+		loseSubscribers(t, (*harness.Node).Kill, func(p *harness.Node) { p.Start().Ready() })
+	})
+}
 
-func testSubscribersOfLostNode(t *harness.T) {
+// TestSubscribersOfSuspendedNode is like TestSubscribersOfKilledNode, but the connections of the node stay open.
+func TestSubscribersOfSuspendedNode(t *testing.T) {
+	harness.Processes(t, func(t *harness.T) {
+		loseSubscribers(t, func(p *harness.Node) { p.Signal(syscall.SIGSTOP) }, func(p *harness.Node) { p.Signal(syscall.SIGCONT) })
+	})
+}
+
+// loseSubscribers checks the numbers of subscribers while a follower is lost, and after it is restored.
+func loseSubscribers(t *harness.T, lose, restore func(*harness.Node)) {
 	nodes := t.StartCluster(3)
 	awaitCounting(t, nodes)
 	at := (harness.Leader(t, nodes) + 1) % 3
 	lost, other := nodes[at], nodes[(at+1)%3]
-	for _, c := range []struct {
-		how           string
-		lose, restore func()
-	}{
-		{"killed", lost.Kill, func() { lost.Start().Ready() }},
-		{"suspended", func() { lost.Signal(syscall.SIGSTOP) }, func() { lost.Signal(syscall.SIGCONT) }},
-	} {
-		t.DialWire(lost.Addr, 3).Do("SUBSCRIBE", c.how)
-		redistest.Eventually(t, "the subscriber to count", func() error { return expectSubscribers(other, c.how, 1) })
-		began := time.Now()
-		c.lose()
-		t.DialWire(other.Addr, 3).Do("SUBSCRIBE", "while "+c.how)
-		waited := time.Since(began)
-		redistest.Eventually(t, "the subscriber not to count", func() error { return expectSubscribers(other, c.how, 0) })
-		t.Logf("%s: SUBSCRIBE at another node took %v; the subscriber counted for %v", c.how, waited, time.Since(began))
-		c.restore()
-		redistest.Eventually(t, "the node to know the others again", func() error { return expectSubscribers(lost, "while "+c.how, 1) })
-		t.DialWire(lost.Addr, 3).Do("SUBSCRIBE", "after "+c.how)
-		redistest.Eventually(t, "its new subscribers to count", func() error { return expectSubscribers(other, "after "+c.how, 1) })
-	}
+	t.DialWire(lost.Addr, 3).Do("SUBSCRIBE", "before")
+	redistest.Eventually(t, "the subscriber to count", func() error { return expectSubscribers(other, "before", 1) })
+	began := time.Now()
+	lose(lost)
+	t.DialWire(other.Addr, 3).Do("SUBSCRIBE", "meanwhile")
+	waited := time.Since(began)
+	redistest.Eventually(t, "the subscriber not to count", func() error { return expectSubscribers(other, "before", 0) })
+	t.Logf("SUBSCRIBE at another node took %v; the subscriber counted for %v", waited, time.Since(began))
+	restore(lost)
+	redistest.Eventually(t, "the node to know the others again", func() error { return expectSubscribers(lost, "meanwhile", 1) })
+	t.DialWire(lost.Addr, 3).Do("SUBSCRIBE", "after")
+	redistest.Eventually(t, "its new subscribers to count", func() error { return expectSubscribers(other, "after", 1) })
 }

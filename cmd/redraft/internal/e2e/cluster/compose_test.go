@@ -22,6 +22,7 @@ import (
 func TestCompose(t *testing.T) { harness.Processes(t, testCompose) }
 
 func testCompose(t *harness.T) {
+	t.NeedsRealTime("Docker")
 	if os.Getenv("REDRAFT_COMPOSE") != "1" {
 		t.Skip("skipped without REDRAFT_COMPOSE=1; make test-compose sets it, and needs Docker")
 	}

@@ -13,7 +13,7 @@ import (
 
 // TestWithoutQuorum starts only one of two nodes. Until the other node is back, this node must report its state, answer `redraft
 // ping`, and answer stale reads from the data on its disk. It must refuse everything else.
-func TestWithoutQuorum(t *testing.T) { harness.Loopback(t, testWithoutQuorum) }
+func TestWithoutQuorum(t *testing.T) { harness.Simulated(t, testWithoutQuorum) }
 
 func testWithoutQuorum(t *harness.T) {
 	nodes := t.StartCluster(2)

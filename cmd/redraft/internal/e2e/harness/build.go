@@ -33,7 +33,7 @@ var buildProgram = sync.OnceValues(func() (string, error) {
 			return "", err
 		}
 	}
-	return build("redraft"+variant(), func(path string) error { return goBuild(Repository, path, version, buildFlags()...) })
+	return build(programName(), func(path string) error { return goBuild(Repository, path, version, buildFlags()...) })
 })
 
 // buildFlags returns those flags of the test's own build that change the program.
@@ -50,8 +50,10 @@ func buildFlags() (flags []string) {
 	return flags
 }
 
-// variant returns an ending for the name of the program that tells its buildFlags.
-func variant() string { return strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "") }
+// programName returns the name of the program's file, which tells its buildFlags.
+func programName() string {
+	return "redraft" + strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "")
+}
 
 // build returns the path of a program in .cache/e2e, which the tests of all packages share. They call update one at a time.
 func build(name string, update func(path string) error) (string, error) {

@@ -11,13 +11,15 @@
 //	}
 //
 // Choose the first that will do of [Simulated], [Loopback] and [Processes]. Each runs the test in parallel with others. Nodes take the same
-// arguments in all three, and with REDRAFT_PROCESSES=1 they are processes.
+// arguments in all three, and with REDRAFT_PROCESSES=1 they are processes. A test in real time fails unless it shows that it needs real
+// time: see [T.NeedsRealTime].
 package harness
 
 import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,10 +31,11 @@ import (
 // T is a test, with the network and the environment of its nodes.
 type T struct {
 	*testing.T
-	embedded   bool        // nodes run in the process of the test
-	simulation *simulation // nil in real time
-	env        []string    // for the nodes and programs that the test starts, in addition to the variables of this process
-	part       *part       // nil unless this is a subtest in simulated time
+	embedded   bool         // nodes run in the process of the test
+	simulation *simulation  // nil in real time
+	env        []string     // for the nodes and programs that the test starts, in addition to the variables of this process
+	part       *part        // nil unless this is a subtest in simulated time
+	justified  *atomic.Bool // the test or a subtest has shown that it needs real time; nil if it does not have to
 }
 
 // simulation is what the nodes and clients of one synctest bubble share.
@@ -48,10 +51,12 @@ type part struct {
 }
 
 // Simulated runs a test under testing/synctest. Its nodes are in this process, on a network in memory. Waiting costs no time, and the load
-// of the machine causes no timeout. The test cannot start programs, and all its goroutines must end with it.
+// of the machine causes no timeout. Subcommands run in this process too. Other programs cannot reach the nodes, and all goroutines
+// of the test must end with it.
 func Simulated(t *testing.T, test func(*T)) {
 	if onlyProcesses() {
-		Processes(t, test)
+		t.Parallel()
+		test(&T{T: t, env: defaultEnv()})
 		return
 	}
 	AlwaysSimulated(t, test)
@@ -72,10 +77,10 @@ func SimulatedAlone(t *testing.T, test func(*T)) {
 	})
 }
 
-// Loopback runs a test in real time. Its nodes are in this process, and use TCP, so that subcommands and other programs reach them.
+// Loopback runs a test in real time. Its nodes are in this process, and use TCP, so that other programs reach them.
 func Loopback(t *testing.T, test func(*T)) {
 	t.Parallel()
-	test(&T{T: t, embedded: !onlyProcesses(), env: defaultEnv()})
+	inRealTime(t, !onlyProcesses(), test)
 }
 
 // Processes runs a test whose nodes are processes. That is for signals, limits and all else that belongs to a process.
@@ -85,7 +90,27 @@ func Processes(t *testing.T, test func(*T)) {
 }
 
 // Alone is like Processes, but no other test of the package runs meanwhile. That is for clients that measure latencies.
-func Alone(t *testing.T, test func(*T)) { test(&T{T: t, env: defaultEnv()}) }
+func Alone(t *testing.T, test func(*T)) { inRealTime(t, false, test) }
+
+// inRealTime runs a test, and fails it if it could have run in simulated time.
+func inRealTime(t *testing.T, embedded bool, test func(*T)) {
+	justified := new(atomic.Bool)
+	t.Cleanup(func() { // this runs after parallel subtests
+		if !justified.Load() && !t.Failed() && !t.Skipped() {
+			t.Error("the test has needed no other program and no process: use harness.Simulated, or give the reason with T.NeedsRealTime")
+		}
+	})
+	test(&T{T: t, embedded: embedded, env: defaultEnv(), justified: justified})
+}
+
+// NeedsRealTime states why a test cannot run in simulated time. The harness calls it for a test that requires or starts another program
+// than redraft, suspends a process, or asks for the id of a process.
+func (t *T) NeedsRealTime(reason string) {
+	t.Helper()
+	if t.justified != nil && t.justified.CompareAndSwap(false, true) {
+		t.Log("in real time for", reason)
+	}
+}
 
 func onlyProcesses() bool { return os.Getenv("REDRAFT_PROCESSES") == "1" }
 

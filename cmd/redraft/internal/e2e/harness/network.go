@@ -48,6 +48,21 @@ func (t *T) Dial(addr string) (net.Conn, error) {
 	return t.DialContext(context.Background(), "tcp", addr)
 }
 
+// Listen listens at a free port in the network of the test, until the test ends.
+func (t *T) Listen() net.Listener {
+	t.Helper()
+	listen := new(net.ListenConfig).Listen
+	if t.simulation != nil {
+		listen = t.simulation.network.Listen
+	}
+	l, err := listen(context.Background(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
 // Connect connects a client to a server. The connection times out after redistest.Timeout.
 func (t *T) Connect(addr string) (*client.Conn, error) { return connect(t, addr, nil) }
 

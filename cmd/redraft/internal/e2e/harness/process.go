@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
@@ -51,6 +52,7 @@ func (p *Node) Pid() int {
 	if p.run == nil || p.run.pid == 0 {
 		p.T.Fatalf("%s has no process", p.Name)
 	}
+	p.T.NeedsRealTime("the process of " + p.Name)
 	return p.run.pid
 }
 
@@ -60,6 +62,13 @@ func (t *T) Command(name string, args ...string) *exec.Cmd {
 	if t.simulation != nil {
 		t.Fatalf("%s cannot reach a network in memory: use harness.Loopback", name)
 	}
+	if filepath.Base(name) != programName() {
+		t.NeedsRealTime(name)
+	}
+	return t.command(name, args)
+}
+
+func (t *T) command(name string, args []string) *exec.Cmd {
 	cmd := exec.Command(name, args...)
 	cmd.Env = append(os.Environ(), t.env...)
 	return cmd
@@ -72,6 +81,14 @@ const executeTimeout = 2 * time.Minute
 func (t *T) Execute(stdin []byte, name string, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
 	cmd := t.Command(name, args...)
+	cmd.Stdin = bytes.NewReader(stdin)
+	return t.output(cmd, executeTimeout)
+}
+
+// Inspect is Execute for a program that only reads files or its input. It also works in simulated time, which stands still meanwhile.
+func (t *T) Inspect(stdin []byte, name string, args ...string) (stdout, stderr string, status int) {
+	t.Helper()
+	cmd := t.command(name, args)
 	cmd.Stdin = bytes.NewReader(stdin)
 	return t.output(cmd, executeTimeout)
 }

@@ -33,6 +33,7 @@ func LatestRelease() Release {
 func (t *T) OldProgram(release Release) string {
 	t.Helper()
 	commit := release.Commit
+	t.NeedsRealTime("the release " + commit)
 	if release != LatestRelease() && !Nightly() {
 		t.Skipf("skipped without REDRAFT_NIGHTLY=1: %s is not the latest release", commit)
 	}

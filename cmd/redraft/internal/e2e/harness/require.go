@@ -3,6 +3,7 @@ package harness
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 	"time"
 )
@@ -21,6 +22,7 @@ func SkipIfShort(t *T) {
 // RequirePrograms skips the test if a program is missing. In CI, the test fails instead.
 func RequirePrograms(t *T, programs ...string) {
 	t.Helper()
+	t.NeedsRealTime(strings.Join(programs, ", "))
 	for _, name := range programs {
 		if _, err := exec.LookPath(name); err == nil {
 			continue
@@ -35,6 +37,7 @@ func RequirePrograms(t *T, programs ...string) {
 // PythonWithRedis returns a Python interpreter that has redis-py. If there is none, the test is skipped, and fails in CI.
 func PythonWithRedis(t *T) string {
 	t.Helper()
+	t.NeedsRealTime("redis-py")
 	for _, python := range []string{"python3", "/usr/bin/python3"} {
 		if exec.Command(python, "-c", "import redis").Run() == nil {
 			return python

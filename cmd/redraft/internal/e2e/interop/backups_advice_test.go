@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-func TestBackupFromURL(t *testing.T) { harness.Loopback(t, testBackupFromURL) }
+func TestBackupFromURL(t *testing.T) { harness.Simulated(t, testBackupFromURL) }
 
 func testBackupFromURL(t *harness.T) {
 	n, file := t.NewNode("node").Start(), filepath.Join(t.TempDir(), "b.rdb")
@@ -26,7 +26,7 @@ func testBackupFromURL(t *harness.T) {
 	t.ExpectRun(1, "backup --from "+n.Addr+" "+missing+"/b.rdb", "the directory "+missing+" does not exist")
 }
 
-func TestAdviceAboutBackups(t *testing.T) { harness.Loopback(t, testAdviceAboutBackups) }
+func TestAdviceAboutBackups(t *testing.T) { harness.Simulated(t, testAdviceAboutBackups) }
 
 func testAdviceAboutBackups(t *harness.T) {
 	t.ExpectRun(1, "restore b.rdb", "redraft --restore FILE")
@@ -50,7 +50,7 @@ func testFlushIsLogged(t *harness.T) {
 }
 
 // TestHostIsNoRequestForHelp: -h names the host in redis-cli. Where it cannot, a script must fail, and not succeed with help.
-func TestHostIsNoRequestForHelp(t *testing.T) { harness.Loopback(t, testHostIsNoRequestForHelp) }
+func TestHostIsNoRequestForHelp(t *testing.T) { harness.Simulated(t, testHostIsNoRequestForHelp) }
 
 func testHostIsNoRequestForHelp(t *harness.T) {
 	for _, args := range []string{"-h 127.0.0.2 ping", "check -h127.0.0.2", "recover -h 127.0.0.2", "restore --to-latest -h 127.0.0.2"} {
@@ -68,7 +68,7 @@ func testHostIsNoRequestForHelp(t *harness.T) {
 	}
 }
 
-func TestAdviceAboutWrongFiles(t *testing.T) { harness.Loopback(t, testAdviceAboutWrongFiles) }
+func TestAdviceAboutWrongFiles(t *testing.T) { harness.Simulated(t, testAdviceAboutWrongFiles) }
 
 func testAdviceAboutWrongFiles(t *harness.T) {
 	dir := t.TempDir()
@@ -88,7 +88,7 @@ func testAdviceAboutWrongFiles(t *harness.T) {
 }
 
 // TestStepsAfterRestore: a node with bootstrap-expect does not start without --join, so restore must not advise that.
-func TestStepsAfterRestore(t *testing.T) { harness.Loopback(t, testStepsAfterRestore) }
+func TestStepsAfterRestore(t *testing.T) { harness.Simulated(t, testStepsAfterRestore) }
 
 func testStepsAfterRestore(t *harness.T) {
 	n, file := t.NewNode("node").Start().Ready(), filepath.Join(t.TempDir(), "b.rdb")

@@ -13,7 +13,7 @@ import (
 )
 
 // TestBackupAndRestore: a backup and the archive must bring back all that a cluster had, also after a crash of its node.
-func TestBackupAndRestore(t *testing.T) { harness.Processes(t, testBackupAndRestore) }
+func TestBackupAndRestore(t *testing.T) { harness.Simulated(t, testBackupAndRestore) }
 
 func testBackupAndRestore(t *harness.T) {
 	files := t.TempDir()
@@ -65,7 +65,7 @@ func testBackupAndRestore(t *harness.T) {
 }
 
 // TestBackupFailuresShow: a node must go on without its directories for backups, say so, and catch up when they are there.
-func TestBackupFailuresShow(t *testing.T) { harness.Loopback(t, testBackupFailuresShow) }
+func TestBackupFailuresShow(t *testing.T) { harness.Simulated(t, testBackupFailuresShow) }
 
 func testBackupFailuresShow(t *harness.T) {
 	dir := filepath.Join(t.TempDir(), "backups")
@@ -93,7 +93,7 @@ func testBackupFailuresShow(t *harness.T) {
 }
 
 // TestDumpFile: dump.rdb has the newest snapshot when SAVE returns, and a file of the user stays.
-func TestDumpFile(t *testing.T) { harness.Loopback(t, testDumpFile) }
+func TestDumpFile(t *testing.T) { harness.Simulated(t, testDumpFile) }
 
 func testDumpFile(t *harness.T) {
 	p := t.NewNode("node", "--dbfilename", "my.rdb").Start().Ready()

@@ -34,7 +34,7 @@ func libraryReturning(name, function string, n int) string {
 }
 
 // TestKeepExisting brings back the same data from a backup and from a server.
-func TestKeepExisting(t *testing.T) { harness.Loopback(t, testKeepExisting) }
+func TestKeepExisting(t *testing.T) { harness.Simulated(t, testKeepExisting) }
 
 func testKeepExisting(t *harness.T) {
 	from, to := t.NewNode("from").Start(), t.NewNode("to").Start()
@@ -68,7 +68,7 @@ func testKeepExisting(t *harness.T) {
 	to.Expect([]string{"s", "own"}, []string{"old", "new"})
 }
 
-func TestImportFiles(t *testing.T) { harness.Loopback(t, testImportFiles) }
+func TestImportFiles(t *testing.T) { harness.Simulated(t, testImportFiles) }
 
 func testImportFiles(t *harness.T) {
 	node := t.NewNode("node").Start().Ready()
@@ -105,7 +105,7 @@ func testImportFiles(t *harness.T) {
 }
 
 // The import names a master in cluster mode, which is killed while the keys are written.
-func TestImportFileDuringFailover(t *testing.T) { harness.Loopback(t, testImportFileDuringFailover) }
+func TestImportFileDuringFailover(t *testing.T) { harness.Simulated(t, testImportFileDuringFailover) }
 
 func testImportFileDuringFailover(t *harness.T) {
 	const keys = 20000
@@ -127,7 +127,7 @@ func testImportFileDuringFailover(t *harness.T) {
 }
 
 // An import of the file of another server gives the same data as a start with it.
-func TestImportForeignFiles(t *testing.T) { harness.Loopback(t, testImportForeignFiles) }
+func TestImportForeignFiles(t *testing.T) { harness.Simulated(t, testImportForeignFiles) }
 
 func testImportForeignFiles(t *harness.T) {
 	to := t.NewNode("to").Start().Ready()

@@ -7,7 +7,7 @@ import (
 )
 
 // TestCopyBetweenClusters has what needs no redis-server: the flags, passwords, and the deadlines of fields.
-func TestCopyBetweenClusters(t *testing.T) { harness.Loopback(t, testCopyBetweenClusters) }
+func TestCopyBetweenClusters(t *testing.T) { harness.Simulated(t, testCopyBetweenClusters) }
 
 func testCopyBetweenClusters(t *harness.T) {
 	from, to := t.NewNode("from").Start(), t.NewNode("to").Start()

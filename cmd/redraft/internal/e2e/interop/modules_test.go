@@ -65,7 +65,7 @@ func testModulesMigrate(t *harness.T) {
 }
 
 // TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread. Then it undoes a flush.
-func TestModulesInBackups(t *testing.T) { harness.Loopback(t, testModulesInBackups) }
+func TestModulesInBackups(t *testing.T) { harness.Simulated(t, testModulesInBackups) }
 
 func testModulesInBackups(t *harness.T) {
 	c := t.StartUnspread(3)
@@ -90,7 +90,7 @@ func testModulesInBackups(t *harness.T) {
 	expectModules(from)
 }
 
-func TestModulesAfterUndo(t *testing.T) { harness.Loopback(t, testModulesAfterUndo) }
+func TestModulesAfterUndo(t *testing.T) { harness.Simulated(t, testModulesAfterUndo) }
 
 func testModulesAfterUndo(t *harness.T) {
 	p, file := fillModules(t.NewNode("node").Start().Ready()), filepath.Join(t.TempDir(), "before.rdb")
@@ -101,7 +101,7 @@ func testModulesAfterUndo(t *harness.T) {
 	expectModules(p)
 }
 
-func TestModulesImport(t *testing.T) { harness.Loopback(t, testModulesImport) }
+func TestModulesImport(t *testing.T) { harness.Simulated(t, testModulesImport) }
 
 func testModulesImport(t *harness.T) {
 	nodes, to := t.StartCluster(2, harness.AvoidElections()...), t.NewNode("to").Start().Ready()
@@ -157,7 +157,7 @@ func redisIndex(name string, options int) string {
 }
 
 // TestModulesOfRedis loads an append-only file: a snapshot with indexes, and commands as the modules replicate them.
-func TestModulesOfRedis(t *testing.T) { harness.Loopback(t, testModulesOfRedis) }
+func TestModulesOfRedis(t *testing.T) { harness.Simulated(t, testModulesOfRedis) }
 
 func testModulesOfRedis(t *harness.T) {
 	const phonetic, hash, end = 8, "\x04\x01a\x01\x01f\x04word", "\xff\x00\x00\x00\x00\x00\x00\x00\x00"

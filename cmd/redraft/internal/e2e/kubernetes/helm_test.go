@@ -28,6 +28,7 @@ type helm struct {
 }
 
 func newHelm(t *harness.T) *helm {
+	t.NeedsRealTime("Helm")
 	program := os.Getenv("REDRAFT_HELM")
 	if program == "" {
 		t.Skip("skipped without REDRAFT_HELM; `make test-chart` builds Helm, and sets it")

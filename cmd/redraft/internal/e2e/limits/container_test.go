@@ -56,6 +56,7 @@ var containerCases = []containerCase{
 func TestContainer(t *testing.T) { harness.Alone(t, testContainer) }
 
 func testContainer(t *harness.T) {
+	t.NeedsRealTime("a cgroup")
 	if !harness.Nightly() {
 		t.Skip("`make nightly` runs this test")
 	}

@@ -63,6 +63,7 @@ type run struct {
 func TestLimits(t *testing.T) { harness.Alone(t, testLimits) }
 
 func testLimits(t *harness.T) {
+	t.NeedsRealTime("the memory and the CPU time of processes")
 	harness.SkipIfShort(t)
 	rows := readPage(t)
 	for _, c := range cases {

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-func TestBootstrapExpectRefusals(t *testing.T) { harness.Loopback(t, testBootstrapExpectRefusals) }
+func TestBootstrapExpectRefusals(t *testing.T) { harness.Simulated(t, testBootstrapExpectRefusals) }
 
 func testBootstrapExpectRefusals(t *harness.T) {
 	for flags, want := range map[string]string{

@@ -57,6 +57,7 @@ func testFollowerWaitsForMaster(t *harness.T) {
 func TestWaitForMasterIsLoggedOnce(t *testing.T) { harness.Loopback(t, testWaitForMasterIsLoggedOnce) }
 
 func testWaitForMasterIsLoggedOnce(t *harness.T) {
+	t.NeedsRealTime("the errors of the kernel after a reset")
 	proxy, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
 		t.Fatal(err)

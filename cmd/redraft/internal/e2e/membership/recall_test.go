@@ -94,7 +94,7 @@ func testEmptiedFounder(t *harness.T) {
 
 // TestRestoreBesideCluster: a member's directory is filled from a backup while the others run. The node must not serve, however the
 // backup gets there. When only a minority is left, it must.
-func TestRestoreBesideCluster(t *testing.T) { harness.Loopback(t, testRestoreBesideCluster) }
+func TestRestoreBesideCluster(t *testing.T) { harness.Simulated(t, testRestoreBesideCluster) }
 
 func testRestoreBesideCluster(t *harness.T) {
 	nodes := t.StartCluster(3)

@@ -124,7 +124,7 @@ func testForceNewCluster(t *harness.T) {
 
 // TestNewPorts: three nodes come back with other ports, which do not follow from each other. The address for clients in --join is
 // enough.
-func TestNewPorts(t *testing.T) { harness.Loopback(t, testNewPorts) }
+func TestNewPorts(t *testing.T) { harness.Simulated(t, testNewPorts) }
 
 func testNewPorts(t *harness.T) {
 	harness.ChangesAddresses(t)

@@ -14,6 +14,7 @@ import (
 func TestReplicaofJoins(t *testing.T) { harness.Processes(t, testReplicaofJoins) }
 
 func testReplicaofJoins(t *harness.T) {
+	t.NeedsRealTime("a restart by exec")
 	first, second := t.NewNode("first").Start(), t.NewNode("second").Start()
 	first.Ready().Must("SET", "k", "first")
 	second.Ready().Must("SET", "k", "second")

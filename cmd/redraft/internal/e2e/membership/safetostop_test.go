@@ -9,7 +9,7 @@ import (
 )
 
 // TestSafeToStop: the command, the probe and the metric say no from the moment at which another node is killed, until it is back.
-func TestSafeToStop(t *testing.T) { harness.Loopback(t, testSafeToStop) }
+func TestSafeToStop(t *testing.T) { harness.Simulated(t, testSafeToStop) }
 
 func testSafeToStop(t *harness.T) {
 	nodes := t.MonitoredCluster(harness.AvoidElections()...)
@@ -32,7 +32,7 @@ func testSafeToStop(t *harness.T) {
 }
 
 // TestSafeToStopWithFewVoters: a cluster of one or two voters needs each of them, but no node without a vote.
-func TestSafeToStopWithFewVoters(t *testing.T) { harness.Loopback(t, testSafeToStopWithFewVoters) }
+func TestSafeToStopWithFewVoters(t *testing.T) { harness.Simulated(t, testSafeToStopWithFewVoters) }
 
 func testSafeToStopWithFewVoters(t *harness.T) {
 	first := t.NewNode("node1", harness.AvoidElections()...).Start().Ready()
@@ -46,7 +46,7 @@ func testSafeToStopWithFewVoters(t *harness.T) {
 }
 
 // TestReplaceOneAfterTheOther replaces two nodes of a spread cluster, and waits only for the signal in between.
-func TestReplaceOneAfterTheOther(t *testing.T) { harness.Loopback(t, testReplaceOneAfterTheOther) }
+func TestReplaceOneAfterTheOther(t *testing.T) { harness.Simulated(t, testReplaceOneAfterTheOther) }
 
 func testReplaceOneAfterTheOther(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -55,10 +55,7 @@ func testReplaceOneAfterTheOther(t *harness.T) {
 	c.Fill(keys)
 	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	third.Kill()
-	redistest.Eventually(t, "the removal", func() error {
-		_, err := c.RootLeader().Ask("RAFT", "REMOVE", third.Addr)
-		return err
-	})
+	c.AwaitRemoval(third)
 	c.Add()
 	second.AwaitSafeToStop()
 	second.Kill()

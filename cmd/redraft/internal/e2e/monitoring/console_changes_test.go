@@ -175,22 +175,25 @@ func testConsolePrompt(t *harness.T) {
 }
 
 // TestConsoleOverTLS changes a key over HTTPS, and through a proxy that has another host and path. Then it renews the certificate.
-func TestConsoleOverTLS(t *testing.T) { harness.Loopback(t, testConsoleOverTLS) }
+func TestConsoleOverTLS(t *testing.T) { harness.Simulated(t, testConsoleOverTLS) }
 
 func testConsoleOverTLS(t *harness.T) {
 	trusting := func(ca *authority.Authority) *http.Transport {
 		config, _, _ := harness.SecureClient(t, ca)
 		config.Certificates = nil
-		return &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}
+		return &http.Transport{DialContext: t.DialContext, TLSClientConfig: config, DisableKeepAlives: true}
 	}
 	ca, next := authority.New(t), authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
 	p := t.MonitoredNode("node", "--http-tls", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--http-console-writes", "yes")
 	p.Start().Ready().MustAll("SET k old")
 	direct := viewer{t: t, client: &http.Client{Transport: trusting(ca), Timeout: time.Minute}, home: "https://" + p.MonitoredAt() + "/"}
-	proxy := httptest.NewTLSServer(http.StripPrefix("/db", &httputil.ReverseProxy{Transport: trusting(ca),
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "https", Host: p.MonitoredAt()}) }}))
+	forward := http.StripPrefix("/db", &httputil.ReverseProxy{Transport: trusting(ca),
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(&url.URL{Scheme: "https", Host: p.MonitoredAt()}) }})
+	proxy := &httptest.Server{Listener: t.Listen(), Config: &http.Server{Handler: forward}}
+	proxy.StartTLS()
 	defer proxy.Close()
+	proxy.Client().Transport.(*http.Transport).DialContext = t.DialContext
 	for _, v := range []viewer{direct, {t: t, client: proxy.Client(), home: proxy.URL + "/db/"}} {
 		v.expect("edit?key=k", v.confirmed("edit?key=k", v.home), 200, "saved")
 		expectReply(p, "GET k", v.home)

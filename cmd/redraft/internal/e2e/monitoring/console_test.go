@@ -69,6 +69,7 @@ func testConsole(t *harness.T) {
 func TestConsoleWithoutPort(t *testing.T) { harness.Loopback(t, testConsoleWithoutPort) }
 
 func testConsoleWithoutPort(t *harness.T) {
+	t.NeedsRealTime("a Unix socket")
 	p := t.MonitoredNode("node", "--port", "0", "--unixsocket", filepath.Join(t.TempDir(), "s"), "--user", "alice on >pw ~* +@all")
 	addr := p.MonitoredAt()
 	p.Start()

@@ -17,14 +17,15 @@ import (
 func promtool(t *harness.T, stdin string, args ...string) {
 	t.Helper()
 	harness.RequirePrograms(t, "promtool")
-	if out, errs, status := t.Execute([]byte(stdin), "promtool", args...); status != 0 {
+	out, errs, status := t.Inspect([]byte(stdin), "promtool", args...)
+	if status != 0 {
 		t.Errorf("promtool %s:\n%s%s", strings.Join(args, " "), out, errs)
 	}
 }
 
 // TestMetricNames: a leader must serve every metric that the alerts, the dashboard and the docs name. The names must follow the
 // conventions of Prometheus.
-func TestMetricNames(t *testing.T) { harness.Loopback(t, testMetricNames) }
+func TestMetricNames(t *testing.T) { harness.Simulated(t, testMetricNames) }
 
 func testMetricNames(t *harness.T) {
 	lead := t.MonitoredCluster("--heartbeat-timeout", "1000", "--backup-dir", t.TempDir(), "--archive-dir", t.TempDir())[0]
@@ -72,7 +73,7 @@ func awaitReports(p *harness.Node) (text string) {
 
 // TestAlertRules: the example configuration and its rules must be valid, and each alert must have a test that passes and a line in the
 // docs.
-func TestAlertRules(t *testing.T) { harness.Loopback(t, testAlertRules) }
+func TestAlertRules(t *testing.T) { harness.Simulated(t, testAlertRules) }
 
 func testAlertRules(t *harness.T) {
 	const deploy = harness.Repository + "/docs/deploy/"
@@ -88,7 +89,7 @@ func testAlertRules(t *harness.T) {
 }
 
 // TestDashboard: the panels must fill Grafana's grid without overlapping, and their queries must be valid.
-func TestDashboard(t *testing.T) { harness.Loopback(t, testDashboard) }
+func TestDashboard(t *testing.T) { harness.Simulated(t, testDashboard) }
 
 func testDashboard(t *harness.T) {
 	const columns = 24

@@ -55,6 +55,7 @@ func testReadyz(t *harness.T) {
 func TestReadyzDuringShutdown(t *testing.T) { harness.Processes(t, testReadyzDuringShutdown) }
 
 func testReadyzDuringShutdown(t *harness.T) {
+	t.NeedsRealTime("a script that never waits")
 	p := t.MonitoredNode("node", "--lua-max-steps", "1000000000000").Start().Ready()
 	runEndlessWrite(p)
 	p.Signal(syscall.SIGTERM)
@@ -105,6 +106,7 @@ func testHTTPConnectionLimit(t *harness.T) {
 func TestPprof(t *testing.T) { harness.Processes(t, testPprof) }
 
 func testPprof(t *harness.T) {
+	t.NeedsRealTime("the profiles of package main")
 	const path = "/debug/pprof/goroutine?debug=1"
 	p := t.MonitoredNode("node").Start().Ready()
 	p.AwaitPath(path, http.StatusForbidden, "http-pprof")

@@ -18,6 +18,7 @@ import (
 func TestMetricsOfWork(t *testing.T) { harness.Loopback(t, testMetricsOfWork) }
 
 func testMetricsOfWork(t *harness.T) {
+	t.NeedsRealTime("the duration of fsync")
 	p := t.MonitoredNode("node").Start().Ready()
 	before := p.Scrape()
 	for i := range 20 {
@@ -132,6 +133,7 @@ func testMetricsOfCluster(t *harness.T) {
 func TestMetricsDuringLongScript(t *testing.T) { harness.Processes(t, testMetricsDuringLongScript) }
 
 func testMetricsDuringLongScript(t *harness.T) {
+	t.NeedsRealTime("a script that never waits")
 	p := t.MonitoredNode("node", "--lua-max-steps", "1000000000000").Start().Ready()
 	p.Must("SET", "key", "value")
 	p.AwaitMetrics(harness.Metrics{"keyspace_locked": 0, `keys{db="0"}`: 1})

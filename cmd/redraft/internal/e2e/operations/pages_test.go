@@ -39,7 +39,7 @@ func pageCommands(t *harness.T, page, heading string) []string {
 
 // TestHealthPage runs the commands of docs/monitoring.md that say whether a node is healthy: on one that is, on one that was removed,
 // and on one that is left alone.
-func TestHealthPage(t *testing.T) { harness.Processes(t, testHealthPage) }
+func TestHealthPage(t *testing.T) { harness.Simulated(t, testHealthPage) }
 
 func testHealthPage(t *harness.T) {
 	commands := pageCommands(t, "docs/monitoring.md", "## Is a node healthy?")
@@ -89,7 +89,7 @@ func testHealthPage(t *harness.T) {
 
 // TestRecoverPage runs the commands of docs/recovery.md for the loss of a majority. Two of four nodes are lost. One of the other two
 // lacks a write, so the command must refuse to go on with that one.
-func TestRecoverPage(t *testing.T) { harness.Processes(t, testRecoverPage) }
+func TestRecoverPage(t *testing.T) { harness.Simulated(t, testRecoverPage) }
 
 func testRecoverPage(t *harness.T) {
 	const file = "/etc/redraft/6379.conf"
@@ -151,7 +151,7 @@ func testRecoverPage(t *harness.T) {
 }
 
 // TestOnlyNodePage follows docs/recovery.md for a single node whose log is damaged in two places: before its snapshot, and after it.
-func TestOnlyNodePage(t *testing.T) { harness.Processes(t, testOnlyNodePage) }
+func TestOnlyNodePage(t *testing.T) { harness.Simulated(t, testOnlyNodePage) }
 
 func testOnlyNodePage(t *harness.T) {
 	commands := pageCommands(t, "docs/recovery.md", "## The only node has damaged files")
@@ -188,7 +188,7 @@ func testOnlyNodePage(t *harness.T) {
 }
 
 // TestConsoleViewer: the user that docs/console.md proposes must see every view without one refused command.
-func TestConsoleViewer(t *testing.T) { harness.Processes(t, testConsoleViewer) }
+func TestConsoleViewer(t *testing.T) { harness.Simulated(t, testConsoleViewer) }
 
 func testConsoleViewer(t *harness.T) {
 	doc, err := os.ReadFile(filepath.Join(harness.Repository, "docs/console.md"))
@@ -216,7 +216,7 @@ func testConsoleViewer(t *harness.T) {
 }
 
 // TestSampleStarts: docs/deploy/redraft.conf must start a node, and have no directive without effect.
-func TestSampleStarts(t *testing.T) { harness.Processes(t, testSampleStarts) }
+func TestSampleStarts(t *testing.T) { harness.Simulated(t, testSampleStarts) }
 
 func testSampleStarts(t *harness.T) {
 	p := t.NewNode("sample", "--sentinel-port", t.FreePort())
@@ -228,7 +228,7 @@ func testSampleStarts(t *harness.T) {
 }
 
 // TestPagesAskBeforeStops: the commands of the pages stop a node only after it has said that this is safe.
-func TestPagesAskBeforeStops(t *testing.T) { harness.Processes(t, testPagesAskBeforeStops) }
+func TestPagesAskBeforeStops(t *testing.T) { harness.Simulated(t, testPagesAskBeforeStops) }
 
 func testPagesAskBeforeStops(t *harness.T) {
 	// In these sections there is no majority to keep: all nodes stop, the node is alone, or the majority is lost.

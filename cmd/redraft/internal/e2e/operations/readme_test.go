@@ -17,7 +17,7 @@ import (
 
 // TestReadme: the make targets and links in README.md must exist. So must the flags in README.md, the Dockerfile,
 // docker-compose.yml and the Makefile.
-func TestReadme(t *testing.T) { harness.Processes(t, testReadme) }
+func TestReadme(t *testing.T) { harness.Simulated(t, testReadme) }
 
 func testReadme(t *harness.T) {
 	readme, makefile := t.ReadRepository("README.md"), t.ReadRepository("Makefile")
@@ -49,7 +49,7 @@ func testReadme(t *harness.T) {
 }
 
 // TestMakeRun starts a node with the flags that `make run` uses, but on another port.
-func TestMakeRun(t *testing.T) { harness.Processes(t, testMakeRun) }
+func TestMakeRun(t *testing.T) { harness.Simulated(t, testMakeRun) }
 
 func testMakeRun(t *harness.T) {
 	recipe := regexp.MustCompile(`(?m)^run:.*\n(?:\t.*\n)*?\t\$\(BIN\) (.*)$`).FindStringSubmatch(t.ReadRepository("Makefile"))

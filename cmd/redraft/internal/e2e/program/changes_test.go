@@ -13,7 +13,7 @@ import (
 )
 
 // TestChangesThroughFailover: the output has each write once and in order, although the leader dies and the command is restarted.
-func TestChangesThroughFailover(t *testing.T) { harness.Loopback(t, testChangesThroughFailover) }
+func TestChangesThroughFailover(t *testing.T) { harness.Simulated(t, testChangesThroughFailover) }
 
 func testChangesThroughFailover(t *harness.T) {
 	harness.SkipIfShort(t)

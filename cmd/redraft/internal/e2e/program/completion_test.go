@@ -1,7 +1,6 @@
 package program
 
 import (
-	"os/exec"
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
@@ -15,7 +14,7 @@ func testBashCompletion(t *harness.T) {
 		COMP_WORDS=("$0" ping --cac) COMP_CWORD=2
 		_redraft "$0" --cac ping
 		echo "${COMPREPLY[@]}"`
-	if out, err := exec.Command("bash", "-c", script, t.Program()).CombinedOutput(); string(out) != "--cacert --cacertdir\n" {
+	if out, err := t.Command("bash", "-c", script, t.Program()).CombinedOutput(); string(out) != "--cacert --cacertdir\n" {
 		t.Errorf("got %q, %v", out, err)
 	}
 }

@@ -21,6 +21,7 @@ import (
 // them.
 func newDev(t *harness.T, args ...string) (dev *harness.Node, nodes []*harness.Node) {
 	t.Helper()
+	t.NeedsRealTime("the processes that dev starts")
 	first := t.FreePorts(3)[0]
 	dir := t.TempDir()
 	dev = &harness.Node{T: t, Name: "dev", Bin: t.Program(), Log: filepath.Join(dir, "dev.log"),
@@ -185,7 +186,7 @@ func testDevOnForeignPort(t *harness.T) {
 }
 
 // TestPing: `redraft ping` must succeed only for a node that is running and belongs to a cluster.
-func TestPing(t *testing.T) { harness.Loopback(t, testPing) }
+func TestPing(t *testing.T) { harness.Simulated(t, testPing) }
 
 func testPing(t *harness.T) {
 	port := t.FreePorts(1)[0]

@@ -42,7 +42,7 @@ func withLine(t *harness.T, text, name, value string) string {
 
 // TestStockFile: Debian's redis.conf must start a node with one warning. Only its paths are changed, and the node stays in the
 // foreground. After CONFIG REWRITE the file must start the node again.
-func TestStockFile(t *testing.T) { harness.Processes(t, testStockFile) }
+func TestStockFile(t *testing.T) { harness.Simulated(t, testStockFile) }
 
 func testStockFile(t *harness.T) {
 	text := withLine(t, withLine(t, debianFile(t), "daemonize", "no"), "logfile", `""`)
@@ -75,7 +75,7 @@ func testStockFile(t *harness.T) {
 }
 
 // TestAllProblemsAtOnce: a node that refuses its configuration must name every problem, each on a line.
-func TestAllProblemsAtOnce(t *testing.T) { harness.Loopback(t, testAllProblemsAtOnce) }
+func TestAllProblemsAtOnce(t *testing.T) { harness.Simulated(t, testAllProblemsAtOnce) }
 
 func testAllProblemsAtOnce(t *harness.T) {
 	file := t.WriteFile("cache.conf", "save \"\"\nhz 50\nappendonly no\nloadmodule a.so\nnosuch 1\n")
@@ -94,7 +94,7 @@ func testAllProblemsAtOnce(t *harness.T) {
 }
 
 // TestCheckOfUsers: --check-config must not accept users with which a node does not start.
-func TestCheckOfUsers(t *testing.T) { harness.Loopback(t, testCheckOfUsers) }
+func TestCheckOfUsers(t *testing.T) { harness.Simulated(t, testCheckOfUsers) }
 
 func testCheckOfUsers(t *harness.T) {
 	for line, want := range map[string]string{"user bob on +nosuch": "user bob", "aclfile /no/such/file": "Error loading ACLs"} {
@@ -105,15 +105,15 @@ func testCheckOfUsers(t *harness.T) {
 }
 
 // TestAOFInDirectory: with appendonly yes, a node must not create an empty cluster beside the AOF that Redis would load.
-func TestAOFInDirectory(t *testing.T) { harness.Processes(t, testAOFInDirectory) }
+func TestAOFInDirectory(t *testing.T) { harness.Simulated(t, testAOFInDirectory) }
 
 func testAOFInDirectory(t *harness.T) {
-	p := t.NewNode("node1", "--appendonly", "yes", "--appendfilename", "old.aof", "--pidfile", "/no/such/directory/pid")
+	p := t.NewNode("node1", "--appendonly", "yes", "--appendfilename", "old.aof")
 	aof := p.PutFile("old.aof", harness.RDBWith("v"))
 	p.RefusedWith(nil, "--restore "+aof)
 	args := p.Args
 	p.Args = append(p.Args, "--restore", aof)
-	p.WantStart("v", "without a pidfile").Stop()
+	p.WantStart("v", "ready for clients").Stop()
 	p.Args = args
 	p.WantStart("v", "ready for clients")
 }

@@ -21,6 +21,7 @@ import (
 func TestNeverReading(t *testing.T) { harness.Alone(t, testNeverReading) }
 
 func testNeverReading(t *harness.T) {
+	t.NeedsRealTime("latencies")
 	p := t.NewNode("node", "--client-output-buffer-limit", "normal 64mb 256kb 1").Start().Ready()
 	p.Must("SET", "big", strings.Repeat("x", 100_000))
 	for range 3 {

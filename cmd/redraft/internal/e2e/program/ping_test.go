@@ -10,7 +10,7 @@ import (
 )
 
 // TestTimeoutFlags: a timeout with which nothing can succeed is an error that names the flag.
-func TestTimeoutFlags(t *testing.T) { harness.Loopback(t, testTimeoutFlags) }
+func TestTimeoutFlags(t *testing.T) { harness.Simulated(t, testTimeoutFlags) }
 
 func testTimeoutFlags(t *harness.T) {
 	p := t.NewNode("node").Start().Ready()
@@ -24,7 +24,7 @@ func testTimeoutFlags(t *harness.T) {
 }
 
 // TestPingWaitWrongPassword: waiting does not make a password right.
-func TestPingWaitWrongPassword(t *testing.T) { harness.Loopback(t, testPingWaitWrongPassword) }
+func TestPingWaitWrongPassword(t *testing.T) { harness.Simulated(t, testPingWaitWrongPassword) }
 
 func testPingWaitWrongPassword(t *harness.T) {
 	p := t.NewNode("node", "--requirepass", "right").Start().Ready()
@@ -35,7 +35,7 @@ func testPingWaitWrongPassword(t *harness.T) {
 }
 
 // TestPingPasswordVariable: with the password in the environment, the reason names nodes. Another user's password there does no harm.
-func TestPingPasswordVariable(t *testing.T) { harness.Loopback(t, testPingPasswordVariable) }
+func TestPingPasswordVariable(t *testing.T) { harness.Simulated(t, testPingPasswordVariable) }
 
 func testPingPasswordVariable(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -50,7 +50,7 @@ func testPingPasswordVariable(t *harness.T) {
 }
 
 // TestPingWaitNewPassword: a node that has not caught up may refuse a password that was set while it was down, so ping goes on waiting.
-func TestPingWaitNewPassword(t *testing.T) { harness.Loopback(t, testPingWaitNewPassword) }
+func TestPingWaitNewPassword(t *testing.T) { harness.Simulated(t, testPingWaitNewPassword) }
 
 func testPingWaitNewPassword(t *harness.T) {
 	harness.SkipIfShort(t)

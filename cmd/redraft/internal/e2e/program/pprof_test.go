@@ -13,6 +13,7 @@ import (
 func TestPprofFlag(t *testing.T) { harness.Processes(t, testPprofFlag) }
 
 func testPprofFlag(t *harness.T) {
+	t.NeedsRealTime("the profiles of package main")
 	addr := "127.0.0.1:" + t.FreePort()
 	t.NewNode("node", "--pprof", addr, "--cluster-secret", "a secret that nobody may see").Start().Ready()
 	for path, want := range map[string]string{"goroutine?debug=1": "goroutine profile", "symbol": "num_symbols", "cmdline": t.Program()} {

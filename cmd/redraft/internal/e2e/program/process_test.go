@@ -56,6 +56,14 @@ func testStopSignals(t *harness.T) {
 	}
 }
 
+// TestUnwritablePidfile: a node must start although it cannot write its pidfile, and say so.
+func TestUnwritablePidfile(t *testing.T) { harness.Processes(t, testUnwritablePidfile) }
+
+func testUnwritablePidfile(t *harness.T) {
+	t.NeedsRealTime("the pidfile")
+	t.NewNode("node", "--pidfile", "/no/such/directory/pid").WantStart(nil, "without a pidfile").Stop()
+}
+
 // TestSecondSignal: a second signal must stop the process at once.
 func TestSecondSignal(t *testing.T) { harness.Processes(t, testSecondSignal) }
 
@@ -74,7 +82,7 @@ func testSecondSignal(t *harness.T) {
 }
 
 // TestSecretFromPipe: --cluster-secret-file <(command) can be read only once.
-func TestSecretFromPipe(t *testing.T) { harness.Processes(t, testSecretFromPipe) }
+func TestSecretFromPipe(t *testing.T) { harness.Simulated(t, testSecretFromPipe) }
 
 func testSecretFromPipe(t *harness.T) {
 	path := filepath.Join(t.TempDir(), "pipe")
@@ -90,6 +98,7 @@ func testSecretFromPipe(t *harness.T) {
 func TestUnixSocket(t *testing.T) { harness.Loopback(t, testUnixSocket) }
 
 func testUnixSocket(t *harness.T) {
+	t.NeedsRealTime("a Unix socket")
 	path := filepath.Join(t.TempDir(), "socket")
 	p := t.NewNode("node", "--unixsocket", path, "--unixsocketperm", "700").Start().Ready()
 	conn, err := net.Dial("unix", path)
@@ -114,6 +123,7 @@ func testUnixSocket(t *harness.T) {
 func TestDaemonize(t *testing.T) { harness.Processes(t, testDaemonize) }
 
 func testDaemonize(t *harness.T) {
+	t.NeedsRealTime("a daemon")
 	dir := t.TempDir()
 	p := t.NewNode("node")
 	log := filepath.Join(dir, "log")
@@ -144,6 +154,7 @@ func testDaemonize(t *harness.T) {
 func TestDaemonLogsCrash(t *testing.T) { harness.Processes(t, testDaemonLogsCrash) }
 
 func testDaemonLogsCrash(t *harness.T) {
+	t.NeedsRealTime("a daemon")
 	log, pidfile := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "pid")
 	p := t.NewNode("node", "--daemonize", "--logfile", log, "--pidfile", pidfile)
 	_, errs, _ := t.Redraft(p.Args...)
@@ -247,6 +258,7 @@ func testMaxclientsFitsOpenFiles(t *harness.T) {
 func TestDaemonizeShowsErrors(t *testing.T) { harness.Processes(t, testDaemonizeShowsErrors) }
 
 func testDaemonizeShowsErrors(t *harness.T) {
+	t.NeedsRealTime("a daemon")
 	p := t.NewNode("running").Start().Ready()
 	harness.Refused(t, nodeArgs(t, "--daemonize", "--port", p.Port()), "in use", "--port")
 	harness.Refused(t, nodeArgs(t, "--daemonize", "--dir", p.Dir()), "another process", "--dir")
@@ -257,6 +269,7 @@ func testDaemonizeShowsErrors(t *harness.T) {
 func TestDaemonizeWhileWaiting(t *testing.T) { harness.Processes(t, testDaemonizeWhileWaiting) }
 
 func testDaemonizeWhileWaiting(t *harness.T) {
+	t.NeedsRealTime("a daemon")
 	pidfile := filepath.Join(t.TempDir(), "pid")
 	p := t.NewNode("node", "--daemonize", "--pidfile", pidfile, "--join", "127.0.0.1:1")
 	_, errs, status := t.Redraft(p.Args...)

@@ -21,7 +21,7 @@ func nodeArgs(t *harness.T, args ...string) []string {
 
 // TestRefusedConfiguration: errors in the configuration must be found before any file is changed. --check-config must find the
 // same errors.
-func TestRefusedConfiguration(t *testing.T) { harness.Processes(t, testRefusedConfiguration) }
+func TestRefusedConfiguration(t *testing.T) { harness.Simulated(t, testRefusedConfiguration) }
 
 func testRefusedConfiguration(t *harness.T) {
 	open := t.WriteFile("open.conf", "bind 0.0.0.0\n")
@@ -70,6 +70,7 @@ func testRefusedConfiguration(t *harness.T) {
 func TestRefusedPlaces(t *testing.T) { harness.Processes(t, testRefusedPlaces) }
 
 func testRefusedPlaces(t *harness.T) {
+	t.NeedsRealTime("the errors of the kernel for ports and locks")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -102,6 +103,7 @@ func testRefusedPlaces(t *harness.T) {
 func TestRefusedPermission(t *testing.T) { harness.Processes(t, testRefusedPermission) }
 
 func testRefusedPermission(t *harness.T) {
+	t.NeedsRealTime("the user of a process")
 	dir := filepath.Join(t.TempDir(), "closed")
 	cmd := t.Command(t.Program(), nodeArgs(t, "--dir", dir)...)
 	if err := os.Mkdir(dir, 0o500); err != nil {

@@ -1,7 +1,6 @@
 package program
 
 import (
-	"context"
 	"crypto/tls"
 	"fmt"
 	"path/filepath"
@@ -16,12 +15,11 @@ import (
 // TestTLSCluster runs three nodes with TLS on all ports. Nodes with a certificate from another authority, and nodes that only
 // have the secret, must not be able to join. The cluster must keep working while all certificates are renewed, and after the
 // leader was killed.
-func TestTLSCluster(t *testing.T) { harness.Processes(t, testTLSCluster) }
+func TestTLSCluster(t *testing.T) { harness.Simulated(t, testTLSCluster) }
 
 func testTLSCluster(t *harness.T) {
-	harness.RequirePrograms(t, "redis-cli")
 	ca, other := authority.New(t), authority.New(t)
-	config, cert, key := harness.SecureClient(t, ca)
+	config, _, _ := harness.SecureClient(t, ca)
 	nodes := []*harness.Node{t.NewSecureNode("node1", config, harness.SecureFlags(ca, ca, "node1")...).Start()}
 	for _, name := range []string{"node2", "node3"} {
 		more := append(harness.SecureFlags(ca, ca, name), "--join", nodes[0].Addr)
@@ -36,9 +34,8 @@ func testTLSCluster(t *harness.T) {
 		p.Expect([]string{"key"}, []string{"value"})
 	}
 
-	toolsOverTLS(t, nodes[0], ca.File, cert, key)
 	testRejectedJoins(t, nodes, ca, other, config)
-	renewCertificates(t, nodes, ca, config)
+	renewCertificates(t, nodes, ca)
 
 	lead := harness.Leader(t, nodes)
 	nodes[lead].Kill()
@@ -49,8 +46,20 @@ func testTLSCluster(t *harness.T) {
 	harness.Agree(t, nodes)
 }
 
-// toolsOverTLS connects to a node with redis-cli and `redraft ping`, with valid and with missing certificates.
-func toolsOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
+// TestToolsOverTLS connects to a node with redis-cli and `redraft ping`, with valid and with missing certificates.
+func TestToolsOverTLS(t *testing.T) { harness.Loopback(t, testToolsOverTLS) }
+
+func testToolsOverTLS(t *harness.T) {
+	harness.RequirePrograms(t, "redis-cli")
+	ca := authority.New(t)
+	config, cert, key := harness.SecureClient(t, ca)
+	p := t.NewSecureNode("node", config, harness.SecureFlags(ca, ca, "node")...).Start().Ready()
+	p.Must("SET", "key", "value")
+	redisCLIOverTLS(t, p, ca.File, cert, key)
+	pingOverTLS(t, p, ca.File, cert, key)
+}
+
+func redisCLIOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
 	t.Helper()
 	with := []string{"--tls", "--cacert", ca, "--cert", cert, "--key", key}
 	out, errs, status := t.Execute(nil, "redis-cli", append(with, "-p", p.Port(), "GET", "key")...)
@@ -65,7 +74,11 @@ func toolsOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
 	if strings.Contains(out, "value") {
 		t.Errorf("redis-cli without TLS got the value: %q", out)
 	}
-	ping := append([]string{"ping", "--port", p.Port()}, with...)
+}
+
+func pingOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
+	t.Helper()
+	ping := []string{"ping", "--port", p.Port(), "--tls", "--cacert", ca, "--cert", cert, "--key", key}
 	if out, errs, status := t.Redraft(ping...); status != 0 || out != "PONG\n" {
 		t.Errorf("redraft ping printed %q and %q, status %d, want PONG", out, errs, status)
 	}
@@ -112,17 +125,15 @@ func testRejectedJoins(t *harness.T, nodes []*harness.Node, ca, other *authority
 }
 
 // renewCertificates replaces the certificate of each running node.
-func renewCertificates(t *harness.T, nodes []*harness.Node, ca *authority.Authority, config *tls.Config) {
+func renewCertificates(t *harness.T, nodes []*harness.Node, ca *authority.Authority) {
 	t.Helper()
 	serial := func(p *harness.Node) string {
-		ctx, cancel := context.WithTimeout(context.Background(), redistest.Timeout)
-		defer cancel()
-		conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", p.Addr)
+		c, err := p.Connect()
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close()
-		return conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
+		defer c.Close()
+		return c.Conn.(*tls.Conn).ConnectionState().PeerCertificates[0].SerialNumber.String()
 	}
 	for _, p := range nodes {
 		before := serial(p)
@@ -171,7 +182,7 @@ func testTLSPortChanges(t *harness.T) {
 }
 
 // TestTLSInsteadOfSecret: if the cluster port is reachable from other machines, a cluster needs either certificates or a secret.
-func TestTLSInsteadOfSecret(t *testing.T) { harness.Loopback(t, testTLSInsteadOfSecret) }
+func TestTLSInsteadOfSecret(t *testing.T) { harness.Simulated(t, testTLSInsteadOfSecret) }
 
 func testTLSInsteadOfSecret(t *harness.T) {
 	ca := authority.New(t)
@@ -184,7 +195,7 @@ func testTLSInsteadOfSecret(t *harness.T) {
 }
 
 // TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not take nodes for lost that refuse it.
-func TestRecoverOverTLS(t *testing.T) { harness.Loopback(t, testRecoverOverTLS) }
+func TestRecoverOverTLS(t *testing.T) { harness.Simulated(t, testRecoverOverTLS) }
 
 func testRecoverOverTLS(t *harness.T) {
 	ca := authority.New(t)

@@ -286,7 +286,7 @@ func testOnceRaces(t *harness.T) {
 }
 
 // TestOnceAfterRestore: a cluster that is restored from a backup has the keys, and no tokens.
-func TestOnceAfterRestore(t *testing.T) { harness.Loopback(t, testOnceAfterRestore) }
+func TestOnceAfterRestore(t *testing.T) { harness.Simulated(t, testOnceAfterRestore) }
 
 func testOnceAfterRestore(t *harness.T) {
 	p, restored, file := t.NewNode("node").Start().Ready(), t.NewNode("restored"), filepath.Join(t.TempDir(), "backup.rdb")

@@ -39,8 +39,11 @@ func TestRandomPipelines(t *testing.T) {
 			}
 		})
 	})
-	t.Run("sockets", func(t *testing.T) { // the event loop polls only real sockets
-		harness.Loopback(t, func(t *harness.T) { replay(t, "one group", samples, t.StartCluster(2, harness.AvoidElections()...)...) })
+	t.Run("sockets", func(t *testing.T) {
+		harness.Loopback(t, func(t *harness.T) {
+			t.NeedsRealTime("epoll: the event loop polls only real sockets")
+			replay(t, "one group", samples, t.StartCluster(2, harness.AvoidElections()...)...)
+		})
 	})
 }
 

@@ -32,6 +32,13 @@ func (cli clusterCLI) run(t *harness.T, args ...string) string {
 	return strings.ReplaceAll(stdout, "primaries", "masters")
 }
 
+// toolFlags adds a long heartbeat timeout to flags. In cluster mode a group does not return to its home after an election, so one election
+// changes for good which nodes the tool takes for masters. For the same reason the nodes are processes: in the process of the test, they
+// would wait for the processors behind the goroutines of simulated tests.
+func toolFlags(args ...string) []string {
+	return append([]string{"--heartbeat-timeout", "3000"}, args...)
+}
+
 func clusterName(p *harness.Node) string { return p.Must("CLUSTER", "MYID").(string) }
 
 // layout describes the CLUSTER NODES of a node: for each of nodes its slots, or the name of its master. It checks that no node is listed
@@ -83,19 +90,19 @@ func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
 // createdLayout is the layout after createWithReplicas.
 const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 
-// TestClusterTools takes a cluster of six processes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
-func TestClusterTools(t *testing.T) { harness.Loopback(t, stockCLI.testClusterTools) }
+// TestClusterTools takes a cluster of six nodes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
+func TestClusterTools(t *testing.T) { harness.Processes(t, stockCLI.testClusterTools) }
 
 func TestClusterToolsReference(t *testing.T) {
 	for _, r := range []redistest.Reference{redistest.Redis86, redistest.Valkey91} {
-		t.Run(string(r), func(t *testing.T) { harness.Loopback(t, clusterCLI(r.Program(t, "cli")).testClusterTools) })
+		t.Run(string(r), func(t *testing.T) { harness.Processes(t, clusterCLI(r.Program(t, "cli")).testClusterTools) })
 	}
 }
 
 func (cli clusterCLI) testClusterTools(t *harness.T) {
 	harness.SkipIfShort(t)
 	harness.RequirePrograms(t, "redis-cli", "redis-server")
-	nodes := cli.createWithReplicas(t, t.StartAlone(6))
+	nodes := cli.createWithReplicas(t, t.StartAlone(6, toolFlags()...))
 	seed := nodes[0].Addr
 	cli.run(t, "check", nodes[5].Addr)
 
@@ -129,7 +136,7 @@ func (cli clusterCLI) testClusterTools(t *harness.T) {
 	}
 	cli.testBackup(t, nodes[0], nodes[2], nodes[3], nodes[4])
 	cli.deleteNode(t, nodes[3], seed)
-	testLostMasters(t, nodes)
+	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], gone, [5461-10922], of 2")
 }
 
 // createWithReplicas creates a cluster of six nodes, and compares it with what the tool has announced. It returns the three masters,
@@ -214,18 +221,40 @@ func testSlotCommands(t *harness.T, nodes []*harness.Node) {
 	say("CLUSTER CANCELSLOTMIGRATIONS", "OK")
 }
 
-// testLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter last.
-func testLostMasters(t *harness.T, nodes []*harness.Node) {
-	awaitLayout(t, nodes, "[100-5460], of 4, [0-99 10923-16383], gone, [5461-10922], of 2")
+// createByCommands does for five nodes what redis-cli --cluster create does. The last two are replicas of nodes[1] and nodes[2].
+func createByCommands(t *harness.T) []*harness.Node {
+	nodes := t.StartAlone(5)
+	for i, slots := range []string{"0 5460", "5461 10922", "10923 16383"} {
+		nodes[i].MustAll("CLUSTER ADDSLOTSRANGE " + slots)
+	}
+	clusterPort := nodes[0].Args[slices.Index(nodes[0].Args, "--raft-port")+1]
+	for _, p := range nodes[1:] {
+		p.Must("CLUSTER", "MEET", "127.0.0.1", nodes[0].Port(), clusterPort)
+	}
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], [], []")
+	nodes[3].Insist("CLUSTER", "REPLICATE", clusterName(nodes[1]))
+	nodes[4].Insist("CLUSTER", "REPLICATE", clusterName(nodes[2]))
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], [10923-16383], of 1, of 2")
+	return nodes
+}
+
+// TestLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter last.
+func TestLostMasters(t *testing.T) { harness.AlwaysSimulated(t, testLostMasters) }
+
+func testLostMasters(t *harness.T) {
+	harness.SkipIfShort(t)
+	nodes := createByCommands(t)
+	nodes[3].Insist("CLUSTER", "FAILOVER")
+	awaitLayout(t, nodes, "[0-5460], of 3, [10923-16383], [5461-10922], of 2")
 	name := clusterName(nodes[2])
 	nodes[2].Kill()
 	redistest.Eventually(t, "FORGET to succeed", func() error { // group 0 may have to elect a leader
 		_, err := nodes[0].Ask("CLUSTER", "FORGET", name)
 		return err
 	})
-	awaitLayout(t, nodes, "[100-5460], of 4, gone, gone, [5461-10922], [0-99 10923-16383]")
+	awaitLayout(t, nodes, "[0-5460], of 3, gone, [5461-10922], [10923-16383]")
 
-	nodes[4].Kill()
+	nodes[3].Kill()
 	redistest.Eventually(t, "the replica to lead", func() error {
 		if role := nodes[1].Must("ROLE").([]any)[0]; role != "master" {
 			return fmt.Errorf("its role is %s", role)
@@ -236,8 +265,8 @@ func testLostMasters(t *harness.T, nodes []*harness.Node) {
 		_, err := nodes[1].Ask("CLUSTER", "FAILOVER")
 		return err
 	})
-	nodes[4].Start().Ready()
-	awaitLayout(t, nodes, "[100-5460], [5461-10922], gone, gone, of 1, [0-99 10923-16383]")
+	nodes[3].Start().Ready()
+	awaitLayout(t, nodes, "[0-5460], [5461-10922], gone, of 1, [10923-16383]")
 }
 
 // testBackup lets Redis load the file that backup has fetched from each master.
@@ -261,30 +290,30 @@ func (cli clusterCLI) testBackup(t *harness.T, masters ...*harness.Node) {
 }
 
 // TestCreateWithUsers: the nodes share an aclfile that switches the default user off, so only the tool knows a password.
-func TestCreateWithUsers(t *testing.T) { harness.Loopback(t, testCreateWithUsers) }
+func TestCreateWithUsers(t *testing.T) { harness.Processes(t, testCreateWithUsers) }
 
 func testCreateWithUsers(t *harness.T) {
 	harness.RequirePrograms(t, "redis-cli")
 	const users = "user default off\nuser admin on >pw ~* &* +@all\n"
-	nodes := t.StartAlone(3, "--aclfile", t.WriteFile("users.acl", users))
+	nodes := t.StartAlone(3, toolFlags("--aclfile", t.WriteFile("users.acl", users))...)
 	out := stockCLI.run(t, "create", nodes[0].Addr, nodes[1].Addr, nodes[2].Addr, "--user admin --pass pw")
 	if !strings.Contains(out, "All 16384") {
 		t.Errorf("create says:\n%s", out)
 	}
 	nodes[1].ExpectError("NOAUTH", "DBSIZE")
 
-	say := t.StartAlone(1, "--aclfile", t.WriteFile("more.acl", users+"user app on >pw\n"))[0].Talk()
+	say := t.StartAlone(1, toolFlags("--aclfile", t.WriteFile("more.acl", users+"user app on >pw\n"))...)[0].Talk()
 	say("AUTH admin pw", "OK")
 	say("CLUSTER MEET 127.0.0.1 "+nodes[0].Port()+" "+nodes[0].Args[slices.Index(nodes[0].Args, "--raft-port")+1], "different users")
 	say("ACL USERS", "app")
 }
 
 // TestAtomicMigrationReference: with this option valkey-cli sends MIGRATESLOTS, and polls GETSLOTMIGRATIONS.
-func TestAtomicMigrationReference(t *testing.T) { harness.Loopback(t, testAtomicMigration) }
+func TestAtomicMigrationReference(t *testing.T) { harness.Processes(t, testAtomicMigration) }
 
 func testAtomicMigration(t *harness.T) {
 	const atomic = "--cluster-use-atomic-slot-migration"
-	cli, nodes := clusterCLI(redistest.Valkey91.Program(t, "cli")), t.StartAlone(3, "--redis-version", "8.6")
+	cli, nodes := clusterCLI(redistest.Valkey91.Program(t, "cli")), t.StartAlone(3, toolFlags("--redis-version", "8.6")...)
 	seed := nodes[0].Addr
 	cli.run(t, "create", seed, nodes[1].Addr, nodes[2].Addr)
 	nodes[0].Must("SET", "k596", "v")

@@ -62,6 +62,7 @@ func TestLargeKeysMove(t *testing.T) {
 }
 
 func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
+	t.NeedsRealTime("latencies")
 	c := &harness.SpreadCluster{T: t, Nodes: t.StartCluster(3), Added: 3}
 	c.Spread()
 	from, to := c.Nodes[1], c.Nodes[2]

@@ -16,7 +16,7 @@ func plainAddr(p *harness.Node) string {
 }
 
 // TestPlainPort: at plain-port, clients of a spread cluster must see a single server, while the usual port speaks Redis Cluster.
-func TestPlainPort(t *testing.T) { harness.Loopback(t, testPlainPort) }
+func TestPlainPort(t *testing.T) { harness.Simulated(t, testPlainPort) }
 
 func testPlainPort(t *harness.T) {
 	harness.SkipIfShort(t)

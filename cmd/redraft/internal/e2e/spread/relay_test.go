@@ -29,14 +29,14 @@ type relayCase struct {
 	tag          string // a hash tag of the group, in braces
 }
 
-// startRelay starts a spread cluster of five nodes, in which the origin has no copy of the home group of home. The nodes use TLS
+// startRelay starts a spread cluster of n nodes, in which the origin has no copy of the home group of home. The nodes use TLS
 // with each other. The other tests of spread clusters have relays without it.
-func startRelay(t *harness.T) relayCase {
+func startRelay(t *harness.T, n int) relayCase {
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
-	c := t.StartSpread(5, "--max-item-bytes", strconv.Itoa(maxItemBytes),
+	c := t.StartSpread(n, "--max-item-bytes", strconv.Itoa(maxItemBytes),
 		"--tls-cluster", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File)
-	r := relayCase{SpreadCluster: c, home: c.Nodes[4]}
+	r := relayCase{SpreadCluster: c, home: c.Nodes[n-1]}
 	members := c.Home(r.home).Members
 	r.origin = c.Nodes[slices.IndexFunc(c.Nodes, func(p *harness.Node) bool { return !slices.Contains(members, p.Addr) })]
 	r.tag = "{" + c.KeyAt(r.home, "tag") + "}"
@@ -70,24 +70,36 @@ func (r relayCase) track(t *harness.T, options string) (c, listener harness.Pipe
 func invalidated(keys string) string { return "[message __redis__:invalidate " + keys + "]" }
 
 // TestRelay: clients of a node without a copy of a group can do what they can at a member, also when the member fails.
-func TestRelay(t *testing.T) { harness.Processes(t, testRelay) }
+func TestRelay(t *testing.T) { harness.Simulated(t, testRelay) }
 
 func testRelay(t *harness.T) {
 	harness.SkipIfShort(t)
-	r := startRelay(t)
+	r := startRelay(t, 5)
 	for _, part := range []struct {
 		name string
 		run  func(*harness.T)
 	}{
 		{"commands", r.commands}, {"large", r.large}, {"transactions", r.transactions}, {"blocking", r.blocking}, {"tracking", r.tracking},
 		{"users", r.users}, {"counting", r.counting}, {"slot moves", r.slotMoves},
-		{"member hangs", r.memberHangs}, {"member dies", r.memberDies}, {"member stops", r.memberStops},
+		{"member dies", r.memberDies}, {"member stops", r.memberStops},
 		{"member is drained", r.memberIsDrained},
 	} {
 		if !t.Run(part.name, part.run) {
 			return
 		}
 	}
+}
+
+// TestRelayToHangingMember: the clients of a node without a copy of a group go on at another member when theirs is suspended.
+func TestRelayToHangingMember(t *testing.T) { harness.Processes(t, testRelayToHangingMember) }
+
+func testRelayToHangingMember(t *harness.T) {
+	harness.SkipIfShort(t)
+	r := startRelay(t, 4)
+	r.dial(t, r.origin).Run("SET @n 3", "OK")
+	r.memberHangs(t)
+	r.Settle()
+	r.dial(t, r.origin).Run("GET @n", "3")
 }
 
 func (r relayCase) commands(t *harness.T) {
@@ -217,8 +229,12 @@ func (r relayCase) counting(t *harness.T) {
 		t.Errorf("the origin has counted\n%s\nand the member\n%s", here, there)
 	}
 	monitors[1].Close()
-	r.home.AwaitInfo("connected_clients", "1")
-	if list := r.home.Must("CLIENT", "LIST").(string); strings.Contains(list, "fd=-1") {
+	only := t.DialWire(r.home.Addr, 2)
+	redistest.Eventually(t, "the member to have one client", func() error {
+		return harness.ContainsEach(only.Do("INFO", "clients"), `connected_clients:1\r`)
+	})
+	list := only.Do("CLIENT", "LIST")
+	if strings.Count(list, " fd=") != 1 {
 		t.Errorf("relayed sessions are listed:\n%s", list)
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 // TestSpreadBackup: a backup through a node that lacks a group must have each key once, although slots move meanwhile. Nothing that has
 // only one group may pass for a copy of the cluster.
-func TestSpreadBackup(t *testing.T) { harness.Loopback(t, testSpreadBackup) }
+func TestSpreadBackup(t *testing.T) { harness.Simulated(t, testSpreadBackup) }
 
 func testSpreadBackup(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -83,7 +83,8 @@ func testSpreadBackup(t *harness.T) {
 	checkGroupFiles(t, c, p)
 	t.Run("Redis", func(t *harness.T) {
 		harness.RequirePrograms(t, "redis-check-rdb")
-		if out, _, status := t.Execute(nil, "redis-check-rdb", files[0]); status != 0 || !strings.Contains(out, "612 keys read") {
+		out, _, status := t.Inspect(nil, "redis-check-rdb", files[0])
+		if status != 0 || !strings.Contains(out, "612 keys read") {
 			t.Errorf("redis-check-rdb: %s", out)
 		}
 	})
@@ -127,7 +128,7 @@ func psync(p *harness.Node, id, offset string) (*client.Conn, []string) {
 
 // TestSpreadEndsStream: replicas get only group 0, so they must not seem to work in a spread cluster. The archive goes on.
 func TestSpreadEndsStream(t *testing.T) {
-	harness.Loopback(t, testSpreadEndsStream)
+	harness.Simulated(t, testSpreadEndsStream)
 }
 
 func testSpreadEndsStream(t *harness.T) {

@@ -9,13 +9,14 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/fsm/slots"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
 // TestSalvageGroup: two of five nodes fail. The groups that they leave without a majority must be served again, from a copy or empty. A
 // member that comes back must keep its copy, and must not serve it.
-func TestSalvageGroup(t *testing.T) { harness.Loopback(t, testSalvageGroup) }
+func TestSalvageGroup(t *testing.T) { harness.Simulated(t, testSalvageGroup) }
 
 func testSalvageGroup(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -28,8 +29,8 @@ func testSalvageGroup(t *harness.T) {
 	survivor.Must("SAVE") // so the copy has a snapshot, and entries after it
 	c.Fill(keys)
 	c.Verify(survivor, keys)
-	survivor.ExpectError("has a majority", "RAFT", "ABANDON", strconv.Itoa(group.Number))
-	survivor.ExpectError("no abandoned group", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "COPY")
+	survivor.InsistOnError("has a majority", "RAFT", "ABANDON", strconv.Itoa(group.Number))
+	survivor.InsistOnError("no abandoned group", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "COPY")
 	lost := slices.DeleteFunc(c.Groups()[1:], func(g harness.Group) bool {
 		return !slices.Contains(g.Members, dead[0].Addr) || !slices.Contains(g.Members, dead[1].Addr)
 	})
@@ -51,7 +52,7 @@ func testSalvageGroup(t *harness.T) {
 			break
 		}
 	}
-	survivor.ExpectError("does not have all of these slots", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "EMPTY", "0-16383")
+	survivor.InsistOnError("does not have all of these slots", "RAFT", "SALVAGE", strconv.Itoa(group.Number), "EMPTY", "0-16383")
 	survivor.Salvage(group.Number, "EMPTY", emptied.String())
 	for _, g := range lost {
 		for _, p := range c.Running() {
@@ -79,7 +80,7 @@ func testSalvageGroup(t *harness.T) {
 }
 
 // TestRecoverSpread: two of four nodes are left. The new cluster must get the groups of the first, and the group that only the other has.
-func TestRecoverSpread(t *testing.T) { harness.Loopback(t, testRecoverSpread) }
+func TestRecoverSpread(t *testing.T) { harness.Simulated(t, testRecoverSpread) }
 
 func testRecoverSpread(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -112,10 +113,39 @@ func testRecoverSpread(t *harness.T) {
 		if slices.Contains(g.Members, first.Addr) {
 			first.Salvage(g.Number, "COPY")
 		} else {
-			first.ExpectError("has no copy", "RAFT", "SALVAGE", strconv.Itoa(g.Number), "COPY")
+			first.InsistOnError("has no copy", "RAFT", "SALVAGE", strconv.Itoa(g.Number), "COPY")
 			second.Salvage(g.Number, "COPY")
 		}
 	}
 	c.Settle()
 	c.Verify(second, keys)
+}
+
+// TestRecoverWithEmptyGroup: the command that recover prints must work although a data group has no slots.
+func TestRecoverWithEmptyGroup(t *testing.T) { harness.Simulated(t, testRecoverWithEmptyGroup) }
+
+func testRecoverWithEmptyGroup(t *harness.T) {
+	harness.SkipIfShort(t)
+	c := t.StartSpread(3, "--request-timeout", "2000")
+	first := c.Nodes[0]
+	c.Move(c.Home(c.Nodes[2]).Slots.String(), first)
+	first.Insist("SET", "k", "v")
+	harness.Agree(t, c.Nodes)
+	id, _ := first.Status("cluster_id")
+	for _, p := range c.Nodes {
+		p.Kill()
+	}
+	out := t.MustRun(slices.Concat([]string{"recover"}, first.Args, []string{"--force-new-cluster", id})...)
+	_, abandon, _ := strings.Cut(out, "    RAFT ABANDON ")
+	abandon, _, _ = strings.Cut(abandon, "\n")
+	c.Nodes = c.Nodes[:1]
+	first.Start().Ready()
+	redistest.Eventually(t, "the empty group to be dropped", func() bool { return len(c.Groups()) == 3 })
+	groups := c.Groups()[1:]
+	c.Admin(strings.Fields("RAFT ABANDON " + abandon)...)
+	for _, g := range groups {
+		first.Salvage(g.Number, "COPY")
+	}
+	c.Settle()
+	first.Expect([]string{"k"}, []string{"v"})
 }

@@ -10,7 +10,7 @@ import (
 
 // TestUndoGivesWayToWrites: the disk has no room for the data beside what undoes a flush of as much. No write may be refused for that.
 func TestUndoGivesWayToWrites(t *testing.T) {
-	harness.Loopback(t, func(t *harness.T) {
+	harness.Simulated(t, func(t *harness.T) {
 		harness.SkipIfShort(t)
 		p := t.NewNode("a", "--undo-disk-percent", "100")
 		harness.SmallDisk(t, p, 64)

@@ -38,9 +38,9 @@ func awaitEvents(t *harness.T, p *harness.Node, texts ...string) {
 // TestUndoFlushAll: with the default settings, two commands bring all old keys back, and newer writes stay.
 func TestUndoFlushAll(t *testing.T) {
 	t.Parallel()
-	t.Run("one group", func(t *testing.T) { harness.Loopback(t, func(t *harness.T) { undoFlushAll(t, t.StartUnspread(3)) }) })
+	t.Run("one group", func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { undoFlushAll(t, t.StartUnspread(3)) }) })
 	t.Run("spread", func(t *testing.T) {
-		harness.Loopback(t, func(t *harness.T) {
+		harness.Simulated(t, func(t *harness.T) {
 			harness.SkipIfShort(t)
 			undoFlushAll(t, t.StartSpread(3))
 		})
@@ -73,7 +73,7 @@ func undoFlushAll(t *harness.T, c *harness.SpreadCluster) {
 func TestUndoOutlivesTheLog(t *testing.T) {
 	t.Parallel()
 	for _, store := range []string{"wal", "boltdb"} {
-		t.Run(store, func(t *testing.T) { harness.Loopback(t, func(t *harness.T) { undoOutlivesTheLog(t, store) }) })
+		t.Run(store, func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { undoOutlivesTheLog(t, store) }) })
 	}
 }
 
@@ -111,7 +111,7 @@ func undoOutlivesTheLog(t *harness.T, store string) {
 
 // TestUndoOnSeveralHosts: no node of a large cluster has all groups. Their files together must have all keys, also if slots were moving,
 // and if the groups are gone by now.
-func TestUndoOnSeveralHosts(t *testing.T) { harness.Loopback(t, testUndoOnSeveralHosts) }
+func TestUndoOnSeveralHosts(t *testing.T) { harness.Simulated(t, testUndoOnSeveralHosts) }
 
 func testUndoOnSeveralHosts(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -137,7 +137,7 @@ func testUndoOnSeveralHosts(t *harness.T) {
 }
 
 func TestExportRefusesBadFlags(t *testing.T) {
-	harness.Loopback(t, func(t *harness.T) {
+	harness.Simulated(t, func(t *harness.T) {
 		foreign := t.WriteFile("notes.rdb", "text")
 		for flags, want := range map[string]string{
 			"out.rdb":                                "give one of",

@@ -26,7 +26,7 @@ func startFrom(t *harness.T, name, file string) *harness.Node {
 }
 
 // TestExportFromRunningNode: an index and a time name exact states, and an entry that is only in the log belongs to none.
-func TestExportFromRunningNode(t *testing.T) { harness.Loopback(t, testExportFromRunningNode) }
+func TestExportFromRunningNode(t *testing.T) { harness.Simulated(t, testExportFromRunningNode) }
 
 func testExportFromRunningNode(t *harness.T) {
 	c := t.StartUnspread(2)
@@ -44,7 +44,7 @@ func testExportFromRunningNode(t *harness.T) {
 }
 
 // TestSpreadPointInTime: the archives of all nodes have the whole cluster at each time, although groups are idle, move and go.
-func TestSpreadPointInTime(t *testing.T) { harness.Loopback(t, testSpreadPointInTime) }
+func TestSpreadPointInTime(t *testing.T) { harness.Simulated(t, testSpreadPointInTime) }
 
 func testSpreadPointInTime(t *harness.T) {
 	harness.SkipIfShort(t)
@@ -102,7 +102,7 @@ func restore(t *harness.T, name string, flags ...string) *harness.Node {
 
 // TestExportFromStoppedNode: an idle node has the present state. A stopped one knows nothing of the time since.
 func TestExportFromStoppedNode(t *testing.T) {
-	harness.Loopback(t, func(t *harness.T) {
+	harness.Simulated(t, func(t *harness.T) {
 		idle, stopped := t.NewNode("idle").Start().Ready(), t.NewNode("stopped").Start().Ready()
 		idle.Must("SET", "k", "1")
 		stopped.Must("SET", "k", "1")

@@ -32,6 +32,7 @@ var (
 func TestWriteDirectories(t *testing.T) { harness.Processes(t, testWriteDirectories) }
 
 func testWriteDirectories(t *harness.T) {
+	t.NeedsRealTime("redis-server and earlier versions")
 	if *writeVersion == "" {
 		t.Skip("skipped without -directories.version, because it writes to testdata")
 	}

@@ -155,7 +155,7 @@ func TestBgsaveCancel(t *testing.T) {
 
 // TestChangeBind: CONFIG SET adds and removes addresses, except the first.
 func TestChangeBind(t *testing.T) {
-	harness.Loopback(t, func(t *harness.T) {
+	harness.Simulated(t, func(t *harness.T) {
 		p := t.NewNode("node", "--bind", "127.0.0.1").Start().Ready()
 		for _, bind := range []string{"127.0.0.1 127.0.0.2", "127.0.0.1"} {
 			p.Must("CONFIG", "SET", "bind", bind)
