@@ -68,14 +68,17 @@ func (p *Program) recoverCluster(args []string) error {
 	return err
 }
 
-// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if there are none.
+// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if none has slots.
+// The new cluster drops the groups without slots by itself, and RAFT ABANDON refuses a group that is gone.
 func stepsForGroups(m *clustermap.Map) string {
-	if len(m.Groups) == 1 {
-		return ""
-	}
 	var numbers []string
 	for _, g := range m.Groups[1:] {
-		numbers = append(numbers, strconv.Itoa(g.Number))
+		if !g.Slots.IsEmpty() {
+			numbers = append(numbers, strconv.Itoa(g.Number))
+		}
+	}
+	if len(numbers) == 0 {
+		return ""
 	}
 	return fmt.Sprintf(`
 The cluster was spread, and its data groups do not run in the new cluster. Their keys are still in the directories group-N of the nodes.
