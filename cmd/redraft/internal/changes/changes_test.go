@@ -95,7 +95,7 @@ func startNode(t *testing.T, info string, steps ...step) (addr string) {
 // execute runs the command against the node at addr, and returns its notes.
 func execute(ctx context.Context, out io.Writer, addr string, args ...string) (string, error) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	parsed := defineFlags(flags)
+	parsed := defineFlags(&cli.Env{Getenv: os.Getenv}, flags)
 	if err := flags.Parse(append(args, "-u", "redis://"+addr)); err != nil {
 		return "", err
 	}
