@@ -87,6 +87,9 @@ GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
 E2E       := ./cmd/redraft/internal/e2e
 
+# HEAVY is a module of its own, with the tests that need a browser or the libraries of Kubernetes. Only the nightly run compiles it.
+HEAVY := $(E2E)/heavy
+
 # LAZY_GC lets the compiler and the linters trade memory for CPU time. Tests must not inherit it, because some of them measure memory.
 LAZY_GC := GOGC=400 GOMEMLIMIT=4GiB
 
@@ -131,20 +134,30 @@ portable-files = $(addprefix $(1),$(shell $(GO) list -tags portable -f '{{join .
 .PHONY: lint
 lint: ## gofmt, vet and the linters, also for tests and for files with build tags
 	@out=$$(gofmt -l cmd fsm server snapshot cluster); test -z "$$out" || { echo "gofmt: $$out"; exit 1; }
-	$(call lint-packages,operations,./...)
+	$(call lint-packages,,./...)
 	$(call lint-packages,poison,./fsm/arena)
 	$(call lint-packages,seededbug,./cluster ./server/mover)
 	$(call lint-packages,portable,$(filter-out $(PORTABLE_BY_FILE),$(PORTABLE)))
 	$(foreach dir,$(PORTABLE_BY_FILE),$(call lint-packages,,$(call portable-files,$(dir))))
 
-# lint-packages checks the packages or files $(2) with the build tag $(1). Error texts are Redis' own (ST1005). Tests may ignore the error
-# of Close. The empty line separates the calls of a foreach.
+.PHONY: lint-heavy
+lint-heavy: ## vet and the linters for the module of the browser and Kubernetes tests
+	cd $(HEAVY) && $(GO) mod tidy -diff
+	$(call lint-packages,,./...,cd $(HEAVY) &&)
+
+.PHONY: tidy
+tidy: ## go mod tidy in both modules
+	$(GO) mod tidy
+	cd $(HEAVY) && $(GO) mod tidy
+
+# lint-packages checks the packages or files $(2) with the build tag $(1). $(3) precedes each command. Error texts are Redis' own (ST1005).
+# Tests may ignore the error of Close. The empty line separates the calls of a foreach.
 define lint-packages
-$(LAZY_GC) $(GO_SHARED) vet -tags=$(1) $(2)
-$(LAZY_GC) $(GO_SHARED) run $(STATICCHECK) -tags=$(1) -checks inherit,-ST1005 $(2)
-$(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignoretests $(2)
-$(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignore '^Close$$' $(2)
-$(LAZY_GC) CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
+$(3) $(LAZY_GC) $(GO_SHARED) vet -tags=$(1) $(2)
+$(3) $(LAZY_GC) $(GO_SHARED) run $(STATICCHECK) -tags=$(1) -checks inherit,-ST1005 $(2)
+$(3) $(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignoretests $(2)
+$(3) $(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignore '^Close$$' $(2)
+$(3) $(LAZY_GC) CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
 
 endef
 
@@ -157,9 +170,9 @@ test-interop: ## data to and from redis-server: files, replicas, migration, back
 	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -parallel 3 -v -timeout 20m $(E2E)/interop
 
 .PHONY: test-operations
-test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and the console; needs root
+test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and redraft top; needs root
 	$(GO) mod download
-	REDRAFT_OPERATIONS=1 $(GO_TEST) -tags operations -count 1 -run TestOperations -p 2 -parallel 2 -v -timeout 30m \
+	REDRAFT_OPERATIONS=1 $(GO_TEST) -count 1 -run TestOperations -p 2 -parallel 2 -v -timeout 30m \
 	  $(sort $(dir $(shell grep -rl --include='*_test.go' '^func TestOperations' ./cmd)))
 
 .PHONY: test-poison
@@ -169,7 +182,7 @@ test-poison: ## the keyspace's tests with freed memory overwritten
 # RACE_REST are the packages that only the nightly run checks with the race detector. fsm has no goroutines, and others test file formats,
 # the source or the tools for tests. Of the tests of whole nodes, CI checks those of the paths that commands take: cluster, feed, routing
 # and spread.
-RACE_REST_E2E := clients|interop|kubernetes|limits|membership|monitoring|operations|program|undo|upgrade|versions
+RACE_REST_E2E := clients|interop|limits|membership|monitoring|operations|program|undo|upgrade|versions
 RACE_REST     := /fsm($$|/)|/snapshot($$|/)|/policy$$|/datafile$$|/cmd/(bench|faults)|/e2e/($(RACE_REST_E2E))$$
 
 # RACE_SLOW are tests that move a lot of data or try many cases, which the race detector makes very slow. CI runs them without it, and
@@ -248,10 +261,10 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, faults-bugs, the chart, fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, faults-bugs, the browser, the chart, fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
 	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' \
-	  'faults-bugs faults-steps differential test-chart test-portable darwin' fuzz || status=1; exit $$status
+	  'faults-bugs faults-steps differential test-browser test-chart lint-heavy test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1
@@ -263,20 +276,24 @@ test-timed: references ## the tests with limits on wall time, one at a time; nee
 
 .PHONY: test-long
 test-long: references ## all tests in their long forms, with nodes as processes, without limits on wall time
-	$(ALL_TESTS) REDRAFT_TIMED=0 $(GO_SHARED) $(GOTEST) -tags operations -count 1 -p 2 -parallel 2 -timeout 120m $(SLOW_FIRST)
+	$(ALL_TESTS) REDRAFT_TIMED=0 $(GO_SHARED) $(GOTEST) -count 1 -p 2 -parallel 2 -timeout 120m $(SLOW_FIRST)
 
 .PHONY: test-compose
 test-compose: build ## the end-to-end test on docker-compose, where a Docker engine answers
 	REDRAFT_COMPOSE=1 $(GO_TEST) -count 1 -run TestCompose -v -timeout 20m $(E2E)/cluster
 
+.PHONY: test-browser
+test-browser: ## the console in a browser (Debian: chromium)
+	cd $(HEAVY) && $(GO_TEST) -count 1 -parallel 2 -v -timeout 20m ./browser
+
 # Helm takes minutes to build, so CI does without it. It builds faster without optimisation.
 $(HELM):
 	GOBIN=$(abspath $(@D)) $(GO_SHARED) install -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' helm.sh/helm/v4/cmd/helm@$(HELM_VERSION)
 
-CHART_TEST := REDRAFT_HELM=$(abspath $(HELM)) $(GO_TEST) -tags operations -count 1 -timeout 20m $(E2E)/kubernetes
+CHART_TEST := cd $(HEAVY) && REDRAFT_HELM=$(abspath $(HELM)) $(GO_TEST) -count 1 -timeout 20m ./kubernetes
 
 .PHONY: test-chart
-test-chart: $(HELM) ## the Helm chart: its objects, upgrades, and with root and Docker its pods through a rolling restart
+test-chart: $(HELM) ## the Helm chart and the manifest: their objects, upgrades, and with root and Docker its pods through a rolling restart
 	$(CHART_TEST) -v
 
 .PHONY: manifest

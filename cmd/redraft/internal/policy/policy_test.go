@@ -368,7 +368,7 @@ func testImports() map[string][]string {
 			"cmd/redraft/internal/cli", "cmd/redraft/internal/subcommands",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},
 	}
-	const topics = "clients cluster feed interop kubernetes limits membership monitoring operations program routing spread undo upgrade versions"
+	const topics = "clients cluster feed interop limits membership monitoring operations program routing spread undo upgrade versions"
 	for topic := range strings.FieldsSeq(topics) {
 		all["cmd/redraft/internal/e2e/"+topic] = nil // these have only tests
 	}
@@ -395,9 +395,6 @@ func libraryUsers() map[string][]string {
 		"github.com/pierrec/lz4/v4":           {"snapshot"},
 		"github.com/redis/go-redis/v9":        {"cmd/redraft/transfer"},
 		"github.com/redis/rueidis":            nil, // only for tests
-		"k8s.io/api":                          nil, // only for tests
-		"k8s.io/apimachinery":                 nil,
-		"sigs.k8s.io/yaml":                    nil,
 		"github.com/yuin/gopher-lua":          {"fsm/lua", "fsm/lua/internal/*"},
 		"github.com/anishathalye/porcupine":   {"cmd/faults/history"},
 	}

@@ -10,7 +10,20 @@ import (
 )
 
 // Repository is the top directory of the repository, seen from a package of tests.
-const Repository = "../../../../.."
+var Repository = findRepository()
+
+func findRepository() string {
+	const deepest = 10
+	dir := "."
+	for range deepest {
+		_, err := os.Stat(filepath.Join(dir, "CONTRIBUTING.md"))
+		if err == nil {
+			break
+		}
+		dir = filepath.Join(dir, "..")
+	}
+	return dir
+}
 
 // ReadRepository returns the content of a file in the repository.
 func (t *T) ReadRepository(name string) string {

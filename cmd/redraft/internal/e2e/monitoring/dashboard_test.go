@@ -76,7 +76,7 @@ func awaitReports(p *harness.Node) (text string) {
 func TestAlertRules(t *testing.T) { harness.Simulated(t, testAlertRules) }
 
 func testAlertRules(t *harness.T) {
-	const deploy = harness.Repository + "/docs/deploy/"
+	deploy := harness.Repository + "/docs/deploy/"
 	tests, page := t.ReadRepository("docs/deploy/alerts_test.yml"), t.ReadRepository("docs/alerts.md")
 	for _, m := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(t.ReadRepository("docs/deploy/alerts.yml"), -1) {
 		if !strings.Contains(tests, `alertname="`+m[1]+`"`) || !strings.Contains(page, "\n| "+m[1]+" |") {

@@ -24,7 +24,7 @@ import (
 // Each archive contains the directory as "data". Its file "answers.json" has commands, and the old version's replies to them.
 //
 // TestWriteDirectories in directories_write_test.go writes the archives.
-const directories = harness.Repository + "/cmd/redraft/testdata/directories"
+var directories = harness.Repository + "/cmd/redraft/testdata/directories"
 
 // These are names that earlier versions have written to logs and snapshots. They are part of the formats, so they must not
 // change.

@@ -1,4 +1,4 @@
-//go:build operations && linux
+//go:build linux
 
 package kubernetes
 

@@ -1,17 +1,12 @@
-//go:build operations
-
-package monitoring
+package browser
 
 import (
 	"context"
 	"flag"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-var imageDir = flag.String("console.images", "", "directory to which TestOperationsConsole and TestOperationsTop write pictures; "+
+var imageDir = flag.String("console.images", "", "directory to which TestConsole and TestTopPicture write pictures; "+
 	"each then takes two minutes, to fill its charts")
 
 // A browser is a tab of headless Chromium.
@@ -110,77 +105,22 @@ func fillCharts() {
 	}
 }
 
-// startWatched starts three nodes with a console each, and a light load at the last. The first node leads.
-func startWatched(t *harness.T) []*harness.Node {
-	t.Helper()
-	nodes := t.MonitoredCluster()
-	var load sync.WaitGroup
-	t.Cleanup(load.Wait)
-	for range 4 {
-		load.Go(func() { lightLoad(t.Context(), nodes[2]) })
-	}
-	return nodes
-}
-
-// leaderBesidesLast returns the index of the leader, after it has made sure that this is not the last node.
-func leaderBesidesLast(t *harness.T, nodes []*harness.Node) (at int) {
-	t.Helper()
-	redistest.Eventually(t, "another leader", func() error {
-		if at = harness.Leader(t, nodes); at < len(nodes)-1 {
-			return nil
-		}
-		_, err := nodes[at].Ask("RAFT", "TRANSFER")
-		return fmt.Errorf("the last node leads; the transfer says: %v", err)
-	})
-	return at
-}
-
-// awaitLeaderShown waits until an overview shows the present leader of the running nodes, its election, and all of want.
-func awaitLeaderShown(t *harness.T, running []*harness.Node, overview func() string, want ...string) {
-	t.Helper()
-	redistest.Eventually(t, "the overview", func() error {
-		elected := running[harness.Leader(t, running)]
-		term, _ := elected.Status("term")
-		return harness.ContainsEach(overview(), append(want, elected.Addr+" leader up", "election "+elected.Addr, "term "+term)...)
-	})
-}
-
-// lightLoad reads and writes at a rate that slowly changes, until ctx ends.
-func lightLoad(ctx context.Context, p *harness.Node) {
-	for began := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		c, err := p.Connect()
-		if err != nil {
-			continue
-		}
-		for i := 0; err == nil && ctx.Err() == nil && i < 5000; i++ {
-			if key := fmt.Sprint("session:", rand.IntN(20000)); i%5 == 0 {
-				_, err = c.Do("SET", key, strings.Repeat("x", 1000), "EX", "3600")
-				time.Sleep(time.Duration((20 + 6*math.Sin(time.Since(began).Seconds()/7)) * float64(time.Millisecond)))
-			} else {
-				_, err = c.Do("GET", key)
-			}
-		}
-		c.Close()
-	}
-}
-
-// TestOperationsConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
+// TestConsole opens the console of a follower in Chromium, and kills the leader. The page must show the failover without a
 // reload. Then it browses and edits keys, uses the prompt, and kills the node of the console too.
-func TestOperationsConsole(t *testing.T) { harness.Loopback(t, testOperationsConsole) }
+func TestConsole(t *testing.T) { harness.Loopback(t, testConsole) }
 
-func testOperationsConsole(t *harness.T) {
-	harness.RequireOperations(t)
+func testConsole(t *harness.T) {
 	b := startBrowser(t)
-	nodes := startWatched(t)
+	nodes := harness.StartWatched(t)
 	watched, overview := nodes[2], func() string { return b.evaluate("document.querySelector('main').innerText") }
 	b.do(chromedp.Navigate("http://" + watched.MonitoredAt()))
-	awaitLeaderShown(t, nodes, overview, "Healthy")
+	harness.AwaitLeaderShown(t, nodes, overview, "Healthy")
 	b.expect("window.loadedOnce = 'yes'", "yes")
 	fillCharts()
 
-	old := leaderBesidesLast(t, nodes)
+	old := harness.LeaderBesidesLast(t, nodes)
 	nodes[old].Kill()
-	awaitLeaderShown(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
+	harness.AwaitLeaderShown(t, []*harness.Node{nodes[1-old], watched}, overview, "1 of 3 nodes down", nodes[old].Addr+" voter down")
 	b.expect("[...document.querySelectorAll('.chart')].map(c => [...c.querySelectorAll('.line')].some(l => l.getBBox().width > 0))",
 		"true,true,true,true,true,true")
 	b.expect("window.loadedOnce", "yes")
@@ -222,11 +162,10 @@ func browseKeys(b *browser, p *harness.Node) {
 	b.see("#view tbody tr", attack)
 }
 
-// TestOperationsConsoleWork keeps the overview of a follower open during a migration, and while slots move.
-func TestOperationsConsoleWork(t *testing.T) { harness.Loopback(t, testOperationsConsoleWork) }
+// TestConsoleWork keeps the overview of a follower open during a migration, and while slots move.
+func TestConsoleWork(t *testing.T) { harness.Loopback(t, testConsoleWork) }
 
-func testOperationsConsoleWork(t *harness.T) {
-	harness.RequireOperations(t)
+func testConsoleWork(t *harness.T) {
 	b, old := startBrowser(t), t.StartRedis("--repl-diskless-sync-delay", "0")
 	c := &harness.SpreadCluster{T: t, Nodes: t.MonitoredCluster(harness.AvoidElections()...)}
 	b.do(chromedp.Navigate("http://" + c.Nodes[0].MonitoredAt()))

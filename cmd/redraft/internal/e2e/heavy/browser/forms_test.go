@@ -1,6 +1,4 @@
-//go:build operations
-
-package monitoring
+package browser
 
 import (
 	"fmt"
@@ -95,12 +93,11 @@ func usePrompt(b *browser, p *harness.Node) {
 	b.save("prompt.png", "light")
 }
 
-// TestOperationsConsoleHTTPS uses a live page, the editor and the prompt over HTTPS, with a password. Then a page of another origin
+// TestConsoleHTTPS uses a live page, the editor and the prompt over HTTPS, with a password. Then a page of another origin
 // sends a form, which must change nothing although the browser is logged in.
-func TestOperationsConsoleHTTPS(t *testing.T) { harness.Loopback(t, testOperationsConsoleHTTPS) }
+func TestConsoleHTTPS(t *testing.T) { harness.Loopback(t, testConsoleHTTPS) }
 
-func testOperationsConsoleHTTPS(t *harness.T) {
-	harness.RequireOperations(t)
+func testConsoleHTTPS(t *harness.T) {
 	b := startBrowser(t, chromedp.Flag("ignore-certificate-errors", true)) // TestConsoleOverTLS verifies the certificate
 	cert, key := authority.New(t).Issue(authority.Leaf{Name: "node"})
 	p := t.MonitoredNode("node", "--http-tls", "yes", "--tls-cert-file", cert, "--tls-key-file", key, "--http-console-writes", "yes",
@@ -133,4 +130,11 @@ func testOperationsConsoleHTTPS(t *harness.T) {
 	b.click("button")
 	b.see(".failure", "Pages of other sites")
 	expectReply(p, "GET k", "new")
+}
+
+func expectReply(p *harness.Node, line, want string) {
+	p.T.Helper()
+	if got := fmt.Sprint(p.Must(strings.Fields(line)...)); got != want {
+		p.T.Errorf("%s: got %.200q, want %q", line, got, want)
+	}
 }

@@ -1,4 +1,4 @@
-//go:build operations && linux
+//go:build linux
 
 package kubernetes
 
@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-const chart = harness.Repository + "/docs/deploy/chart"
+var chart = harness.Repository + "/docs/deploy/chart"
 
 const kubeconfig = `
 clusters: [{name: test, cluster: {server: %q}}]
