@@ -164,10 +164,10 @@ func answerTo(p *harness.Node, words []string) (string, error) {
 // them.
 func checkNames(t *harness.T, contents map[string][]byte, version, content string) {
 	t.Helper()
-	var files []byte
+	var files [][]byte
 	for path, b := range contents {
 		if strings.HasSuffix(content, "snapshot") == strings.Contains(path, "snapshots") {
-			files = append(files, b...)
+			files = append(files, b)
 		}
 	}
 	byLevel := [][]string{loggedNames, loggedSinceLevel1, nil, loggedSinceLevel3, loggedSinceLevel4, 8: loggedSinceLevel8, 10: loggedModules,
@@ -183,13 +183,14 @@ func checkNames(t *harness.T, contents map[string][]byte, version, content strin
 		byLevel = [][]string{5: snapshotIfSpread, 10: snapshotModules, 11: snapshotSinceLevel11}
 	}
 	for _, name := range slices.Concat(byLevel[:min(len(byLevel), versionLevels[version]+1)]...) {
-		if !bytes.Contains(files, []byte(name)) {
+		if !slices.ContainsFunc(files, func(b []byte) bool { return bytes.Contains(b, []byte(name)) }) {
 			t.Errorf("the %s does not contain the name %s", content, name)
 		}
 	}
 }
 
-// unpack extracts the data directory of an archive to dir, and returns the commands with their replies, and the contents of the files.
+// unpack extracts the data directory of an archive to dir, and returns the commands with their replies, and the contents of the files
+// as writeSparse returns them.
 func unpack(t *harness.T, archive, dir string) (questions []question, files map[string][]byte) {
 	t.Helper()
 	files = map[string][]byte{}
@@ -205,20 +206,16 @@ func unpack(t *harness.T, archive, dir string) (questions []question, files map[
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		b, err := readUsed(in)
-		if err != nil {
-			t.Fatal(err)
-		}
 		path := filepath.Join(dir, strings.TrimPrefix(filepath.Clean(h.Name), "data"))
 		switch {
 		case h.Name == "answers.json":
-			err = json.Unmarshal(b, &questions)
+			err = json.NewDecoder(in).Decode(&questions)
 		case h.Typeflag == tar.TypeDir:
 			err = os.MkdirAll(path, 0o700)
 		case h.Typeflag == tar.TypeLink: // a flush keeps segments for its undo
 			err = os.Link(filepath.Join(dir, strings.TrimPrefix(filepath.Clean(h.Linkname), "data")), path)
 		default:
-			files[h.Name], err = b, errors.Join(os.WriteFile(path, b, 0o600), os.Truncate(path, h.Size))
+			files[h.Name], err = writeSparse(path, in, h.Size)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -226,18 +223,33 @@ func unpack(t *harness.T, archive, dir string) (questions []question, files map[
 	}
 }
 
-// readUsed is like io.ReadAll, but leaves out most of the zeros at the end. A segment of a log has up to 64 MB of them.
-func readUsed(r io.Reader) (used []byte, err error) {
-	piece, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
-	for offset, n := 0, 0; err == nil; offset += n {
-		if n, err = r.Read(piece); !bytes.Equal(piece[:n], zeros[:n]) {
-			used = append(append(used, make([]byte, offset-len(used))...), piece[:n]...)
+// writeSparse writes a file of size bytes with holes for long runs of zeros, and returns the content without the holes. A segment of a log
+// has up to 64 MB of zeros.
+func writeSparse(path string, r io.Reader, size int64) (used []byte, err error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	const pieceSize = 64 << 10
+	var pieces [][]byte
+	buffer, zeros := make([]byte, pieceSize), make([]byte, pieceSize)
+	for offset := int64(0); offset < size; offset += pieceSize {
+		piece := buffer[:min(pieceSize, size-offset)]
+		_, err = io.ReadFull(r, piece)
+		if err != nil {
+			return nil, err
 		}
+		if bytes.Equal(piece, zeros[:len(piece)]) {
+			continue
+		}
+		_, err = f.WriteAt(piece, offset)
+		if err != nil {
+			return nil, err
+		}
+		pieces = append(pieces, slices.Clone(piece))
 	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return used, err
+	return bytes.Join(pieces, nil), f.Truncate(size)
 }
 
 // finishGathering lets the stalled move of an old directory finish.
