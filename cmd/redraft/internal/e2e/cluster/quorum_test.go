@@ -31,7 +31,8 @@ func testWithoutQuorum(t *harness.T) {
 		_, err := p.Ask("PING")
 		return err
 	})
-	if out, errs, status := t.Redraft("ping", "--port", p.Port()); status != 0 {
+	out, errs, status := t.Redraft("ping", "--port", p.Port())
+	if status != 0 {
 		t.Errorf("redraft ping: status %d\n%s%s", status, out, errs)
 	}
 	info := fmt.Sprint(p.Must("INFO"))

@@ -107,7 +107,11 @@ func inRealTime(t *testing.T, embedded bool, test func(*T)) {
 // than redraft, suspends a process, or asks for the id of a process.
 func (t *T) NeedsRealTime(reason string) {
 	t.Helper()
-	if t.justified != nil && t.justified.CompareAndSwap(false, true) {
+	if t.justified == nil {
+		return
+	}
+	known := t.justified.Swap(true)
+	if !known {
 		t.Log("in real time for", reason)
 	}
 }

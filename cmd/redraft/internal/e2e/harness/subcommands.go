@@ -72,7 +72,8 @@ func (t *T) MustRun(args ...string) string {
 // MustRefuse runs a subcommand that has to fail with a text.
 func (t *T) MustRefuse(want string, args ...string) {
 	t.Helper()
-	if out, errs, status := t.Redraft(args...); status == 0 || !strings.Contains(errs, want) {
+	out, errs, status := t.Redraft(args...)
+	if status == 0 || !strings.Contains(errs, want) {
 		t.Fatalf("redraft %q has exited with %d, want an error with %q: %s%s", args, status, want, out, errs)
 	}
 }

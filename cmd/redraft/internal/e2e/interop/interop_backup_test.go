@@ -129,7 +129,7 @@ func (w *countedWriter) await(t *harness.T) (previous, write countedWrite) {
 // TestInteropPointInTime restores to times in the middle of a run of counted writes. What was acknowledged before such a time must
 // be there, and what was sent after it must not. No archive has all entries: the first node is killed, and the
 // archive of the second begins later.
-func TestInteropPointInTime(t *testing.T) { harness.Loopback(t, testInteropPointInTime) }
+func TestInteropPointInTime(t *testing.T) { harness.Simulated(t, testInteropPointInTime) }
 
 func testInteropPointInTime(t *harness.T) {
 	requireInterop(t)

@@ -101,7 +101,8 @@ func testRestoreBesideCluster(t *harness.T) {
 	first, file := nodes[0], filepath.Join(t.TempDir(), "backup.rdb")
 	tool := func(args ...string) {
 		t.Helper()
-		if _, errs, status := t.Redraft(args...); status != 0 {
+		_, errs, status := t.Redraft(args...)
+		if status != 0 {
 			t.Fatalf("%q: %s", args, errs)
 		}
 	}
@@ -118,7 +119,8 @@ func testRestoreBesideCluster(t *harness.T) {
 	redistest.Eventually(t, "the advice", first.Logs("stop all its nodes"))
 	first.AwaitInfo("raft_wait_reason",
 		"the node serves no new cluster, because a running one has a member at its address; its log has the details")
-	if _, _, status := t.Redraft("ping", "--port", first.Port(), "--ready"); status == 0 {
+	_, _, status := t.Redraft("ping", "--port", first.Port(), "--ready")
+	if status == 0 {
 		t.Error("the restored node is ready")
 	}
 	first.Stop()

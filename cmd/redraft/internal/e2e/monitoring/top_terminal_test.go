@@ -18,7 +18,7 @@ func testOperationsTop(t *harness.T) {
 	nodes[old].Must("ACL", "SETUSER", "alice", "on", ">pw", "~*", "+@all")
 	nodes[old].Must("RPUSH", "odd:\x1b[2J", "first", "second")
 	command := t.Program() + " top --user alice --port "
-	harness.StartTerminal(t, command+nodes[old].Port()).see("WRONGPASS", "--pass", "exit status 1")
+	harness.StartTerminal(t, command+nodes[old].Port()).See("WRONGPASS", "--pass", "exit status 1")
 	command = "REDISCLI_AUTH=pw " + command
 	term := harness.StartTerminal(t, command+nodes[old].Port())
 	harness.AwaitLeaderShown(t, nodes, term.Screen, nodes[old].Addr+" ● Healthy", "Operations a second", "Replication lag")
@@ -51,5 +51,5 @@ func testOperationsTopTLS(t *harness.T) {
 	config, cert, key := harness.SecureClient(t, ca)
 	p := t.NewSecureNode("node", config, harness.SecureFlags(ca, ca, "node")...).Start().Ready()
 	harness.StartTerminal(t, fmt.Sprintf("%s top --port %s --tls --cacert %s --cert %s --key %s", t.Program(), p.Port(), ca.File, cert,
-		key)).see("● Healthy")
+		key)).See("● Healthy")
 }

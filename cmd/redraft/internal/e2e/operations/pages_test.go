@@ -177,7 +177,8 @@ func testOnlyNodePage(t *harness.T) {
 		t.Fatalf("status %d, %s%s\nwant the entries that are lost", status, out, errs)
 	}
 	words := strings.Fields(out)
-	if out, errs, status = t.Redraft(append(args, words[len(words)-2:]...)...); status != 0 {
+	out, errs, status = t.Redraft(append(args, words[len(words)-2:]...)...)
+	if status != 0 {
 		t.Fatalf("with the flag: status %d, %s%s", status, out, errs)
 	}
 	p.Start().Ready()

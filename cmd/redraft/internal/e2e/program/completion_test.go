@@ -14,7 +14,8 @@ func testBashCompletion(t *harness.T) {
 		COMP_WORDS=("$0" ping --cac) COMP_CWORD=2
 		_redraft "$0" --cac ping
 		echo "${COMPREPLY[@]}"`
-	if out, err := t.Command("bash", "-c", script, t.Program()).CombinedOutput(); string(out) != "--cacert --cacertdir\n" {
+	out, err := t.Command("bash", "-c", script, t.Program()).CombinedOutput()
+	if string(out) != "--cacert --cacertdir\n" {
 		t.Errorf("got %q, %v", out, err)
 	}
 }

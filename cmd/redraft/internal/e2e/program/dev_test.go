@@ -202,7 +202,8 @@ func testPing(t *harness.T) {
 		}
 		return err
 	})
-	if _, errs, status = t.Redraft("ping", "--port", lonely.Port()); status != 1 || !strings.Contains(errs, "LOADING") {
+	_, errs, status = t.Redraft("ping", "--port", lonely.Port())
+	if status != 1 || !strings.Contains(errs, "LOADING") {
 		t.Errorf("ping of a node that has not joined: status %d\n%s", status, errs)
 	}
 	t.ExpectRun(1, "ping -p "+lonely.Port(), "another node cannot be reached")
@@ -212,7 +213,8 @@ func testPing(t *harness.T) {
 	}
 	lonely.Stop() // the node is still trying to join
 	p := t.NewNode("node", "--requirepass", "pass").Start().Ready()
-	if out, errs, status := t.Redraft("ping", "--port", p.Port()); status != 0 || out != "PONG\n" {
+	out, errs, status := t.Redraft("ping", "--port", p.Port())
+	if status != 0 || out != "PONG\n" {
 		t.Errorf("ping of a node with a password: status %d\n%s", status, errs)
 	}
 	// -p and -a are the flags of redis-cli.

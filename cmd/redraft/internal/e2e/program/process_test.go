@@ -51,8 +51,8 @@ func testStopSignals(t *harness.T) {
 	}
 	if files, _ := filepath.Glob(filepath.Join(p.Dir(), "group-0", "snapshots", "*", "state.bin")); len(files) != 1 {
 		t.Errorf("after SHUTDOWN SAVE there are %d snapshots, want 1", len(files))
-	} else if out, errs, status := t.Redraft("check", files[0]); status != 0 {
-		t.Errorf("redraft check failed for the snapshot: %s%s", out, errs)
+	} else {
+		t.MustRun("check", files[0])
 	}
 }
 
@@ -128,7 +128,8 @@ func testDaemonize(t *harness.T) {
 	p := t.NewNode("node")
 	log := filepath.Join(dir, "log")
 	p.Args = append(p.Args, "--daemonize", "--logfile", log, "--pidfile", filepath.Join(dir, "pid"))
-	if out, errs, status := t.Redraft(p.Args...); status != 0 || out+errs != "" {
+	out, errs, status := t.Redraft(p.Args...)
+	if status != 0 || out+errs != "" {
 		t.Fatalf("status %d\n%s%s", status, out, errs)
 	}
 	p.Ready()

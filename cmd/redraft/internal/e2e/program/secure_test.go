@@ -79,11 +79,13 @@ func redisCLIOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
 func pingOverTLS(t *harness.T, p *harness.Node, ca, cert, key string) {
 	t.Helper()
 	ping := []string{"ping", "--port", p.Port(), "--tls", "--cacert", ca, "--cert", cert, "--key", key}
-	if out, errs, status := t.Redraft(ping...); status != 0 || out != "PONG\n" {
+	out, errs, status := t.Redraft(ping...)
+	if status != 0 || out != "PONG\n" {
 		t.Errorf("redraft ping printed %q and %q, status %d, want PONG", out, errs, status)
 	}
 	for _, wrong := range [][]string{{"--tls"}, {"--tls", "--cacert", ca}, {"--cacert", ca}, {}} {
-		if out, _, status := t.Redraft(append([]string{"ping", "--port", p.Port()}, wrong...)...); status == 0 {
+		out, _, status := t.Redraft(append([]string{"ping", "--port", p.Port()}, wrong...)...)
+		if status == 0 {
 			t.Errorf("redraft ping with the flags %q succeeded: %q", wrong, out)
 		}
 	}
@@ -188,7 +190,8 @@ func testTLSInsteadOfSecret(t *harness.T) {
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
 	files := []string{"--bind", "0.0.0.0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--check-config"}
-	if out, errs, status := t.Redraft(append(files, "--tls-cluster", "yes")...); status != 0 {
+	out, errs, status := t.Redraft(append(files, "--tls-cluster", "yes")...)
+	if status != 0 {
 		t.Errorf("the configuration with certificates was refused: %s%s", out, errs)
 	}
 	harness.Refused(t, append(files, "--tls-cluster", "no"), "--tls-cluster", "--cluster-secret")

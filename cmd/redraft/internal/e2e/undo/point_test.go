@@ -92,7 +92,8 @@ func restore(t *harness.T, name string, flags ...string) *harness.Node {
 	t.Helper()
 	p := t.NewNode(name)
 	redistest.Eventually(t, "a restore", func() error {
-		if _, errs, status := t.Redraft(p.RestoreArgs(flags...)...); status != 0 {
+		_, errs, status := t.Redraft(p.RestoreArgs(flags...)...)
+		if status != 0 {
 			return errors.New(errs)
 		}
 		return nil
