@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft-wal/segment"
@@ -29,6 +30,9 @@ import (
 //
 // raft-wal also takes the last batch for durable. But the last process may have ended before it had synced that batch, or
 // because the sync failed. So repair writes the batch again, and syncs it.
+//
+// And raft-wal uses a segment whose creation a crash or a full disk has cut short. With entries in it, Check would take it for truncated. So
+// repair deletes it.
 func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState) (repaired types.PersistentState, changed bool,
 	err error) {
 	if len(list.Segments) == 0 || !list.Segments[len(list.Segments)-1].SealTime.IsZero() {
@@ -47,6 +51,9 @@ func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState
 	end, err := o.findEnd(f, newCommitMarks(marksKey, name))
 	if err != nil {
 		return list, false, fmt.Errorf("reading %s: %w", name, err)
+	}
+	if end.offset == 0 && isShort(filepath.Join(dir, name), last.SizeLimit) {
+		return list, false, o.files.Delete(dir, name) // raft-wal creates it again
 	}
 	if err := rewrite(f, end.lastBatch, end.offset); err != nil {
 		return list, false, fmt.Errorf("writing the end of %s again: %w", name, err)
@@ -73,6 +80,12 @@ func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState
 	})
 	list.NextSegmentID++
 	return list, true, nil
+}
+
+// isShort reports whether a file has fewer bytes than size.
+func isShort(path string, size uint32) bool {
+	file, err := os.Stat(path)
+	return err == nil && file.Size() < int64(size)
 }
 
 // findEnd finds the end of the last segment. It returns an error if a crash cannot have left what follows.

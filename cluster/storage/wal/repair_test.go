@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -49,6 +50,34 @@ func TestRepair(t *testing.T) {
 	}
 	if t.Logf("tested %d crashes; after %d of them raft-wal alone accepts no entries", len(crashing.all), stuck); stuck < 5 {
 		t.Error("too few crashes stop raft-wal alone, want at least 5, or the test does not check the repair")
+	}
+}
+
+// fullDisk is a file system on which a new file stays empty.
+type fullDisk struct{ types.VFS }
+
+func (d fullDisk) Create(dir, name string, _ uint64) (types.WritableFile, error) {
+	f, err := d.VFS.Create(dir, name, 0)
+	if err != nil {
+		return nil, err
+	}
+	return nil, errors.Join(syscall.ENOSPC, f.Close())
+}
+
+// A segment that is shorter than the list says counts as truncated. So one whose space was never reserved must not get entries.
+func TestSegmentFromFullDisk(t *testing.T) {
+	dir := t.TempDir()
+	failing := testOptions(t, fullDisk{walfs.New()})
+	failing.Fail = func(err error) error { return err }
+	if _, err := Open(dir, failing); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("on a full disk: error %v", err)
+	}
+	log := openCrashed(t, dir, nil)
+	if err := errors.Join(log.StoreLog(&raft.Log{Index: 1, Data: storagetest.Entry([]byte("an entry"))}), log.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if extent, err := Check(dir, Options{}); extent.Last != 1 || err != nil {
+		t.Errorf("the log has %+v, error %v; want one entry", extent, err)
 	}
 }
 
