@@ -12,6 +12,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 // reader reads a snapshot and computes its checksum on the way. It returns the last bytes only if the checksum is right, so
@@ -67,8 +69,20 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 			}, nil
 		}
 	}
-	s.discard(id, err)
+	if !s.wasReplaced(path) {
+		s.discard(id, err)
+	}
 	return nil, nil, err
+}
+
+// wasReplaced reports whether the snapshot at path is gone, and another has taken its place.
+func (s *Store) wasReplaced(path string) bool {
+	if there, err := fileutil.Exists(path); there || err != nil {
+		return false
+	}
+	newest := s.Newest().Index
+	usable, err := s.List()
+	return err == nil && len(usable) > 0 && usable[0].Index >= newest
 }
 
 // openState opens the state of the snapshot at path. It fails unless that has size bytes.

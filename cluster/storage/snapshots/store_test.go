@@ -189,3 +189,30 @@ func TestSnapshotOfAnotherSize(t *testing.T) {
 		t.Errorf("the error is %v, and %d new snapshots were asked for", err, replaced)
 	}
 }
+
+// A snapshot may be replaced between List and Open. That is no damage, unless nothing has taken its place.
+func TestOpenRemovedSnapshot(t *testing.T) {
+	dir, replacements := testSnapshots(t, 10), 0
+	s := openTest(t, dir, func() { replacements++ })
+	newestID := func() string {
+		all, err := s.List()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return all[0].ID
+	}
+	old := newestID()
+	if err := errors.Join(begin(t, s, 20).Close(), s.RemoveOld(20)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.Open(old); err == nil || replacements != 0 {
+		t.Errorf("a replaced snapshot: error %v and %d new snapshots, want an error and none", err, replacements)
+	}
+	only := newestID()
+	if err := os.RemoveAll(filepath.Join(dir, Dir, only)); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.Open(only); err == nil || replacements != 1 {
+		t.Errorf("a deleted snapshot: error %v and %d new snapshots, want an error and one", err, replacements)
+	}
+}
