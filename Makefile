@@ -30,8 +30,11 @@ FAULTS_SEED ?= 1
 FAULTS_KEEP ?=
 FAULTS_KINDS ?=
 FAULTS_OLD  ?=
-FAULTS_BUGS ?=
-FAULTS_BUGS_RUNS ?= 30
+
+SEEDS  ?= 1-100
+REPEAT ?= 1
+KEEP   ?=
+BUGS   ?=
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.7.0
 ERRCHECK    := github.com/kisielk/errcheck@v1.20.0
@@ -106,12 +109,12 @@ test: ## the tests, as a user would run them
 
 # The sequences run side by side. The first needs most of the CPU time, and the next two mostly wait. The linters have a low priority, and
 # take the time that the others leave.
-CHECK_SEQUENCES ?= 'test race' 'test-operations faults-short' 'test-interop test-clients' nice:lint
+CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients' nice:lint
 
 # CI compiles the program three times: as `make build` does, with the race detector, and as of the latest release. A further build tag,
 # system or commit costs minutes, and belongs in the nightly run.
 .PHONY: check
-check: ## what CI runs, side by side: test, race, lint, faults-short and test-{operations,clients,interop}
+check: ## what CI runs, side by side: test, race, lint, simulate-short and test-{operations,clients,interop}
 	$(LAZY_GC) $(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
 
@@ -127,18 +130,19 @@ darwin: ## build and vet for macOS on arm64
 	GOOS=darwin GOARCH=arm64 $(GO_SHARED) build -o /dev/null ./cmd/redraft
 	GOOS=darwin GOARCH=arm64 $(GO_SHARED) vet ./...
 
-# These packages import much of the program, which the tag portable would compile again. So lint names their portable files instead.
+# These packages import much of the program, which a tag would compile again. So lint names their files instead.
 PORTABLE_BY_FILE := ./cmd/redraft/ ./server/internal/info/
-portable-files = $(addprefix $(1),$(shell $(GO) list -tags portable -f '{{join .GoFiles " "}} {{join .TestGoFiles " "}}' $(1)))
+tagged-files = $(addprefix $(2),$(shell $(GO) list -tags $(1) -f '{{join .GoFiles " "}} {{join .TestGoFiles " "}}' $(2)))
 
 .PHONY: lint
 lint: ## gofmt, vet and the linters, also for tests and for files with build tags
 	@out=$$(gofmt -l cmd fsm server snapshot cluster); test -z "$$out" || { echo "gofmt: $$out"; exit 1; }
 	$(call lint-packages,,./...)
 	$(call lint-packages,poison,./fsm/arena)
-	$(call lint-packages,seededbug,./cluster ./server/mover)
+	$(call lint-packages,seededbug,./cluster/internal/seeded ./server/internal/seeded ./fsm/internal/seeded)
+	$(call lint-packages,,$(call tagged-files,seededbug,./server/mover/))
 	$(call lint-packages,portable,$(filter-out $(PORTABLE_BY_FILE),$(PORTABLE)))
-	$(foreach dir,$(PORTABLE_BY_FILE),$(call lint-packages,,$(call portable-files,$(dir))))
+	$(foreach dir,$(PORTABLE_BY_FILE),$(call lint-packages,,$(call tagged-files,portable,$(dir))))
 
 .PHONY: lint-heavy
 lint-heavy: ## vet and the linters for the module of the browser and Kubernetes tests
@@ -218,38 +222,48 @@ race-fsm: ## the same for fsm alone
 determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, one of them restored now and then
 	$(GO_TEST) -run Determinism -timeout 60m ./fsm -determinism.commands $(DETERMINISM_COMMANDS)
 
+# go test shows the output of a package while it runs only with -v.
+SIMULATE       := $(GO_TEST) -count 1 -v -timeout 0
+SIMULATOR      := ./cmd/faults/internal/simulator -simulate.keep '$(abspath $(KEEP))'
+SIMULATE_SEEDS := $(SIMULATE) -run 'TestSimulate$$' $(SIMULATOR) -simulate.seeds
+
+.PHONY: simulate
+simulate: ## whole clusters under faults in simulated time: SEEDS (1-100), each REPEAT (1) times; KEEP is the directory for failed runs
+	$(SIMULATE_SEEDS) '$(SEEDS)' -simulate.repeat '$(REPEAT)'
+
+.PHONY: simulate-short
+simulate-short: ## the short batch that CI runs
+	$(SIMULATE_SEEDS) 4-12 -simulate.workers 1
+
+# COMMIT_NUMBER is a shell expression that differs from commit to commit.
+COMMIT_NUMBER := $$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j))
+
+.PHONY: simulate-nightly
+simulate-nightly: ## 100 seeds that follow from the commit
+	n=$(COMMIT_NUMBER) && $(SIMULATE_SEEDS) $$n-$$((n + 99)) -simulate.workers 1
+
+.PHONY: simulate-bugs
+simulate-bugs: ## check that the simulator finds the seeded bugs: BUGS (all), each with one of 200 seeds
+	$(SIMULATE) -tags seededbug -run TestFindBugs $(SIMULATOR) -simulate.bugs '$(BUGS)'
+
 .PHONY: faults
-faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) under faults, from number FAULTS_FROM of seed FAULTS_SEED
+faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) with processes under faults, from number FAULTS_FROM of seed FAULTS_SEED
 	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.runs $(or $(FAULTS_RUNS),100) -faults.for $(FAULTS_FOR) \
 	  -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
 	  -faults.kinds '$(FAULTS_KINDS)' -faults.old '$(abspath $(FAULTS_OLD))'
 
-# COMMIT_NUMBER is a shell expression that differs from commit to commit.
-COMMIT_NUMBER := $$(printf %d 0x$$(git rev-parse --short=7 HEAD 2>/dev/null || date +%y%j))
-SHORT_FAULTS  := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 10m ./cmd/faults
+SHORT_FAULTS := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 30m ./cmd/faults -faults.seed $(COMMIT_NUMBER)
 
 .PHONY: faults-short
-faults-short: ## five runs under faults and one with a spread cluster; the commit decides which
-	@$(MAKE) -s build BIN=.cache/faults/redraft
-	@n=$(COMMIT_NUMBER) program="$$PWD/.cache/faults/redraft" && set -x && \
-	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 5 -faults.for 12s -faults.from $$((n % 8 * 5)) && \
-	  $(SHORT_FAULTS) -faults.program "$$program" -faults.seed $$n -faults.runs 1 -faults.for 20s -faults.from $$((n % 6)) \
-	  -faults.kinds spread-kill,spread-cut,spread-reshape
-
-.PHONY: faults-steps
-faults-steps: ## six runs with faults at the steps of moves, which need a build with the tag seededbug
-	$(SHORT_FAULTS) -faults.seed $(COMMIT_NUMBER) -faults.runs 6 -faults.for 20s -faults.kinds spread-step,spread-reshape
+faults-short: ## one run with processes of each kind; the commit decides the seed
+	$(SHORT_FAULTS) -faults.runs 11 -faults.for 12s
+	$(SHORT_FAULTS) -faults.runs 6 -faults.for 20s -faults.spread
 
 .PHONY: faults-spread
 faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default
 	$(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 0 ./cmd/faults -faults.spread -faults.runs $(or $(FAULTS_RUNS),200) \
 	  -faults.for $(FAULTS_FOR) -faults.from $(FAULTS_FROM) -faults.seed $(FAULTS_SEED) -faults.keep '$(FAULTS_KEEP)' \
 	  -faults.kinds '$(FAULTS_KINDS)' -faults.old '$(abspath $(FAULTS_OLD))'
-
-.PHONY: faults-bugs
-faults-bugs: ## see that runs under faults find mistakes made on purpose: FAULTS_BUGS (all) within FAULTS_BUGS_RUNS (30) runs
-	$(GO_TEST) -count 1 -run TestFaultsFindBugs -v -timeout 0 ./cmd/faults -faults.bugs $(FAULTS_BUGS_RUNS) \
-	  -faults.bug-names '$(FAULTS_BUGS)' -faults.seed $(FAULTS_SEED)
 
 .PHONY: fuzz
 fuzz: ## every fuzz target for FUZZTIME (60s)
@@ -261,10 +275,10 @@ fuzz-short: ## every fuzz target for a thousand inputs
 
 # Only test-timed needs the machine to itself. The fuzzer gets one worker, so that it leaves time for the other sequences.
 .PHONY: nightly
-nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, faults-bugs, the browser, the chart, fuzzing
+nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, the simulator, faults with processes, the browser, the chart, fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
 	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' \
-	  'faults-bugs faults-steps differential test-browser test-chart lint-heavy test-portable darwin' fuzz || status=1; exit $$status
+	  'simulate-bugs simulate-nightly faults-short differential test-browser test-chart lint-heavy test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
 ALL_TESTS := $(WITH_REFERENCES) REDRAFT_NIGHTLY=1 REDRAFT_PROCESSES=1 REDRAFT_CLIENTS=1 REDRAFT_INTEROP=1 REDRAFT_OPERATIONS=1

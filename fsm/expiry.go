@@ -16,7 +16,7 @@ func expireBeforeItems(m *Machine) {
 	for _, c := range m.state.Blocked.Gone(m.state.Clock) {
 		m.drop(c)
 	}
-	if m.state.expiresTokensAtEveryEntry() {
+	if expiresTokensAtEveryEntry(m.state.Level) {
 		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
 	}
 	if due := m.state.nextDue(); due != 0 && due <= m.state.Clock {
@@ -24,9 +24,9 @@ func expireBeforeItems(m *Machine) {
 	}
 }
 
-// expiresTokensAtEveryEntry reports whether tokens are removed apart from expire, which says why.
-func (st *state) expiresTokensAtEveryEntry() bool {
-	return st.Level >= call.LevelProduction && seeded.Bug != seeded.EarlyTokenExpiry
+// expiresTokensAtEveryEntry reports whether a feature level removes tokens apart from expire, which says why.
+func expiresTokensAtEveryEntry(level uint64) bool {
+	return level >= call.LevelProduction && seeded.Bug != seeded.EarlyTokenExpiry
 }
 
 // expire drops old uploads, ends blocking commands whose timeout has passed, and deletes up to expirePerEntry keys and fields that
@@ -38,7 +38,7 @@ func (st *state) expiresTokensAtEveryEntry() bool {
 func (m *Machine) expire() {
 	now := m.state.Clock
 	m.state.uploads.Expire(now)
-	if !m.state.expiresTokensAtEveryEntry() {
+	if !expiresTokensAtEveryEntry(m.state.Level) {
 		m.state.tokens.Expire(tokensExpired(m.state), expirePerEntry)
 	}
 	for c := m.state.Blocked.Expired(now); c != nil; c = m.state.Blocked.Expired(now) {

@@ -20,11 +20,11 @@ import (
 // The flags of the tests. The seed and the number identify a run. They determine its kind, the size of the cluster, and the
 // random choices of the injector and the clients.
 var (
-	runs     = flag.Int("faults.runs", 1, "how many `runs` to play")
+	runs     = flag.Int("faults.runs", 0, "how many `runs` to play; 0 skips TestFaults")
 	from     = flag.Int("faults.from", 0, "`number` of the first run, to continue a series or to repeat one of its runs")
 	seedFlag = flag.Uint64("faults.seed", 0, "`seed` of the series; 0 for a random one")
 	lasts    = flag.Duration("faults.for", 5*time.Second, "how `long` the clients of a run send commands")
-	kinds    = flag.String("faults.kinds", "", "the `kinds` of runs to alternate, separated by commas; empty for all that are not rare")
+	kinds    = flag.String("faults.kinds", "", "the `kinds` of runs to alternate, separated by commas; empty for all")
 	spread   = flag.Bool("faults.spread", false, "alternate the kinds of runs with a spread cluster, unless faults.kinds names some")
 	program  = flag.String("faults.program", "", "`path` of a program to test instead of a new build; without the tag seededbug no mover is held")
 	oldBin   = flag.String("faults.old", "", "`path` of an older program that some nodes of each run have")
@@ -50,6 +50,9 @@ func TestMain(m *testing.M) {
 // TestFaults plays runs, and fails if one of them has a violation. It keeps the files of a failed run, and prints the command
 // that repeats it.
 func TestFaults(t *testing.T) {
+	if *runs == 0 {
+		t.Skip("skipped: make faults and make nightly run it")
+	}
 	seed := *seedFlag
 	if seed == 0 {
 		seed = rand.Uint64N(1 << 32)
@@ -134,8 +137,8 @@ func play(t *testing.T, r *Run) {
 	if !failed && !*keepAll {
 		return
 	}
-	command := fmt.Sprintf("go test ./cmd/faults -run TestFaults$ -v -timeout 0 -faults.seed %d -faults.from %d -faults.for %v -faults.kinds %q",
-		r.Seed, r.Number, r.Duration, *kinds)
+	command := fmt.Sprintf("go test ./cmd/faults -run TestFaults$ -v -timeout 0 -faults.runs 1 -faults.seed %d -faults.from %d -faults.for %v "+
+		"-faults.kinds %q", r.Seed, r.Number, r.Duration, *kinds)
 	if *spread {
 		command += " -faults.spread"
 	}

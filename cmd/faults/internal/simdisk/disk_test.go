@@ -89,12 +89,14 @@ func sectors(text string) (content string) {
 	return content
 }
 
-// TestWhatCrashesLeave compares all states that crashes leave with those that the package comment allows.
-func TestWhatCrashesLeave(t *testing.T) {
-	for name, c := range map[string]struct {
-		prepare func(d *testDisk)
-		want    []string
-	}{
+// A crashCase has some changes, and all states that the package comment allows after a crash.
+type crashCase struct {
+	prepare func(d *testDisk)
+	want    []string
+}
+
+func crashCases() map[string]crashCase {
+	return map[string]crashCase{
 		"all is synced": {func(d *testDisk) {
 			d.store("f", "a")
 			d.store("f", "b")
@@ -165,7 +167,11 @@ func TestWhatCrashesLeave(t *testing.T) {
 				d.Error("a closed mount has written a file")
 			}
 		}, []string{"f=a"}},
-	} {
+	}
+}
+
+func TestWhatCrashesLeave(t *testing.T) {
+	for name, c := range crashCases() {
 		t.Run(name, func(t *testing.T) {
 			seen := map[string]bool{}
 			for seed := range uint64(60) {

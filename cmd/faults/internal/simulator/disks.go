@@ -26,11 +26,11 @@ func (w *world) slowDisks(i *inject.Injector) {
 	i.Note("syncs of %v take %v", testbed.IDs(slow), delay)
 	for _, n := range slow {
 		n.AllowExit(delay > 10*time.Second)
-		machineOf(n).slowSync.Store(int64(delay))
+		machineOf(n).timing.slowSync.Store(int64(delay))
 	}
 	time.Sleep(lasts)
 	for _, n := range slow {
-		machineOf(n).slowSync.Store(0)
+		machineOf(n).timing.slowSync.Store(0)
 	}
 	i.Note("the disks are fast again")
 	if i.Chance(60) {

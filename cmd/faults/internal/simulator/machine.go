@@ -30,8 +30,8 @@ type machine struct {
 	log   *os.File
 
 	nodeSettings
-	timing
-	traps traps
+	timing timing
+	traps  traps
 
 	process *process // the latest one; nil before the first start
 	resume  func()   // ends Suspend; nil if the machine is not suspended
@@ -122,7 +122,7 @@ func (m *machine) Resume() {
 }
 
 func (m *machine) SetClock(offset time.Duration) error {
-	m.offset.Store(int64(offset))
+	m.timing.offset.Store(int64(offset))
 	return nil
 }
 

@@ -67,8 +67,8 @@ func (p *process) options() (node.Options, error) {
 	o.Testing = node.Testing{
 		FS:           p.mount,
 		FeatureLevel: m.level,
-		WallClock:    func() time.Time { return time.Now().Add(m.skew + time.Duration(m.offset.Load())) },
-		LeaseClock:   func() time.Duration { return time.Duration(float64(time.Since(boot)) * (1 + m.drift)) },
+		WallClock:    func() time.Time { return time.Now().Add(m.timing.skew + time.Duration(m.timing.offset.Load())) },
+		LeaseClock:   func() time.Duration { return time.Duration(float64(time.Since(boot)) * (1 + m.timing.drift)) },
 	}
 	if m.apart {
 		o.Testing.FirstWait = -1
@@ -122,7 +122,7 @@ func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
 		return nil
 	}
 	if takesTime(op, path) {
-		if d := rand.N(m.syncTime+1) + time.Duration(m.slowSync.Load()); d > 0 {
+		if d := rand.N(m.timing.syncTime+1) + time.Duration(m.timing.slowSync.Load()); d > 0 {
 			p.sleep(d)
 		}
 	}

@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	seedsFlag = flag.String("simulate.seeds", "1-2", "the `seeds` to play, such as 1-500,731")
+	seedsFlag = flag.String("simulate.seeds", "3,13", "the `seeds` to play, such as 1-500,731")
 	repeat    = flag.Int("simulate.repeat", 1, "how many `times` to play each seed")
 	workers   = flag.Int("simulate.workers", runtime.NumCPU(), "how many `runs` to play side by side")
 	keepFlag  = flag.String("simulate.keep", "", "`directory` for the files of failed runs; empty for one in the temporary directory")
@@ -76,6 +76,9 @@ func newBatch(t *testing.T, env ...string) *Batch {
 	command := func(ctx context.Context, seed uint64, dir string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, os.Args[0], "-test.run=^TestRun$", "-test.timeout=20m", fmt.Sprint("-simulate.seeds=", seed),
 			"-simulate.dir="+dir, fmt.Sprint("-simulate.all=", *keepAll))
+		if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
+			cmd.Args = append(cmd.Args, "-test.gocoverdir="+dir)
+		}
 		// One processor is the cheapest. With more, goroutines also meet in the middle of what they do.
 		processors := 1
 		if seed%10 == 0 {

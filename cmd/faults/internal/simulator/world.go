@@ -91,7 +91,7 @@ func (w *world) newMember(name string) (*machine, error) {
 	}
 	maps.Copy(m.settings, w.plan.Settings)
 	m.level = w.plan.Level
-	m.syncTime = w.plan.SyncTime
+	m.timing.syncTime = w.plan.SyncTime
 	if w.plan.Backups {
 		m.settings["backup-dir"] = filepath.Join(m.root, "backups")
 		m.settings["backup-schedule"] = "5s"
@@ -99,8 +99,8 @@ func (w *world) newMember(name string) (*machine, error) {
 		m.settings["archive-dir"] = filepath.Join(m.root, "archive")
 	}
 	if w.plan.Clocks == skewedClocks {
-		m.skew = time.Duration(w.rand.IntN(11)-5) * time.Millisecond
-		m.drift = float64(w.rand.IntN(2001)-1000) / 1e6
+		m.timing.skew = time.Duration(w.rand.IntN(11)-5) * time.Millisecond
+		m.timing.drift = float64(w.rand.IntN(2001)-1000) / 1e6
 	}
 	if w.plan.WAN {
 		for _, other := range w.machines[:len(w.machines)-1] {

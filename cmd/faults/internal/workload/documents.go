@@ -11,7 +11,7 @@ import (
 )
 
 // This file has the commands on documents. Each field of a document has its class, so a search by class shows what the index of that field
-// holds. Clients draw and record the commands in the short form of history/search.go, and spellOut returns what they send.
+// holds. Clients draw and record the commands in the short form of package history, and spellOut returns what they send.
 
 // classes is the number of classes of documents. They count from 1.
 const classes = 3

@@ -42,7 +42,6 @@ func tooLarge() []string {
 		"files of fsm",
 		"files of fsm/lua",
 		"methods of cluster.Node",
-		"methods of cmd/faults.injector",
 		"methods of fsm.Machine",
 		"methods of fsm/keyspace.Database",
 		"methods of fsm/lua.Engine",
