@@ -83,6 +83,7 @@ var (
 	errMemberLast     = errors.New("the last voter can be neither removed nor demoted")
 	errNoMajorityLeft = errors.New("too few of the remaining voters are up and have caught up, and the cluster could not go on: start them, or first remove those that are gone for good")
 	errTargetNotVoter = errors.New("leadership can only be transferred to a voter")
+	errTargetBehind   = errors.New("the last transfer of the leadership has failed, and the target has not caught up since")
 	errAlreadyLeader  = errors.New("this node is the leader already")
 	errMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")
 	errNoOtherVoter   = errors.New("there is no other voter to transfer the leadership to")

@@ -24,6 +24,8 @@ type memberChanges struct {
 
 	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
+
+	transferTerm atomic.Uint64 // the last term in which this node has begun a transfer
 }
 
 // promote gives a member a vote.
@@ -200,7 +202,7 @@ func (c *memberChanges) transfer(ctx context.Context, id string) error {
 		if len(g.members.voters()) < 2 {
 			return errNoOtherVoter
 		}
-		return c.transferLeadership(ctx, g.raft.LeadershipTransfer)
+		return c.transferLeadership(ctx, g.members.voters(), g.raft.LeadershipTransfer)
 	}
 	s, ok := g.members.find(id)
 	switch {
@@ -211,7 +213,7 @@ func (c *memberChanges) transfer(ctx context.Context, id string) error {
 	case s.Suffrage != raft.Voter:
 		return errTargetNotVoter
 	}
-	return c.transferLeadership(ctx, func() raft.Future { return g.raft.LeadershipTransferToServer(s.ID, s.Address) })
+	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return g.raft.LeadershipTransferToServer(s.ID, s.Address) })
 }
 
 // change makes a change of the membership. There is no lease meanwhile.
@@ -232,14 +234,52 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 	return c.run(ctx, start)
 }
 
-// transferLeadership makes a transfer of the leadership. Before that, it drops the lease and lets the voters vote for another
-// node.
-func (c *memberChanges) transferLeadership(ctx context.Context, start func() raft.Future) error {
+// transferLeadership makes a transfer of the leadership to one of some voters. Before that, it drops the lease and lets the voters vote for
+// another node.
+//
+// A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request blocks,
+// and the library refuses all entries meanwhile. So after a failed transfer, another one begins only if its target gets entries.
+func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	g := c.group
+	term := g.raft.CurrentTerm()
+	if c.transferTerm.Swap(term) == term {
+		if err := c.awaitAnyCurrent(ctx, targets); err != nil {
+			return err
+		}
+	}
 	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
 	g.lease.Release(g.ctx)
 	return c.run(ctx, start)
+}
+
+// awaitAnyCurrent waits for up to an election timeout until one of some voters, other than this node, has applied the whole log.
+func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server) error {
+	g := c.group
+	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
+	defer cancel()
+	return c.pollVoters(ctx, voters, func(voters []Voter) error {
+		if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID != g.node.id && v.State == VoterCurrent }) {
+			return nil
+		}
+		return errTargetBehind
+	})
+}
+
+// pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of check,
+// unless this node has lost its leadership.
+func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, check func([]Voter) error) error {
+	g := c.group
+	var ids []string
+	for _, v := range voters {
+		ids = append(ids, string(v.ID))
+	}
+	mark := leaderMark{id: g.node.id, term: g.raft.CurrentTerm(), last: g.raft.LastIndex()}
+	err := g.node.pollUntil(ctx, g.number, mark, ids, check)
+	if err != nil && g.leadership.Load() == nil {
+		return g.notLeader()
+	}
+	return err
 }
 
 // run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its
@@ -310,22 +350,13 @@ func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server,
 	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, statusInterval)
 	defer cancel()
-	var ids []string
-	for _, v := range voters {
-		ids = append(ids, string(v.ID))
-	}
-	mark := leaderMark{id: g.node.id, term: g.raft.CurrentTerm(), last: g.raft.LastIndex()}
-	err := g.node.pollUntil(ctx, g.number, mark, ids, func(voters []Voter) error {
+	return c.pollVoters(ctx, voters, func(voters []Voter) error {
 		if i := slices.IndexFunc(voters, func(v Voter) bool { return v.ID == promoted && v.State == VoterBehind }); i >= 0 {
 			voters[i].State = VoterCurrent
 		}
-		return CheckMajority(g.number, voters, "")
-	})
-	switch {
-	case err == nil:
+		if err := CheckMajority(g.number, voters, ""); err != nil {
+			return fmt.Errorf("%w (%w)", errNoMajorityLeft, err)
+		}
 		return nil
-	case g.leadership.Load() == nil:
-		return g.notLeader()
-	}
-	return fmt.Errorf("%w (%w)", errNoMajorityLeft, err)
+	})
 }

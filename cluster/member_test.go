@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
@@ -343,6 +345,31 @@ func TestChangeNeedsNextEntry(t *testing.T) {
 		change := nextEntry{raft: g.raft, last: g.raft.LastIndex()}
 		if err := g.changes.change(testContext(t), func() raft.Future { return change }); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+// While the library's goroutine for a follower is stuck, each transfer to that follower leaves a request behind. The second or third one
+// would block, and the library would refuse all entries.
+func TestTransfersToStuckFollower(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		leader, f := c.leader(), c.followers()[0]
+		heal := c.net.memory.Inject(memnet.Fault{From: leader.Addr(), To: f.Addr(), MaxWrite: 600}) // heartbeats pass
+		for i := range 5 {
+			leader.put("a=" + strings.Repeat("x", 1000))
+			if err := leader.TransferLeadership(testContext(t), 0, f.ID()); err == nil {
+				t.Fatalf("transfer %d has succeeded, although the follower gets no entries", i+1)
+			}
+			time.Sleep(10 * time.Millisecond)
+			if _, err := leader.Propose(testContext(t), 0, [][]byte{[]byte("b=1")}, nil); err != nil {
+				t.Fatalf("a write after transfer %d: %v", i+1, err)
+			}
+		}
+		heal()
+		redistest.Eventually(t, "a transfer", func() bool { return leader.TransferLeadership(testContext(t), 0, f.ID()) == nil })
+		if fatal := leader.fatalErrors(); len(fatal) > 0 {
+			t.Error(fatal)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
@@ -114,11 +115,27 @@ func (w *world) play(f fault, i *inject.Injector) {
 	}
 	i.Note("fault %d: %s", i.Tally.Faults+1, f.name)
 	f.inject(w, i)
-	for _, n := range i.Nodes { // so that the next fault finds them running, and a later exit counts
-		if n.MayExit() && !i.Violate(testbed.Await(n.ID+" does not come back after "+f.name, n.Recovered)) {
-			n.AllowExit(false)
+	i.Violate(testbed.Await("a node does not come back after "+f.name, w.restartExited))
+}
+
+// restartExited starts the nodes that were allowed to exit and have done so. It returns nil when all of them are ready, so that the next fault
+// finds them running. From then on an exit is a violation again.
+func (w *world) restartExited() (err error) {
+	for _, n := range w.Nodes {
+		if !n.MayExit() {
+			continue
+		}
+		if notYet := n.Recovered(); notYet != nil {
+			err = fmt.Errorf("%s: %w", n.ID, notYet)
 		}
 	}
+	if err != nil {
+		return err
+	}
+	for _, n := range w.Nodes {
+		n.AllowExit(false)
+	}
+	return nil
 }
 
 // awaitWhole waits until the cluster can bear the loss of any node.
