@@ -3,6 +3,7 @@ package inject
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
@@ -25,6 +26,22 @@ func DamageOne(i *Injector) {
 	default:
 		i.damageAmidFaults(n, d)
 	}
+	i.awaitRepair(n, d)
+}
+
+// EmptyBeforeElection is the case of DamageOne in which a follower loses everything, just before the others need its vote.
+func EmptyBeforeElection(i *Injector) {
+	leader, all := i.Leader(), node.Damages()
+	if leader == nil {
+		return
+	}
+	d := all[slices.IndexFunc(all, func(d node.Damage) bool { return d.Name == "an emptied directory" })]
+	n := i.Others(leader)[0]
+	i.damageBeforeElection(n, d, leader)
+	i.awaitRepair(n, d)
+}
+
+func (i *Injector) awaitRepair(n *testbed.Node, d node.Damage) {
 	err := testbed.Await(n.ID+" does not come back after "+d.Name, n.Recovered)
 	if err == nil && i.Spread {
 		err = i.AwaitComplete()

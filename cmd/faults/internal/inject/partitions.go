@@ -1,6 +1,8 @@
 package inject
 
 import (
+	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
@@ -65,13 +67,36 @@ func AnswerLate(i *Injector) {
 	case 1:
 		i.Note("%v is not heard", testbed.IDs(v))
 		i.Fail(i.Network.Drop(testbed.IDs(v), i.Rest(v), network.Cut()))
-		i.Wait(i.Between(time.Second, 3*time.Second))
+		i.probe(v[0])
+		i.Wait(i.Between(500*time.Millisecond, 2*time.Second))
 	default:
 		Transfer(i)
+		i.probe(v[0])
 		i.Wait(i.Between(200*time.Millisecond, time.Second))
 	}
 	i.Note("healed %v", testbed.IDs(v))
 	i.Fail(i.Network.Heal())
+}
+
+// probe writes at the other nodes until one succeeds, for up to a second. At once it reads at a node that may still believe that it leads.
+// The clients of the workloads seldom meet that moment, because most of them are waiting for the old leader.
+func (i *Injector) probe(old *testbed.Node) {
+	const patience = 40 * time.Millisecond
+	key, others := "probe{"+testbed.BusyTag(0)+"}", i.Others(old)
+	for attempt := range 25 * i.options.Stretch {
+		next := time.After(patience)
+		answer, _ := others[attempt%len(others)].Ask(patience, "INCR", key)
+		written, ok := answer.(int64)
+		if !ok {
+			<-next
+			continue
+		}
+		answer, err := old.Ask(patience, "GET", key)
+		if read, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && read < written {
+			i.Violate(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))
+		}
+		return
+	}
 }
 
 // Flap cuts nodes off and heals the partition, many times in a row.

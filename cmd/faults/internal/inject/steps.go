@@ -1,6 +1,7 @@
 package inject
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -78,11 +79,16 @@ func (i *Injector) awaitHeld(step string) *HeldMover {
 
 // changeMuch writes more to a slot of the attempt than can be sent together with Take.
 func (i *Injector) changeMuch(h *HeldMover) {
+	i.writeMoving(h, "much", strings.Repeat("x", 100<<10), 2*time.Second)
+}
+
+// writeMoving sets a key with a TTL in a busy slot of the attempt, if it has one. The name of the key begins with prefix.
+func (i *Injector) writeMoving(h *HeldMover, prefix, value string, ttl time.Duration) {
 	set, _ := testbed.ParseSlots(h.Slots)
 	for n := range testbed.BusyTags {
-		if set.Has(testbed.SlotOf(testbed.BusyTag(n))) {
-			_, err := h.Node.Ask(time.Second, "SET", "much{"+testbed.BusyTag(n)+"}", strings.Repeat("x", 100<<10), "PX", "2000")
-			i.Note("a large write to slot %d: %v", testbed.SlotOf(testbed.BusyTag(n)), err)
+		if tag := testbed.BusyTag(n); set.Has(testbed.SlotOf(tag)) {
+			_, err := h.Node.Ask(time.Second, "SET", prefix+"{"+tag+"}", value, "PX", fmt.Sprint(ttl.Milliseconds()))
+			i.Note("a write of %d bytes to slot %d: %v", len(value), testbed.SlotOf(tag), err)
 			return
 		}
 	}
@@ -146,32 +152,6 @@ func DisturbStep(i *Injector) {
 		f.End()
 		i.Wait(i.Between(0, 500*time.Millisecond))
 	}
-}
-
-// RestoreWhilePaused holds a mover while its slots are paused, until deadlines in them are due. Meanwhile another member of its group takes a
-// snapshot, and is restarted. The copy that it loads must go on exactly as the others do.
-func RestoreWhilePaused(i *Injector) {
-	const paused = "give"
-	h := i.hold(step{name: paused})
-	if h == nil {
-		return
-	}
-	defer i.release(paused)
-	groups, _ := i.Groups()
-	at := slices.IndexFunc(groups, func(g testbed.Group) bool { return g.Number == h.Group })
-	if at < 0 {
-		return
-	}
-	i.Wait(i.Between(200*time.Millisecond, time.Second))
-	for _, n := range i.Others(h.Node) {
-		if slices.Contains(groups[at].Members, n.Announced) {
-			_, err := n.Ask(time.Second, "RAFT", "SNAPSHOT")
-			i.Note("a snapshot on %s: %v", n.ID, err)
-			i.Stop(n).End()
-			break
-		}
-	}
-	i.Wait(i.Between(time.Second, 3*time.Second))
 }
 
 // drawVictims returns one or two of the nodes that take part in the attempt of a mover.

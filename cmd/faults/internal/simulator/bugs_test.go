@@ -22,14 +22,14 @@ var seededBugs = []struct {
 	name   string
 	faults []string
 }{
-	{"lease", []string{"late", "isolate", "stall"}},
+	{"lease", []string{"late"}},
 	{"verify-leader", []string{"late"}},
 	{"definite", []string{"isolate", "one-way", "flap"}},
 	{"late-snapshot", []string{"late-snapshot"}},
 	{"crash-installing", []string{"install-crash"}},
 	{"damaged-log", []string{"damage"}},
 	{"damaged-snapshot", []string{"damage"}},
-	{"emptied-voter", []string{"damage"}},
+	{"emptied-voter", []string{"emptied"}},
 	{"copied-member", []string{"clone", "clone-all"}},
 	{"full-disks", []string{"full-disks"}},
 	{"own-clock", []string{"wrong-clocks"}},
@@ -38,7 +38,7 @@ var seededBugs = []struct {
 	{"last-keys", []string{"step"}},
 	{"retake-unasked", []string{"step"}},
 	{"drop-unasked", []string{"step"}},
-	{"repeat-uncertain", []string{"kill", "isolate", "power"}},
+	{"repeat-uncertain", []string{"isolate", "one-way", "flap", "links"}},
 	{"early-token-expiry", []string{"restore-paused"}},
 }
 

@@ -114,6 +114,9 @@ func (w *world) crashInstalling(i *inject.Injector) {
 		began = began || e.op == simdisk.Mkdir && strings.Contains(e.path, "snapshots/")
 		return began && isRareChange(e)
 	}}
+	if i.Chance(40) { // the snapshot is complete, and the old log is still there
+		t = &trap{matches: func(e event) bool { return e.logged == "raft: copied to local snapshot" }}
+	}
 	w.crash(i, n, t, 3*time.Second, gone.End)
 	i.Wait(i.Between(0, time.Second))
 	w.restart(i, n)

@@ -33,6 +33,8 @@ func faults() []fault {
 	oneGroupNearby := func(p *Plan) bool { return !p.Sharded && !p.WAN }
 	withClocks := func(c clocks) func(*Plan) bool { return func(p *Plan) bool { return p.Clocks == c } }
 	shortLog := map[string]string{"repl-backlog-size": smallBacklog}
+	// The next snapshot would repair what an installation has broken.
+	rareSnapshots := map[string]string{"repl-backlog-size": smallBacklog, "snapshot-entries": onRequest}
 	return []fault{
 		// Processes.
 		{name: "kill", weight: 3, inject: shared(inject.KillSome)},
@@ -44,7 +46,7 @@ func faults() []fault {
 		// The network.
 		{name: "isolate", weight: 3, inject: shared(inject.Isolate), minNodes: 2},
 		{name: "one-way", weight: 2, inject: shared(inject.OneWay), minNodes: 2},
-		{name: "late", weight: 3, inject: shared(inject.AnswerLate), minNodes: 2},
+		{name: "late", weight: 5, inject: shared(inject.AnswerLate), minNodes: 2},
 		{name: "flap", weight: 2, inject: shared(inject.Flap), minNodes: 2},
 		{name: "partition", weight: 2, inject: shared(inject.Partition), minNodes: 3, long: true},
 		{name: "links", weight: 3, inject: (*world).disturbLinks, minNodes: 2},
@@ -57,16 +59,18 @@ func faults() []fault {
 		{name: "full-disks", weight: 2, inject: (*world).fillAll, long: true, settings: map[string]string{"max-log-bytes": "8mb"},
 			needs: func(p *Plan) bool { return !p.has("large") && !p.has("feed") }},
 		{name: "damage", weight: 6, inject: shared(inject.DamageOne), minNodes: 3, takesNodes: true},
+		{name: "emptied", weight: 3, inject: shared(inject.EmptyBeforeElection), minNodes: 3, takesNodes: true},
 
 		// Snapshots.
+		{name: "replay", weight: 2, inject: shared(inject.Replay)},
 		{name: "install", weight: 3, inject: shared(inject.DisturbInstall), minNodes: 3, needs: oneGroup, settings: shortLog, long: true},
-		{name: "install-crash", weight: 4, inject: (*world).crashInstalling, minNodes: 3, settings: shortLog},
+		{name: "install-crash", weight: 7, inject: (*world).crashInstalling, minNodes: 3, settings: rareSnapshots},
 		{name: "late-snapshot", weight: 3, inject: shared(inject.DelaySnapshot), minNodes: 3, needs: oneGroupNearby, long: true,
-			settings: map[string]string{"repl-backlog-size": smallBacklog, "snapshot-entries": onRequest}},
+			settings: rareSnapshots},
 
 		// Moves of slots.
 		{name: "step", weight: 14, inject: shared(inject.DisturbStep), needs: sharded},
-		{name: "restore-paused", weight: 8, inject: shared(inject.RestoreWhilePaused), minNodes: 3, needs: sharded},
+		{name: "restore-paused", weight: 12, inject: shared(inject.RestoreWhilePaused), minNodes: 3, needs: sharded},
 
 		// Clocks.
 		{name: "clocks-jump", weight: 30, inject: shared(inject.SetClocks), needs: withClocks(jumpingClocks)},

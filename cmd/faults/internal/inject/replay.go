@@ -1,0 +1,75 @@
+package inject
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
+)
+
+// This file checks that a copy which has loaded a snapshot goes on exactly as one that has not.
+
+// Replay lets a node take a snapshot and apply some entries, and restarts it. It must compute the same digests when it applies them again.
+func Replay(i *Injector) { i.replay(i.Others(nil)[0], i.Between(0, 500*time.Millisecond)) }
+
+// replay is Replay with a pause between the snapshot and the digests.
+func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
+	_, err := n.Ask(time.Second, "RAFT", "SNAPSHOT")
+	i.Note("a snapshot on %s: %v", n.ID, err)
+	time.Sleep(pause)
+	_, err = n.Ask(time.Second, "RAFT", "DIGEST")
+	i.Note("digests on %s: %v", n.ID, err)
+	i.Wait(100 * time.Millisecond)
+	before := readDigests(n)
+	i.Stop(n).End()
+	for range 60 { // until the entries are applied, but they may be part of a newer snapshot
+		i.Wait(50 * time.Millisecond)
+		for group, now := range readDigests(n) {
+			if earlier, ok := before[group]; ok && earlier.Index == now.Index {
+				i.Violate(testbed.CompareDigests(group, []testbed.Digests{earlier, now}))
+				delete(before, group)
+			}
+		}
+		if len(before) == 0 {
+			return
+		}
+	}
+}
+
+// readDigests returns the latest digests of a node, by group. It returns none if the node does not answer.
+func readDigests(n *testbed.Node) map[int]testbed.Digests {
+	answer, _ := n.Ask(time.Second, "INFO", "raft")
+	info, all := fmt.Sprint(answer), map[int]testbed.Digests{}
+	for _, group := range testbed.DigestedGroups(info) {
+		if d := testbed.ParseDigests(n.ID, info, group); d.Data != "" {
+			all[group] = d
+		}
+	}
+	return all
+}
+
+// RestoreWhilePaused holds a mover while its slots are paused, until a deadline in them is due. Then another member of its group replays.
+func RestoreWhilePaused(i *Injector) {
+	paused := step{name: "give", after: "freeze", provoke: (*Injector).addDeadline}
+	h := i.hold(paused)
+	if h == nil {
+		return
+	}
+	defer i.release(paused.name)
+	groups, _ := i.Groups()
+	at := slices.IndexFunc(groups, func(g testbed.Group) bool { return g.Number == h.Group })
+	if at < 0 {
+		return
+	}
+	i.Wait(i.Between(300*time.Millisecond, time.Second))
+	for _, n := range i.Others(h.Node) {
+		if slices.Contains(groups[at].Members, n.Announced) {
+			i.replay(n, 0)
+			return
+		}
+	}
+}
+
+// addDeadline gives a slot of the attempt a key that is about to expire.
+func (i *Injector) addDeadline(h *HeldMover) { i.writeMoving(h, "due", "x", 250*time.Millisecond) }
