@@ -96,7 +96,7 @@ func tick(ticks *atomic.Int64) (stop func()) {
 }
 
 // stuckAfter is how much real time may pass without simulated time.
-const stuckAfter = 30 * time.Second
+const stuckAfter = 2 * time.Minute
 
 // watch ends the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a sync.Mutex
 // whose holder waits for time.
