@@ -8,6 +8,8 @@
 //	faults.go     the table of faults. disks.go, links.go, members.go and clones.go have those that only the simulator can inject
 //	run.go        plays a plan
 //	world.go      the machines and the network of a run; machine.go and process.go run one node
+//	noise.go      small faults that go on beside the others
+//	files.go      checks backups and archives
 //	paths.go      counts the rare paths that a run has reached
 //	batch.go      plays many runs, each in a process of its own
 //

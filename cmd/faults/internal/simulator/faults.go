@@ -103,6 +103,9 @@ func (f *fault) fits(p *Plan) bool {
 
 // schedule yields the faults of the plan.
 func (w *world) schedule(yield func(inject.Fault) bool) {
+	if w.plan.Noise {
+		defer w.startNoise()()
+	}
 	all := faults()
 	for _, name := range w.plan.Faults {
 		f := all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })]

@@ -55,11 +55,12 @@ type nodeSettings struct {
 
 // timing says how the clocks and the disk of a machine keep time.
 type timing struct {
-	skew     time.Duration // of the wall clock, always
-	offset   atomic.Int64  // of the wall clock, as SetClock has set it
-	drift    float64       // by which part the clock of the leases is too fast
-	syncTime time.Duration
-	slowSync atomic.Int64 // a duration that is added to each sync
+	skew      time.Duration // of the wall clock, always
+	offset    atomic.Int64  // of the wall clock, as SetClock has set it
+	drift     float64       // by which part the clock of the leases is too fast
+	syncTime  time.Duration
+	slowSync  atomic.Int64 // a duration that is added to each sync
+	noisySync atomic.Int64 // the same, set by the noise
 }
 
 func machineOf(n *testbed.Node) *machine { return n.Machine.(*machine) }

@@ -37,6 +37,7 @@ type Plan struct {
 	NoExpiry  bool
 
 	Faults []string // names in faults, in the order in which they are injected
+	Noise  bool     // small faults go on meanwhile
 }
 
 // clocks says how wrong the wall clocks of a run get.
@@ -147,6 +148,7 @@ func (p *Plan) chooseFaults(c chooser) {
 	if p.Level < fsm.NewestLevel {
 		p.Faults = slices.Insert(p.Faults, c.IntN(len(p.Faults)), upgradeFault)
 	}
+	p.Noise = c.chance(25)
 }
 
 // has reports whether a workload is switched on.
@@ -179,5 +181,5 @@ func (p *Plan) String() string {
 		fmt.Sprintf("settings: %s; backups and archive: %t\n", strings.Join(settings, ", "), p.Backups) +
 		fmt.Sprintf("machines: latency %v, syncs up to %v, disks of %d MiB, %s clocks\n", p.Latency, p.SyncTime, p.Capacity>>20, p.Clocks) +
 		fmt.Sprintf("workloads: %s; pace %d, short deadlines: %t\n", strings.Join(p.Workloads, ", "), p.Pace, !p.NoExpiry) +
-		"faults: " + strings.Join(p.Faults, ", ")
+		fmt.Sprintf("faults: %s; noise: %t", strings.Join(p.Faults, ", "), p.Noise)
 }

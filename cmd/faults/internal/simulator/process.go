@@ -122,7 +122,7 @@ func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
 		return nil
 	}
 	if takesTime(op, path) {
-		if d := rand.N(m.timing.syncTime+1) + time.Duration(m.timing.slowSync.Load()); d > 0 {
+		if d := rand.N(m.timing.syncTime+1) + time.Duration(m.timing.slowSync.Load()+m.timing.noisySync.Load()); d > 0 {
 			p.sleep(d)
 		}
 	}

@@ -42,6 +42,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 		r = w.playPlan()
 	})
 	stopWatching()
+	r.Violate(w.checkFiles())
 	r.CheckHistory()
 	result := Result{Seed: p.Seed, Violations: r.Violations, Acknowledged: r.Load.Acknowledged(), Faults: r.Injector.Tally.Faults,
 		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally.Steps)}
