@@ -114,7 +114,7 @@ func TestNewCommandsHaveLevel(t *testing.T) {
 func TestCommandLevel(t *testing.T) {
 	t.Parallel()
 	l := newLog(t)
-	l.m.table.Named("getdel").Level = NewestLevel
+	l.ownSpec("getdel").Level = NewestLevel
 	l.ask("SET", "k", "v")
 	for _, want := range []string{"-ERR Unknown Redis command called from script", `"v"`} {
 		if got := l.ask("EVAL", "return redis.call('getdel', 'k')", "0"); !strings.HasPrefix(got, want) {

@@ -25,6 +25,16 @@ func newLog(t testing.TB) *testLog {
 	return &testLog{t: t, m: New(), stamp: 1_700_000_000_000}
 }
 
+// ownSpec returns the declaration of a command for a test to change. The machine gets its own table, because others share the usual one.
+func (l *testLog) ownSpec(name string) *command.Spec {
+	table, err := command.NewTable(Commands()...)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	l.m.table, l.m.callable, l.m.feed.Table = table, table, table
+	return table.Named(name)
+}
+
 // do runs a command as a session does: a write in an entry, other commands as a read.
 func (l *testLog) do(out reply.Sink, words ...string) {
 	args := make([][]byte, len(words))

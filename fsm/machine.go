@@ -131,12 +131,19 @@ type Machine struct {
 	evictedScripts uint64 // scripts of EVAL that have made room for others
 }
 
-// New returns an empty machine.
-func New() *Machine {
+// commandTable returns the table of Commands. It never changes, so all machines share it. Making it takes far longer than making the
+// rest of a machine.
+var commandTable = sync.OnceValue(func() *command.Table {
 	table, err := command.NewTable(Commands()...)
 	if err != nil {
 		panic(err) // a command is declared wrongly; every test finds it
 	}
+	return table
+})
+
+// New returns an empty machine.
+func New() *Machine {
+	table := commandTable()
 	m := &Machine{table: table, capacity: databaseCapacity, state: newState(), large: turns.New(new(sync.Mutex))}
 	m.writer, m.inner, m.foreign = newContext(m), newContext(m), newContext(m)
 	m.inner.Access.Nested = true

@@ -271,8 +271,7 @@ func TestForeignCommandOfLaterLevel(t *testing.T) {
 	t.Parallel()
 	l, args := newStreaming(t), bytesOf([]string{"INCRBY", strings.Repeat("n", 2000), "1"})
 	step := l.position().Apply(101, 0, [][]byte{logitem.Append(nil, 0, args)})
-	spec, _ := l.m.table.Lookup(args)
-	spec.Level = NewestLevel + 1
+	l.ownSpec("incrby").Level = NewestLevel + 1
 	if _, err := l.m.Translate(&l.stream, args); err == nil || !strings.Contains(err.Error(), `"incrby" needs feature level`) {
 		t.Errorf("Translate returns %v", err)
 	}
@@ -284,10 +283,9 @@ func TestForeignCommandOfLaterLevel(t *testing.T) {
 		t.Errorf("a step in parts: %s", got)
 	}
 
-	m := New() // a file is loaded before there is a level
-	spec, _ = m.table.Lookup(args)
-	spec.Level = NewestLevel
-	if err := m.RunForeign(new(ForeignStream), 1, args); err != nil {
+	loading := newLog(t) // a file is loaded before there is a level
+	loading.ownSpec("incrby").Level = NewestLevel
+	if err := loading.m.RunForeign(new(ForeignStream), 1, args); err != nil {
 		t.Error(err)
 	}
 }
