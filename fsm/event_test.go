@@ -48,8 +48,7 @@ func TestEvents(t *testing.T) {
 				}
 				ours = ""
 				l.ask(s.Args...)
-				c.ask(s.Args...)
-				c.ask("PUBLISH", "end", "")
+				c.askAll([][]string{s.Args, {"PUBLISH", "end", ""}})
 				theirs := subscriber.events()
 				if strings.EqualFold(s.Args[0], "XREAD") { // Redis looks up a missing key twice, which gives two keymiss events
 					theirs = strings.Join(slices.Compact(strings.SplitAfter(theirs, "\n")), "")

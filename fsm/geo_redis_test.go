@@ -110,11 +110,15 @@ func TestStoredDistances(t *testing.T) {
 	if a, b := l.ask(store...), c.ask(store...); a != b || a != ":3000\n" {
 		t.Fatalf("GEORADIUS STOREDIST: got %s, Redis replies %s", a, b)
 	}
-	differ := 0
+	var requests [][]string
 	for i := range 3000 {
-		member := "m" + strconv.Itoa(i)
+		requests = append(requests, []string{"ZSCORE", "d", "m" + strconv.Itoa(i)})
+	}
+	differ := 0
+	for i, theirs := range c.askAll(requests) {
+		member := requests[i][2]
 		a, errA := strconv.ParseFloat(strings.Trim(l.ask("ZSCORE", "d", member), ",\n"), 64)
-		b, errB := strconv.ParseFloat(strings.Trim(c.ask("ZSCORE", "d", member), "\"\n"), 64)
+		b, errB := strconv.ParseFloat(strings.Trim(theirs, "\"\n"), 64)
 		if errA != nil || errB != nil || math.Abs(a-b) > 4e-15*b+rounding(b) {
 			t.Fatalf("%s: got distance %v, Redis has %v", member, a, b)
 		}

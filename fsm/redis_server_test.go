@@ -112,11 +112,15 @@ func (r *redisClient) queue(words ...string) {
 	}
 }
 
-// send sends the queued requests. It does that in a goroutine, because redis-server stops reading if its replies
-// are not read.
+// send sends the queued requests. If they may not fit into the socket's buffer, it does that in a goroutine, because redis-server
+// stops reading if its replies are not read.
 func (r *redisClient) send() {
 	b := r.out
 	r.out = nil
+	if len(b) <= 4<<10 {
+		_, _ = r.conn.Write(b) // receive reports a broken connection
+		return
+	}
 	go func() { _, _ = r.conn.Write(b) }()
 }
 
@@ -136,6 +140,22 @@ func (r *redisClient) ask(words ...string) string {
 	var out reply.Recorder
 	r.receive(&out)
 	return out.String()
+}
+
+// askAll sends requests in one pipeline, and returns their replies as text.
+func (r *redisClient) askAll(requests [][]string) []string {
+	r.t.Helper()
+	for _, words := range requests {
+		r.queue(words...)
+	}
+	r.send()
+	texts := make([]string, len(requests))
+	for i := range texts {
+		var out reply.Recorder
+		r.receive(&out)
+		texts[i] = out.String()
+	}
+	return texts
 }
 
 // selectDB selects the database of the next requests.

@@ -143,24 +143,28 @@ func sameKeys(t *testing.T, l *testLog, c *redisClient, lenient bool) {
 	for db := range 3 {
 		l.db = db
 		c.selectDB(db)
+		var requests [][]string
 		for _, line := range elements(l.ask("KEYS", "*"), 1) {
 			key, _ := unquote(line)
-			if a, b := l.ask("OBJECT", "ENCODING", key), c.ask("OBJECT", "ENCODING", key); a != b {
-				allowed := map[string]string{"\"raw\"\n": "embstr int", "\"embstr\"\n": "int", "\"hashtable\"\n": "listpack intset",
-					"\"skiplist\"\n": "listpack"}[a]
-				if theirs, _ := unquote(b); !lenient || !strings.Contains(allowed, theirs) {
-					t.Fatalf("key %.80q: got encoding %s, Redis has %s", key, a, b)
-				}
-			}
-			if a, b := l.ask("PEXPIRETIME", key), c.ask("PEXPIRETIME", key); a != b {
-				t.Fatalf("key %.80q: got deadline %s, Redis has %s", key, a, b)
-			}
-			var stream resp2
-			l.do(&stream, "XINFO", "STREAM", key, "FULL", "COUNT", "0")
-			if a, b := stream.String(), c.ask("XINFO", "STREAM", key, "FULL", "COUNT", "0"); a != b {
-				t.Fatalf("key %.80q: got stream %s, Redis has %s", key, a, b)
+			requests = append(requests, []string{"OBJECT", "ENCODING", key}, []string{"PEXPIRETIME", key},
+				[]string{"XINFO", "STREAM", key, "FULL", "COUNT", "0"})
+		}
+		for i, theirs := range c.askAll(requests) {
+			var out resp2
+			l.do(&out, requests[i]...)
+			ours := out.String()
+			if ours != theirs && !(lenient && requests[i][0] == "OBJECT" && isMoreCompact(theirs, ours)) {
+				t.Fatalf("%.80q: got %s, Redis replies %s", requests[i], ours, theirs)
 			}
 		}
 	}
 	l.db = 0
+}
+
+// isMoreCompact reports whether the reply a to OBJECT ENCODING names a more compact encoding of the same type than the reply b.
+func isMoreCompact(a, b string) bool {
+	a, _ = unquote(a)
+	b, _ = unquote(b)
+	compact := map[string][]string{"raw": {"embstr", "int"}, "embstr": {"int"}, "hashtable": {"listpack", "intset"}, "skiplist": {"listpack"}}
+	return slices.Contains(compact[b], a)
 }

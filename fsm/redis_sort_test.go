@@ -17,12 +17,8 @@ func TestSortAndRedis(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(seed, 30))
 	c := dialRedis(t, startRedis(t, t.TempDir()))
 	l := newLog(t)
-	both := func(words ...string) {
-		t.Helper()
-		if a, b := l.ask(words...), c.ask(words...); a != b {
-			t.Fatalf("%q: got %s, Redis replies %s", words, a, b)
-		}
-	}
+	var requests [][]string
+	both := func(words ...string) { requests = append(requests, words) }
 	weights := rnd.Perm(200)
 	for i, w := range weights {
 		both("SET", fmt.Sprintf("w:%d", i), fmt.Sprint(w))
@@ -63,6 +59,11 @@ func TestSortAndRedis(t *testing.T) {
 			both(words...)
 		}
 		both("LRANGE", "stored", "0", "-1")
+	}
+	for i, theirs := range c.askAll(requests) {
+		if ours := l.ask(requests[i]...); ours != theirs {
+			t.Fatalf("%q: got %s, Redis replies %s", requests[i], ours, theirs)
+		}
 	}
 	l.check()
 }

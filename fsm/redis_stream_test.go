@@ -40,13 +40,15 @@ func TestDamagedStreamsAndRedis(t *testing.T) {
 		if got := restoreStream(c, snapshot.TypeStreamListpacks2, b); got != "+OK\n" {
 			t.Fatalf("%q: Redis replies %s to RESTORE", b, got)
 		}
-		for _, words := range [][]string{
+		requests := [][]string{
 			{"XRANGE", "s", "-", "+"}, {"XREVRANGE", "s", "+", "-"}, {"XINFO", "STREAM", "s", "FULL", "COUNT", "0"},
 			{"XADD", "s", "18446744073709551614-*", "f", "v"}, {"XTRIM", "s", "MAXLEN", "2"}, {"XPENDING", "s", "g"},
-		} {
+		}
+		for i, theirs := range c.askAll(requests) {
 			var ours resp2
-			if l.do(&ours, words...); ours.String() != c.ask(words...) {
-				t.Fatalf("%q: %q: got %s, Redis replies %s", b, words, ours.String(), c.ask(words...))
+			l.do(&ours, requests[i]...)
+			if ours.String() != theirs {
+				t.Fatalf("%q: %q: got %s, Redis replies %s", b, requests[i], ours.String(), theirs)
 			}
 		}
 	}

@@ -275,17 +275,16 @@ func (d *differential) compareDatabase(c *redisClient, db int) {
 	size := step{db: db, words: []string{"DBSIZE"}, ours: d.log.ask("DBSIZE"), theirs: c.ask("DBSIZE")}
 	size.spec = d.accepted(size.words)
 	d.compareStep(c, &size)
+	var requests [][]string
 	for _, line := range elements(d.log.ask("KEYS", "*"), 1) {
 		key, _ := unquote(line)
-		for _, words := range [][]string{{"OBJECT", "ENCODING", key}, {"PEXPIRETIME", key}, {"GET", key}, {"HGETALL", key}, {"LRANGE", key, "0", "-1"},
-			{"SMEMBERS", key}, {"ZRANGE", key, "0", "-1", "WITHSCORES"}, {"XRANGE", key, "-", "+"},
-			{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}} {
-			s := step{db: db, words: words, spec: d.accepted(words)}
-			var ours resp2
-			d.log.do(&ours, words...)
-			s.ours, s.theirs = ours.String(), c.ask(words...)
-			d.compareStep(c, &s)
-		}
+		requests = append(requests, [][]string{{"OBJECT", "ENCODING", key}, {"PEXPIRETIME", key}, {"GET", key}, {"HGETALL", key},
+			{"LRANGE", key, "0", "-1"}, {"SMEMBERS", key}, {"ZRANGE", key, "0", "-1", "WITHSCORES"}, {"XRANGE", key, "-", "+"},
+			{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}}...)
+	}
+	for i, theirs := range c.askAll(requests) {
+		words := requests[i]
+		d.compareStep(c, &step{db: db, words: words, spec: d.accepted(words), ours: d.run(words, false), theirs: theirs})
 	}
 }
 
