@@ -235,6 +235,20 @@ func TestListpackManyElements(t *testing.T) {
 	}
 }
 
+// TestComparingDoesNotCopy uses a text that is too long for a copy on the stack.
+func TestComparingDoesNotCopy(t *testing.T) {
+	long := make([]byte, 200)
+	v, same := Text(make([]byte, len(long))), Matcher(long)
+	n := testing.AllocsPerRun(100, func() {
+		if !v.Equal(long) || !same(v) {
+			t.Error("equal texts differ")
+		}
+	})
+	if n != 0 {
+		t.Errorf("got %v allocations, want 0", n)
+	}
+}
+
 func TestListpackNoAllocation(t *testing.T) {
 	lp := tenFields()
 	dst, field, v := make([]byte, 0, 4096), []byte("field:5"), []byte("value")

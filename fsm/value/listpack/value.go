@@ -1,6 +1,7 @@
 package listpack
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/redraftdb/redraft/fsm/value/number"
@@ -84,7 +85,7 @@ func (v Value) Len() int {
 // Equal reports whether the value's text is b.
 func (v Value) Equal(b []byte) bool {
 	if v.text != nil {
-		return bigcopy.String(v.text) == string(b)
+		return bytes.Equal(v.text, b)
 	}
 	n, ok := number.ParseInt(b)
 	return ok && n == v.number
@@ -99,7 +100,7 @@ func Matcher(b []byte) func(v Value) bool {
 // equalParsed reports whether the value's text is text, which number.ParseInt has read as n and isInt.
 func (v Value) equalParsed(text []byte, n int64, isInt bool) bool {
 	if v.text != nil {
-		return bigcopy.String(v.text) == string(text)
+		return bytes.Equal(v.text, text)
 	}
 	return isInt && v.number == n
 }
