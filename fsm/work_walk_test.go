@@ -172,6 +172,7 @@ func (w *workload) measure(args [][]byte) cost {
 	}
 	if spec, _ := w.m.table.Lookup(args); len(spec.Keys) == 0 { // the command empties or swaps databases
 		w.m = New()
+		runtime.GC() // so that the new values get the memory of the old ones, which is much cheaper than new pages
 		if err := w.m.Restore(bytes.NewReader(w.begun)); err != nil {
 			w.t.Fatal(err)
 		}
@@ -329,7 +330,7 @@ func TestLargeWorkIsCounted(t *testing.T) {
 	tries := testsize.Of(3, 10)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	defer debug.SetGCPercent(debug.SetGCPercent(200))
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 15))

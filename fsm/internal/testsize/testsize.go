@@ -1,4 +1,4 @@
-// Package testsize chooses between the short and the long form of a test, and limits its time. Only tests may import it.
+// Package testsize chooses between the short and the long form of a test, limits its time, and sizes its heap. Only tests may import it.
 package testsize
 
 import "os"

@@ -1,0 +1,20 @@
+package testsize
+
+import (
+	"flag"
+	"runtime"
+	"testing"
+)
+
+// RunWithHeadroom runs the tests of a package, and lets them make at least megabytes of garbage between two collections. It is for tests
+// that make much garbage and keep little. The runtime would collect it very often, and return pages that it needs again at once. A higher
+// GOGC would also multiply the heap of the tests that keep much. Benchmarks get no headroom.
+func RunWithHeadroom(m *testing.M, megabytes int) {
+	flag.Parse()
+	if flag.Lookup("test.bench").Value.String() != "" {
+		megabytes = 0
+	}
+	ballast := make([]byte, megabytes<<20) // counts as live, but takes no memory, because it is never written
+	m.Run()
+	runtime.KeepAlive(ballast)
+}
