@@ -34,21 +34,23 @@ type price struct {
 func measurePrice(t testing.TB, e *Engine, limits Limits, prepare, operation string) price {
 	t.Helper()
 	const enough = time.Millisecond
+	source := fmt.Sprintf("%s for i = 1, redis.call('mark') do %s end redis.call('mark')", prepare, operation)
+	s, err := Compile([]byte(source), true)
+	if err != nil {
+		t.Errorf("%.100s | %.100s: %v", prepare, operation, err)
+		return price{}
+	}
 	for times := 1; ; {
 		var marks []price
 		host := &fakeHost{call: func(args [][]byte, out CommandReply) bool {
-			if string(args[0]) == "mark" {
-				marks = append(marks, price{cpuTime(t), e.steps})
+			if string(args[0]) != "mark" {
+				replyOfSize(args, out)
+				return true
 			}
-			replyOfSize(args, out)
+			marks = append(marks, price{cpuTime(t), e.steps})
+			out.Int(int64(times))
 			return true
 		}}
-		source := fmt.Sprintf("%s redis.call('mark') for i = 1, %d do %s end redis.call('mark')", prepare, times, operation)
-		s, err := Compile([]byte(source), true)
-		if err != nil {
-			t.Errorf("%.100s | %.100s: %v", prepare, operation, err)
-			return price{}
-		}
 		var out reply.Recorder
 		e.Run(s, Call{Host: host, Limits: limits}, &out)
 		if len(marks) != 2 {

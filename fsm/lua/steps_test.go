@@ -6,8 +6,10 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -17,12 +19,14 @@ import (
 func TestStepsOfLevelZero(t *testing.T) {
 	t.Parallel()
 	used := NewEngine()
-	compareSteps(t, "testdata/steps-of-level-0", func(name string, c [2]string) string {
-		line := stepsOf(t, NewEngine, 0, Limits{}, c)
-		if again := stepsOf(t, func() *Engine { return used }, 1, Limits{}, c); !strings.HasSuffix(line, again) {
-			t.Errorf("%s: got %s on a used engine, and %s on a new one", name, again, line)
+	compareSteps(t, "testdata/steps-of-level-0", func(c stepCase) string {
+		tight := tightStepsOf(used, Limits{}, c)
+		if testsize.Of(*rewrite, true) { // otherwise the file says what a new Engine counts
+			if fresh := tightStepsOf(NewEngine(), Limits{}, c); fresh != tight {
+				t.Errorf("%s: got %s on a used engine, and %s on a new one", c.name, tight, fresh)
+			}
 		}
-		return line
+		return stepsOf(NewEngine(), Limits{Steps: 1_000_000, Memory: 1 << 28}, c) + "; " + tight
 	})
 }
 
@@ -31,18 +35,14 @@ func TestStepsOfLevelZero(t *testing.T) {
 func TestStepsOfLevelOne(t *testing.T) {
 	t.Parallel()
 	e := NewEngine()
-	compareSteps(t, "testdata/steps-of-level-1", func(_ string, c [2]string) string {
-		return stepsOf(t, func() *Engine { return e }, 1, Limits{CountAll: true}, c)
-	})
+	compareSteps(t, "testdata/steps-of-level-1", func(c stepCase) string { return tightStepsOf(e, Limits{CountAll: true}, c) })
 }
 
 // TestStepsOfLevelSeven is TestStepsOfLevelZero for the rules of the feature levels 4 to 7.
 func TestStepsOfLevelSeven(t *testing.T) {
 	t.Parallel()
 	e := NewEngine()
-	compareSteps(t, "testdata/steps-of-level-7", func(_ string, c [2]string) string {
-		return stepsOf(t, func() *Engine { return e }, 1, levelSeven(), c)
-	})
+	compareSteps(t, "testdata/steps-of-level-7", func(c stepCase) string { return tightStepsOf(e, levelSeven(), c) })
 }
 
 // levelSeven returns ample limits with the rules of feature level 7.
@@ -54,13 +54,14 @@ func levelSeven() Limits {
 
 // compareSteps compares the steps and bytes of all cases with a file. To create the file of a level, or to add new
 // cases, run the test with -rewrite in the version that introduced the level.
-func compareSteps(t *testing.T, path string, steps func(name string, c [2]string) string) {
+func compareSteps(t *testing.T, path string, steps func(c stepCase) string) {
+	cases, err := stepCases()
+	if err != nil {
+		t.Fatal(err)
+	}
 	var got strings.Builder
-	cases := priceCases()
-	for _, name := range slices.Sorted(maps.Keys(cases)) {
-		for i, c := range cases[name] {
-			fmt.Fprintf(&got, "%s %d: %s\n", name, i, steps(name, c))
-		}
+	for _, c := range cases {
+		fmt.Fprintf(&got, "%s: %s\n", c.name, steps(c))
 	}
 	if *rewrite {
 		if err := os.WriteFile(path, []byte(got.String()), 0o644); err != nil {
@@ -75,23 +76,39 @@ func compareSteps(t *testing.T, path string, steps func(name string, c [2]string
 	compareTranscripts(t, string(want), got.String())
 }
 
-// stepsOf returns how many steps and bytes a case counts, first with a large limit on memory, and then with a
-// small one, which makes the Engine search for garbage. With from = 1, it returns only the latter.
-func stepsOf(t *testing.T, engine func() *Engine, from int, rules Limits, c [2]string) string {
-	s, err := Compile([]byte(c[0]+" for i = 1, 3 do "+c[1]+" end"), true)
-	if err != nil {
-		t.Fatal(err)
+// A stepCase is one of priceCases as a script that repeats the operation three times.
+type stepCase struct {
+	name   string
+	script *Script
+}
+
+// stepCases returns all cases in the order of the files. It compiles them once for the tests of all levels.
+var stepCases = sync.OnceValues(func() (all []stepCase, err error) {
+	cases := priceCases()
+	for _, name := range slices.Sorted(maps.Keys(cases)) {
+		for i, c := range cases[name] {
+			s, err := Compile([]byte(c[0]+" for i = 1, 3 do "+c[1]+" end"), true)
+			if err != nil {
+				return nil, fmt.Errorf("%s %d: %w", name, i, err)
+			}
+			all = append(all, stepCase{fmt.Sprintf("%s %d", name, i), s})
+		}
 	}
+	return all, nil
+})
+
+// stepsOf returns how many steps and bytes a case counts.
+func stepsOf(e *Engine, limits Limits, c stepCase) string {
 	host := &fakeHost{call: func(args [][]byte, out CommandReply) bool {
 		replyOfSize(args, out)
 		return true
 	}}
-	var line []string
-	for _, limits := range []Limits{{Steps: 1_000_000, Memory: 1 << 28}, {Steps: 200_000, Memory: 4 << 20}}[from:] {
-		e := engine()
-		rules.Steps, rules.Memory = limits.Steps, limits.Memory
-		e.Run(s, Call{Host: host, Limits: rules}, reply.Discard)
-		line = append(line, fmt.Sprintf("%d steps, %d bytes", limits.Steps-e.steps, limits.Memory-e.memory))
-	}
-	return strings.Join(line, "; ")
+	e.Run(c.script, Call{Host: host, Limits: limits}, reply.Discard)
+	return fmt.Sprintf("%d steps, %d bytes", limits.Steps-e.steps, limits.Memory-e.memory)
+}
+
+// tightStepsOf is stepsOf with a small limit on memory, which makes the Engine search for garbage.
+func tightStepsOf(e *Engine, rules Limits, c stepCase) string {
+	rules.Steps, rules.Memory = 200_000, 4<<20
+	return stepsOf(e, rules, c)
 }
