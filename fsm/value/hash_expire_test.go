@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/arena"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/snapshot"
 )
 
@@ -110,7 +111,7 @@ func checkExpiringCoding(t *testing.T, m *Memory, h *Hash) {
 func TestExpiringHashModel(t *testing.T) {
 	t.Parallel()
 	r := newRand(t)
-	for range 60 {
+	for range testsize.Of(30, 60) {
 		limits := HashLimits{Entries: r.IntN(40), Value: 10 + r.IntN(30)}
 		m := NewMemory(arena.New(), testSeed)
 		h, model, now := keepExpiring(&m, NewHash(&m)), map[string]expiringField{}, int64(1000)

@@ -233,7 +233,7 @@ func (x *listModel) checkCoding() {
 func TestListModel(t *testing.T) {
 	t.Parallel()
 	r := newRand(t)
-	for i := range 40 {
+	for i := range testsize.Of(20, 40) {
 		x := newListModel(t, r, randomListLimits(r))
 		for n := range i % 5 * 500 {
 			v := strconv.AppendInt(nil, int64(n), 10)

@@ -120,7 +120,7 @@ func checkSetCoding(t testing.TB, m *Memory, s *Set) {
 func TestSetModel(t *testing.T) {
 	t.Parallel()
 	r := newRand(t)
-	for range 60 {
+	for range testsize.Of(30, 60) {
 		m := NewMemory(arena.New(), testSeed)
 		limit, texts := r.IntN(50), r.IntN(2) == 0
 		s, model, large := keepSet(&m, NewSet(&m, limit)), map[string]bool{}, false

@@ -190,7 +190,7 @@ func TestZSetFind(t *testing.T) {
 			})
 			return from, max(from, to)
 		}
-		for range 2000 {
+		for range testsize.Of(500, 2000) {
 			in := ScoreInterval{randomScore(r), randomScore(r), r.IntN(2) == 0, r.IntN(2) == 0}
 			from, to := scored.Find(in)
 			if wantFrom, wantTo := count(&scored, in); to-from != wantTo-wantFrom || to > from && from != wantFrom {
@@ -222,7 +222,7 @@ func TestScoreBoundsAgainstRedis(t *testing.T) {
 	r := newRand(t)
 	odd := []string{"", "(", "((1", " 1", "\t\n1", "1 ", "( 1", "\x00", "1\x00x", "x\x00", "1e400", "-1e400", "(1e400", "nan", "(nan", "+inf",
 		"-Infinity", "0x", "0x1p-2", "1e", "e1", ".", "+", "-", "--1", "1_0", "1e-400", "infinit", "(inf"}
-	for i := range 3000 {
+	for i := range testsize.Of(1000, 3000) {
 		s := redistest.RandomNumeral(r)
 		if i < len(odd) {
 			s = odd[i]
