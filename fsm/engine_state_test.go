@@ -65,6 +65,7 @@ func TestExpensivePatterns(t *testing.T) {
 	l.apply(nil, SetParameters(Setting{paramLuaSteps, "1000000"}, Setting{paramWork, "1000000"})) // 20 ms
 	for _, words := range [][]string{{"KEYS", pattern}, {"SCAN", "0", "MATCH", pattern}, {"SSCAN", "set", "0", "MATCH", pattern},
 		{"HSCAN", "hash", "0", "MATCH", pattern}, {"ZSCAN", "zset", "0", "MATCH", pattern}, {"FUNCTION", "LIST", "LIBRARYNAME", pattern}} {
+		l.m.used.Store(testsize.Of(100_000, l.m.Used())) // the limit of a read grows with the size of the data
 		if got := l.ask(words...); !isTooMuchWork(got) {
 			t.Errorf("%s as a read: got %.100s, want an error about too much work", words[0], got)
 		}
@@ -120,13 +121,18 @@ func TestCompilingCounts(t *testing.T) {
 	t.Parallel()
 	l := newLog(t)
 	l.apply(nil, SetLevel(NewestLevel))
-	var constants strings.Builder
-	for c := range 6000 {
-		fmt.Fprintf(&constants, " a='%x'", c)
+	constants := func(n int) string {
+		var b strings.Builder
+		for c := range n {
+			fmt.Fprintf(&b, " a='%x'", c)
+		}
+		return b.String()
 	}
-	var costly []string
-	for i := range 12 {
-		costly = append(costly, fmt.Sprintf("local a = %d%s", i, &constants))
+	slow := constants(6000)
+	quick := constants(2000) + strings.Repeat(" a='0'", 8000) // counts as much, but the compiler finds the first constant at once
+	costly := []string{"local a = 0" + slow}
+	for i := 1; i < 12; i++ {
+		costly = append(costly, fmt.Sprintf("local a = %d%s", i, testsize.Of(quick, slow)))
 	}
 	for _, source := range costly {
 		l.apply(nil, ForScript("default", item("EVAL", source, "0")))

@@ -207,8 +207,14 @@ func TestFunctionsFull(t *testing.T) {
 	filler := "\n--" + strings.Repeat("x", 1<<20-1000)
 	for i := range room>>20 + 1 {
 		source := library(fmt.Sprintf("lib%d", i), "") + filler
-		got := l.ask("FUNCTION", "LOAD", source)
-		if full := i >= room/len(source); full != (got == "-ERR the libraries of functions have more than 67108864 bytes\n") {
+		full := i >= room/len(source)
+		var got string
+		if full {
+			got = l.ask("FUNCTION", "LOAD", source)
+		} else {
+			got = replies(l, [][]byte{item("FUNCTION", "LOAD", source)}) // without Check, which would compile the library too
+		}
+		if full != (got == "-ERR the libraries of functions have more than 67108864 bytes\n") {
 			t.Fatalf("library %d: got %s", i, got)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
 	"github.com/redraftdb/redraft/fsm/reply"
+	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
 // testLog applies entries to a machine, as a cluster with one node does.
@@ -116,8 +117,11 @@ func (l *testLog) image() []byte {
 		l.t.Fatal(err)
 	}
 	defer release()
-	var b bytes.Buffer
-	if err := write(&b); err != nil {
+	b := new(bytes.Buffer)
+	if size := int(l.m.Used()); size > 8<<20 { // growing step by step would take longer than writing
+		b = bytes.NewBuffer(bigcopy.Reserve(size))
+	}
+	if err := write(b); err != nil {
 		l.t.Fatal(err)
 	}
 	return b.Bytes()

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -46,7 +47,7 @@ func (l partsLog) fillLarge() {
 	long := strings.Repeat("v", 70)
 	for i, key := range largeKeys() {
 		db, group := l.m.state.Databases[0], key[3:len(key)-2]
-		typ := strings.NewReplacer("hyperloglog", "string", "sorted-", "z").Replace(group)
+		typ := cmp.Or(map[string]string{"hyperloglog": "string", "sorted-set": "zset"}[group], group)
 		if ref, found := db.Find([]byte(key)); found && ref.Type().String() == typ && db.Size(ref) > smallPage && db.Size(ref) < 99*smallPage {
 			continue
 		}
@@ -158,38 +159,48 @@ func commandsWithKeys(m *Machine) []*command.Spec {
 // TestEffectsOfEachCommand compares source and target after each random command. It also finds the commands that need the whole key.
 func TestEffectsOfEachCommand(t *testing.T) {
 	t.Parallel()
-	const kindEffects = 3
 	// These replace or delete a value, or do nothing to a large one.
 	replacing := strings.Fields(`bitop copy decr decrby del georadius georadiusbymember geosearchstore getdel getset incr incrby incrbyfloat
 		move mset msetnx pfmerge psetex rename renamenx restore restore-asking sdiffstore set setex setnx sinterstore sort sunionstore unlink
 		zdiffstore zinterstore zrangestore zunionstore delex delifeq increx msetex bf.reserve ft.del`)
 	rnd := rand.New(rand.NewPCG(3, 4))
-	for _, spec := range commandsWithKeys(New()) {
-		if !call.MayChange(spec) {
-			continue
-		}
-		v, missing := beginLargeMove(t), !slices.Contains(replacing, spec.Name)
-		for i := 0; i < testsize.Of(6, 500) || missing && i < 500; i++ {
-			v.from.stamp += int64(rnd.IntN(20))
-			v.from.apply(nil)
-			v.from.fillLarge()
-			v.from.fillModule(spec.Group)
-			v.catchUp("expiry")
-			args, keys := commandOnLarge(rnd, spec)
-			v.from.apply(nil, logitem.Append(nil, 0, args))
-			if it := v.next(smallPage); it != nil {
-				_, parts, _ := logitem.Read(it, nil)
-				if v.to.step(ownership.OK, it); len(parts[2]) == 0 && parts[4][0] == kindEffects {
+	specs := slices.DeleteFunc(commandsWithKeys(New()), func(s *command.Spec) bool { return !call.MayChange(s) })
+	for some := range slices.Chunk(specs, testsize.Of(10, 1)) { // beginning a move takes longer than a few commands
+		v := beginLargeMove(t)
+		for _, spec := range some {
+			missing := !slices.Contains(replacing, spec.Name)
+			for i := 0; i < testsize.Of(6, 500) || missing && i < 500; i++ {
+				if v.runOnLarge(rnd, spec) {
 					missing = false
 				}
 			}
-			v.catchUp(args, keys...)
-		}
-		if v.catchUp(spec.FullName(), largeKeys()...); missing {
-			t.Errorf("%s was never sent as an effect; see call.Effects", spec.FullName())
+			v.catchUp(spec.FullName(), largeKeys()...)
+			if missing {
+				t.Errorf("%s was never sent as an effect; see call.Effects", spec.FullName())
+			}
 		}
 		v.sender.Close()
 	}
+}
+
+// runOnLarge runs a command with random arguments on the source, and compares its keys with the target. It reports whether the command
+// was sent as an effect.
+func (v *testMove) runOnLarge(rnd *rand.Rand, spec *command.Spec) (asEffect bool) {
+	const kindEffects = 3
+	v.from.stamp += int64(rnd.IntN(20))
+	v.from.apply(nil)
+	v.from.fillLarge()
+	v.from.fillModule(spec.Group)
+	v.catchUp("expiry")
+	args, keys := commandOnLarge(rnd, spec)
+	v.from.apply(nil, logitem.Append(nil, 0, args))
+	if it := v.next(smallPage); it != nil {
+		_, parts, _ := logitem.Read(it, nil)
+		v.to.step(ownership.OK, it)
+		asEffect = len(parts[2]) == 0 && parts[4][0] == kindEffects
+	}
+	v.catchUp(args, keys...)
+	return asEffect
 }
 
 // disturb does something random to the source: mostly a command, alone, in a script, in a transaction or as a client that may wait.

@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // TestSnapshotInRedis checks a snapshot with many keys of all types. redis-check-rdb must accept it, and
@@ -130,7 +131,7 @@ func longStream(l *testLog, rnd *rand.Rand, key string, n int) {
 	for range n / 20 {
 		l.ask("XDEL", key, ids[rnd.IntN(n)], ids[rnd.IntN(n)])
 		for _, group := range []string{"a", "b"} {
-			l.ask("XREADGROUP", "GROUP", group, "c"+strconv.Itoa(rnd.IntN(5)), "COUNT", strconv.Itoa(rnd.IntN(20)), "STREAMS", key, ">")
+			l.do(reply.Discard, "XREADGROUP", "GROUP", group, "c"+strconv.Itoa(rnd.IntN(5)), "COUNT", strconv.Itoa(rnd.IntN(20)), "STREAMS", key, ">")
 		}
 	}
 }

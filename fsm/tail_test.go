@@ -272,9 +272,11 @@ func TestManyTouchedKeys(t *testing.T) {
 		set = append(set, keys[i], "1")
 	}
 	l := newLog(t)
+	var pushes [][]byte
 	for _, key := range keys {
-		l.ask("RPUSH", key, "a")
+		pushes = append(pushes, item("RPUSH", key, "a"))
 	}
+	l.apply(nil, pushes...)
 	l.db = 1
 	c := l.client(1)
 	c.ask(slices.Concat([]string{"BLPOP"}, keys, []string{"0"})...)

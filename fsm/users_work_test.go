@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/fsm/internal/call"
+	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -56,7 +57,7 @@ func TestPermissionChecksCount(t *testing.T) {
 		words := manyPatterns(10_000)
 		l.setUser("u", words...)
 		for _, call := range []string{"redis.call('set', 'key:0009999', i)", "redis.acl_check_cmd('set', 'key:0009999', i)"} {
-			for _, times := range []int{1, 1000} {
+			for _, times := range []int{1, testsize.Of(200, 1000)} {
 				var out reply.Recorder
 				script := fmt.Sprintf("for i = 1, %d do %s end return 1", times, call)
 				l.apply([]reply.Sink{&out}, ForScript("u", item("EVAL", script, "0")))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/reply"
 )
 
 // TestViewOfStreams is TestViewOfLargeValues for streams. With the race detector, it also checks that copies of a
@@ -88,7 +89,7 @@ func TestViewOfPendingEntries(t *testing.T) {
 		}
 		l.apply(nil, items...)
 	}
-	l.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", strconv.Itoa(entries-1), "STREAMS", "s", ">")
+	l.do(reply.Discard, "XREADGROUP", "GROUP", "g", "c", "COUNT", strconv.Itoa(entries-1), "STREAMS", "s", ">")
 	_, release, err := l.m.Snapshot()
 	if err != nil {
 		t.Fatal(err)
