@@ -11,7 +11,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/command/usage"
 	"github.com/redraftdb/redraft/fsm/internal/call"
-	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
@@ -189,9 +188,9 @@ func TestHandlersUseOnlyDeclaredKeys(t *testing.T) {
 		if _, ours := spec.Handler.(call.Handler); !ours || spec.Container() || usesAllKeys(spec, 0) || !spec.HasKeys() {
 			continue
 		}
-		tries, worked := testsize.Of(20, 40), spec.Group == "scripting" // each command of a script has its own keys
+		tries, worked := 40, spec.Group == "scripting" // each command of a script has its own keys
 		if spec.Keys[len(spec.Keys)-1].Begin.Kind != command.BeginIndex {
-			tries = testsize.Of(400, 1000) // keywords say where the keys are
+			tries = 1000 // keywords say where the keys are
 		}
 		for try := 0; try < tries || !worked && try < 50*tries; try++ {
 			args := p.rearrange(spec, p.invoke(spec))

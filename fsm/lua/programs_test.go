@@ -9,11 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/redraftdb/redraft/fsm/internal/testsize"
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-var programCount = flag.Int("programs", testsize.Of(100, 300), "number of random programs")
+var programCount = flag.Int("programs", 300, "number of random programs")
 
 // programGrammar has the choices for $S (a statement), $E (an expression), $N (a number), $T (a table), $K (a key) and $V (a variable).
 // The first two choices of each lead to no recursion.
@@ -84,7 +83,7 @@ func observe(e *Engine, limits Limits, run func(Call, reply.Sink)) string {
 // memory must be as in the last version with feature level 7, in which gopher-lua executed all instructions and each call ran its library.
 func TestRandomPrograms(t *testing.T) {
 	t.Parallel()
-	digests := map[int]string{100: "f9ff385edcbf311635b150599297b7c695582e09", 300: "661fee7c590f57fbeb09a0a92260620495ac7b24"} // by -programs
+	digests := map[int]string{300: "661fee7c590f57fbeb09a0a92260620495ac7b24"} // by -programs
 	e, sum := NewEngine(), sha1.New()
 	for seed := range *programCount {
 		body, limits := randomProgram(seed)
