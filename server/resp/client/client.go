@@ -94,12 +94,13 @@ func (c *Conn) Do(words ...string) (any, error) {
 
 // Send sends a command without waiting for its reply.
 func (c *Conn) Send(words ...string) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
+	b := fmt.Appendf(nil, "*%d\r\n", len(words))
 	for _, w := range words {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
+		b = fmt.Appendf(b, "$%d\r\n", len(w))
+		b = append(b, w...)
+		b = append(b, "\r\n"...)
 	}
-	_, err := io.WriteString(c.Conn, b.String())
+	_, err := c.Conn.Write(b)
 	return err
 }
 
