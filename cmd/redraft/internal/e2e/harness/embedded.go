@@ -71,6 +71,7 @@ func (p *Node) open(ctx context.Context, line *cmdline.Line, log io.Writer) (*no
 		return nil, err
 	}
 	line.Node.Process.Version = version
+	line.Node.Testing.FeatureLevel = p.Level
 	if s := p.T.simulation; s != nil {
 		boot := time.Now().Add(-time.Hour)
 		line.Node.Network = s.network.Host(p.Addr)

@@ -22,6 +22,7 @@ type Node struct {
 	T       *T
 	Name    string
 	Bin     string // the program; empty for a node of this version, which the runner of the test starts
+	Level   uint64 // the newest feature level that it announces; 0 for that of this version. It needs [AlwaysSimulated]
 	Args    []string
 	Env     []string    // variables in addition to those of the test
 	WorkDir string      // empty for that of the test

@@ -24,6 +24,9 @@ type Machine interface {
 // startProcess runs the node as a process, in a process group of its own.
 func (p *Node) startProcess(args []string, stdout, stderr io.Writer) *run {
 	p.T.Helper()
+	if p.Level != 0 {
+		p.T.Fatalf("%s cannot announce another feature level as a process: use harness.AlwaysSimulated", p.Name)
+	}
 	bin, start := p.Bin, (*exec.Cmd).Start
 	if bin == "" {
 		bin = p.T.Program()

@@ -28,14 +28,21 @@ func LatestRelease() Release {
 	return all[len(all)-1]
 }
 
-// OldProgram returns the path of the command redraft of a release. Only the nightly run builds releases before the latest; otherwise the
-// test is skipped. If the repository does not have the commit, the test is skipped too, but fails in CI.
+// UpgradeTests reports whether all tests of upgrades are to run, as in `make test-upgrade` and in the nightly run.
+func UpgradeTests() bool { return os.Getenv("REDRAFT_UPGRADE") == "1" || Nightly() }
+
+// OldProgram returns the path of the command redraft of a release. A build takes minutes, so the test is skipped unless [UpgradeTests] is
+// true. Only the nightly run builds releases before the latest. If the repository does not have the commit, the test is skipped too, but
+// fails in CI.
 func (t *T) OldProgram(release Release) string {
 	t.Helper()
 	commit := release.Commit
 	t.NeedsRealTime("the release " + commit)
 	if release != LatestRelease() && !Nightly() {
 		t.Skipf("skipped without REDRAFT_NIGHTLY=1: %s is not the latest release", commit)
+	}
+	if !UpgradeTests() {
+		t.Skip("skipped without REDRAFT_UPGRADE=1: make test-upgrade runs it")
 	}
 	requireCommit(t, commit)
 	path, err := build("redraft-"+commit, func(path string) error {

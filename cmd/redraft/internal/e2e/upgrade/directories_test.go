@@ -6,7 +6,9 @@ import (
 	"compress/bzip2"
 	"encoding/json"
 	"errors"
+	"flag"
 	"io"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -70,6 +72,8 @@ var (
 var versionLevels = map[string]int{"c8b68ba": 0, "7c9d3ee": 2, "85db3f2": 3, "71d2e91": 4, "level5": 5, "level6": 6, "level7": 7,
 	"level8": 8, "level9": 9, "level10": 10, "level11": 11, "level12": 12}
 
+var directoriesSeed = flag.Int("directories.seed", 0, "1 or 2 chooses a half of the old data directories; 0 means a random one")
+
 // question is a command and its reply, in the form that asText returns.
 type question struct {
 	Command []string `json:"command"`
@@ -77,6 +81,7 @@ type question struct {
 }
 
 // TestOldDirectories opens each of the old data directories with this version. The replies must be those of the old version.
+// The short form opens half of the directories.
 func TestOldDirectories(t *testing.T) {
 	t.Parallel()
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
@@ -89,10 +94,35 @@ func TestOldDirectories(t *testing.T) {
 	if err != nil || len(archives) != want {
 		t.Fatalf("found %d archives, want %d (error %v)", len(archives), want, err)
 	}
+	if !harness.UpgradeTests() {
+		archives = oneStoreOfEach(t, archives)
+	}
 	for _, archive := range archives {
 		name := strings.TrimSuffix(filepath.Base(archive), ".tar.bz2")
 		t.Run(name, func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { openOldDirectory(t, name, archive) }) })
 	}
+}
+
+// oneStoreOfEach returns half of the archives: for each version and content, that of one store. The stores take turns, and a seed decides
+// which of them begins.
+func oneStoreOfEach(t *testing.T, archives []string) (chosen []string) {
+	seed := *directoriesSeed
+	if seed == 0 {
+		seed = 1 + rand.N(2)
+	}
+	t.Logf("-directories.seed %d; REDRAFT_UPGRADE=1 opens all directories", seed)
+	for _, archive := range archives {
+		dir, name := filepath.Split(archive)
+		version, content, found := strings.Cut(name, "-wal-")
+		if !found {
+			continue
+		}
+		if (len(chosen)+versionLevels[version]+seed)%2 == 0 {
+			archive = dir + version + "-boltdb-" + content
+		}
+		chosen = append(chosen, archive)
+	}
+	return chosen
 }
 
 func openOldDirectory(t *harness.T, name, archive string) {

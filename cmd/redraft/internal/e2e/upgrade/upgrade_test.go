@@ -47,7 +47,7 @@ func testUpgradeWithoutCommit(t *harness.T) {
 	harness.RequirePrograms(t, "git", "tar")
 	for ci, verdict := range map[string]string{"": "SKIP", "1": "FAIL"} {
 		cmd := exec.Command(os.Args[0], "-test.v", "-test.run=^TestUpgrade$")
-		cmd.Env = append(cmd.Environ(), "REDRAFT_CI="+ci, "GIT_DIR="+t.TempDir())
+		cmd.Env = append(cmd.Environ(), "REDRAFT_UPGRADE=1", "REDRAFT_CI="+ci, "GIT_DIR="+t.TempDir())
 		out, _ := cmd.CombinedOutput()
 		commit := harness.LatestRelease().Commit
 		if err := harness.ContainsEach(string(out), commit+" is missing", verdict+": TestUpgrade/from_"+commit); err != nil {
