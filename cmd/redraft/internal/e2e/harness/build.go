@@ -1,11 +1,14 @@
 package harness
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -27,14 +30,62 @@ func (t *T) Program() string {
 }
 
 var buildProgram = sync.OnceValues(func() (string, error) {
-	// go test repeats a test that has passed only if it imports or has read what has changed.
-	for _, dir := range []string{"cluster", "cmd/redraft", "fsm", "server", "snapshot"} {
-		if err := filepath.WalkDir(filepath.Join(Repository, dir), func(_ string, _ fs.DirEntry, err error) error { return err }); err != nil {
+	inputs, err := describeInputs()
+	if err != nil {
+		return "", err
+	}
+	return build(programName(), func(path string) error { return updateProgram(path, inputs) })
+})
+
+// describeInputs returns a digest that changes with the program's source files, the version of Go and its flags.
+//
+// The walk also tells go test what the test depends on: it repeats a test that has passed only if that imports or has read what has changed.
+func describeInputs() (string, error) {
+	digest := sha256.New()
+	_, _ = fmt.Fprintln(digest, runtime.Version(), os.Getenv("GOFLAGS")) // a hash never fails
+	add := func(path string, file fs.DirEntry, err error) error {
+		if err != nil || file.IsDir() {
+			return err
+		}
+		info, err := file.Info()
+		if err != nil {
+			return err
+		}
+		name, err := filepath.Rel(Repository, path)
+		if err != nil {
+			return err
+		}
+		_, err = fmt.Fprintln(digest, name, info.Size(), info.ModTime().UnixNano())
+		return err
+	}
+	for _, root := range []string{"go.mod", "go.sum", "cluster", "cmd/redraft", "fsm", "server", "snapshot"} {
+		err := filepath.WalkDir(filepath.Join(Repository, root), add)
+		if err != nil {
 			return "", err
 		}
 	}
-	return build(programName(), func(path string) error { return goBuild(Repository, path, version, buildFlags()...) })
-})
+	return hex.EncodeToString(digest.Sum(nil)), nil
+}
+
+// updateProgram builds the program, unless it was built from the same inputs. go build would find that out too, but would take a second for
+// each package of tests.
+func updateProgram(path, inputs string) error {
+	record := path + ".inputs"
+	recorded, _ := os.ReadFile(record) // it is missing before the first build
+	_, err := os.Stat(path)
+	if err == nil && string(recorded) == inputs {
+		return nil
+	}
+	err = os.RemoveAll(record) // in case this process ends between the build and the new record
+	if err != nil {
+		return err
+	}
+	err = goBuild(Repository, path, version, buildFlags()...)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(record, []byte(inputs), 0o644)
+}
 
 // buildFlags returns those flags of the test's own build that change the program.
 func buildFlags() (flags []string) {
