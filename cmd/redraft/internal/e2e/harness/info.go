@@ -35,7 +35,11 @@ func (p *Node) AppliedIndex() string {
 
 // InfoField returns a field of INFO.
 func (p *Node) InfoField(name string) (string, error) {
-	info, err := p.Ask("INFO", "everything")
+	section := "everything"
+	if strings.HasPrefix(name, "raft_") {
+		section = "raft" // much cheaper, and tests poll these fields
+	}
+	info, err := p.Ask("INFO", section)
 	if err != nil {
 		return "", err
 	}

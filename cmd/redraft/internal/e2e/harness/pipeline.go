@@ -37,7 +37,7 @@ func (c Pipeline) Send(lines ...string) {
 	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 	var b []byte
 	for _, line := range lines {
-		b = append(b, Encode(strings.ReplaceAll(line, "@", c.Tag))...)
+		b = appendCommand(b, strings.ReplaceAll(line, "@", c.Tag))
 	}
 	if _, err := c.Write(b); err != nil {
 		c.t.Fatal(err)
@@ -47,11 +47,19 @@ func (c Pipeline) Send(lines ...string) {
 // Encode returns commands in RESP. Spaces separate their words, and _ stands for a space within a word.
 func Encode(lines ...string) (b []byte) {
 	for _, line := range lines {
-		words := strings.Split(line, " ")
-		b = fmt.Appendf(b, "*%d\r\n", len(words))
-		for _, w := range words {
-			b = fmt.Appendf(b, "$%d\r\n%s\r\n", len(w), strings.ReplaceAll(w, "_", " "))
-		}
+		b = appendCommand(b, line)
+	}
+	return b
+}
+
+// appendCommand appends one command as Encode returns it.
+func appendCommand(b []byte, line string) []byte {
+	words := strings.Split(line, " ")
+	b = fmt.Appendf(b, "*%d\r\n", len(words))
+	for _, w := range words {
+		b = fmt.Appendf(b, "$%d\r\n", len(w))
+		b = append(b, strings.ReplaceAll(w, "_", " ")...)
+		b = append(b, "\r\n"...)
 	}
 	return b
 }
