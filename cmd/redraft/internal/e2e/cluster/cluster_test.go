@@ -13,7 +13,7 @@ import (
 )
 
 // pipedKeys is the number of keys that pipe loads.
-var pipedKeys = harness.Size(20_000, 100_000)
+var pipedKeys = harness.Size(10_000, 100_000)
 
 // TestCluster does what a new user does, under load. It starts three nodes, loads data with Redis' own tools, kills the leader
 // while clients write, restarts all nodes, adds a node, and removes one. In the end, all acknowledged writes must be on all

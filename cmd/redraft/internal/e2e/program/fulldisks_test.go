@@ -57,7 +57,7 @@ func testOverwritingOnSmallDisks(t *harness.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	for i := range harness.Size(200, 600) {
+	for i := range harness.Size(150, 600) {
 		_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 		if _, err := c.Do("SET", "key"+strconv.Itoa(i%20), megabyte(i)); err != nil {
 			allUp(t, nodes)
@@ -90,7 +90,7 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 			allUp(t, nodes)
 			return i, err
 		default:
-			time.Sleep(50 * time.Millisecond)
+			time.Sleep(harness.Size(250*time.Millisecond, 50*time.Millisecond)) // each attempt sends a megabyte
 		}
 	}
 	t.Fatal("writes of 400 MB were accepted, which is more than the disk can hold")

@@ -35,7 +35,7 @@ func (w *workload) repeat(name string, round func(n int) error) {
 				w.stopped.Store(true)
 			}
 			if !harness.Nightly() {
-				time.Sleep(rand.N(4*time.Since(began) + 1)) // each client works for a third of the time
+				time.Sleep(rand.N(10*time.Since(began) + 1)) // each client works for a sixth of the time
 			}
 		}
 	})
