@@ -17,8 +17,10 @@ package harness
 
 import (
 	"os"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -65,8 +67,15 @@ func Simulated(t *testing.T, test func(*T)) {
 // AlwaysSimulated is like Simulated, but ignores REDRAFT_PROCESSES. That is for tests that call [Node.Stall], or depend on exact timing.
 func AlwaysSimulated(t *testing.T, test func(*T)) {
 	t.Parallel()
+	turns := simulationTurns()
+	turns <- struct{}{}
+	defer func() { <-turns }()
 	SimulatedAlone(t, test)
 }
+
+// simulationTurns has room for as many simulations as may run at once. A simulation never waits in real time, and its nodes keep more than
+// one processor busy. So more simulations would not finish sooner, but compete for the caches, and need more memory.
+var simulationTurns = sync.OnceValue(func() chan struct{} { return make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)) })
 
 // SimulatedAlone is like AlwaysSimulated, but no other test of the package runs meanwhile. That is for tests that measure the heap.
 func SimulatedAlone(t *testing.T, test func(*T)) {
