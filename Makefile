@@ -100,7 +100,7 @@ LAZY_GC := GOGC=400 GOMEMLIMIT=4GiB
 GOTEST := run ./cmd/internal/gotest -vet=off
 
 # go test starts packages in the order in which they are named. The slow ones come first, so that none of them runs alone at the end.
-SLOW_FIRST := $(E2E)/upgrade $(E2E)/spread ./fsm ./cluster ./server $(E2E)/routing $(E2E)/... ./fsm/lua ./fsm/value ./...
+SLOW_FIRST := $(E2E)/spread ./fsm ./cluster ./server $(E2E)/routing $(E2E)/... ./fsm/lua ./fsm/value ./...
 
 # Many tests wait, so more of them run at once than a small machine has cores.
 .PHONY: test
@@ -109,12 +109,12 @@ test: ## the tests, as a user would run them
 
 # The sequences run side by side. The first needs most of the CPU time, and the next two mostly wait. The linters have a low priority, and
 # take the time that the others leave.
-CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients' nice:lint
+CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients test-upgrade' nice:lint
 
 # CI compiles the program three times: as `make build` does, with the race detector, and as of the latest release. A further build tag,
 # system or commit costs minutes, and belongs in the nightly run.
 .PHONY: check
-check: ## what CI runs, side by side: test, race, lint, simulate-short and test-{operations,clients,interop}
+check: ## what CI runs, side by side: test, race, lint, simulate-short and test-{operations,clients,interop,upgrade}
 	$(LAZY_GC) $(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
 
@@ -172,6 +172,10 @@ test-clients: ## client libraries and job queues against three nodes (Debian: py
 .PHONY: test-interop
 test-interop: ## data to and from redis-server: files, replicas, migration, backups
 	REDRAFT_INTEROP=1 $(GO_TEST) -count 1 -run TestInterop -parallel 3 -v -timeout 20m $(E2E)/interop
+
+.PHONY: test-upgrade
+test-upgrade: ## upgrades from the latest release, which it builds from the git history, and all old data directories
+	REDRAFT_UPGRADE=1 $(GO_TEST) -count 1 -parallel 3 -v -timeout 20m $(E2E)/upgrade
 
 .PHONY: test-operations
 test-operations: ## stock clients through failovers, the tutorial, the handbook, packages, metrics and redraft top; needs root
