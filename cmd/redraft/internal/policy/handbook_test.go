@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -11,7 +10,7 @@ import (
 
 // TestManualProcedures: an operator must be able to follow the guides without searching output, and without a loop.
 func TestManualProcedures(t *testing.T) {
-	m := readManual(t, os.DirFS(repository))
+	m := repositoryManual(t)
 	for _, name := range m.names {
 		if path.Dir(name) != "docs" && name != "README.md" {
 			continue

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/fstest"
 )
@@ -17,21 +18,21 @@ const manualIndex = "docs/README.md"
 
 // TestManualLinks: each relative link in a Markdown file must lead to a file, and its anchor to a heading.
 func TestManualLinks(t *testing.T) {
-	for _, link := range readManual(t, os.DirFS(repository)).brokenLinks() {
+	for _, link := range repositoryManual(t).brokenLinks() {
 		t.Errorf("%s does not exist", link)
 	}
 }
 
 // TestManualIndex: links must lead from the index to every page below docs.
 func TestManualIndex(t *testing.T) {
-	for _, name := range readManual(t, os.DirFS(repository)).unreachablePages() {
+	for _, name := range repositoryManual(t).unreachablePages() {
 		t.Errorf("no links lead from %s to %s", manualIndex, name)
 	}
 }
 
 // TestManualAddresses: an example that a reader copies must not reach a real host.
 func TestManualAddresses(t *testing.T) {
-	for _, address := range readManual(t, os.DirFS(repository)).realAddresses() {
+	for _, address := range repositoryManual(t).realAddresses() {
 		t.Errorf("%s may be a real host; use an address from 192.0.2.0/24", address)
 	}
 }
@@ -52,6 +53,18 @@ func TestManualChecks(t *testing.T) {
 		t.Errorf("the checks found %q, want %q", got, want)
 	}
 }
+
+// repositoryManual returns the manual of this repository. All tests share the result, and must not change it.
+func repositoryManual(t *testing.T) manual {
+	t.Helper()
+	m, err := loadManualOnce()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+var loadManualOnce = sync.OnceValues(func() (manual, error) { return loadManual(os.DirFS(repository)) })
 
 func readManual(t *testing.T, root fs.FS) manual {
 	t.Helper()

@@ -34,6 +34,9 @@ func TestNamedFiles(t *testing.T) {
 			if strings.HasSuffix(path, ".go") {
 				_, line, _ = strings.Cut(line, "// ")
 			}
+			if !strings.Contains(line, ".go") {
+				continue // the regular expression is slow
+			}
 			for _, name := range named.FindAllString(line, -1) {
 				if !exists(filepath.Join(repository, name)) && !exists(filepath.Join(filepath.Dir(path), name)) {
 					t.Errorf("%s:%d mentions %s, which does not exist", strings.TrimPrefix(path, repository+"/"), i+1, name)

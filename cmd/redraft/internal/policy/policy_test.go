@@ -4,11 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/json"
-	"errors"
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -17,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -39,26 +38,33 @@ type goPackage struct {
 // name returns the path of the package within the module.
 func (p *goPackage) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
-// listPackages returns all packages of the module.
+// listPackages returns all packages of the module. All tests share the result, and must not change it.
 func listPackages(t *testing.T) []*goPackage {
 	t.Helper()
+	list, err := listOnce()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	return list
+}
+
+var listOnce = sync.OnceValues(func() ([]*goPackage, error) {
 	cmd := exec.Command("go", "list", "-json=ImportPath,Dir,GoFiles,Imports", "./...")
 	cmd.Dir = repository
 	out, err := cmd.Output()
 	if err != nil {
-		t.Fatalf("go list: %v", err)
+		return nil, err
 	}
 	var list []*goPackage
-	for dec := json.NewDecoder(bytes.NewReader(out)); ; {
+	for dec := json.NewDecoder(bytes.NewReader(out)); dec.More(); {
 		p := new(goPackage)
-		if err := dec.Decode(p); errors.Is(err, io.EOF) {
-			return list
-		} else if err != nil {
-			t.Fatal(err)
+		if err := dec.Decode(p); err != nil {
+			return nil, err
 		}
 		list = append(list, p)
 	}
-}
+	return list, nil
+})
 
 // allowedImports returns, for each package, the packages of the module that it may import. "fsm/*" means all packages below fsm.
 func allowedImports() map[string][]string {
@@ -469,14 +475,25 @@ func parsePackage(t *testing.T, p *goPackage) []*goFile {
 	return files
 }
 
+// parsedFiles maps the name of a file to its *goFile.
+var parsedFiles sync.Map
+
+// parseFile parses the file at path. name is its path in the repository. All tests share the result, and must not change it.
 func parseFile(t *testing.T, path, name string) *goFile {
 	t.Helper()
+	if f, ok := parsedFiles.Load(name); ok {
+		return f.(*goFile)
+	}
 	set := token.NewFileSet()
 	syntax, err := parser.ParseFile(set, path, nil, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &goFile{name, set, syntax}
+	f := &goFile{name, set, syntax}
+	if !strings.HasSuffix(name, "_test.go") { // only TestSizes reads tests
+		parsedFiles.Store(name, f)
+	}
+	return f
 }
 
 // TestDocumented: every package and every exported name must have a comment.
