@@ -9,13 +9,20 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
 )
 
+// benchmarkOptions returns options for a log whose segments have the usual size.
+func benchmarkOptions(fatal func(error)) Options {
+	o := testOptions(WAL, fatal)
+	o.SegmentBytes = nil
+	return o
+}
+
 // BenchmarkFindDamage measures how long a starting node takes to check its log. The log is in the kernel's page cache.
 func BenchmarkFindDamage(b *testing.B) {
 	const size = 1 << 30
 	for _, entry := range []int{200, 64 << 10} {
 		b.Run(fmt.Sprint(entry), func(b *testing.B) {
 			s := newTestStores(b, WAL, 1)
-			log, err := OpenLog(s.dir, testOptions(WAL, func(err error) { b.Error(err) }))
+			log, err := OpenLog(s.dir, benchmarkOptions(func(err error) { b.Error(err) }))
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -31,7 +38,7 @@ func BenchmarkFindDamage(b *testing.B) {
 			}
 			b.SetBytes(size)
 			for b.Loop() {
-				if found, err := FindDamage(s.dir, testOptions(WAL, nil)); found != nil || err != nil {
+				if found, err := FindDamage(s.dir, benchmarkOptions(nil)); found != nil || err != nil {
 					b.Fatal(found, err)
 				}
 			}
@@ -43,7 +50,7 @@ func BenchmarkFindDamage(b *testing.B) {
 func BenchmarkReadEntry(b *testing.B) {
 	for _, entry := range []int{200, 512 << 10} {
 		s := newTestStores(b, WAL, 0)
-		log, err := OpenLog(s.dir, testOptions(WAL, func(err error) { b.Error(err) }))
+		log, err := OpenLog(s.dir, benchmarkOptions(func(err error) { b.Error(err) }))
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -37,7 +37,7 @@ type testStores struct {
 // newTestStores creates stores with the entries 1 to last. Each entry is written on its own, and segments are small.
 func newTestStores(t testing.TB, kind string, last uint64) *testStores {
 	t.Helper()
-	s := &testStores{t: t, dir: t.TempDir(), kind: kind}
+	s := &testStores{t: t, dir: storagetest.MemoryDir(t), kind: kind}
 	stable, err := OpenStableOn(fileutil.Disk{}, s.dir, func(err error) { t.Error(err) })
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,8 @@ const (
 )
 
 func testOptions(kind string, fatal func(error)) Options {
-	return Options{Kind: kind, Log: slog.New(slog.DiscardHandler), Fatal: fatal}
+	small := func() int64 { return minSegment } // each start reads the last segment to its end
+	return Options{Kind: kind, Log: slog.New(slog.DiscardHandler), Fatal: fatal, SegmentBytes: small}
 }
 
 // open opens the log.
@@ -322,7 +323,7 @@ func TestFindDamage(t *testing.T) {
 		whole := newTestStores(t, kind, 197)
 		for _, l := range slices.Concat(own, commonLosses()) {
 			t.Run(kind+"/"+l.name, func(t *testing.T) {
-				s := &testStores{t: t, dir: filepath.Join(t.TempDir(), "copy"), kind: kind, last: whole.last}
+				s := &testStores{t: t, dir: filepath.Join(storagetest.MemoryDir(t), "copy"), kind: kind, last: whole.last}
 				if err := os.CopyFS(s.dir, os.DirFS(whole.dir)); err != nil {
 					t.Fatal(err)
 				}
@@ -342,7 +343,7 @@ func TestFindDamage(t *testing.T) {
 // TestStoresOfOlderVersions: older versions wrote stores without marks and checksums. They must be usable, and damage in them
 // must be found.
 func TestStoresOfOlderVersions(t *testing.T) {
-	s := &testStores{t: t, dir: t.TempDir(), kind: WAL}
+	s := &testStores{t: t, dir: storagetest.MemoryDir(t), kind: WAL}
 	stable, err := openBoltLog(fileutil.Disk{}, filepath.Join(s.dir, stableFile))
 	if err != nil {
 		t.Fatal(err)

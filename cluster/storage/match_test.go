@@ -37,7 +37,7 @@ func TestMatchSnapshot(t *testing.T) {
 	} {
 		for _, kind := range []string{WAL, BoltDB} {
 			t.Run(name+"/"+kind, func(t *testing.T) {
-				dir := t.TempDir()
+				dir := storagetest.MemoryDir(t)
 				open := func(newest func() snapshots.Info) *Log {
 					o := testOptions(kind, func(err error) { t.Error(err) })
 					o.NewestSnapshot = newest
@@ -84,7 +84,7 @@ func TestMatchSnapshot(t *testing.T) {
 // the log must not be emptied.
 func TestUnreadableEntryIsNotMissing(t *testing.T) {
 	var f fatals
-	s, err := OpenLog(t.TempDir(), testOptions(WAL, f.add))
+	s, err := OpenLog(storagetest.MemoryDir(t), testOptions(WAL, f.add))
 	if err != nil {
 		t.Fatal(err)
 	}

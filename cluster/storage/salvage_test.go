@@ -17,7 +17,7 @@ import (
 // salvage calls Salvage, and checks that each entry that it returns is the one that was written.
 func (s *testStores) salvage() *Salvaged {
 	s.t.Helper()
-	left, err := Salvage(s.dir, s.t.TempDir(), s.options())
+	left, err := Salvage(s.dir, storagetest.MemoryDir(s.t), s.options())
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestSalvageWithDamagedTerm(t *testing.T) {
 		if err := errors.Join(store.StoreLog(e), store.Close()); err != nil {
 			t.Fatal(err)
 		}
-		left, err := Salvage(s.dir, t.TempDir(), s.options())
+		left, err := Salvage(s.dir, storagetest.MemoryDir(t), s.options())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -151,7 +151,7 @@ func TestSalvageReturnsNoWrongEntry(t *testing.T) {
 	whole := newTestStores(t, WAL, 60)
 	whole.snapshot(35, 0)
 	for range 30 {
-		s := &testStores{t: t, dir: t.TempDir(), kind: WAL}
+		s := &testStores{t: t, dir: storagetest.MemoryDir(t), kind: WAL}
 		if err := os.CopyFS(s.dir, os.DirFS(whole.dir)); err != nil {
 			t.Fatal(err)
 		}

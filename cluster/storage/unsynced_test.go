@@ -73,7 +73,7 @@ func (c *cachedFiles) loseMemory(t *testing.T, dir string) {
 // TestUnsyncedBatch: a process ends after it has written entries and before it has synced them. The next process finds these
 // entries, and will acknowledge them. So they must be on disk when the log has been opened.
 func TestUnsyncedBatch(t *testing.T) {
-	dir := t.TempDir()
+	dir := storagetest.MemoryDir(t)
 	files := &cachedFiles{VFS: walfs.New(), disk: map[string][]byte{}}
 	open := func() *Log {
 		o := testOptions(WAL, func(error) {})

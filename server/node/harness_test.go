@@ -34,6 +34,7 @@ func (r *rig) options(parameters ...string) Options {
 	r.Helper()
 	r.port++
 	values := map[string]string{"dir": storagetest.MemoryDir(r), "port": strconv.Itoa(r.port)}
+	values["max-log-bytes"] = "16mb" // for small segments, which are quick to create and to check
 	for pair := range slices.Chunk(parameters, 2) {
 		values[pair[0]] = pair[1]
 	}
