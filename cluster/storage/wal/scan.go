@@ -84,7 +84,9 @@ func (w *window) fill(size int) (bool, error) {
 		if w.start != nil {
 			w.bytes, w.start = append(w.start[:0], w.bytes...), nil
 		}
-		w.bytes = slices.Grow(w.bytes, max(readSize-len(w.bytes), 1))
+		// size may come from a damaged header, so the window at most doubles before the next read.
+		more := min(size-len(w.bytes), len(w.bytes))
+		w.bytes = slices.Grow(w.bytes, max(readSize-len(w.bytes), more))
 		n, err := w.file.ReadAt(w.bytes[len(w.bytes):cap(w.bytes)], w.offset+int64(len(w.bytes)))
 		w.bytes = w.bytes[:len(w.bytes)+n]
 		if n == 0 || err != nil && !errors.Is(err, io.EOF) {
