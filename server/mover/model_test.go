@@ -117,10 +117,13 @@ func explore(b bounds) (states int, violation string) {
 	}
 	m := &model{bounds: b, parts: newParts(b.flaw), recovered: map[logs]bool{}}
 	first := state{logs: m.first(), latest: 1}
-	queue, seen, at := []visit{{state: first}}, map[state]struct{}{first: {}}, 0
+	queue, seen, at := []*visit{{state: first}}, map[state]struct{}{first: {}}, 0
 	m.emit = func(s state, by message) {
+		if s == queue[at].state {
+			return // many messages change nothing, and a look into seen is slow
+		}
 		if _, ok := seen[s]; !ok {
-			seen[s], queue = struct{}{}, append(queue, visit{s, int32(at), by})
+			seen[s], queue = struct{}{}, append(queue, &visit{s, int32(at), by})
 		}
 	}
 	for ; at < len(queue); at++ {
