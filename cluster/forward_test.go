@@ -241,7 +241,7 @@ func TestExactlyOnce(t *testing.T) {
 		t.Logf("seed %d", seed)
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		c := newRequestCluster(t, 3, nil, nil)
-		end := time.Now().Add(5 * time.Second)
+		end := time.Now().Add(shortOrLong(3*time.Second, 5*time.Second))
 		var clients sync.WaitGroup
 		var mu sync.Mutex
 		var done []string

@@ -86,7 +86,7 @@ func testOptions(t *simtest.T) Options {
 		Secret:     []byte("secret"),
 		Log:        testLog().With("node", filepath.Base(dir)),
 		// A small disk that never fills. Its log has small segments, which saves time: each start reads the last one to its end.
-		Disk: withSpace((&testVolume{total: 64 << 20, free: 1 << 40}).stat),
+		Disk: withSpace((&testVolume{total: 32 << 20, free: 1 << 40}).stat),
 	}
 }
 
@@ -292,4 +292,12 @@ func testContext(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), testWait)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// shortOrLong returns the size of a test: long with REDRAFT_NIGHTLY=1, and otherwise short.
+func shortOrLong[T any](short, long T) T {
+	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
+		return long
+	}
+	return short
 }

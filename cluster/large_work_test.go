@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -79,8 +80,9 @@ func TestCatchUpWithLargeEntries(t *testing.T) {
 		})
 		leader, f := c.leader(), c.followers()[0]
 		f.kill()
+		value := strings.Repeat("x", size)
 		for i := range count {
-			leader.put(fmt.Sprint("a=", i, strings.Repeat("x", size)))
+			leader.put("a=" + strconv.Itoa(i) + value)
 		}
 		c.restart(f, nil)
 		c.checkEqual()

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -94,7 +93,7 @@ func (l *fakeLeader) install(index, term uint64) *raft.InstallSnapshotResponse {
 	for i := l.base + 1; i <= index; i++ {
 		state.Values[fmt.Sprintf("k%d", i)] = fmt.Sprint(term)
 	}
-	raw, err := json.Marshal(state)
+	raw, err := state.encode()
 	if err != nil {
 		l.t.Fatal(err)
 	}

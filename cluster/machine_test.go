@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -44,6 +45,70 @@ type testState struct {
 type testEvent struct {
 	Index uint64
 	Item  string
+}
+
+// separator stands between the fields of a snapshot. No item may contain it.
+const separator = "\x1e"
+
+// snapshotTrailer is the last field of a snapshot, in JSON. So a snapshot that is cut short cannot be decoded.
+type snapshotTrailer struct {
+	State        testState // without its values and its history
+	Keys, Events int
+}
+
+// encode returns a snapshot of s: its keys and values, its events, and a trailer. The values and the history may have many megabytes, for
+// which JSON is too slow.
+func (s testState) encode() ([]byte, error) {
+	var fields []string
+	for _, key := range slices.Sorted(maps.Keys(s.Values)) {
+		fields = append(fields, key, s.Values[key])
+	}
+	for _, e := range s.History {
+		fields = append(fields, strconv.FormatUint(e.Index, 10), e.Item)
+	}
+	t := snapshotTrailer{State: s, Keys: len(s.Values), Events: len(s.History)}
+	t.State.Values, t.State.History = nil, nil
+	trailer, err := json.Marshal(t)
+	if err != nil {
+		return nil, err
+	}
+	size := len(trailer)
+	for _, field := range fields {
+		size += len(field) + len(separator)
+	}
+	raw := make([]byte, 0, size)
+	for _, field := range fields {
+		raw = append(raw, field...)
+		raw = append(raw, separator...)
+	}
+	return append(raw, trailer...), nil
+}
+
+// decodeState returns the state in a snapshot.
+func decodeState(raw string) (testState, error) {
+	fields := strings.Split(raw, separator)
+	last := len(fields) - 1
+	var t snapshotTrailer
+	err := json.Unmarshal([]byte(fields[last]), &t)
+	if err != nil {
+		return testState{}, err
+	}
+	if 2*(t.Keys+t.Events) != last {
+		return testState{}, fmt.Errorf("%d fields for %d keys and %d events", last, t.Keys, t.Events)
+	}
+	s := t.State
+	s.Values = make(map[string]string, t.Keys)
+	for pair := range slices.Chunk(fields[:2*t.Keys], 2) {
+		s.Values[pair[0]] = pair[1]
+	}
+	for pair := range slices.Chunk(fields[2*t.Keys:last], 2) {
+		index, err := strconv.ParseUint(pair[0], 10, 64)
+		if err != nil {
+			return testState{}, err
+		}
+		s.History = append(s.History, testEvent{index, pair[1]})
+	}
+	return s, nil
 }
 
 // testLevelKey is the key whose value is the machine's feature level.
@@ -92,17 +157,18 @@ func (m *testMachine) Apply(index, term uint64, timestamp int64, _ uint64, items
 		if item[0] == '!' && !m.neverPanics {
 			panic(string(item))
 		}
-		key, value, _ := strings.Cut(string(item), "=")
+		text := string(item)
+		key, value, _ := strings.Cut(text, "=")
 		m.state.Values[key] = value
 		if key == testLevelKey {
 			m.state.Level, _ = strconv.ParseUint(value, 10, 64)
 		}
 		if !m.noHistory {
-			m.state.History = append(m.state.History, testEvent{index, string(item)})
+			m.state.History = append(m.state.History, testEvent{index, text})
 		}
 		if sink, ok := local[i].(*testSink); ok {
 			sink.mu.Lock()
-			sink.items = append(sink.items, string(item))
+			sink.items = append(sink.items, text)
 			sink.mu.Unlock()
 		}
 	}
@@ -166,7 +232,7 @@ func (m *testMachine) Snapshot() (write func(io.Writer) error, release func(), e
 	if m.failSnapshots {
 		return nil, nil, errors.New("the test does not allow snapshots")
 	}
-	raw, err := json.Marshal(m.state)
+	raw, err := m.state.encode()
 	return func(w io.Writer) error {
 		_, err := w.Write(raw)
 		return err
@@ -180,12 +246,9 @@ func (m *testMachine) Restore(r io.Reader) error {
 	if err != nil {
 		return err
 	}
-	var s testState
-	if err := json.Unmarshal(raw, &s); err != nil {
+	s, err := decodeState(string(raw))
+	if err != nil {
 		return err
-	}
-	if s.Values == nil {
-		return errors.New("no values")
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -35,9 +35,10 @@ func TestLogBounded(t *testing.T) {
 			for _, size := range []int{1 << 20, 64 << 10} {
 				lines := &lineCounter{wanted: "compacting logs"}
 				c := newTestCluster(t, 1, func(o *Options) { o.MaxLogBytes, o.LogStore, o.Log = limit, store, lines.logger() })
-				n, value := c.leader(), strings.Repeat("x", size)
-				for range 3 * limit / size {
-					n.put("key=" + value)
+				n, item := c.leader(), "key="+strings.Repeat("x", size)
+				n.machine.disableHistory()
+				for range shortOrLong(2, 3) * limit / size {
+					n.put(item)
 				}
 				g := n.groups()[0]
 				redistest.Eventually(t, "the log to be compacted", func() bool {
@@ -70,8 +71,9 @@ func TestLogCompactedAtStart(t *testing.T) {
 			o.Disk = withSpace((&testVolume{total: 32 << 20, free: 1 << 40}).stat)
 		})
 		n := c.leader()
+		item := "key=" + strings.Repeat("x", 1<<20)
 		for range 30 {
-			n.put("key=" + strings.Repeat("x", 1<<20))
+			n.put(item)
 		}
 		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
 			t.Fatal(err)
