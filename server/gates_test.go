@@ -266,7 +266,7 @@ func TestDebugAttribute(t *testing.T) {
 
 // TestCommandLevel: a command is unknown until the cluster has reached the feature level that introduces it.
 func TestCommandLevel(t *testing.T) {
-	t.Parallel()
+	// Not parallel: it changes the declaration of GETDEL, which all servers share.
 	simulate(t, func(t testing.TB) {
 		for line, unknown := range map[string]string{
 			"GETDEL k":      "ERR unknown command 'GETDEL', with args beginning with: 'k' ",
@@ -276,6 +276,8 @@ func TestCommandLevel(t *testing.T) {
 			ask := func(level uint64, ready bool) (refusal string) {
 				n, l := startLoading(t), listenLocal(t)
 				spec, _ := commandTable(n.srv).Lookup(bytes.Fields([]byte(line)))
+				declared := spec.Level
+				defer func() { spec.Level = declared }()
 				spec.Level = level
 				if n.srv.Attach(n.cluster); ready {
 					n.srv.Ready()

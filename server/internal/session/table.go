@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
@@ -71,7 +72,11 @@ func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, 
 		}
 		return nil
 	}
-	table, err := commands.NewTable(fsm.Commands(), own, func(s *command.Spec) bool { return handlerOf(s) != nil })
+	data, err := dataCommands()
+	if err != nil {
+		return nil, nil, err
+	}
+	table, err := commands.NewTable(data, own, func(s *command.Spec) bool { return handlerOf(s) != nil })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -81,6 +86,29 @@ func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, 
 	}
 	return table, rules, nil
 }
+
+// dataCommands returns fsm.Commands for a new table. Parsing their usage lines is most of what a server computes at its start, so all tables
+// share the commands without subcommands. Each table needs containers of its own, because it may add subcommands to them.
+func dataCommands() ([]*command.Spec, error) {
+	shared, err := sharedCommands()
+	if err != nil {
+		return nil, err
+	}
+	specs := fsm.Commands()
+	for i, s := range shared {
+		if !s.Container() {
+			specs[i] = s
+		}
+	}
+	return specs, nil
+}
+
+// sharedCommands returns fsm.Commands after command.NewTable has completed them. From then on they never change.
+var sharedCommands = sync.OnceValues(func() ([]*command.Spec, error) {
+	specs := fsm.Commands()
+	_, err := command.NewTable(specs...)
+	return specs, err
+})
 
 // EnableClusterMode adds the refusals of cluster mode, and adds the commands that exist only there to table.
 func (r *Rules) EnableClusterMode(table *commands.Table, unlisted []*command.Spec) error {
