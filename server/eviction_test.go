@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -20,17 +21,19 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// TestEvictionBoundsMemory writes several times as much as maxmemory allows, through a leader and a follower, with each policy.
-// Memory may exceed the limit only by writes that are in flight. Keys that the policy does not evict must remain, and both nodes
-// must have the same keys.
+// TestEvictionBoundsMemory writes several times as much as maxmemory allows, through a leader and a follower, with a sample of
+// the policies. Memory may exceed the limit only by writes that are in flight. Keys that the policy does not evict must remain, and both
+// nodes must have the same keys.
 func TestEvictionBoundsMemory(t *testing.T) {
 	t.Parallel()
-	for _, policy := range []string{"volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "allkeys-lru", "allkeys-lfu", "allkeys-random",
-		"volatile-lrm", "allkeys-lrm"} {
+	policies := slices.Concat(
+		sample(t, 2, "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl", "volatile-lrm"),
+		sample(t, 1, "allkeys-lru", "allkeys-lfu", "allkeys-random", "allkeys-lrm"))
+	for _, policy := range policies {
 		t.Run(policy, func(t *testing.T) {
 			simulate(t, func(t testing.TB) {
 				const slack = (256 + 100) << 10
-				n := start(t)
+				n := start(t, "latency-tracking", "no") // otherwise usedMemory copies the histograms in each round
 				f := n.follower()
 				us, them := n.dial(), f.dial()
 				us.expect("set stays here", "+OK")

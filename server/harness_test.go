@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"strconv"
@@ -214,12 +214,12 @@ func dialAddr(t testing.TB, addr string) *client {
 
 // request returns a command as it is sent.
 func request(words ...string) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "*%d\r\n", len(words))
+	parts := make([]string, 0, 3+5*len(words))
+	parts = append(parts, "*", strconv.Itoa(len(words)), "\r\n")
 	for _, w := range words {
-		fmt.Fprintf(&b, "$%d\r\n%s\r\n", len(w), w)
+		parts = append(parts, "$", strconv.Itoa(len(w)), "\r\n", w, "\r\n")
 	}
-	return b.String()
+	return strings.Join(parts, "")
 }
 
 // words splits a line into the words of a command. Quotes work as in redis-cli.
@@ -238,18 +238,26 @@ func words(line string) []string {
 // send sends commands without reading their replies.
 func (c *client) send(lines ...string) {
 	c.t.Helper()
-	var b strings.Builder
-	for _, l := range lines {
-		b.WriteString(request(words(l)...))
+	encoded := make([]string, len(lines))
+	for i, l := range lines {
+		encoded[i] = request(words(l)...)
 	}
-	c.write(b.String())
+	c.write(encoded...)
 }
 
 // write sends encoded commands.
 func (c *client) write(requests ...string) {
 	c.t.Helper()
 	_ = c.conn.SetDeadline(time.Now().Add(clientTimeout))
-	if _, err := io.WriteString(c.conn, strings.Join(requests, "")); err != nil {
+	size := 0
+	for _, r := range requests {
+		size += len(r)
+	}
+	b := make([]byte, 0, size)
+	for _, r := range requests {
+		b = append(b, r...)
+	}
+	if _, err := c.conn.Write(b); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -312,9 +320,7 @@ func readReply(in *bufio.Reader) (string, error) {
 		if n < 0 {
 			return "(nil)", nil
 		}
-		b := make([]byte, n+2)
-		_, err := io.ReadFull(in, b)
-		return string(b[:n]), err
+		return readBulk(in, n)
 	case '_':
 		return "(nil)", nil
 	case '*', '~', '>', '%':
@@ -340,13 +346,38 @@ func readReply(in *bufio.Reader) (string, error) {
 	return string(kind) + text, nil
 }
 
+// readBulk reads a string of n bytes, and the end of its line.
+func readBulk(in *bufio.Reader, n int) (string, error) {
+	var b strings.Builder
+	b.Grow(n + 2)
+	_, err := io.CopyN(&b, in, int64(n+2))
+	if err != nil {
+		return "", err
+	}
+	return b.String()[:n], nil
+}
+
 // raiseLevel sets the feature level to the newest one.
 func (n *node) raiseLevel() { n.cluster.applyItems(fsm.SetLevel(fsm.NewestLevel)) }
 
 // randomRounds returns how many rounds a random test has: more with REDRAFT_NIGHTLY=1.
-func randomRounds(usual, nightly int) int {
-	if os.Getenv("REDRAFT_NIGHTLY") == "1" {
-		return nightly
+func randomRounds(usual, long int) int {
+	if nightly() {
+		return long
 	}
 	return usual
+}
+
+// nightly reports whether tests run in their long forms.
+func nightly() bool { return os.Getenv("REDRAFT_NIGHTLY") == "1" }
+
+// sample returns n of the cases of a test, chosen at random. With REDRAFT_NIGHTLY=1 it returns all of them.
+func sample[T any](t testing.TB, n int, cases ...T) []T {
+	t.Helper()
+	if nightly() {
+		return cases
+	}
+	rand.Shuffle(len(cases), func(i, j int) { cases[i], cases[j] = cases[j], cases[i] })
+	t.Logf("only %v; REDRAFT_NIGHTLY=1 runs all cases", cases[:n])
+	return cases[:n]
 }

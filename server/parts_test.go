@@ -18,11 +18,19 @@ var largeValue = strings.Repeat("0123456789", 350_000)
 
 // largeRestore returns a RESTORE of largeValue to the key k, as it is sent. It needs four parts.
 func largeRestore(t testing.TB) string {
+	if restore := knownRestore.Load(); restore != nil {
+		return *restore
+	}
 	c := start(t).dial()
 	c.write(request("set", "k", largeValue))
 	c.expectReplies("+OK")
-	return request("restore", "k", "0", c.do("dump k"))
+	restore := request("restore", "k", "0", c.do("dump k"))
+	knownRestore.Store(&restore)
+	return restore
 }
+
+// knownRestore is the result of largeRestore, once a test has computed it.
+var knownRestore atomic.Pointer[string]
 
 // startIntercepted starts a server that calls before with the number of each proposal, from 1. If that returns an error, the proposal
 // fails with it. apply applies the items nevertheless.

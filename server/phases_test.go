@@ -169,14 +169,14 @@ func callOf(spec *command.Spec, rnd *rand.Rand, value func(*usage.Argument) []by
 
 // TestEveryCommandInEveryPhase: no command may crash a node or hang, at any time between its start and its end.
 func TestEveryCommandInEveryPhase(t *testing.T) {
-	t.Parallel()
+	// Not parallel: each MEMORY PURGE would collect the garbage of all other tests, and return their free memory to the system.
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	var phases []phase
 	simulate(t, func(t testing.TB) { phases = phasesOf(startLoading(t), false) })
 	for _, spread := range []bool{false, true} {
-		for _, clusterMode := range []string{"no", "yes"} {
-			for i, p := range phases {
+		for i, p := range phases {
+			for _, clusterMode := range sample(t, 1, "no", "yes") {
 				t.Run(fmt.Sprintf("spread=%v/cluster-enabled=%s/%s", spread, clusterMode, p.name), func(t *testing.T) {
 					simulate(t, func(t testing.TB) {
 						_, port, _ := strings.Cut(deadAddress(t), " ")

@@ -27,11 +27,17 @@ type tlsNode struct {
 	secure string // the address of the TLS port
 }
 
-// startTLS starts a server with a certificate from a new authority. The certificate has an RSA key.
+// issueServer issues the certificate of a server with the given settings. An RSA key takes long to generate, so only a server that is
+// limited to TLS 1.2 gets one: there the kind of key decides which cipher suites are possible. With REDRAFT_NIGHTLY=1 every server does.
+func issueServer(ca *authority.Authority, settings []string) (cert, key string) {
+	return ca.Issue(authority.Leaf{Name: "server", RSA: nightly() || slices.Contains(settings, "TLSv1.2")})
+}
+
+// startTLS starts a server with a certificate from a new authority.
 func startTLS(t testing.TB, settings ...string) *tlsNode {
 	t.Helper()
 	ca := authority.New(t)
-	cert, key := ca.Issue(authority.Leaf{Name: "server", RSA: true})
+	cert, key := issueServer(ca, settings)
 	settings = append([]string{"tls-port", "1", "tls-cert-file", cert, "tls-key-file", key, "tls-ca-cert-file", ca.File}, settings...)
 	n := &tlsNode{node: start(t, settings...), ca: ca}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -48,7 +54,7 @@ func onBoth(t *testing.T, test func(t *testing.T, n *tlsNode), settings ...strin
 	t.Run("redraft", func(t *testing.T) { test(t, startTLS(t, settings...)) })
 	t.Run("redis-server", func(t *testing.T) {
 		ca := authority.New(t)
-		cert, key := ca.Issue(authority.Leaf{Name: "server", RSA: true})
+		cert, key := issueServer(ca, settings)
 		var args []string
 		for i := 0; i < len(settings); i += 2 {
 			args = append(args, "--"+settings[i], settings[i+1])
@@ -308,7 +314,8 @@ func tlsEncryptedKey(t *testing.T, n *tlsNode) {
 	}
 	c := n.dial()
 	sealed := filepath.Join(t.TempDir(), "sealed.key")
-	_, plain, _ := strings.Cut(strings.Trim(c.do("config get tls-key-file"), "[]"), " ")
+	cert, plain := n.ca.Issue(authority.Leaf{Name: "server", RSA: true})
+	c.expect("config set tls-cert-file "+cert+" tls-key-file "+plain, "+OK")
 	if out, err := exec.Command(openssl, "rsa", "-in", plain, "-out", sealed, "-aes256", "-passout", "pass:1234").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
