@@ -184,6 +184,9 @@ func TestNewerCopyLeads(t *testing.T) {
 func TestNewerCopyDeposesLeader(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		fork, older, newer := unevenFork{elections: 4, sameAddresses: true}.copies(t)
+		for i := range older {
+			avoidElections(&older[i]) // or they might elect one of themselves again before the newer copy campaigns
+		}
 		fork.start(older...)
 		fork.put("a=fork")
 		fork.checkEqual()
