@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/storage/storagetest"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 var (
@@ -65,6 +66,7 @@ func TestRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	redistest.UseHugePages(1024)
 	result, err := Run(t, NewPlan(seed), *runDir, *keepAll)
 	if err := cmp.Or(err, WriteResult(*runDir, result)); err != nil {
 		t.Fatal(err)

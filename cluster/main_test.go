@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"testing"
 
-	"golang.org/x/sys/unix"
+	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
 // TestMain makes page faults rarer. The tests with large entries need about 1 GB, which the runtime would get in small pages, return, and
@@ -15,13 +15,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	ballast := make([]byte, 192<<20) // never touched; it makes the runtime keep more free memory
-	useHugePages(1536 << 20)
+	redistest.UseHugePages(1536)
 	m.Run()
 	runtime.KeepAlive(ballast)
-}
-
-// useHugePages adds free memory to the heap, and asks the kernel to back it with huge pages when it is used.
-func useHugePages(bytes int) {
-	_ = unix.Madvise(make([]byte, bytes), unix.MADV_HUGEPAGE) // without huge pages the tests are only slower
-	runtime.GC()
 }
