@@ -19,7 +19,12 @@ import (
 func TestClientsRueidis(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"plain", "cluster", "spread"} {
-		t.Run(mode, func(t *testing.T) { harness.Simulated(t, func(t *harness.T) { testRueidis(t, mode) }) })
+		t.Run(mode, func(t *testing.T) {
+			harness.Simulated(t, func(t *harness.T) {
+				t.Cleanup(func() { time.Sleep(5 * time.Second) }) // a refresh of the topology may sleep beyond the end of its client
+				testRueidis(t, mode)
+			})
+		})
 	}
 	t.Run("sentinel", func(t *testing.T) {
 		harness.Loopback(t, func(t *harness.T) {
