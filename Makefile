@@ -187,36 +187,28 @@ test-operations: ## stock clients through failovers, the tutorial, the handbook,
 test-poison: ## the keyspace's tests with freed memory overwritten
 	$(GO_TEST) -tags poison -timeout 25m ./fsm/...
 
-# RACE_REST are the packages that only the nightly run checks with the race detector. fsm has no goroutines, and others test file formats,
-# the source or the tools for tests. Of the tests of whole nodes, CI checks those of the paths that commands take: cluster, feed, routing
-# and spread.
-RACE_REST_E2E := clients|interop|limits|membership|monitoring|operations|program|undo|upgrade|versions
-RACE_REST     := /fsm($$|/)|/snapshot($$|/)|/policy$$|/datafile$$|/cmd/(bench|faults)|/e2e/($(RACE_REST_E2E))$$
+# RACE_PACKAGES are what CI checks with the race detector: consensus, and whole nodes with all their features under faults.
+RACE_PACKAGES := ./cluster ./cmd/faults/internal/simulator ./server/node ./server/eventloop
 
 # RACE_SLOW are tests that move a lot of data or try many cases, which the race detector makes very slow. CI runs them without it, and
-# race-rest runs them with it.
-RACE_SLOW_TESTS := BackupStartsOver CatchUpWithLargeEntries EveryCommandInEveryPhase EvictionBoundsMemory HotPathDoesNotAllocate \
-  LargeBusyKeyCancelsTheMoveOfItsSlot LargeMoveIsCutAndLargeKeysGoInParts LargeReplies ListingWithExpensivePattern LogBounded \
-  LongReadsWhileSlotMoves ManyArguments OnceOfDeletedUser RandomOperations ShortDisks
+# race-all runs them with it.
+RACE_SLOW_TESTS := CatchUpWithLargeEntries LogBounded ShortDisks
 RACE_SLOW := '^Test($(subst $() ,|,$(RACE_SLOW_TESTS)))$$'
 
 # With several processors, the race detector of Go 1.26 crashes now and then under testing/synctest: the timers of a bubble share one
 # context of the detector (golang/go#78156). Hence -cpu 1.
 RACE_TEST := GORACE="atexit_sleep_ms=0 $$GORACE" $(GO_RACE) $(GOTEST) -race -cpu 1 -short -p 3 -parallel 2 -timeout 30m
 
-RACE_PACKAGES = $$($(GO) list $(SLOW_FIRST) | grep -vE '$(RACE_REST)')
-
 .PHONY: race
-race: ## server, cluster, whole nodes and the subcommands under the race detector, without the longest tests
+race: ## cluster, whole nodes and the simulator under the race detector, without the longest tests
 	$(RACE_TEST) -skip $(RACE_SLOW) $(RACE_PACKAGES)
 
 # Under the race detector, this test keeps its limit on latency only on an idle machine. So test-timed runs it.
 RACE_TIMED := '^TestNeverReading$$'
 
-.PHONY: race-rest
-race-rest: ## the same for the packages and tests that race leaves out
-	$(RACE_TEST) -skip $(RACE_TIMED) $$($(GO) list $(SLOW_FIRST) | grep -E '$(RACE_REST)')
-	$(RACE_TEST) -run $(RACE_SLOW) $(RACE_PACKAGES)
+.PHONY: race-all
+race-all: ## the same for all packages and tests
+	$(RACE_TEST) -skip $(RACE_TIMED) $(SLOW_FIRST)
 
 .PHONY: race-fsm
 race-fsm: ## the same for fsm alone
@@ -281,7 +273,7 @@ fuzz-short: ## every fuzz target for a thousand inputs
 .PHONY: nightly
 nightly: references ## what CI leaves out: limits on wall time, long forms, older releases, other systems, more passes over fsm, the simulator, faults with processes, the browser, the chart, fuzzing
 	@status=0; .ci/side-by-side test-timed || status=1; \
-	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-rest test-poison determinism' \
+	  DETERMINISM_COMMANDS=2000000 FUZZFLAGS=-parallel=1 .ci/side-by-side 'test-long race-all test-poison determinism' \
 	  'simulate-bugs simulate-nightly faults-short differential test-browser test-chart lint-heavy test-portable darwin' fuzz || status=1; exit $$status
 
 WITH_REFERENCES := REDRAFT_REFERENCES=$(abspath $(REFERENCES))
