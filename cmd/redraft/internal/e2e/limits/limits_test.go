@@ -2,6 +2,7 @@ package limits
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -138,21 +139,25 @@ func (c *limitCase) tryCapped(t *harness.T, size int) string {
 func usageOf(node *harness.Node) (peakMiB int, cpu time.Duration) {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.Pid()))
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")
-	user, _ := node.InfoField("used_cpu_user")
-	system, _ := node.InfoField("used_cpu_sys")
-	cpu, err := time.ParseDuration(user + "s" + system + "s")
 	var peakKiB int
-	if _, scanErr := fmt.Sscan(rest, &peakKiB); err != nil || scanErr != nil {
-		node.T.Fatal(err, scanErr)
+	_, peakErr := fmt.Sscan(rest, &peakKiB)
+	user, userErr := node.InfoField("used_cpu_user")
+	system, systemErr := node.InfoField("used_cpu_sys")
+	cpu, cpuErr := time.ParseDuration(user + "s" + system + "s")
+	if err := errors.Join(peakErr, userErr, systemErr, cpuErr); err != nil {
+		node.T.Fatal(err)
 	}
 	return peakKiB / kib, cpu.Round(time.Millisecond)
 }
 
-// dial returns a new client. The first call starts the node.
-func (r *run) dial() *client {
+// node returns the first node. The first call starts it.
+func (r *run) node() *harness.Node {
 	if r.nodes == nil {
 		r.nodes = []*harness.Node{r.NewNode("node", r.flags...).Start().Ready()}
 		r.began = time.Now()
 	}
-	return dial(r.nodes[0])
+	return r.nodes[0]
 }
+
+// dial returns a new client of the first node.
+func (r *run) dial() *client { return dial(r.node()) }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
+	"github.com/redraftdb/redraft/fsm/redistest"
+	redisclient "github.com/redraftdb/redraft/server/resp/client"
 )
 
 // longest is the default of proto-max-bulk-len.
@@ -75,14 +77,31 @@ func longMessage(r *run, size int) string {
 }
 
 func manyClients(r *run, n int) string {
-	first := r.dial()
-	defer func() { _ = first.conn.Close() }() // makes room for the checks that follow
-	first.send("CLIENT KILL TYPE normal").must()
+	first, err := r.node().Connect()
+	if err != nil {
+		r.Fatal(err)
+	}
+	defer first.Close()
+	dropOthers(r, first)
+	defer dropOthers(r, first) // makes room for the checks that follow
 	for range n - 2 {
-		c := r.dial().send("PING").must()
-		defer func() { _ = c.conn.Close() }()
+		r.dial().send("PING").must()
 	}
 	return r.dial().send("PING").firstError()
+}
+
+// dropOthers disconnects all clients but c, and waits until the node no longer counts them.
+func dropOthers(r *run, c *redisclient.Conn) {
+	if _, err := c.Do("CLIENT", "KILL", "TYPE", "normal"); err != nil {
+		r.Fatal(err)
+	}
+	redistest.Eventually(r, "the other clients to be gone", func() error {
+		info, err := c.Do("INFO", "clients")
+		if err != nil || !strings.Contains(fmt.Sprint(info), "connected_clients:1\r\n") {
+			return fmt.Errorf("INFO returned %v, %v", info, err)
+		}
+		return nil
+	})
 }
 
 func awaitKeys(r *run, n int) string {
