@@ -38,7 +38,7 @@ func (g *group) knowsRequests() bool {
 // newestLevel returns the highest feature level that this node says it knows.
 func (o *Options) newestLevel() uint64 {
 	_, newest := o.Machine.FeatureLevels()
-	return min(newest, cmp.Or(o.MaxLevel, newest))
+	return min(newest, cmp.Or(o.MaxFeatureLevel, newest))
 }
 
 // levelRaiser raises the feature level of a group.

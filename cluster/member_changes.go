@@ -25,7 +25,7 @@ type memberChanges struct {
 	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
 
-	transferTerm atomic.Uint64 // the last term in which this node has begun a transfer
+	failedTransfer atomic.Uint64 // the last term in which a transfer of this node has failed
 }
 
 // promote gives a member a vote.
@@ -234,15 +234,14 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 	return c.run(ctx, start)
 }
 
-// transferLeadership makes a transfer of the leadership to one of some voters. Before that, it drops the lease and lets the voters vote for
-// another node.
+// transferLeadership transfers the leadership to one of targets. Before that, it drops the lease and lets the voters vote for another node.
 //
 // A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request blocks,
-// and the library refuses all entries meanwhile. So after a failed transfer, another one begins only if its target gets entries.
+// and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
 func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	g := c.group
 	term := g.raft.CurrentTerm()
-	if c.transferTerm.Swap(term) == term {
+	if c.failedTransfer.Load() == term {
 		if err := c.awaitAnyCurrent(ctx, targets); err != nil {
 			return err
 		}
@@ -250,10 +249,24 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
 	g.lease.Release(g.ctx)
-	return c.run(ctx, start)
+	return c.run(ctx, func() raft.Future {
+		transfer := start()
+		return futureFunc(func() error {
+			err := transfer.Error()
+			if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+				c.failedTransfer.Store(term)
+			}
+			return err
+		})
+	})
 }
 
-// awaitAnyCurrent waits for up to an election timeout until one of some voters, other than this node, has applied the whole log.
+// futureFunc is a function that implements raft.Future.
+type futureFunc func() error
+
+func (f futureFunc) Error() error { return f() }
+
+// awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log.
 func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server) error {
 	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)

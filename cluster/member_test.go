@@ -373,3 +373,19 @@ func TestTransfersToStuckFollower(t *testing.T) {
 		}
 	})
 }
+
+func TestTransferDuringTransfer(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, nil)
+		leader, f := c.leader(), c.followers()[0]
+		c.net.memory.Inject(memnet.Fault{From: leader.Addr(), To: f.Addr(), MaxWrite: 600})
+		leader.put("a=" + strings.Repeat("x", 1000))
+		first := make(chan error)
+		go func() { first <- leader.TransferLeadership(testContext(t), 0, f.ID()) }()
+		time.Sleep(10 * time.Millisecond)
+		if err := leader.TransferLeadership(testContext(t), 0, f.ID()); errors.Is(err, errTargetBehind) || err == nil {
+			t.Errorf("the second transfer: %v, want an error that says that the first one is in progress", err)
+		}
+		<-first
+	})
+}

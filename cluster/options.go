@@ -160,8 +160,8 @@ type Options struct {
 	InitialItems func() [][]byte
 	// LevelItem returns an item that raises the feature level. nil: the level is never raised.
 	LevelItem func(level uint64) []byte
-	// MaxLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
-	MaxLevel uint64
+	// MaxFeatureLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
+	MaxFeatureLevel uint64
 	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the
 	// node has to be ended with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has
 	// StartAgain(), it is enough to open the node again with the same Dir.

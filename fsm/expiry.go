@@ -24,7 +24,7 @@ func expireBeforeItems(m *Machine) {
 	}
 }
 
-// expiresTokensAtEveryEntry reports whether a feature level removes tokens apart from expire, which says why.
+// expiresTokensAtEveryEntry reports whether a feature level removes tokens at every entry, instead of in Machine.expire.
 func expiresTokensAtEveryEntry(level uint64) bool {
 	return level >= call.LevelProduction && seeded.Bug != seeded.EarlyTokenExpiry
 }

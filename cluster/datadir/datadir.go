@@ -72,6 +72,7 @@ var (
 type Options struct {
 	// Path is the directory. It is created if it does not exist.
 	Path string
+	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
 	// NodeID and LogStore must be those in node.json, if they are not empty. For a new identity, an empty NodeID means a random
 	// one, and an empty LogStore storage.WAL.

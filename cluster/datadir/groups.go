@@ -56,12 +56,6 @@ func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 	if id, ok := d.peek(number); ok {
 		o.LogStore = id.LogStore
 	}
-	if err := d.disk.MkdirAll(o.Path, 0o700); err != nil {
-		return nil, err
-	}
-	if err := d.disk.Sync(d.path); err != nil {
-		return nil, err
-	}
 	return openDir(o, groupStores)
 }
 

@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// Disk changes files through an FS. The zero value changes those of the system. It is an FS itself, and has some methods that are made
-// of the FS's.
+// Disk changes files through an FS. The zero value changes those of the system. It is an FS itself, and adds MkdirAll, RemoveAll,
+// Truncate and WriteFile.
 type Disk struct{ fs FS }
 
 // NewDisk returns the Disk that uses an FS, or the system if that is nil.
@@ -53,17 +53,22 @@ func (d Disk) Space(dir string) (free, total int64, err error) { return d.files(
 
 // MkdirAll is like os.MkdirAll, and makes the name of the directory durable. It also does that for a directory that exists, because a
 // process may have been killed just after creating it.
+//
+// It is no error if the parent cannot be synced at all: it may be somebody else's, or part of a container's image.
 func (d Disk) MkdirAll(path string, perm fs.FileMode) error {
-	path = filepath.Clean(path)
+	if path != "" {
+		path = filepath.Clean(path)
+	}
 	if !isDir(path) {
 		if err := d.mkdirWithParents(path, perm); err != nil {
 			return err
 		}
 	}
 	err := d.Sync(filepath.Dir(path))
-	// The parent may be somebody else's, or part of a container's image.
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.EROFS) {
-		return nil
+	for _, impossible := range []error{fs.ErrPermission, errors.ErrUnsupported, syscall.EINVAL, syscall.EROFS} {
+		if errors.Is(err, impossible) {
+			return nil
+		}
 	}
 	return err
 }
@@ -91,6 +96,9 @@ func isDir(path string) bool {
 
 // RemoveAll is like os.RemoveAll.
 func (d Disk) RemoveAll(path string) error {
+	if d.fs == nil {
+		return os.RemoveAll(path) // it also withstands another process that swaps a directory for a symbolic link
+	}
 	info, err := os.Lstat(path)
 	if err == nil && info.IsDir() {
 		err = d.empty(path)

@@ -55,6 +55,8 @@ func TestMkdirAllErrors(t *testing.T) {
 		{"the parent cannot be read", filepath.Join(root, "b"), fs.ErrPermission, nil},
 		{"a volume in a file system without syncs", root, syscall.EINVAL, nil},
 		{"a volume in a read-only file system", root, syscall.EROFS, nil},
+		{"a volume in a file system that refuses syncs", root, syscall.ENOTSUP, nil},
+		{"no name", "", nil, fs.ErrNotExist},
 		{"a file has the name", file, nil, syscall.ENOTDIR},
 	} {
 		if err := NewDisk(&syncRecorder{err: c.syncErr}).MkdirAll(c.path, 0o700); !errors.Is(err, c.want) {
@@ -64,7 +66,7 @@ func TestMkdirAllErrors(t *testing.T) {
 }
 
 func TestRemoveAll(t *testing.T) {
-	var d Disk
+	d := NewDisk(system{})
 	dir, outside := filepath.Join(t.TempDir(), "dir"), t.TempDir()
 	kept := filepath.Join(outside, "kept")
 	err := errors.Join(d.MkdirAll(filepath.Join(dir, "below"), 0o700), d.WriteFile(filepath.Join(dir, "below", "file"), nil),

@@ -3,8 +3,9 @@
 // A file's content is on disk after a sync of the file, and its name after a sync of its directory. A file that gets its final
 // name by a rename, after a sync, is there as a whole or not at all.
 //
-// A node changes its files only through a [Disk], so that a test can put an [FS] underneath that forgets what was not synced. The files
-// are real in any case, because bbolt maps them into memory. So a node may read them with package os.
+// A node changes the names and contents of its data files only through a [Disk], so that a test can put an [FS] underneath that forgets
+// what was not synced. The files are real in any case, because bbolt maps them into memory. So a node may use package os to read them, to
+// lock them, and to change their times and permissions.
 package fileutil
 
 import (
@@ -15,9 +16,6 @@ import (
 
 // WriteFile is Disk.WriteFile for the system's files.
 func WriteFile(path string, content []byte) error { return Disk{}.WriteFile(path, content) }
-
-// SyncDir makes the names in a directory of the system durable: files that were created, renamed or removed there.
-func SyncDir(path string) error { return Disk{}.Sync(path) }
 
 // Exists reports whether there is a file or directory at path.
 func Exists(path string) (bool, error) {

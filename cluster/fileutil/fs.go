@@ -21,7 +21,7 @@ type FS interface {
 	// Transact calls change, in which a database library creates or changes the file with a name by itself. The library syncs the
 	// content, and a crash leaves all of the change or nothing. change must not use the FS.
 	Transact(name string, change func() error) error
-	// Space returns the free space and the size of the file system that has dir, in bytes. free lacks what only root may use.
+	// Space returns the free space and the size of the file system that has dir, in bytes. free excludes the space reserved for root.
 	Space(dir string) (free, total int64, err error)
 }
 

@@ -30,7 +30,7 @@ type Fault struct {
 	Delay, Jitter time.Duration
 	// BytesPerSecond limits the rate of each connection. 0 means no limit.
 	BytesPerSecond int
-	// Damage flips one bit in each write that contains this text, unless it is empty.
+	// Damage flips one bit in each write that contains this text, unless it is empty. Of several such faults, the latest applies.
 	Damage string
 }
 

@@ -13,7 +13,7 @@ import (
 // closable is a Backend that may be closed while other goroutines use it. Close waits for calls that have begun, and later calls fail.
 // raft-wal alone may panic in a call that overlaps Close.
 //
-// Writes and Close take turns before they reach a lock of sync, which would stop simulated time while a write waits for the disk.
+// Writes and Close take turns before they reach a sync.RWMutex, which would stop simulated time while a write waits for the disk.
 type closable struct {
 	writing waitlock.Mutex
 	mu      sync.RWMutex

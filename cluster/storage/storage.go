@@ -57,6 +57,7 @@ const (
 type Options struct {
 	// Kind is WAL or BoltDB.
 	Kind string
+	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
 	Log  *slog.Logger
 	// Fatal is called with each failure after which the node has to end.

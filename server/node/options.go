@@ -80,10 +80,10 @@ type Testing struct {
 	// FirstWait is how long a node listens for an earlier cluster of its own before it creates one. 0 means a time that follows from
 	// heartbeat-timeout. With a negative value the node does not wait.
 	FirstWait time.Duration
-	// FS replaces the system's file system for all changes in dir, backup-dir and archive-dir.
+	// FS replaces the system's file system for the names and contents of the files in dir, backup-dir and archive-dir.
 	FS fileutil.FS
 	// FeatureLevel makes the node announce this level as its newest, as an earlier version would. A cluster that it creates begins there.
-	// 0 means the level of this version.
+	// 0, or a level that this version does not know, means the level of this version.
 	FeatureLevel uint64
 }
 
@@ -123,7 +123,7 @@ func (o Options) setup() (*setup.Options, error) {
 		WallClock:       o.Testing.WallClock,
 		LeaseClock:      o.Testing.LeaseClock,
 		Disk:            fileutil.NewDisk(o.Testing.FS),
-		FeatureLevel:    cmp.Or(o.Testing.FeatureLevel, fsm.NewestLevel),
+		FeatureLevel:    min(cmp.Or(o.Testing.FeatureLevel, fsm.NewestLevel), fsm.NewestLevel),
 	}
 	return s, s.Complete()
 }

@@ -20,7 +20,7 @@ type Log interface {
 	Durable() uint64
 }
 
-// Options are what a Guard needs. All of them are required.
+// Options are what a Guard needs. All of them are required, except for Disk.
 type Options struct {
 	// Dir is the directory of the group's stores.
 	Dir  string

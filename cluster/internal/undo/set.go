@@ -31,7 +31,7 @@ func (s *set) linkSnapshot(stores, path string) error {
 	if err := s.disk.Link(filepath.Join(stores, path), filepath.Join(s.dir, path)); err != nil {
 		return err
 	}
-	return errors.Join(s.disk.Sync(dir), s.disk.Sync(filepath.Dir(dir)))
+	return s.disk.Sync(dir)
 }
 
 // record adds flushes whose entries the set has. skipped names the entries that the group has skipped.

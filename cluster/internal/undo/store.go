@@ -40,7 +40,7 @@ type Status struct {
 	Bytes   int64 // that would be free without them
 }
 
-// Options configure a Store. All are required.
+// Options configure a Store. All are required, except for Disk.
 type Options struct {
 	Disk    fileutil.Disk
 	DataDir string

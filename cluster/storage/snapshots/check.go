@@ -169,7 +169,7 @@ func verify(dir string, s listed, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	if about.Index != s.index || about.Term != s.term {
+	if about.ID != s.name || about.Index != s.index || about.Term != s.term {
 		return damage.New(filepath.Join(path, metaFile), "it is of another snapshot")
 	}
 	path = filepath.Join(path, stateFile)

@@ -69,20 +69,23 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 			}, nil
 		}
 	}
-	if !s.wasReplaced(path) {
+	if !s.wasReplaced(id) {
 		s.discard(id, err)
 	}
 	return nil, nil, err
 }
 
-// wasReplaced reports whether the snapshot at path is gone, and another has taken its place.
-func (s *Store) wasReplaced(path string) bool {
-	if there, err := fileutil.Exists(path); there || err != nil {
+// wasReplaced reports whether a snapshot is gone, and another has taken its place.
+func (s *Store) wasReplaced(id string) bool {
+	if there, err := fileutil.Exists(filepath.Join(s.dir, id)); there || err != nil {
 		return false
 	}
 	newest := s.Newest().Index
 	usable, err := s.List()
-	return err == nil && len(usable) > 0 && usable[0].Index >= newest
+	if err != nil || slices.ContainsFunc(usable, func(m *raft.SnapshotMeta) bool { return m.ID == id }) {
+		return false // a damaged meta.json may have an ID that no directory has
+	}
+	return len(usable) > 0 && usable[0].Index >= newest
 }
 
 // openState opens the state of the snapshot at path. It fails unless that has size bytes.

@@ -47,6 +47,7 @@ const (
 
 // Options is what a Store needs from its node. All functions may be nil.
 type Options struct {
+	// Disk changes the files. The zero value is the system's.
 	Disk fileutil.Disk
 	Log  *slog.Logger
 	// Verify reads a snapshot that a leader has sent to its end, and reports what is wrong with it. nil: nothing is verified.
@@ -196,17 +197,20 @@ func (s *Store) removeOthers(index uint64) {
 	}
 }
 
-// removeSurplus removes all snapshots but the newest ones that can be listed. The caller holds completing.
+// removeSurplus removes the snapshots that are older than the retained ones. A newer one stays even if it cannot be listed, because that
+// error may pass. The caller holds completing.
 func (s *Store) removeSurplus() error {
 	kept, err := s.files.List()
 	if err != nil || len(kept) < retained {
 		return err
 	}
-	all, err := list(filepath.Dir(s.dir))
-	for _, old := range all {
-		if !slices.ContainsFunc(kept, func(m *raft.SnapshotMeta) bool { return m.ID == old.name }) {
-			err = errors.Join(err, s.remove(old.name))
-		}
+	all, err := list(filepath.Dir(s.dir)) // the newest first
+	oldestKept := slices.IndexFunc(all, func(one listed) bool { return one.name == kept[retained-1].ID })
+	if oldestKept < 0 {
+		return err
+	}
+	for _, old := range all[oldestKept+1:] {
+		err = errors.Join(err, s.remove(old.name))
 	}
 	return err
 }

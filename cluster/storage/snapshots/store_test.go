@@ -216,3 +216,42 @@ func TestOpenRemovedSnapshot(t *testing.T) {
 		t.Errorf("a deleted snapshot: error %v and %d new snapshots, want an error and one", err, replacements)
 	}
 }
+
+// A snapshot cannot be listed while the process has too many open files, for example. That must not make it look like an old one.
+func TestUnlistedSnapshotStays(t *testing.T) {
+	dir := testSnapshots(t, 10, 20)
+	s := openTest(t, dir, nil)
+	var about string
+	s.options.OnNewest = func(state string) {
+		about = filepath.Join(filepath.Dir(state), metaFile)
+		if err := os.Rename(about, about+".away"); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := begin(t, s, 30).Close(); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Rename(about+".away", about); err != nil {
+		t.Errorf("the newest snapshot is gone: %v", err)
+	}
+}
+
+// The library lists a snapshot under the ID in its meta.json, which may be damaged.
+func TestSnapshotWithWrongID(t *testing.T) {
+	dir, replacements := testSnapshots(t, 10), 0
+	s := openTest(t, dir, func() { replacements++ })
+	all, err := s.List()
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, wrongID := all[0].ID, all[0].ID+"0"
+	storagetest.Change(t, filepath.Join(dir, Dir, id, metaFile), func(b []byte) []byte {
+		return bytes.Replace(b, []byte(id), []byte(wrongID), 1)
+	})
+	if _, _, err := s.Open(wrongID); err == nil || replacements != 1 {
+		t.Errorf("Open: error %v and %d new snapshots, want an error and one", err, replacements)
+	}
+	if _, _, err := FindUsable(dir, 11, 20, nil); err == nil {
+		t.Error("FindUsable has accepted the snapshot")
+	}
+}

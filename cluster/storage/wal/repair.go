@@ -32,7 +32,7 @@ import (
 // because the sync failed. So repair writes the batch again, and syncs it.
 //
 // And raft-wal uses a segment whose creation a crash or a full disk has cut short. With entries in it, Check would take it for truncated. So
-// repair deletes it.
+// repair deletes it while it has no entries.
 func (o *Options) repair(dir string, marksKey uint64, list types.PersistentState) (repaired types.PersistentState, changed bool,
 	err error) {
 	if len(list.Segments) == 0 || !list.Segments[len(list.Segments)-1].SealTime.IsZero() {

@@ -64,19 +64,19 @@ const zeroStep = 256 << 10
 // written goes on with zeros up to the next step. The writes after it change nothing but data (BenchmarkSegmentFile).
 type segmentFile struct {
 	types.WritableFile
-	fail    func(error) error
-	marks   commitMarks
-	size    int64        // what is reserved
-	written int64        // end of what was written, zeros included
-	buffer  []byte       // what is written, with the mark and zeros behind
-	synced  bool         // for the first time, which also makes the file's name durable
-	later   func() error // makes the syncs after the first
+	fail      func(error) error
+	marks     commitMarks
+	size      int64        // what is reserved
+	written   int64        // end of what was written, zeros included
+	buffer    []byte       // what is written, with the mark and zeros behind
+	synced    bool         // for the first time, which also makes the file's name durable
+	syncAgain func() error // makes the syncs after the first
 }
 
 func newSegmentFile(f types.WritableFile, size int64, marks commitMarks, fail func(error) error) *segmentFile {
-	s := &segmentFile{WritableFile: f, fail: fail, marks: marks, size: size, later: f.Sync}
+	s := &segmentFile{WritableFile: f, fail: fail, marks: marks, size: size, syncAgain: f.Sync}
 	if file, ok := f.(fileutil.File); ok {
-		s.later = file.SyncData
+		s.syncAgain = file.SyncData
 	}
 	return s
 }
@@ -127,7 +127,7 @@ func (s *segmentFile) pad(p []byte, offset int64) []byte {
 // Sync makes the segment durable. From the second time on only the data have to be synced.
 func (s *segmentFile) Sync() (err error) {
 	if s.synced {
-		err = s.later()
+		err = s.syncAgain()
 	} else {
 		err = s.WritableFile.Sync()
 	}

@@ -38,7 +38,7 @@ func (s *Set) HandleForward(ctx context.Context, number int, from string, b []by
 	p := s.proposalForFrame()
 	g, err := s.readFrame(&p.Frame, b, number, from)
 	if err != nil {
-		if !errors.Is(err, ErrNoCopy) && !errors.Is(err, core.ErrNotReady) { // these two pass, and the sender tries again
+		if !errors.Is(err, ErrNoCopy) && !errors.Is(err, core.ErrNotReady) { // both are temporary, and the sender tries again
 			s.node.Log.Warn("a forwarded frame was refused", "from", s.node.NodeName(from), "error", err)
 		}
 		return (&forward.Answer{Outcome: forward.NotApplied, Request: p.Frame.Request}).Append(nil)

@@ -57,14 +57,18 @@ func (f *file) append(frames []byte) error {
 	return err
 }
 
-// openForWriting creates the file and its directory if they are missing.
+// openForWriting creates the file and its directories if they are missing. It leaves their syncs to Store.Sync, because entries are
+// waiting to be applied.
 func (f *file) openForWriting() (fileutil.File, error) {
 	out, err := f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return out, err
 	}
-	if err := f.disk.MkdirAll(filepath.Dir(f.path), 0o700); err != nil {
-		return nil, err
+	store := filepath.Dir(f.path)
+	for _, dir := range []string{filepath.Dir(store), store} {
+		if err := f.disk.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+			return nil, err
+		}
 	}
 	return f.disk.OpenFile(f.path, os.O_WRONLY|os.O_CREATE, 0o600)
 }

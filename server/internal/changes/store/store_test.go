@@ -142,3 +142,26 @@ func TestFeedOfAnotherClusterIsDeleted(t *testing.T) {
 		t.Errorf("the new cluster has %v", filesIn(dir))
 	}
 }
+
+// syncCounter is the system's FS. It counts the syncs.
+type syncCounter struct {
+	fileutil.Disk
+	syncs int
+}
+
+func (c *syncCounter) Sync(name string) error {
+	c.syncs++
+	return c.Disk.Sync(name)
+}
+
+// Append runs while entries are applied, so it must not wait for the disk.
+func TestAppendDoesNotSync(t *testing.T) {
+	files, dir := new(syncCounter), filepath.Join(t.TempDir(), "changes", "0-cluster")
+	s := open(fileutil.NewDisk(files), dir, quiet(), func(int64) bool { return true })
+	feed, offsets := testFeed(rand.New(rand.NewPCG(1, 1)), 2)
+	s.Append(0, 0, feed[:offsets[1]])
+	s.Append(offsets[1], offsets[1], feed[offsets[1]:]) // a new segment
+	if len(filesIn(dir)) == 0 || files.syncs > 0 {
+		t.Errorf("%d files and %d syncs, want files and no syncs", len(filesIn(dir)), files.syncs)
+	}
+}

@@ -24,7 +24,7 @@ import (
 )
 
 // Items returns the first items in the log of a new cluster. They set the feature level, the replicated parameters, and the
-// users if aclfile or user lines define some.
+// users if aclfile or user lines define some. Parameters that the level does not have are left out.
 func Items(c *config.Config, srv *server.Server, level uint64) [][]byte {
 	settings := slices.DeleteFunc(c.InitialSettings(), func(s fsm.Setting) bool {
 		p, _ := c.Lookup(s.Name)
