@@ -7,6 +7,8 @@ PREFIX  ?= /usr/local
 BIN     := bin/redraft
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 LDFLAGS := -s -w
+# The linker drops debug information, so the compiler need not make any.
+BUILD_FLAGS := -trimpath -gcflags=all=-dwarf=false
 IMAGE   ?= redraft
 FUZZTIME ?= 60s
 FUZZFLAGS ?=
@@ -49,7 +51,7 @@ help: ## list the targets
 
 .PHONY: build
 build: ## build bin/redraft, a static binary
-	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/redraft
+	CGO_ENABLED=0 $(GO) build $(BUILD_FLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/redraft
 
 .PHONY: run
 run: build ## start a node on 127.0.0.1:6379, its data in ./data
@@ -84,16 +86,17 @@ image: build ## build the container image from the binary
 # --- tests -------------------------------------------------------------------------------------
 
 # The tests, the programs that they build and the linters all compile as `make build` does, so each package is compiled once. Only the
-# race detector needs a second build.
-GO_SHARED := CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
-GO_RACE   := CGO_ENABLED=1 GOFLAGS="$$GOFLAGS -trimpath" $(GO)
+# race detector needs a second build. The compiler and the linker trade memory for CPU time.
+SHARED_FLAGS := $$GOFLAGS $(BUILD_FLAGS) '-toolexec=env GOGC=400'
+GO_SHARED := CGO_ENABLED=0 GOFLAGS="$(SHARED_FLAGS)" $(GO)
+GO_RACE   := CGO_ENABLED=1 GOFLAGS="$(SHARED_FLAGS)" $(GO)
 GO_TEST   := $(GO_SHARED) test -vet=off
 E2E       := ./cmd/redraft/internal/e2e
 
 # HEAVY is a module of its own, with the tests that need a browser or the libraries of Kubernetes. Only the nightly run compiles it.
 HEAVY := $(E2E)/heavy
 
-# LAZY_GC lets the compiler and the linters trade memory for CPU time. Tests must not inherit it, because some of them measure memory.
+# LAZY_GC lets the linters trade memory for CPU time. Tests must not inherit it, because some of them measure memory.
 LAZY_GC := GOGC=400 GOMEMLIMIT=4GiB
 
 # GOTEST is go test with a line for each package as soon as that has ended.
@@ -115,7 +118,7 @@ CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop te
 # system or commit costs minutes, and belongs in the nightly run.
 .PHONY: check
 check: ## what CI runs, side by side: test, race, lint, simulate-short and test-{operations,clients,interop,upgrade}
-	$(LAZY_GC) $(GO_SHARED) build ./...
+	$(GO_SHARED) build ./...
 	@.ci/side-by-side $(CHECK_SEQUENCES)
 
 # PORTABLE are the packages that have a fallback for other systems than Linux. The build tag portable selects it on Linux too.
@@ -161,7 +164,7 @@ $(3) $(LAZY_GC) $(GO_SHARED) vet -tags=$(1) $(2)
 $(3) $(LAZY_GC) $(GO_SHARED) run $(STATICCHECK) -tags=$(1) -checks inherit,-ST1005 $(2)
 $(3) $(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignoretests $(2)
 $(3) $(LAZY_GC) $(GO_SHARED) run $(ERRCHECK) -tags=$(1) -ignore '^Close$$' $(2)
-$(3) $(LAZY_GC) CGO_ENABLED=0 GOFLAGS="$$GOFLAGS -trimpath -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
+$(3) $(LAZY_GC) CGO_ENABLED=0 GOFLAGS="$(SHARED_FLAGS) -tags=$(1)" $(GO) run -tags= $(INEFFASSIGN) $(2)
 
 endef
 
@@ -250,10 +253,22 @@ faults: ## FAULTS_RUNS (100) runs of FAULTS_FOR (30s) with processes under fault
 
 SHORT_FAULTS := $(GO_TEST) -count 1 -run 'TestFaults$$' -v -timeout 30m ./cmd/faults -faults.seed $(COMMIT_NUMBER)
 
+# LATEST_RELEASE is the last of harness.Releases.
+LATEST_RELEASE := 469785a3
+RELEASE_BIN    := .cache/release-$(LATEST_RELEASE)/redraft
+
+$(RELEASE_BIN):
+	mkdir -p $(@D)/source
+	git archive $(LATEST_RELEASE) | tar -x -C $(@D)/source
+	cd $(@D)/source && $(GO_SHARED) build -buildvcs=false -o ../redraft ./cmd/redraft
+	rm -r $(@D)/source
+
 .PHONY: faults-short
-faults-short: ## one run with processes of each kind; the commit decides the seed
+faults-short: $(RELEASE_BIN) ## one run with processes of each kind, with bbolt, and beside the latest release; the commit decides the seed
 	$(SHORT_FAULTS) -faults.runs 11 -faults.for 12s
 	$(SHORT_FAULTS) -faults.runs 6 -faults.for 20s -faults.spread
+	$(SHORT_FAULTS) -faults.runs 1 -faults.for 12s -faults.kinds power -faults.from 1
+	$(SHORT_FAULTS) -faults.runs 2 -faults.for 12s -faults.kinds mixed,rolling-replace -faults.old $(abspath $(RELEASE_BIN))
 
 .PHONY: faults-spread
 faults-spread: ## as faults, with spread clusters whose slots move all the time; FAULTS_RUNS is 200 by default

@@ -46,7 +46,7 @@ const enterOwnModule = `
 	git push -q "$dir/.redraft.git" HEAD:refs/heads/main
 	export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="url.file://$dir/.redraft.git.insteadOf" GIT_CONFIG_VALUE_0=https://github.com/redraftdb/redraft
 	export GIT_ALLOW_PROTOCOL=file GONOPROXY=github.com/redraftdb GOSUMDB=off GOPROXY="file://$(go env GOMODCACHE)/cache/download"
-	export GOMODCACHE="$dir/.modules" GOFLAGS="-trimpath -modcacherw -mod=mod"
+	export GOMODCACHE="$dir/.modules" GOFLAGS="-trimpath -gcflags=all=-dwarf=false -modcacherw -mod=mod"
 	cd "$dir"
 	go mod init example.com/application
 	go get github.com/redraftdb/redraft/server/node`
