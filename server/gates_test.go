@@ -279,7 +279,8 @@ func TestCommandLevel(t *testing.T) {
 				declared := spec.Level
 				defer func() { spec.Level = declared }()
 				spec.Level = level
-				if n.srv.Attach(n.cluster); ready {
+				n.srv.Attach(n.cluster)
+				if ready {
 					n.srv.Ready()
 				}
 				n.srv.Serve(l) // its goroutine begins after the change of the table

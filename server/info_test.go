@@ -130,12 +130,14 @@ func TestInfoOfReplication(t *testing.T) {
 		}
 		c.expect("role", "[slave 10.0.0.1 :7001 connected :2]")
 		n.cluster.changeStatus(func(s *Status) { s.LeaderID = "" })
-		if f = c.info("replication"); f["master_link_status"] != "down" || f["master_last_io_seconds_ago"] != "-1" {
+		f = c.info("replication")
+		if f["master_link_status"] != "down" || f["master_last_io_seconds_ago"] != "-1" {
 			t.Errorf("INFO replication of a follower without a leader: %v", f)
 		}
 		n.cluster.follows.Store(false)
 		n.cluster.changeStatus(func(s *Status) { s.Joined = false })
-		if f = c.info("replication"); f["role"] != "slave" || f["master_link_status"] != "down" {
+		f = c.info("replication")
+		if f["role"] != "slave" || f["master_link_status"] != "down" {
 			t.Errorf("INFO replication of a node that has not joined: %v", f)
 		}
 	})

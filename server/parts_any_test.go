@@ -27,7 +27,8 @@ func TestEveryWriteInParts(t *testing.T) {
 				request("rpush", "list", "e"), request("blmove", "list", largeValue, "left", "left", "0"), request("del", largeValue, "k"))
 			c.expectReplies("+OK", "old", ":3500001", ":7000001", ":7000001", ":1", "e", ":2")
 			c.write(request("publish", "news", largeValue))
-			if c.read(); !strings.Contains(subscriber.read(), largeValue) {
+			c.read()
+			if !strings.Contains(subscriber.read(), largeValue) {
 				t.Error("the message has changed")
 			}
 			subscriber.do("unsubscribe")

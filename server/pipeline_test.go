@@ -59,7 +59,8 @@ func TestProposalsAreBoundedInBytes(t *testing.T) {
 		c.expectReplies(slices.Repeat([]string{"+OK"}, len(lines))...)
 		items, most := 0, 0
 		for _, e := range entries() {
-			if items, most = items+len(e), max(most, len(e)); len(slices.Concat(e...)) > 512<<10 {
+			items, most = items+len(e), max(most, len(e))
+			if len(slices.Concat(e...)) > 512<<10 {
 				t.Errorf("a proposal has %d bytes", len(slices.Concat(e...)))
 			}
 		}

@@ -67,7 +67,8 @@ func TestFlushTakesEffectOnce(t *testing.T) {
 			}
 			requests := 0
 			c.onRequest(func() {
-				if requests++; requests == 5 { // groups 0 and 2 have been flushed, and group 1 has refused
+				requests++
+				if requests == 5 { // groups 0 and 2 have been flushed, and group 1 has refused
 					c.apply(2, set(0, key))
 					c.apply(0, set(1, key))
 					steps[4]()

@@ -219,13 +219,15 @@ func TestSpreadKeysDuringMove(t *testing.T) {
 					take(before)
 					first := 1 + strings.Count(name, "DIGEST") // DEBUG DIGEST begins with group 0
 					c.onRequest(func() {
-						if requests++; requests == first+1 {
+						requests++
+						if requests == first+1 {
 							take(between)
 						} else if requests > first+2 {
 							take(len(steps))
 						}
 					})
-					if run(c); t.Failed() {
+					run(c)
+					if t.Failed() {
 						t.Fatalf("from group %d, with %d steps before and %d between", from, before, between)
 					}
 					c.onRequest(nil)

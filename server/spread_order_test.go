@@ -45,7 +45,8 @@ func TestPublishFollowsEarlierWrites(t *testing.T) {
 				case bytes.Contains(item, []byte("new-value")) && tries.Add(1) == 2:
 					thaw()
 				case bytes.Contains(item, []byte("has-changed")):
-					if messages.Add(1); tries.Load() < 2 {
+					messages.Add(1)
+					if tries.Load() < 2 {
 						t.Errorf("%s has overtaken the write", publish)
 					}
 				case bytes.Contains(item, []byte("afterwards")) && publish == "SPUBLISH" && messages.Load() == 0:

@@ -90,7 +90,8 @@ func TestTrackingBlocked(t *testing.T) {
 			c.do("get k")
 			c.send("blpop from 0")
 			n.waitBlocked(1)
-			if other.expect("incr k", ":1"); !strings.Contains(mode, "bcast") {
+			other.expect("incr k", ":1")
+			if !strings.Contains(mode, "bcast") {
 				if got := c.read(); got != ">[invalidate [k]]" {
 					t.Errorf("%s: got %s", mode, got)
 				}

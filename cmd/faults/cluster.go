@@ -109,8 +109,9 @@ func (c *cluster) mountDisks(o clusterOptions) (err error) {
 // connect creates the network and assigns each node its addresses.
 func (c *cluster) connect(rnd *rand.Rand, o clusterOptions) error {
 	if o.tcp {
-		var spaces *network.Namespaces
-		if spaces, c.noTCP = network.NewNamespaces(testbed.IDs(c.Nodes), o.rate); c.noTCP == nil {
+		spaces, err := network.NewNamespaces(testbed.IDs(c.Nodes), o.rate)
+		c.noTCP = err
+		if err == nil {
 			c.network, c.Network = spaces, spaces
 			for _, p := range c.processes {
 				host := spaces.Host(p.ID)

@@ -1,7 +1,7 @@
 // Package faults runs a cluster of processes while it injects faults that need a kernel: packet loss under real TCP, SIGSTOP, full and
 // failing file systems, and nodes of earlier versions.
 //
-// It shares its clients, most faults and all checks with the simulator, which plays many more runs in the same time:
+// It shares its clients and checks, and most faults, with the simulator, which plays many more runs in the same time:
 //
 //	internal/testbed    a cluster as its operator sees it, whatever runs its nodes
 //	internal/workload   the clients, and the checks of what they have seen

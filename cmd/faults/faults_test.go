@@ -82,6 +82,9 @@ func TestFaults(t *testing.T) {
 	}
 	t.Logf("seed %d, runs %d to %d of %v: %d passed, %d failed, %d were inconclusive",
 		seed, *from, *from+*runs-1, *lasts, good, bad, void)
+	if void == *runs && void >= 5 { // a few may be, on a busy machine
+		t.Error("all runs were inconclusive")
+	}
 	if len(stepped) > 0 {
 		t.Logf("faults at the steps of moves: %s", StepReport(stepped))
 	}

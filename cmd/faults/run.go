@@ -87,7 +87,7 @@ func (r *Run) options() clusterOptions {
 	if r.oldBin == "" && (r.Seed+uint64(r.Number))%2 == 0 {
 		o.args = append(o.args, "--redis-version", "8.6")
 	}
-	if r.boltdb && !r.Kind.small() {
+	if r.boltdb && (r.Kind.power || !r.Kind.small()) {
 		o.args = append(o.args, "--log-store", "boltdb")
 	}
 	return o

@@ -29,7 +29,8 @@ func Damages() []Damage {
 	}
 }
 
-// Damage damages the files of a node that has ended, and returns the place of the damage.
+// Damage damages the files of a node that has ended, and returns the place of the damage. The error matches fs.ErrNotExist if the node has
+// too little data.
 func (n *Node) Damage(d Damage, rnd *rand.Rand) (where string, err error) {
 	if where, err = d.do(n, rnd); err != nil {
 		err = fmt.Errorf("%s in %s: %w", d.Name, n.ID, err)
@@ -56,7 +57,7 @@ func (n *Node) pickFile(rnd *rand.Rand) (extent, error) {
 		return extent{}, err
 	}
 	if len(paths) == 0 {
-		return extent{}, errors.New("there is neither a log nor a snapshot")
+		return extent{}, fmt.Errorf("a log or a snapshot: %w", fs.ErrNotExist)
 	}
 	path := paths[rnd.IntN(len(paths))]
 	data, err := os.ReadFile(path)
@@ -74,7 +75,7 @@ func (n *Node) pickSector(rnd *rand.Rand) (e extent, at int64, err error) {
 	}
 	sectors := len(e.data) * 3 / 4 / sector
 	if sectors < 1 {
-		return e, 0, fmt.Errorf("%s has only %d bytes", e.path, len(e.data))
+		return e, 0, fmt.Errorf("a sector among the %d bytes of %s: %w", len(e.data), e.path, fs.ErrNotExist)
 	}
 	return e, int64(rnd.IntN(sectors)) * sector, nil
 }

@@ -139,12 +139,12 @@ func (i *Injector) End(faults []Active) {
 	}
 }
 
-// disturbRest disturbs a majority of nodes without one, in quick succession, and ends the faults in the order in which they
-// began. Mostly the leader is the last: until then it works with one, which has just returned. Messages that arrive there late
-// meet a cluster that has lost its majority and finds another.
-func (i *Injector) disturbRest(one *testbed.Node) {
-	rest := i.Others(one)
-	if leader := i.Leader(); leader != nil && leader != one && i.Chance(70) {
+// disturbRest disturbs a majority that excludes a node that has just returned, in quick succession, and ends the faults in the order in
+// which they began. Mostly the leader is the last: until then it works with the returned node. Messages that arrive there late meet a cluster
+// that has lost its majority and finds another.
+func (i *Injector) disturbRest(returned *testbed.Node) {
+	rest := i.Others(returned)
+	if leader := i.Leader(); leader != nil && leader != returned && i.Chance(70) {
 		rest = append(slices.DeleteFunc(rest, func(n *testbed.Node) bool { return n == leader }), leader)
 	}
 	var faults []Active

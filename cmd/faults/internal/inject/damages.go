@@ -3,7 +3,9 @@ package inject
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
@@ -33,6 +35,7 @@ func DamageOne(i *Injector) {
 func EmptyBeforeElection(i *Injector) {
 	leader, all := i.Leader(), node.Damages()
 	if leader == nil {
+		i.Skip("nobody leads")
 		return
 	}
 	d := all[slices.IndexFunc(all, func(d node.Damage) bool { return d.Name == "an emptied directory" })]
@@ -42,7 +45,7 @@ func EmptyBeforeElection(i *Injector) {
 }
 
 func (i *Injector) awaitRepair(n *testbed.Node, d node.Damage) {
-	err := testbed.Await(n.ID+" does not come back after "+d.Name, n.Recovered)
+	err := testbed.Await(n.ID+" does not come back after "+d.Name, n.Revive)
 	if err == nil && i.Spread {
 		err = i.AwaitComplete()
 	}
@@ -72,7 +75,8 @@ func (i *Injector) damageAmidFaults(n *testbed.Node, d node.Damage) {
 			after = append(after, i.loseEach(n, network.Loss{}, i.drawLoss()))
 		}
 		stopped.End()
-		if n.AwaitLog("entering follower state", 3*time.Second) && i.Chance(30) {
+		follows := n.AwaitLog("entering follower state", 3*time.Second)
+		if follows && i.Chance(30) {
 			i.Wait(i.Between(0, time.Second))
 		}
 		after = append(after, i.Disturb(others[1]))
@@ -105,16 +109,17 @@ func (i *Injector) damageBeforeElection(n *testbed.Node, d node.Damage, leader *
 // stopAndDamage kills a node and damages its files. The end of the fault starts the node.
 func (i *Injector) stopAndDamage(n *testbed.Node, d node.Damage) Active {
 	stopped := i.Stop(n)
-	if where, err := n.Damage(d, i.Rand); err != nil {
-		i.Note("no damage: %v", err) // there may be no snapshot yet, or too little log
-	} else {
-		i.Note("%s: %s: %s", n.ID, d.Name, where)
+	where, err := n.Damage(d, i.Rand)
+	if errors.Is(err, fs.ErrNotExist) { // there may be no snapshot yet, or too little log
+		i.Note("no damage: %v", err)
+		return stopped
 	}
+	i.Fail(err)
+	i.Note("%s: %s: %s", n.ID, d.Name, where)
 	return stopped
 }
 
-// damageSilently does damage that the node cannot detect. The other nodes have all data, and no fault disturbs them until the
-// node has caught up.
+// damageSilently does damage that the node cannot detect. The other nodes have all data, and keep them until the node has caught up.
 func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
 	stopped := i.Stop(n)
 	i.Fail(n.Copy())
@@ -122,7 +127,7 @@ func (i *Injector) damageSilently(n *testbed.Node, d node.Damage) {
 	i.Wait(i.Between(time.Second, 4*time.Second))
 	stopped = i.Stop(n)
 	if err := i.othersHaveAll(n); err != nil {
-		i.Note("no damage: %v", err)
+		i.Violate(err)
 	} else {
 		where, err := n.Damage(d, i.Rand)
 		i.Fail(err)
@@ -136,7 +141,7 @@ func (i *Injector) othersHaveAll(n *testbed.Node) error {
 	if i.Spread {
 		return i.othersHaveGroups(n)
 	}
-	var index string
+	var index int64
 	err := testbed.Await("a write", func() error {
 		leader := i.Leader()
 		if leader == nil {
@@ -144,7 +149,7 @@ func (i *Injector) othersHaveAll(n *testbed.Node) error {
 		}
 		answer, err := leader.Ask(testbed.Timeout, "RAFT", "DIGEST")
 		if pair, ok := answer.([]any); ok && len(pair) == 2 {
-			index = fmt.Sprint(pair[0])
+			index, _ = strconv.ParseInt(fmt.Sprint(pair[0]), 10, 64)
 		}
 		return err
 	})
@@ -156,11 +161,12 @@ func (i *Injector) othersHaveAll(n *testbed.Node) error {
 	return err
 }
 
-// hasDigest returns nil if a node has computed its digest at the entry with an index.
-func hasDigest(n *testbed.Node, index string) error {
-	at, err := n.Status("digest_index")
-	if err == nil && at != index {
-		return errors.New("it is at " + at)
+// hasDigest returns nil if a node has computed its digest at the entry with an index, or at a later one.
+func hasDigest(n *testbed.Node, index int64) error {
+	text, err := n.Status("digest_index")
+	at, _ := strconv.ParseInt(text, 10, 64)
+	if err == nil && at < index {
+		return fmt.Errorf("it is at entry %d of %d", at, index)
 	}
 	return err
 }

@@ -37,8 +37,10 @@ type Options struct {
 
 // Tally says what the faults of a run have achieved.
 type Tally struct {
-	Faults        int
+	Faults        int            // without those that were skipped
 	Steps         map[string]int // the number of faults at each step of a move
+	Replays       int            // groups whose digests Replay has compared
+	Probes        int            // reads at a deposed leader after a write of its successor
 	Abandoned     int            // writes whose clients have given up; see AbandonWrites
 	Replaced      int            // nodes that ReplaceInTurn has replaced
 	LateSnapshots int            // how often DelaySnapshot has got a commit that depends on the node with the late snapshot
@@ -52,6 +54,7 @@ type Injector struct {
 
 	options   Options
 	until     time.Time
+	skipped   bool     // the present fault has done nothing
 	abandoned []string // the keys of writes that must never be applied
 
 	err        error // why a fault could not be injected
@@ -69,14 +72,19 @@ func New(c *testbed.Cluster, o Options) *Injector {
 func (i *Injector) Run(faults iter.Seq[Fault]) error {
 	const forever = 1000 * time.Hour
 	i.until = time.Now().Add(cmp.Or(i.options.Duration, forever))
+	number := uint64(0)
 	for fault := range faults {
-		i.Rand = rand.New(rand.NewPCG(i.options.Seed, uint64(i.Tally.Faults))) // so that no fault changes the choices of the next
+		number++
+		i.Rand = rand.New(rand.NewPCG(i.options.Seed, number)) // so that no fault changes the choices of the next
 		i.Wait(i.Between(300*time.Millisecond, 2*time.Second))
 		if i.err != nil || i.violations != nil || i.Failure() != nil || i.isOver() {
 			break
 		}
+		i.skipped = false
 		fault(i)
-		i.Tally.Faults++
+		if !i.skipped {
+			i.Tally.Faults++
+		}
 	}
 	return i.err
 }
@@ -87,14 +95,17 @@ func (i *Injector) Violations() error { return i.violations }
 // Note records an action.
 func (i *Injector) Note(format string, args ...any) { i.Journal.Note(format, args...) }
 
-// Fail records an error, which may be nil, that has prevented a fault. It ends the run.
+// Skip records why the present fault has found no occasion to harm anything. The fault does not count.
+func (i *Injector) Skip(reason string) {
+	i.Note("skipped: %s", reason)
+	i.skipped = true
+}
+
+// Fail records an error that has prevented a fault, and ends the run. It ignores nil.
 func (i *Injector) Fail(err error) { i.err = errors.Join(i.err, err) }
 
-// Violate records an error, which may be nil, as a mistake of the cluster. It ends the run. Violate reports whether there was an error.
-func (i *Injector) Violate(err error) bool {
-	i.violations = errors.Join(i.violations, err)
-	return err != nil
-}
+// Violate records an error as a mistake of the cluster, and ends the run. It ignores nil.
+func (i *Injector) Violate(err error) { i.violations = errors.Join(i.violations, err) }
 
 func (i *Injector) isOver() bool { return !time.Now().Before(i.until) }
 

@@ -59,11 +59,13 @@ func DisturbInstall(i *Injector) {
 func DelaySnapshot(i *Injector) {
 	leader := i.Leader()
 	if leader == nil {
+		i.Skip("nobody leads")
 		return
 	}
 	followers := i.Others(leader)
 	n := followers[0]
-	if !i.loseSnapshot(leader, n) {
+	isLost := i.loseSnapshot(leader, n)
+	if !isLost {
 		return
 	}
 	var away []Active

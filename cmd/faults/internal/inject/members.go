@@ -70,6 +70,8 @@ func (i *Injector) administered() *testbed.Node {
 // Change asks for a change of the membership until it is acknowledged or the time is over. It waits for each answer: a node that is still
 // looking for the leader could otherwise make the change after the cluster has been healed.
 func (i *Injector) Change(verb string, n *testbed.Node) bool {
+	n.MayBeDemoted = n.MayBeDemoted || verb == "DEMOTE"
+	n.MayBeRemoved = n.MayBeRemoved || verb == "REMOVE"
 	err := testbed.ErrNoLeader
 	for till := time.Now().Add(changePatience); time.Now().Before(till); time.Sleep(50 * time.Millisecond) {
 		at := i.administered()

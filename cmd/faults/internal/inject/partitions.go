@@ -81,9 +81,9 @@ func AnswerLate(i *Injector) {
 // probe writes at the other nodes until one succeeds, for up to a second. At once it reads at a node that may still believe that it leads.
 // The clients of the workloads seldom meet that moment, because most of them are waiting for the old leader.
 func (i *Injector) probe(old *testbed.Node) {
-	const patience = 40 * time.Millisecond
+	patience := 40 * time.Millisecond * time.Duration(i.options.Stretch)
 	key, others := "probe{"+testbed.BusyTag(0)+"}", i.Others(old)
-	for attempt := range 25 * i.options.Stretch {
+	for attempt := range 25 {
 		next := time.After(patience)
 		answer, _ := others[attempt%len(others)].Ask(patience, "INCR", key)
 		written, ok := answer.(int64)
@@ -91,6 +91,7 @@ func (i *Injector) probe(old *testbed.Node) {
 			<-next
 			continue
 		}
+		i.Tally.Probes++
 		answer, err := old.Ask(patience, "GET", key)
 		if read, _ := strconv.ParseInt(fmt.Sprint(answer), 10, 64); err == nil && read < written {
 			i.Violate(fmt.Errorf("%s has read %v from %s, after a write had made it %d", old.ID, answer, key, written))

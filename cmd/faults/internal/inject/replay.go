@@ -22,12 +22,14 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	i.Note("digests on %s: %v", n.ID, err)
 	i.Wait(100 * time.Millisecond)
 	before := readDigests(n)
-	i.Stop(n).End()
+	stopped := i.Stop(n)
+	stopped.End()
 	for range 60 { // until the entries are applied, but they may be part of a newer snapshot
 		i.Wait(50 * time.Millisecond)
 		for group, now := range readDigests(n) {
 			if earlier, ok := before[group]; ok && earlier.Index == now.Index {
 				i.Violate(testbed.CompareDigests(group, []testbed.Digests{earlier, now}))
+				i.Tally.Replays++
 				delete(before, group)
 			}
 		}
@@ -54,12 +56,14 @@ func RestoreWhilePaused(i *Injector) {
 	paused := step{name: "give", after: "freeze", provoke: (*Injector).addDeadline}
 	h := i.hold(paused)
 	if h == nil {
+		i.Skip("no mover is held")
 		return
 	}
 	defer i.release(paused.name)
 	groups, _ := i.Groups()
 	at := slices.IndexFunc(groups, func(g testbed.Group) bool { return g.Number == h.Group })
 	if at < 0 {
+		i.Skip("the members of the mover's group are unknown")
 		return
 	}
 	i.Wait(i.Between(300*time.Millisecond, time.Second))

@@ -125,12 +125,20 @@ func (i *Injector) hold(s step) *HeldMover {
 // DisturbStep disturbs the leader of the source, of the target or of group 0 at a step of a move, or two of them, or kills all nodes. The
 // fault begins before the step, or while the step is under way.
 func DisturbStep(i *Injector) {
+	disturbed := i.disturbStep()
+	if !disturbed {
+		i.Skip("no mover is held")
+	}
+}
+
+// disturbStep is DisturbStep. It reports whether a mover has come to the step.
+func (i *Injector) disturbStep() bool {
 	groups, _ := i.Groups() // now, so that the mover is not held for long
 	all := steps()
 	s := all[i.Rand.IntN(len(all))]
 	h := i.hold(s)
 	if h == nil {
-		return
+		return false
 	}
 	victims := i.drawVictims(h, groups)
 	if i.Chance(35) {
@@ -140,7 +148,7 @@ func DisturbStep(i *Injector) {
 	if i.Chance(7) {
 		KillAll(i)
 		i.release(s.name)
-		return
+		return true
 	}
 	var faults []Active
 	for _, n := range victims {
@@ -152,6 +160,7 @@ func DisturbStep(i *Injector) {
 		f.End()
 		i.Wait(i.Between(0, 500*time.Millisecond))
 	}
+	return true
 }
 
 // drawVictims returns one or two of the nodes that take part in the attempt of a mover.
@@ -213,7 +222,7 @@ func ReplaceDead(i *Injector) {
 	i.Fail(n.Replace())
 	if i.Chance(50) {
 		i.Wait(i.Between(0, time.Second))
-		DisturbStep(i)
+		i.disturbStep()
 	}
 	i.Violate(i.AwaitComplete())
 }

@@ -30,7 +30,7 @@ type Run struct {
 	// Took is for how long the clients were at work.
 	Took time.Duration
 
-	isRead bool // the final values are in the history
+	hasFinalValues bool // the final values are in the history
 }
 
 // New returns a run on a cluster that has been started.
@@ -53,7 +53,7 @@ func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
 	for _, violation := range r.Load.Check() {
 		r.Violate(violation)
 	}
-	r.isRead = true
+	r.hasFinalValues = true
 	return nil
 }
 
@@ -69,7 +69,8 @@ func (r *Run) work(faults iter.Seq[inject.Fault]) (recovered bool, err error) {
 	}
 	r.Violate(r.Injector.Violations())
 	r.Load.Calm()
-	if r.Violate(r.Cluster.Heal()) {
+	if err := r.Cluster.Heal(); err != nil {
+		r.Violate(err)
 		return false, nil
 	}
 	r.Violate(r.Load.AwaitProgress())
@@ -86,17 +87,16 @@ func (r *Run) checkNodes() {
 
 // CheckHistory takes step 5, if Play has got as far as the final values. It has to run in real time.
 func (r *Run) CheckHistory() {
-	if r.isRead {
+	if r.hasFinalValues {
 		r.Violations = append(r.Violations, r.Load.CheckHistory()...)
 	}
 }
 
-// Violate records an error as a violation, and reports whether there was one.
-func (r *Run) Violate(err error) bool {
+// Violate records an error as a violation. It ignores nil.
+func (r *Run) Violate(err error) {
 	if err != nil && !slices.Contains(r.Violations, err.Error()) {
 		r.Violations = append(r.Violations, err.Error())
 	}
-	return err != nil
 }
 
 // Work says in one line what the clients have done.

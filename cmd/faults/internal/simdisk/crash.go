@@ -28,7 +28,10 @@ func (d *Disk) Crash(rnd *rand.Rand) (Losses, error) {
 	if err := c.rebuild(d.top, fresh, ""); err != nil {
 		return c.losses, err
 	}
-	if err := errors.Join(os.RemoveAll(d.root), os.Rename(fresh, d.root)); err != nil {
+	if err := os.RemoveAll(d.root); err != nil {
+		return c.losses, err
+	}
+	if err := os.Rename(fresh, d.root); err != nil {
 		return c.losses, err
 	}
 	return c.losses, d.rescan()
@@ -94,13 +97,16 @@ func (c *crash) rebuild(dir *inode, root, path string) error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(dir.durable)) {
 		n, child := dir.durable[name], filepath.Join(path, name)
-		var err error
 		if n.isDir() {
-			err = c.rebuild(n, root, child)
-		} else {
-			err = errors.Join(c.rewrite(n, child), os.Link(c.sources[n], filepath.Join(root, child)))
+			if err := c.rebuild(n, root, child); err != nil {
+				return err
+			}
+			continue
 		}
-		if err != nil {
+		if err := c.rewrite(n, child); err != nil {
+			return err
+		}
+		if err := os.Link(c.sources[n], filepath.Join(root, child)); err != nil {
 			return err
 		}
 	}

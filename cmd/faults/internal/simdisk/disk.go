@@ -48,8 +48,8 @@ func newDir() *inode { return &inode{names: map[string]*inode{}, durable: map[st
 
 func (n *inode) isDir() bool { return n.names != nil }
 
-// Open returns the disk whose files are in root, which it creates if necessary. What is there counts as synced. The disk also uses names
-// beside root that begin with it.
+// Open returns the disk whose files are in root, which it creates if necessary. What is there counts as synced. The disk also creates
+// root.attic and root.crashed.
 func Open(root string, capacity int64) (*Disk, error) {
 	d := &Disk{root: root, capacity: capacity, attic: attic{dir: root + ".attic"}}
 	if err := os.MkdirAll(root, 0o700); err != nil {
@@ -58,7 +58,7 @@ func Open(root string, capacity int64) (*Disk, error) {
 	return d, d.Rescan()
 }
 
-// Rescan takes all files as they are now for synced. It is for an operator who has changed them directly. No Mount may be open.
+// Rescan treats all files as synced. It is for an operator who has changed them directly. No Mount may be open.
 func (d *Disk) Rescan() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

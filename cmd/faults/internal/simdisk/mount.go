@@ -134,7 +134,10 @@ func (m *Mount) Rename(from, to string) error {
 		case target.inode():
 			return nil // two links of one file both stay
 		}
-		if err := cmp.Or(m.disk.attic.save(target.inode(), to), os.Rename(from, to)); err != nil {
+		if err := m.disk.attic.save(target.inode(), to); err != nil {
+			return err
+		}
+		if err := os.Rename(from, to); err != nil {
 			return err
 		}
 		m.disk.record(edit{target, n}, edit{source, nil})
@@ -160,7 +163,10 @@ func (m *Mount) Link(from, to string) error {
 // Remove implements fileutil.FS.
 func (m *Mount) Remove(name string) error {
 	return m.changeAt(Remove, name, func(p place) error {
-		if err := cmp.Or(m.disk.attic.save(p.inode(), name), os.Remove(name)); err != nil {
+		if err := m.disk.attic.save(p.inode(), name); err != nil {
+			return err
+		}
+		if err := os.Remove(name); err != nil {
 			return err
 		}
 		m.disk.record(edit{p, nil})

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -34,8 +35,8 @@ type Outcome struct {
 // String describes the run in one line.
 func (o Outcome) String() string {
 	verdict := "ok"
-	if len(o.Violations) > 0 {
-		first, _, _ := strings.Cut(o.Violations[0], "\n")
+	if o.Failed() {
+		first, _, _ := strings.Cut(slices.Concat(o.Violations, o.Errors)[0], "\n")
 		verdict = fmt.Sprintf("FAILED: %.300s", first)
 	}
 	return fmt.Sprintf("seed %d (%s): %d faults, %d acknowledged, %.0f s in %.1f s of CPU; %s",
@@ -82,12 +83,12 @@ func (b *Batch) Play(seeds []uint64) iter.Seq[Outcome] {
 	}
 }
 
-// play plays one seed. Whatever goes wrong is a violation.
+// play plays one seed.
 func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
 	o.Seed = seed
 	fail := func(err error) {
 		if err != nil {
-			o.Violations = append(o.Violations, err.Error())
+			o.Errors = append(o.Errors, err.Error())
 		}
 	}
 	dir, err := os.MkdirTemp(b.Scratch, fmt.Sprint(seed, "-"))
@@ -97,14 +98,14 @@ func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
 	}
 	defer func() { fail(os.RemoveAll(dir)) }()
 	fail(o.run(b.Command(ctx, seed, dir), dir))
-	if b.Keep != "" && ctx.Err() == nil && (len(o.Violations) > 0 || b.KeepAll) {
+	if b.Keep != "" && ctx.Err() == nil && (o.Failed() || b.KeepAll) {
 		o.Kept = filepath.Join(b.Keep, filepath.Base(dir))
 		fail(keep(dir, o.Kept))
 	}
 	return o
 }
 
-// run runs the process of a run, and reads its result.
+// run runs the process of a run, and reads its result. A panic is a violation.
 func (o *Outcome) run(cmd *exec.Cmd, dir string) error {
 	output, err := cmd.CombinedOutput()
 	if cmd.ProcessState != nil {
@@ -112,7 +113,11 @@ func (o *Outcome) run(cmd *exec.Cmd, dir string) error {
 	}
 	if err != nil {
 		saved := os.WriteFile(filepath.Join(dir, "output.txt"), append([]byte(NewPlan(o.Seed).String()+"\n\n"), output...), 0o644)
-		return errors.Join(fmt.Errorf("the process has failed (%w), see output.txt: %s", err, firstProblem(string(output))), saved)
+		if line := findPanic(string(output)); line != "" {
+			o.Violations = append(o.Violations, "the process has crashed, see output.txt: "+line)
+			return saved
+		}
+		return errors.Join(fmt.Errorf("the process has failed (%w), see output.txt: %.200s", err, output), saved)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, resultFile))
 	if err != nil {
@@ -121,14 +126,14 @@ func (o *Outcome) run(cmd *exec.Cmd, dir string) error {
 	return json.Unmarshal(text, &o.Result)
 }
 
-// firstProblem returns the line of a process's output that says why it has ended.
-func firstProblem(output string) string {
+// findPanic returns the line of a process's output that says why it has crashed, or an empty string.
+func findPanic(output string) string {
 	for line := range strings.Lines(output) {
 		if strings.HasPrefix(line, "panic:") || strings.HasPrefix(line, "fatal error:") {
 			return strings.TrimSpace(line)
 		}
 	}
-	return strings.TrimSpace(output[:min(len(output), 200)])
+	return ""
 }
 
 // keep copies the files of a run.

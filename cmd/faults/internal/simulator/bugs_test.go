@@ -66,6 +66,9 @@ func TestFindBugs(t *testing.T) {
 					t.Logf("%s: found in run %d, by %v", bug.name, runs, o)
 					return
 				}
+				if o.Failed() {
+					t.Fatal(o)
+				}
 			}
 			t.Errorf("none of the seeds 1 to %d has revealed the bug %s", bugSeeds, bug.name)
 		})

@@ -26,13 +26,13 @@ type cloner struct {
 func (w *world) cloneOne(i *inject.Injector) {
 	original := i.Others(nil)[0]
 	c := w.newCloner(i, []*testbed.Node{original})
-	var silent *testbed.Node
+	var paused *testbed.Node
 	if i.Chance(50) {
-		silent = original
+		paused = original
 	}
-	c.startClones(silent)
+	c.startClones(paused)
 	c.failOver(original)
-	c.removeClones(silent)
+	c.removeClones(paused)
 }
 
 // cloneAll starts old copies of all members, which know each other's addresses. Sometimes one original is paused meanwhile, and sometimes
@@ -46,13 +46,13 @@ func (w *world) cloneAll(i *inject.Injector) {
 		c.runFork()
 		return
 	}
-	var silent *testbed.Node
+	var paused *testbed.Node
 	if i.Chance(40) {
-		silent = i.Minority()[0]
+		paused = i.Minority()[0]
 	}
-	c.startClones(silent)
+	c.startClones(paused)
 	i.Wait(i.Between(0, 2*time.Second))
-	c.removeClones(silent)
+	c.removeClones(paused)
 }
 
 // newCloner copies the directories of nodes at the same moment, and lets the copies age.
@@ -86,12 +86,13 @@ func (w *world) clone(original *machine) (*machine, error) {
 	return m, m.changeFiles(func() error { return os.CopyFS(m.files.Dir, os.DirFS(original.files.Dir)) })
 }
 
-// startClones starts the clones, and waits until each has exited or serves clients. The original silent, which may be nil, is paused
-// meanwhile.
-func (c *cloner) startClones(silent *testbed.Node) {
-	if silent != nil {
-		silent.AllowExit(true) // it stops when it learns that it was fenced
-		defer c.Pause(silent).End()
+// startClones starts the clones, and waits until each has exited or serves clients. It suspends the original paused meanwhile, unless that
+// is nil.
+func (c *cloner) startClones(paused *testbed.Node) {
+	if paused != nil {
+		paused.AllowExit(true) // it stops when it learns that it was fenced
+		pause := c.Pause(paused)
+		defer pause.End()
 	}
 	c.Note("start the clones of %v", testbed.IDs(c.clones))
 	for _, clone := range c.clones {
@@ -121,28 +122,28 @@ func (c *cloner) failOver(original *testbed.Node) {
 	c.End(away)
 }
 
-// removeClones kills the clones, all of which but that of silent must have been refused. Then silent takes its place back, with a
-// directory that is outdated in its turn.
-func (c *cloner) removeClones(silent *testbed.Node) {
+// removeClones kills the clones. Each must have been refused, except the clone of the paused node. That node then takes its place back, with
+// a directory that is now outdated too.
+func (c *cloner) removeClones(paused *testbed.Node) {
 	for _, clone := range c.clones {
 		switch m := machineOf(clone); {
 		case m.Ended() && strings.Contains(m.exitReason(), "is a copy"):
 			c.world.paths.add(pathCloneRefused)
 		case m.Ended():
 			c.Violate(fmt.Errorf("the clone of %s has exited: %s", clone.ID, m.exitReason()))
-		case c.Node(clone.ID) == silent:
+		case c.Node(clone.ID) == paused:
 			c.world.paths.add(pathCloneTookOver)
-			c.Violate(awaitFenced(machineOf(silent)))
+			c.Violate(awaitFenced(machineOf(paused)))
 		default:
 			c.Violate(fmt.Errorf("the clone of %s runs, although the original answered", clone.ID))
 		}
 		clone.Kill()
 	}
-	if silent != nil {
-		m, stopped := machineOf(silent), c.Stop(silent)
+	if paused != nil {
+		m, stopped := machineOf(paused), c.Stop(paused)
 		m.harmed.Store(true)
 		c.Fail(m.changeFiles(func() error { return datadir.ConfirmMove(m.files.Dir, false) }))
-		silent.AllowExit(false)
+		paused.AllowExit(false)
 		stopped.End()
 	}
 	for _, n := range c.Nodes {

@@ -51,8 +51,9 @@ func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, patience tim
 		p.kill()
 		return nil
 	}
-	if !machineOf(n).await(t, patience, provoke...) {
-		i.Note("%s crashes, and has not come to the chosen point", n.ID)
+	reached := machineOf(n).await(t, patience, provoke...)
+	if !reached {
+		i.Note("%s did not reach the chosen point, and crashes now", n.ID)
 	}
 	if losesPower {
 		i.Fail(n.LosePower(i.Rand))

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// slowDisks makes each sync of some disks slow. Often machines then lose their power, while much is written but not synced. Rarely a disk
+// slowDisks makes the syncs of some disks slow; see takesTime. Often machines then lose their power, while much is written but not synced. Rarely a disk
 // hangs for so long that its node gives up.
 func (w *world) slowDisks(i *inject.Injector) {
 	slow := i.Minority()
@@ -49,11 +49,15 @@ func (w *world) failDisk(i *inject.Injector) {
 		return syscall.EIO
 	}
 	n.AllowExit(true)
-	m.await(t, 2*time.Second, func() {
+	failed := m.await(t, 2*time.Second, func() {
 		if i.Chance(50) {
 			_, _ = n.Ask(time.Second, "BGSAVE")
 		}
 	})
+	if !failed {
+		i.Skip(n.ID + " has not come to the operation that was to fail")
+		return
+	}
 	i.Wait(i.Between(100*time.Millisecond, 2*time.Second))
 	if n.Ended() {
 		w.restart(i, n)
@@ -76,7 +80,8 @@ func drawFailure(i *inject.Injector) *trap {
 
 // fillSome is inject.FillSome with enough writes for the nodes to notice.
 func (w *world) fillSome(i *inject.Injector) {
-	defer w.writeMuch()()
+	stopWriting := w.writeMuch()
+	defer stopWriting()
 	inject.FillSome(i)
 }
 
@@ -86,7 +91,8 @@ func (w *world) fillAll(i *inject.Injector) {
 	if w.Spread {
 		groups += min(len(w.Nodes), 4) // a node has more than three while groups change their members
 	}
-	defer w.writeMuch()()
+	stopWriting := w.writeMuch()
+	defer stopWriting()
 	inject.FillAll(2+groups, 4+3*groups)(i)
 }
 

@@ -104,23 +104,27 @@ func (f *fault) fits(p *Plan) bool {
 // schedule yields the faults of the plan.
 func (w *world) schedule(yield func(inject.Fault) bool) {
 	if w.plan.Noise {
-		defer w.startNoise()()
+		stopNoise := w.startNoise()
+		defer stopNoise()
 	}
 	all := faults()
-	for _, name := range w.plan.Faults {
+	for number, name := range w.plan.Faults {
 		f := all[slices.IndexFunc(all, func(f fault) bool { return f.name == name })]
-		if !yield(func(i *inject.Injector) { w.play(f, i) }) {
+		if !yield(func(i *inject.Injector) { w.play(number+1, f, i) }) {
 			return
 		}
 	}
 }
 
 // play injects one fault.
-func (w *world) play(f fault, i *inject.Injector) {
-	if f.takesNodes && i.Violate(w.awaitWhole()) {
-		return
+func (w *world) play(number int, f fault, i *inject.Injector) {
+	if f.takesNodes {
+		if err := w.awaitWhole(); err != nil {
+			i.Violate(err)
+			return
+		}
 	}
-	i.Note("fault %d: %s", i.Tally.Faults+1, f.name)
+	i.Note("fault %d: %s", number, f.name)
 	f.inject(w, i)
 	i.Violate(testbed.Await("a node does not come back after "+f.name, w.restartExited))
 }
@@ -132,7 +136,7 @@ func (w *world) restartExited() (err error) {
 		if !n.MayExit() {
 			continue
 		}
-		if notYet := n.Recovered(); notYet != nil {
+		if notYet := n.Revive(); notYet != nil {
 			err = fmt.Errorf("%s: %w", n.ID, notYet)
 		}
 	}
@@ -147,8 +151,11 @@ func (w *world) restartExited() (err error) {
 
 // awaitWhole waits until the cluster can bear the loss of any node.
 func (w *world) awaitWhole() error {
-	if err := w.Recover(); err != nil || !w.Spread {
+	if err := w.Recover(); err != nil {
 		return err
+	}
+	if !w.Spread {
+		return nil
 	}
 	return w.AwaitComplete()
 }

@@ -6,6 +6,8 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/snapshot"
@@ -15,18 +17,25 @@ import (
 
 // checkFiles returns an error if a member has a damaged backup or archive, or if two archives disagree. The nodes must have ended.
 func (w *world) checkFiles() (violations error) {
-	archived := archivedEntries{}
+	archived := archivedEntries{paths: &w.paths, sums: map[archivedPlace][2]uint64{}}
 	for _, n := range w.Nodes {
 		m := machineOf(n)
-		backups := m.glob("backups/*.rdb")
+		backups := slices.Concat(m.glob("backups/*.rdb"), m.glob("archive/*/*.rdb"), m.glob("archive/*/group-*/*.rdb"))
 		if !m.harmed.Load() { // the damage may be in the snapshot, to which this is a link
 			backups = append(backups, m.glob("data/dump.rdb")...)
 		}
 		for _, path := range backups {
 			violations = errors.Join(violations, verifyBackup(path))
+			if filepath.Base(path) != "dump.rdb" {
+				w.paths.add(pathBackup)
+			}
 		}
 		for _, dir := range m.glob("archive/*") {
-			violations = errors.Join(violations, archived.add(dir))
+			violations = errors.Join(violations, archived.add(dir, filepath.Base(dir), pathArchives))
+		}
+		for _, dir := range m.glob("archive/*/group-*") {
+			cluster := filepath.Base(filepath.Dir(dir)) + "/" + strings.TrimPrefix(filepath.Base(dir), "group-")
+			violations = errors.Join(violations, archived.add(dir, cluster, pathGroupArchives))
 		}
 	}
 	return violations
@@ -50,20 +59,23 @@ func verifyBackup(path string) error {
 }
 
 // archivedEntries has the term and the checksum of each entry that some archive has.
-type archivedEntries map[archivedPlace][2]uint64
+type archivedEntries struct {
+	sums  map[archivedPlace][2]uint64
+	paths *paths
+}
 
 type archivedPlace struct {
 	cluster string // each group has an id of its own
 	index   uint64
 }
 
-// add reads one node's archive of a group, which may have gaps.
-func (a archivedEntries) add(dir string) (violations error) {
+// add reads one node's archive of a group, which may have gaps. It counts a rare path for each entry that another archive has too.
+func (a archivedEntries) add(dir, cluster, path string) (violations error) {
 	files, err := archive.List(dir)
 	if err != nil {
 		return err
 	}
-	cluster, last := filepath.Base(dir), uint64(0)
+	last := uint64(0)
 	for _, file := range files {
 		if file.First <= last {
 			continue
@@ -75,11 +87,15 @@ func (a archivedEntries) add(dir string) (violations error) {
 		for e, err := r.Next(); err == nil; e, err = r.Next() {
 			last = e.Index
 			place, sum := archivedPlace{cluster, e.Index}, [2]uint64{e.Term, uint64(crc32.ChecksumIEEE(e.Data))}
-			if other, ok := a[place]; ok && other != sum {
+			other, seen := a.sums[place]
+			if seen && other != sum {
 				r.Close()
 				return fmt.Errorf("%s: entry %d is not the one that another node has archived", dir, e.Index)
 			}
-			a[place] = sum
+			if seen {
+				a.paths.add(path)
+			}
+			a.sums[place] = sum
 		}
 		r.Close()
 	}

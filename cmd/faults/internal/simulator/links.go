@@ -16,9 +16,10 @@ type links struct {
 
 // replace gives the links from some nodes to others a fault in place of their earlier ones.
 func (l *links) replace(from, to []string, f memnet.Fault) {
-	for _, f.From = range from {
-		for _, f.To = range to {
-			link := [2]string{f.From, f.To}
+	for _, sender := range from {
+		for _, receiver := range to {
+			f.From, f.To = sender, receiver
+			link := [2]string{sender, receiver}
 			earlier := l.ends[link]
 			l.ends[link] = l.network.Inject(f)
 			if earlier != nil {

@@ -10,6 +10,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
+// Parts of the messages that the simulator acts on.
+const (
+	invariantMessage = "an invariant is broken"
+	lostDataMessage  = "this node has lost data"
+	damageMessage    = "is damaged"
+	stepMessage      = "a step of a slot move begins"
+)
+
 // logHandler writes the log of a process to the file of its machine. The log is also how the simulator looks into a node: lines spring traps,
 // hold movers and count as rare paths. So the code under test needs no hooks for that.
 type logHandler struct {
@@ -62,13 +70,13 @@ func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
 // judge returns what is wrong if a node logs a line, or an empty string.
 func (m *machine) judge(r slog.Record) string {
 	switch {
-	case strings.HasPrefix(r.Message, "an invariant is broken"):
+	case strings.HasPrefix(r.Message, invariantMessage):
 		return "has a broken invariant: " + attribute(r, "cause").String()
 	case m.harmed.Load():
 		return ""
-	case strings.HasPrefix(r.Message, "this node has lost data"):
+	case strings.HasPrefix(r.Message, lostDataMessage):
 		return "has lost data, although its disk has kept all that was synced: " + attribute(r, "lost").String()
-	case strings.Contains(r.Message, "is damaged") && r.Level >= slog.LevelError:
+	case strings.Contains(r.Message, damageMessage) && r.Level >= slog.LevelError:
 		return "has found damage, although its disk has kept all that was synced: " + r.Message
 	}
 	return ""
@@ -83,9 +91,6 @@ func attribute(r slog.Record, key string) (value slog.Value) {
 	}
 	return value
 }
-
-// stepMessage is the line that a mover logs before each step.
-const stepMessage = "a step of a slot move begins"
 
 func (h logHandler) beforeStep(r slog.Record) {
 	w := h.process.machine.world

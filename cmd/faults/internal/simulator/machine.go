@@ -174,7 +174,7 @@ func (m *machine) LosePower(rnd *rand.Rand) error {
 	return errors.Join(err, m.changeFiles(m.forgetLocks))
 }
 
-// forgetLocks removes the lock files. They identify a directory until its machine restarts, and the real one does not.
+// forgetLocks removes the lock files. Each is valid until its machine reboots, and the real machine does not reboot.
 func (m *machine) forgetLocks() error {
 	return filepath.WalkDir(m.root, func(path string, _ fs.DirEntry, err error) error {
 		if err == nil && filepath.Base(path) == "LOCK" {
@@ -202,11 +202,13 @@ func (m *machine) changeFiles(change func() error) error {
 func (m *machine) Copy() error { return m.changeFiles(m.files.Copy) }
 
 func (m *machine) Damage(d node.Damage, rnd *rand.Rand) (where string, err error) {
-	m.harmed.Store(true)
 	err = m.changeFiles(func() (err error) {
 		where, err = m.files.Damage(d, rnd)
 		return err
 	})
+	if err == nil {
+		m.harmed.Store(true)
+	}
 	return strings.TrimPrefix(where, m.root+"/"), err
 }
 

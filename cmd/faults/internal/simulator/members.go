@@ -21,7 +21,8 @@ func (w *world) upgrade(i *inject.Injector) {
 	if i.Chance(50) {
 		inject.OneOf(inject.KillSome, inject.LosePower, inject.Isolate)(i)
 	}
-	if i.Violate(w.Recover()) {
+	if err := w.Recover(); err != nil {
+		i.Violate(err)
 		return
 	}
 	i.Violate(testbed.Await("the feature level does not rise", func() error {
@@ -50,7 +51,8 @@ func (w *world) visit(i *inject.Injector) {
 	disturb := inject.OneOf(inject.KillSome, inject.LosePower, inject.Isolate, inject.Transfer, w.crashAt)
 	i.Wait(i.Between(0, time.Second))
 	disturb(i)
-	if i.Violate(testbed.Await(guest.ID+" does not get ready", guest.Ready)) {
+	if err := testbed.Await(guest.ID+" does not get ready", guest.Ready); err != nil {
+		i.Violate(err)
 		return
 	}
 	i.Note("%s leaves", guest.ID)

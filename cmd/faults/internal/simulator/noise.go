@@ -22,7 +22,11 @@ func (w *world) startNoise() (stop func()) {
 	}
 	var running sync.WaitGroup
 	running.Go(func() {
-		for sleep(2 * time.Second); ctx.Err() == nil; sleep(2 * time.Second) {
+		for {
+			sleep(2 * time.Second)
+			if ctx.Err() != nil {
+				return
+			}
 			end := w.makeNoise(c, machineOf(pick(c, nodes...)), machineOf(pick(c, nodes...)))
 			sleep(600 * time.Millisecond)
 			end()

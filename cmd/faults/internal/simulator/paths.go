@@ -25,6 +25,14 @@ const (
 	pathCloneRefused      = "clone refused"
 	pathCloneTookOver     = "clone takes over"
 	pathFork              = "clones forked"
+	pathReplay            = "digests compared after a replay"
+	pathProbe             = "read at a deposed leader"
+	pathAbandoned         = "write abandoned"
+	pathLateSnapshot      = "commit despite a late snapshot"
+	pathReplaced          = "node replaced in turn"
+	pathArchives          = "archives compared"
+	pathGroupArchives     = "archives of a data group compared"
+	pathBackup            = "backup file verified"
 	pathStep              = "fault at the step " // and its name
 )
 
@@ -37,7 +45,7 @@ var loggedPaths = []struct{ name, message string }{
 	{"log compacted", "compacting logs"},
 	{"conflicting entries removed", "raft: clearing log suffix"},
 	{"leader without a majority", "this node gives up its leadership"},
-	{"recovery from lost data", "this node has lost data"},
+	{"recovery from lost data", lostDataMessage},
 	{"member at a new address", "a member was found at a new address"},
 	{"node stops for its disk", "this node cannot go on"},
 	{"writes refused for space", "disks are nearly full"},
@@ -50,13 +58,13 @@ var loggedPaths = []struct{ name, message string }{
 	{"blocked clients dropped", "blocked commands of a node's clients are dropped"},
 	{"feed damaged", "this node lacks a part of the change feed"},
 	{"gap in the archive", "this node cannot archive some entries"},
-	{"scheduled backup", "a backup was written"},
 }
 
 // pathNames returns the names of all paths.
 func pathNames() []string {
 	names := []string{pathInstallDuringMove, pathCrashPoint, pathIOError, pathTornLog, pathDroppedLog, pathLostName, pathLostRename,
-		pathCloneRefused, pathCloneTookOver, pathFork}
+		pathCloneRefused, pathCloneTookOver, pathFork, pathReplay, pathProbe, pathAbandoned, pathLateSnapshot, pathReplaced, pathArchives,
+		pathGroupArchives, pathBackup}
 	for _, p := range loggedPaths {
 		names = append(names, p.name)
 	}
@@ -126,14 +134,16 @@ func (p *paths) addLosses(l simdisk.Losses) {
 	}
 }
 
-// all returns the counts, with those of the faults at the steps of moves.
-func (p *paths) all(steps map[string]int) map[string]int {
+// all returns the counts, with those of the injector. It leaves out the paths that were not reached.
+func (p *paths) all(t inject.Tally) map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	counts := map[string]int{}
+	counts := map[string]int{pathReplay: t.Replays, pathProbe: t.Probes, pathAbandoned: t.Abandoned, pathLateSnapshot: t.LateSnapshots,
+		pathReplaced: t.Replaced}
 	maps.Copy(counts, p.counts)
-	for step, count := range steps {
+	for step, count := range t.Steps {
 		counts[pathStep+step] = count
 	}
+	maps.DeleteFunc(counts, func(_ string, count int) bool { return count == 0 })
 	return counts
 }

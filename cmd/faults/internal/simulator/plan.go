@@ -14,7 +14,7 @@ import (
 // Plan is all that a seed decides before a run begins.
 //
 // Each plan switches most workloads and faults off. Otherwise every run would be the same mix, in which one feature hides the bugs of
-// another, and no fault is repeated often enough to meet its own aftermath (Groce et al., Swarm Testing).
+// another, and a fault would rarely strike while the cluster is still recovering from the same fault (Groce et al., Swarm Testing).
 type Plan struct {
 	Seed uint64
 

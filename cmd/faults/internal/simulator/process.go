@@ -80,13 +80,15 @@ func (p *process) options() (node.Options, error) {
 func (p *process) run(o node.Options) error {
 	starting, abort := context.WithCancel(context.Background())
 	defer abort()
-	started := context.AfterFunc(p.alive, abort) // it would make the node shut down in order, which takes time
+	// A kill aborts the start. Later it must not cancel this context, because the node would then shut down gracefully, which takes time.
+	stopAborting := context.AfterFunc(p.alive, abort)
 	n, err := node.Start(starting, o)
-	started()
+	stopAborting()
 	if err != nil {
 		return err
 	}
-	defer context.AfterFunc(p.alive, func() { _ = n.Kill() })()
+	stopKilling := context.AfterFunc(p.alive, func() { _ = n.Kill() })
+	defer stopKilling()
 	return n.Wait()
 }
 

@@ -20,47 +20,57 @@ import (
 type Result struct {
 	Seed         uint64
 	Violations   []string
-	Acknowledged int // requests of clients
+	Errors       []string // what has kept the run from being played as planned
+	Acknowledged int      // requests of clients
 	Faults       int
 	Simulated    time.Duration  // for how long the clients were at work
 	Paths        map[string]int // how often each rare path was reached
 }
 
-// Run plays a plan, with its files in dir. After a violation, or if always is set, it leaves the evidence there (scenario.Run.Save).
+// Failed reports whether the run has a violation or an error.
+func (r Result) Failed() bool { return len(r.Violations) > 0 || len(r.Errors) > 0 }
+
+// Run plays a plan, with its files in dir. If it fails, or if always is set, it leaves the evidence there (scenario.Run.Save).
 //
 // A node that panics outside of its own guards, leaks a goroutine, or stops the clock ends the process. So a batch gives each run its own.
 func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 	var w *world
 	var r *scenario.Run
+	var playErr error
 	var ticks atomic.Int64
 	stopWatching := watch(&ticks)
 	now := time.Now()
 	synctest.Test(t, func(*testing.T) {
 		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times of files
-		defer tick(&ticks)()
+		stopTicking := tick(&ticks)
+		defer stopTicking()
 		w = newWorld(p, dir)
-		r = w.playPlan()
+		r, playErr = w.playPlan()
 	})
 	stopWatching()
 	r.Violate(w.checkFiles())
 	r.CheckHistory()
 	result := Result{Seed: p.Seed, Violations: r.Violations, Acknowledged: r.Load.Acknowledged(), Faults: r.Injector.Tally.Faults,
-		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally.Steps)}
-	if len(r.Violations) == 0 && !always {
+		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally)}
+	if playErr != nil {
+		result.Errors = []string{playErr.Error()}
+		r.Violate(playErr) // for the timeline
+	}
+	if !result.Failed() && !always {
 		return result, nil
 	}
 	return result, r.Save(dir, p.String()+"\nclients: "+r.Work(), w.logs())
 }
 
-// playPlan starts the cluster, plays the plan, and ends all nodes. Whatever keeps it from doing so is a violation.
-func (w *world) playPlan() *scenario.Run {
+// playPlan starts the cluster, plays the plan, and ends all nodes.
+func (w *world) playPlan() (*scenario.Run, error) {
 	p := w.plan
 	err := w.start()
-	load := workload.Options{Seed: p.Seed, Pace: p.Pace, NoExpiry: p.NoExpiry, ClocksSet: p.Clocks == jumpingClocks}
+	load := workload.Options{Seed: w.rand.Uint64(), Pace: p.Pace, NoExpiry: p.NoExpiry, ClocksSet: p.Clocks == jumpingClocks}
 	if err == nil {
 		load.Workloads, err = w.newWorkloads()
 	}
-	faults := inject.Options{Seed: p.Seed, Holds: &w.holds}
+	faults := inject.Options{Seed: w.rand.Uint64(), Holds: &w.holds}
 	if p.WAN {
 		faults.Stretch = 3
 	}
@@ -68,12 +78,11 @@ func (w *world) playPlan() *scenario.Run {
 	if err == nil {
 		err = r.Play(w.schedule)
 	}
-	r.Violate(err)
-	if len(r.Violations) > 0 {
-		r.Violate(saveStacks(filepath.Join(w.dir, "goroutines.txt")))
+	if err != nil || len(r.Violations) > 0 {
+		err = errors.Join(err, saveStacks(filepath.Join(w.dir, "goroutines.txt")))
 	}
 	r.Violate(w.close())
-	return r
+	return r, err
 }
 
 // saveStacks writes the stacks of all goroutines to a file.

@@ -86,7 +86,7 @@ func newBatch(t *testing.T, env ...string) *Batch {
 		if seed%10 == 0 {
 			processors = 2
 		}
-		// The other two make a run a sixth cheaper: it has fewer collections, and fewer page faults.
+		// GOGC and GODEBUG make a run a sixth cheaper: it has fewer collections, and fewer page faults.
 		cmd.Env = slices.Concat(os.Environ(), env, []string{fmt.Sprint("GOMAXPROCS=", processors), "GOGC=200", "GODEBUG=madvdontneed=0"})
 		return cmd
 	}

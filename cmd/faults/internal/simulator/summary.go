@@ -23,7 +23,7 @@ func (s *Summary) Add(o Outcome) {
 		s.paths, s.pathRuns = map[string]int{}, map[string]int{}
 	}
 	s.Runs++
-	if len(o.Violations) > 0 {
+	if o.Failed() {
 		s.Failed = append(s.Failed, o.Seed)
 	}
 	s.acknowledged += o.Acknowledged

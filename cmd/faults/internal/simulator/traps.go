@@ -84,7 +84,8 @@ func (ts *traps) take(e event) *trap {
 
 // await sets a trap, calls each of provoke, and waits until the trap has sprung. It gives up after patience, and returns false.
 func (m *machine) await(t *trap, patience time.Duration, provoke ...func()) bool {
-	defer m.traps.add(t)()
+	remove := m.traps.add(t)
+	defer remove()
 	for _, f := range provoke {
 		f()
 	}

@@ -155,7 +155,27 @@ func (c *Cluster) checkHomes(groups []Group) error {
 
 // Settle waits until the groups are complete and all moves have ended. It undrains the nodes that are drained.
 func (c *Cluster) Settle() error {
-	return AwaitFor(SettleTimeout, 100*time.Millisecond, "the moves do not end", c.unsettled)
+	return AwaitFor(SettleTimeout, 100*time.Millisecond, "the moves do not end", func() error {
+		if err := c.undrain(); err != nil {
+			return err
+		}
+		return c.unsettled()
+	})
+}
+
+// undrain undrains one node of a spread cluster. It returns nil if none is drained.
+func (c *Cluster) undrain() error {
+	leader := c.Leader()
+	if leader == nil {
+		return ErrNoLeader
+	}
+	answer, err := leader.Ask(Timeout, "RAFT", "MOVES")
+	draining := TextsField(answer, "draining")
+	if err != nil || len(draining) == 0 || TextField(answer, "mode") != "spread" {
+		return err
+	}
+	_, err = leader.Ask(Timeout, "RAFT", "UNDRAIN", draining[0])
+	return errors.Join(err, errors.New(draining[0]+" is draining"))
 }
 
 // unsettled returns what Settle waits for, or nil.
@@ -195,12 +215,7 @@ func (c *Cluster) plan() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	draining, mode := TextsField(answer, "draining"), TextField(answer, "mode")
-	if len(draining) > 0 && mode == "spread" {
-		_, err := leader.Ask(Timeout, "RAFT", "UNDRAIN", draining[0])
-		return nil, errors.Join(err, errors.New(draining[0]+" is draining"))
-	}
-	if mode == "gathering" || node.Field(answer, "balancing") != int64(0) || len(TextsField(answer, "moves")) > 0 {
+	if TextField(answer, "mode") == "gathering" || node.Field(answer, "balancing") != int64(0) || len(TextsField(answer, "moves")) > 0 {
 		return nil, fmt.Errorf("RAFT MOVES: %.1000s", fmt.Sprint(answer))
 	}
 	return answer, nil

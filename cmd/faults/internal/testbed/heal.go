@@ -26,20 +26,23 @@ func (c *Cluster) Heal() error {
 			}
 		}
 	}
-	if err := c.Recover(); err != nil || !c.Spread {
+	if err := c.Recover(); err != nil {
 		return err
+	}
+	if !c.Spread {
+		return nil
 	}
 	return c.Settle()
 }
 
-// Recover waits until all nodes are members that have caught up. Unless the cluster is spread, it also gives each its vote. No fault may
-// be active.
+// Recover waits until all nodes are members that have caught up. Unless the cluster is spread, it also waits for their votes. It undoes
+// what an operator has done to the membership. No fault may be active.
 func (c *Cluster) Recover() error {
 	if err := c.readmit(); err != nil {
 		return err
 	}
 	for _, n := range c.Nodes {
-		if err := Await(n.ID+" does not come back", n.Recovered); err != nil {
+		if err := Await(n.ID+" does not come back", n.Revive); err != nil {
 			return err
 		}
 	}
@@ -47,9 +50,13 @@ func (c *Cluster) Recover() error {
 		return nil
 	}
 	for _, n := range c.Nodes {
+		if !n.MayBeDemoted {
+			continue
+		}
 		if _, err := c.AskLeader("the vote of "+n.ID, "RAFT", "PROMOTE", n.ID); err != nil {
 			return err
 		}
+		n.MayBeDemoted = false
 	}
 	return c.AwaitVoters()
 }
@@ -74,7 +81,7 @@ func (c *Cluster) AwaitVoters() error {
 	})
 }
 
-// readmit adds the nodes again that are not members: a removal may have been made although its acknowledgement was
+// readmit adds the nodes again that an operator has removed: a removal may have been made although its acknowledgement was
 // lost. No fault may be active. The successful write after the list of members was read shows that the removal is committed.
 func (c *Cluster) readmit() error {
 	var members []any
@@ -94,10 +101,13 @@ func (c *Cluster) readmit() error {
 		return err
 	}
 	for _, n := range c.Nodes {
-		if slices.ContainsFunc(members, func(m any) bool { return node.Field(m, "id") == n.ID }) {
+		isMember := slices.ContainsFunc(members, func(m any) bool { return node.Field(m, "id") == n.ID })
+		wasRemoved := n.MayBeRemoved && !isMember
+		n.MayBeRemoved = false
+		if !wasRemoved {
 			continue
 		}
-		c.Journal.Note("%s is no member, and starts with an empty directory", n.ID)
+		c.Journal.Note("%s is not a member, and starts with an empty directory", n.ID)
 		if err := n.Replace(); err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ type Machine interface {
 	CheckLog() error
 }
 
-// Network connects the nodes, which it knows by their IDs. Clients are not affected by its faults.
+// Network connects the nodes, which it knows by their IDs. Its faults do not affect clients.
 type Network interface {
 	// Drop loses packets from each node of from to each node of to. It replaces the earlier fault of these links.
 	Drop(from, to []string, loss network.Loss) error
@@ -55,7 +55,8 @@ type Network interface {
 	Heal() error
 }
 
-// Links is a Network that also controls connections. Its methods are like those of network.Proxy.
+// Links is a Network that also controls connections. Its methods are like those of network.Proxy. In the simulator, they also
+// break the connections of clients.
 type Links interface {
 	Network
 	Set(from, to []string, l network.Link)
@@ -71,6 +72,9 @@ type Node struct {
 	Announced string // the address for clients that it tells others
 	Redirects bool   // it is in cluster mode
 	Dialer    node.Dialer
+
+	// An operator has asked for these changes since the last Cluster.Recover, which undoes them. Other nodes have to recover by themselves.
+	MayBeDemoted, MayBeRemoved bool
 }
 
 // IDs returns the IDs of nodes.
@@ -123,9 +127,9 @@ func (n *Node) Ready() error {
 	return err
 }
 
-// Recovered is like Ready. But a node that was allowed to exit is started again, as its operator would do: its disk may have been full, and
+// Revive is like Ready. But a node that was allowed to exit is started again, as its operator would do: its disk may have been full, and
 // it may have exited only after there was space again.
-func (n *Node) Recovered() error {
+func (n *Node) Revive() error {
 	if n.MayExit() && n.Ended() {
 		if err := n.Start(); err != nil {
 			return err
@@ -141,5 +145,8 @@ func (n *Node) Recovered() error {
 // Replace kills the node, and starts it with an empty directory.
 func (n *Node) Replace() error {
 	n.Kill()
-	return errors.Join(n.Renew(), n.Start())
+	if err := n.Renew(); err != nil {
+		return err
+	}
+	return n.Start()
 }

@@ -35,20 +35,20 @@ func readOf(kind, key string) []string {
 
 // draw returns a random command.
 func (c *worker) draw() []string {
-	slot := c.rnd.IntN(4)
+	lane := c.rnd.IntN(4)
 	strong := c.conn.level[0] == 'l'
 	if c.rnd.IntN(100) < 30 || !strong && c.rnd.IntN(100) < 60 {
-		return c.grow(slot)
+		return c.grow(lane)
 	}
-	return c.textOrHash(slot)
+	return c.textOrHash(lane)
 }
 
 // textOrHash returns a random command on one of the keys that Porcupine checks.
-func (c *worker) textOrHash(slot int) []string {
+func (c *worker) textOrHash(lane int) []string {
 	for {
-		words := c.text(c.key("text", slot))
+		words := c.text(c.key("text", lane))
 		if c.rnd.IntN(3) == 0 {
-			words = c.hash(c.key("hash", slot))
+			words = c.hash(c.key("hash", lane))
 		}
 		if !c.load.NoExpiry || words[0] != "PEXPIRE" && !slices.Contains(words, "PX") {
 			return words
@@ -56,14 +56,14 @@ func (c *worker) textOrHash(slot int) []string {
 	}
 }
 
-// key returns the key that a slot currently stands for. A key is in use for a few seconds, some keys
+// key returns the key that a lane currently stands for. A key is in use for a few seconds, some keys
 // for longer. Events with an unknown outcome make a history hard to check, so there must be few of
 // them for each key.
-func (c *worker) key(kind string, slot int) string {
-	life := time.Duration(2+4*slot) * time.Second
-	key := fmt.Sprintf("%s:%d:%d", kind, slot, c.load.now()/life)
+func (c *worker) key(kind string, lane int) string {
+	life := time.Duration(2+4*lane) * time.Second
+	key := fmt.Sprintf("%s:%d:%d", kind, lane, c.load.now()/life)
 	if c.load.tagged {
-		key += "{" + testbed.BusyTag(2*slot+len(kind)) + "}"
+		key += "{" + testbed.BusyTag(2*lane+len(kind)) + "}"
 	}
 	return key
 }
@@ -74,18 +74,18 @@ func (c *worker) token() string { return fmt.Sprintf("%d.%d;", c.id, c.seq) }
 func (c *worker) ttl() string { return strconv.Itoa(ttls[c.rnd.IntN(len(ttls))]) }
 
 // grow returns a random command on a value that only ever grows.
-func (c *worker) grow(slot int) []string {
+func (c *worker) grow(lane int) []string {
 	one := [][]string{
-		{"APPEND", c.key("log", slot), c.token()},
-		{"APPEND", c.key("log", slot), c.token()},
-		{"GET", c.key("log", slot)},
-		{"GET", c.key("log", slot)},
-		{"RPUSH", c.key("list", slot), c.token()},
-		readOf("list", c.key("list", slot)),
-		{"INCR", c.key("count", slot)},
-		{"GET", c.key("count", slot)},
-		{"HINCRBY", c.key("hcount", slot), "n", "1"},
-		{"HGET", c.key("hcount", slot), "n"},
+		{"APPEND", c.key("log", lane), c.token()},
+		{"APPEND", c.key("log", lane), c.token()},
+		{"GET", c.key("log", lane)},
+		{"GET", c.key("log", lane)},
+		{"RPUSH", c.key("list", lane), c.token()},
+		readOf("list", c.key("list", lane)),
+		{"INCR", c.key("count", lane)},
+		{"GET", c.key("count", lane)},
+		{"HINCRBY", c.key("hcount", lane), "n", "1"},
+		{"HGET", c.key("hcount", lane), "n"},
 	}
 	return one[c.rnd.IntN(len(one))]
 }

@@ -1,7 +1,6 @@
 package workload
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -72,7 +71,10 @@ func (f *Feed) admit(bytes int) bool { return f == nil || f.mirror == nil || f.m
 func (f *Feed) Check(l *Load) error {
 	err := f.consumerErr
 	if err == nil {
-		err = cmp.Or(f.mirror.CatchUp(), f.matchVersion(l.cluster))
+		err = f.mirror.CatchUp()
+	}
+	if err == nil {
+		err = f.matchVersion(l.cluster)
 	}
 	if err == nil {
 		err = f.mirror.Compare()

@@ -93,7 +93,8 @@ func (l *Load) Prepare() (err error) {
 	}
 	var prepared []Workload
 	for _, w := range l.Workloads {
-		switch err := w.Prepare(l); {
+		err := w.Prepare(l)
+		switch {
 		case err == nil:
 			prepared = append(prepared, w)
 		case !errors.Is(err, errLevel):

@@ -11,7 +11,8 @@ import (
 
 // complete stores the result of a command in its event.
 func complete(e *history.Event, answer any, err error, returned time.Duration) {
-	if e.Outcome = outcome(err); e.Outcome != history.Unknown {
+	e.Outcome = outcome(err)
+	if e.Outcome != history.Unknown {
 		e.Returned = returned
 	}
 	e.Answer = history.AnswerText(e.Verb(), answer, err)

@@ -18,7 +18,7 @@ func settingChanges() []string {
 	return []string{
 		"CONFIG SET hash-max-listpack-entries 0|2|128", "CONFIG SET list-max-listpack-size 1|4|-2",
 		"CONFIG SET set-max-intset-entries 0|512 zset-max-listpack-entries 0|128", "CONFIG SET notify-keyspace-events KEA|Ex|K$",
-		"CONFIG SET repl-backlog-size 16kb|1mb|64mb", "CONFIG SET request-timeout 1000|10000", "CONFIG SET slowlog-max-len $n",
+		"CONFIG SET repl-backlog-size 16kb|64kb", "CONFIG SET request-timeout 1000|10000", "CONFIG SET slowlog-max-len $n",
 		"ACL SETUSER user$n on >password$n ~* +@read", "ACL DELUSER user$n",
 		"SCRIPT LOAD return'$n'", "SCRIPT FLUSH", "FUNCTION FLUSH",
 		"FUNCTION LOAD REPLACE $library",

@@ -75,6 +75,7 @@ func (t *Tokens) String() string {
 // ExpiringTokens uses tokens again at about the time when they expire. Either outcome is right, but all copies of a group must come to the
 // same, or their counters differ for good. It cannot be mixed with Tokens.
 type ExpiringTokens struct {
+	errs [testbed.BusyTags]error // of each client
 }
 
 // Prepare implements Workload.
@@ -93,15 +94,18 @@ func (t *ExpiringTokens) Start(l *Load) {
 		l.spawn(func() {
 			for c.runs() {
 				token := fmt.Sprintf("%d.%d", tag, c.rnd.IntN(4))
-				_, _ = c.askAny([]string{"RAFT", "ONCE", token, "INCR", "expiring{" + testbed.BusyTag(tag) + "}"})
+				_, err := c.askAny([]string{"RAFT", "ONCE", token, "INCR", "expiring{" + testbed.BusyTag(tag) + "}"})
+				if err != nil && !transient(err) {
+					t.errs[tag] = fmt.Errorf("the expiring token %s: %w", token, err)
+				}
 				c.sleep(time.Duration(c.rnd.IntN(400)) * time.Millisecond)
 			}
 		})
 	}
 }
 
-// Check implements Workload. The digests of the copies are the check.
-func (*ExpiringTokens) Check(*Load) error { return nil }
+// Check implements Workload. It only looks for refused writes, because every run compares the digests of the copies.
+func (t *ExpiringTokens) Check(*Load) error { return errors.Join(t.errs[:]...) }
 
 // String implements Workload.
 func (*ExpiringTokens) String() string { return "expiring tokens" }

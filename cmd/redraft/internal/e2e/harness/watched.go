@@ -28,7 +28,8 @@ func StartWatched(t *T) []*Node {
 func LeaderBesidesLast(t *T, nodes []*Node) (at int) {
 	t.Helper()
 	redistest.Eventually(t, "another leader", func() error {
-		if at = Leader(t, nodes); at < len(nodes)-1 {
+		at = Leader(t, nodes)
+		if at < len(nodes)-1 {
 			return nil
 		}
 		_, err := nodes[at].Ask("RAFT", "TRANSFER")
