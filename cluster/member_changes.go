@@ -231,7 +231,7 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 			_, _ = g.proposer.Propose(ctx, nil, nil) // an error means that this node no longer leads, or that there is no majority
 		})
 	})
-	return c.run(ctx, start)
+	return c.run(ctx, start, func(error) {})
 }
 
 // transferLeadership transfers the leadership to one of targets. Before that, it drops the lease and lets the voters vote for another node.
@@ -249,22 +249,12 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
 	g.lease.Release(g.ctx)
-	return c.run(ctx, func() raft.Future {
-		transfer := start()
-		return futureFunc(func() error {
-			err := transfer.Error()
-			if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-				c.failedTransfer.Store(term)
-			}
-			return err
-		})
+	return c.run(ctx, start, func(err error) {
+		if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			c.failedTransfer.Store(term)
+		}
 	})
 }
-
-// futureFunc is a function that implements raft.Future.
-type futureFunc func() error
-
-func (f futureFunc) Error() error { return f() }
 
 // awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log.
 func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server) error {
@@ -296,8 +286,9 @@ func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, ch
 }
 
 // run starts a change of the membership or a transfer of the leadership, waits until the library has finished it, and translates its
-// error. The caller has paused the lease. It is resumed when the library has finished, even if ctx ends before.
-func (c *memberChanges) run(ctx context.Context, start func() raft.Future) error {
+// error. The caller has paused the lease. When the library has finished, even if ctx ends before, finished gets its error and the lease is
+// resumed.
+func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finished func(error)) error {
 	g := c.group
 	c.inFlight.Add(1) // before closed is read, so that group.drain sees every change that begins
 	if c.closed.Load() {
@@ -308,6 +299,7 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future) error
 	result := make(chan error, 1)
 	waiting := g.spawn(func() {
 		err := future.Error()
+		finished(err)
 		g.lease.Resume()
 		result <- err
 		c.inFlight.Add(-1)
