@@ -45,7 +45,8 @@ func (c *worker) runs() bool { return c.load.running.Err() == nil }
 
 // rest pauses for a random time of up to most, times the pace. It returns early at the end of the run.
 func (c *worker) rest(most time.Duration) {
-	c.sleep(time.Duration(c.rnd.Int64N(int64(most) * int64(c.load.Pace))))
+	most = min(most*time.Duration(c.load.Pace), progressTimeout/3) // a longer pause would look like a lack of progress
+	c.sleep(time.Duration(c.rnd.Int64N(int64(most))))
 }
 
 // sleep pauses for a time, or until the end of the run.
