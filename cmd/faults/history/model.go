@@ -2,6 +2,7 @@ package history
 
 import (
 	"fmt"
+	"hash/maphash"
 	"math"
 	"slices"
 	"strconv"
@@ -43,7 +44,9 @@ func changedClocks(time.Duration) time.Duration { return 0 }
 
 // model converts keyModel to a model of Porcupine.
 func (m keyModel) model() porcupine.Model {
+	seed := maphash.MakeSeed()
 	n := porcupine.NondeterministicModel{
+		Hash:              func(state any) uint64 { return maphash.Comparable(seed, state.(keyState)) },
 		Init:              func() []any { return []any{keyState{}} },
 		Step:              func(state, input, _ any) []any { return m.step(state.(keyState), input.(*Event)) },
 		DescribeOperation: func(input, _ any) string { return input.(*Event).String() },

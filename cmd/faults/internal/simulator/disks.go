@@ -85,6 +85,21 @@ func (w *world) fillSome(i *inject.Injector) {
 	inject.FillSome(i)
 }
 
+// leaveLittleSpace leaves the disks of a minority less than their nodes reserve, for so long that a leader hands over.
+func (w *world) leaveLittleSpace(i *inject.Injector) {
+	short := i.Minority()
+	i.Note("leave little space on %v", testbed.IDs(short))
+	for _, n := range short {
+		n.AllowExit(true)
+		i.Fail(n.FillDisk(int64(1+i.Rand.IntN(3)) << 20))
+	}
+	i.Wait(i.Between(6*time.Second, 9*time.Second))
+	i.Note("room again")
+	for _, n := range short {
+		i.Fail(n.FreeDisk())
+	}
+}
+
 // fillAll leaves each disk a few segments of the log for each of its groups, while a client writes much more.
 func (w *world) fillAll(i *inject.Injector) {
 	groups := 1

@@ -68,3 +68,31 @@ func (w *world) visit(i *inject.Injector) {
 	guest.Kill()
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
 }
+
+// changeAddresses restarts one node or all of them with other cluster ports, sometimes after a power failure. Often another fault strikes
+// before the nodes have found each other.
+func (w *world) changeAddresses(i *inject.Injector) {
+	moving := i.Minority()[:1]
+	if i.Chance(40) {
+		moving = i.Others(nil)
+	}
+	losePower := i.Chance(50)
+	var stopped []inject.Active
+	for _, n := range moving {
+		stopped = append(stopped, i.Stop(n))
+		if losePower {
+			i.Fail(n.LosePower(i.Rand))
+		}
+		port := fmt.Sprint(20000 + i.Rand.IntN(1000))
+		i.Note("%s gets the cluster port %s", n.ID, port)
+		machineOf(n).settings["raft-port"] = port
+	}
+	for _, stop := range stopped {
+		stop.End()
+	}
+	i.Wait(i.Between(0, time.Second))
+	if i.Chance(60) {
+		inject.OneOf(inject.KillSome, inject.Isolate, inject.Transfer, inject.PauseSome)(i)
+	}
+	i.Violate(w.awaitWhole())
+}

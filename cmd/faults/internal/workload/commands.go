@@ -45,11 +45,16 @@ func (c *worker) draw() []string {
 
 // textOrHash returns a random command on one of the keys that Porcupine checks.
 func (c *worker) textOrHash(lane int) []string {
+	kind, draw := "text", c.text
+	if c.rnd.IntN(3) == 0 {
+		kind, draw = "hash", c.hash
+	}
+	key := c.key(kind, lane)
+	if c.load.uncertain.tooMany(key) {
+		return readOf(kind, key)
+	}
 	for {
-		words := c.text(c.key("text", lane))
-		if c.rnd.IntN(3) == 0 {
-			words = c.hash(c.key("hash", lane))
-		}
+		words := draw(key)
 		if !c.load.NoExpiry || words[0] != "PEXPIRE" && !slices.Contains(words, "PX") {
 			return words
 		}

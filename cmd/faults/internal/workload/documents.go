@@ -67,7 +67,7 @@ func (c *worker) drawDocument() []string {
 	}
 	key := c.key(kind, c.rnd.IntN(4))
 	switch chance := c.rnd.IntN(100); {
-	case chance < 50:
+	case chance < 50 || c.load.uncertain.tooMany(key):
 		return c.drawSearch()
 	case chance < 60:
 		return []string{"DEL", key}

@@ -55,6 +55,7 @@ type Load struct {
 	tagged     bool // all keys have hash tags; see testbed.BusyTag
 	hasIndexes bool // set by Searches
 	clients    []*worker
+	uncertain  uncertainWrites
 	finals     map[string]string // final values of the keys that only grow
 
 	faulty, running context.Context // end with Calm and with Stop

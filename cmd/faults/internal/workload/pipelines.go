@@ -142,6 +142,7 @@ func (s *sharedConn) record(client *worker, r request, template history.Event) {
 		e.Words = words
 		complete(&e, answer, err, returned)
 		s.h.Add(&e)
+		client.load.uncertain.note(&e)
 		client.count(e.Outcome)
 		if s.conn.redirects && e.Outcome == history.NotApplied { // pipelines do not follow MOVED
 			client.progressed.Store(true)

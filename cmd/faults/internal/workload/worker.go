@@ -152,6 +152,7 @@ func (c *worker) do(words []string) time.Duration {
 	returned := c.load.now()
 	complete(e, answer, err, returned)
 	c.load.History.Add(e)
+	c.load.uncertain.note(e)
 	c.count(e.Outcome)
 	if breaks(err) {
 		c.close(&c.conn)
