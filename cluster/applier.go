@@ -284,6 +284,8 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	}
 	about := snapshotMeta(source)
 	if err := a.group.loads.load(about, source, a.machine.Restore); err != nil {
+		// The store compares the checksum only at the end. Unless it notices the damage, the snapshot counts as one of another version.
+		_, _ = io.Copy(io.Discard, source)
 		return err
 	}
 	if !a.group.runs() && a.loadError != nil {

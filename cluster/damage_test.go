@@ -158,6 +158,29 @@ func TestOnlySnapshotDamaged(t *testing.T) {
 	})
 }
 
+// TestMachineStopsAtDamage is TestOnlySnapshotDamaged with a Machine that meets the damage before the end of the snapshot, where the checksum
+// is compared.
+func TestMachineStopsAtDamage(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, nil)
+		n := c.leader()
+		n.put("a=1")
+		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
+			t.Fatal(err)
+		}
+		n.kill()
+		files, err := filepath.Glob(filepath.Join(n.options.Dir, "group-0", snapshots.Dir, "*", "state.bin"))
+		if err != nil || len(files) != 1 {
+			t.Fatal(files, err)
+		}
+		storagetest.Change(t, files[0], storagetest.Flip(0))
+		machine := newTestMachine()
+		machine.failsEarly = true
+		c.restart(n, func(o *Options) { o.Machine = machine })
+		redistest.Eventually(t, "the node to apply its log", func() bool { return machine.get("a") == "1" })
+	})
+}
+
 // TestUnreadableSector: the only node of a cluster has lost a sector in the middle of its log. The node must refuse to start. If
 // it started with the entries before the gap, it would overwrite those after it.
 func TestUnreadableSector(t *testing.T) {

@@ -22,6 +22,7 @@ type testMachine struct {
 	due           int64
 	noHistory     bool // the history stays empty
 	failSnapshots bool // Snapshot returns an error
+	failsEarly    bool // Restore returns an error before it has read anything
 	// maxLoadable is the last index whose snapshot Restore accepts; 0 means that it accepts all.
 	maxLoadable uint64
 	newest      uint64
@@ -242,6 +243,9 @@ func (m *testMachine) Snapshot() (write func(io.Writer) error, release func(), e
 func (m *testMachine) Restore(r io.Reader) error {
 	m.restoring.Lock()
 	defer m.restoring.Unlock()
+	if m.failsEarly {
+		return errUnloadable
+	}
 	raw, err := io.ReadAll(r)
 	if err != nil {
 		return err
