@@ -54,7 +54,7 @@ func DisturbInstall(i *Injector) {
 //
 //  1. A snapshot is lost until the leader gives up. It sends another, which the node installs.
 //  2. Other followers are killed, so that the leader needs this node for each commit.
-//  3. After a write, the leader falls silent. Its kernel delivers the first snapshot, about 3 s after step 1.
+//  3. After a write, the leader is killed. Its kernel delivers the first snapshot, about 3 s after step 1.
 //  4. The followers return, and elect a leader. They must get the commits of step 2 from the node.
 func DelaySnapshot(i *Injector) {
 	leader := i.Leader()
@@ -78,13 +78,13 @@ func DelaySnapshot(i *Injector) {
 		i.Tally.LateSnapshots++
 	}
 	time.Sleep(200 * time.Millisecond) // for the replies to the clients
-	silent := i.silence(leader)
+	killed := i.Stop(leader)
 	n.AwaitLog("Installed remote snapshot", 5*time.Second)
 	for _, f := range away {
 		f.End()
 	}
 	time.Sleep(4 * time.Second) // for their start and the election
-	silent.End()
+	killed.End()
 }
 
 // loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether
