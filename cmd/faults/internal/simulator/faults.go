@@ -18,6 +18,7 @@ type fault struct {
 	minNodes int
 	needs    func(*Plan) bool  // nil for all plans
 	settings map[string]string // that it needs
+	quiet    bool              // noise would spoil its schedule
 	long     bool              // it takes so long that a plan rarely has it twice
 	// takesNodes means that a node loses its data or its place. The cluster has to be whole before, and must not change its shape.
 	takesNodes bool
@@ -30,7 +31,6 @@ const upgradeFault = "upgrade"
 func faults() []fault {
 	oneGroup := func(p *Plan) bool { return !p.Sharded }
 	sharded := func(p *Plan) bool { return p.Sharded && p.Nodes > 1 }
-	oneGroupNearby := func(p *Plan) bool { return !p.Sharded && !p.WAN }
 	withClocks := func(c clocks) func(*Plan) bool { return func(p *Plan) bool { return p.Clocks == c } }
 	shortLog := map[string]string{"repl-backlog-size": smallBacklog}
 	// The next snapshot would repair what an installation has broken.
@@ -66,7 +66,7 @@ func faults() []fault {
 		{name: "replay", weight: 2, inject: shared(inject.Replay)},
 		{name: "install", weight: 3, inject: shared(inject.DisturbInstall), minNodes: 3, needs: oneGroup, settings: shortLog, long: true},
 		{name: "install-crash", weight: 7, inject: (*world).crashInstalling, minNodes: 3, settings: rareSnapshots},
-		{name: "late-snapshot", weight: 3, inject: shared(inject.DelaySnapshot), minNodes: 3, needs: oneGroupNearby, long: true,
+		{name: "late-snapshot", weight: 14, inject: shared(inject.DelaySnapshot), needs: suitsLateSnapshot, quiet: true, long: true,
 			settings: rareSnapshots},
 
 		// Moves of slots.
@@ -163,5 +163,12 @@ func (w *world) awaitWhole() error {
 }
 
 func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
+
+// suitsLateSnapshot reports whether a late snapshot can do harm: its receiver has to have the only reachable copy of some entries, and no
+// newer snapshot. So nothing may make the nodes take snapshots.
+func suitsLateSnapshot(p *Plan) bool {
+	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.has)
+	return p.Nodes == 3 && !p.Sharded && !p.WAN && !takesSnapshots
+}
 
 func isNewest(p *Plan) bool { return p.Level == fsm.NewestLevel }

@@ -137,6 +137,7 @@ func (p *Plan) chooseFaults(c chooser) {
 	for range 1 + c.IntN(4) {
 		chosen = append(chosen, pick(c, possible...))
 	}
+	quiet := false
 	for range 4 + c.IntN(4) {
 		f := pick(c, chosen...)
 		if f.long && slices.Contains(p.Faults, f.name) {
@@ -144,11 +145,12 @@ func (p *Plan) chooseFaults(c chooser) {
 		}
 		p.Faults = append(p.Faults, f.name)
 		maps.Copy(p.Settings, f.settings)
+		quiet = quiet || f.quiet
 	}
 	if p.Level < fsm.NewestLevel {
 		p.Faults = slices.Insert(p.Faults, c.IntN(len(p.Faults)), upgradeFault)
 	}
-	p.Noise = c.chance(25)
+	p.Noise = c.chance(25) && !quiet
 }
 
 // has reports whether a workload is switched on.
