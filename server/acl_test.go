@@ -26,6 +26,7 @@ func TestRevocationReachesFollowers(t *testing.T) {
 		f.dial().expect("config set read-consistency stale", "+OK") // so that only the leader's refusal makes the follower catch up
 		n.dial().expect("acl setuser u on nopass +set +acl|whoami ~*", "+OK")
 		n.dial().expect("acl setuser v on nopass +set ~*", "+OK")
+		f.cluster.catchUp()
 		c, d := f.dial(), f.dial()
 		c.expect("auth u x", "+OK")
 		d.expect("auth v x", "+OK")

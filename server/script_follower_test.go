@@ -16,6 +16,7 @@ func TestScriptKillAtFollower(t *testing.T) {
 	leader.dial().expect("config set redis-version 8.6", "+OK")
 	killer.expect("config set busy-reply-threshold 1", "+OK")
 	c.expect("set n 0", "+OK")
+	c.expect("get n", "0") // the follower has applied the changes
 	c.send(`eval "while true do end" 0`)
 	redistest.Eventually(t, "SCRIPT KILL to succeed", func() bool { return killer.do("script kill") == "+OK" })
 	if got := c.read(); !strings.Contains(got, "Script killed") {
