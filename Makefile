@@ -35,7 +35,9 @@ FAULTS_OLD  ?=
 
 SEEDS  ?= 1-100
 REPEAT ?= 1
+WITH   ?=
 KEEP   ?=
+BUG    ?=
 BUGS   ?=
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.7.0
@@ -223,12 +225,13 @@ determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, o
 
 # go test shows the output of a package while it runs only with -v.
 SIMULATE       := $(GO_TEST) -count 1 -v -timeout 0
-SIMULATOR      := ./cmd/faults/internal/simulator -simulate.keep '$(abspath $(KEEP))'
-SIMULATE_SEEDS := $(SIMULATE) -run 'TestSimulate$$' $(SIMULATOR) -simulate.seeds
+KEEP_PATH      := $(if $(KEEP),$(call path,$(if $(filter /% ~/%,$(firstword $(KEEP))),,$(CURDIR)/)$(KEEP)))
+SIMULATOR      := ./cmd/faults/internal/simulator -simulate.keep=$(KEEP_PATH)
+SIMULATE_SEEDS := $(SIMULATE) $(if $(BUG),-tags seededbug) -run 'TestSimulate$$' $(SIMULATOR) -simulate.seeds
 
 .PHONY: simulate
-simulate: ## whole clusters under faults in simulated time: SEEDS (1-100), each REPEAT (1) times; KEEP is the directory for failed runs
-	$(SIMULATE_SEEDS) '$(SEEDS)' -simulate.repeat '$(REPEAT)'
+simulate: ## whole clusters under faults in simulated time: SEEDS (1-100), each REPEAT (1) times; also WITH, BUG and KEEP
+	$(SIMULATE_SEEDS) '$(SEEDS)' -simulate.repeat '$(REPEAT)' -simulate.with '$(WITH)' -simulate.bug '$(BUG)'
 
 .PHONY: simulate-short
 simulate-short: ## the short batch that CI runs
@@ -242,7 +245,7 @@ simulate-nightly: ## 100 seeds that follow from the commit
 	n=$(COMMIT_NUMBER) && $(SIMULATE_SEEDS) $$n-$$((n + 99)) -simulate.workers 1
 
 .PHONY: simulate-bugs
-simulate-bugs: ## check that the simulator finds the seeded bugs: BUGS (all), each with one of 200 seeds
+simulate-bugs: ## check that the simulator finds the seeded bugs, or those in BUGS, each with one of 200 seeds
 	$(SIMULATE) -tags seededbug -run TestFindBugs $(SIMULATOR) -simulate.bugs '$(BUGS)'
 
 .PHONY: faults

@@ -176,8 +176,8 @@ func (g *monotonicValue) checkOrder() {
 			told = told[1:]
 		}
 		if d.size < newest.size {
-			g.fault("client %d was told at %v %.60v, and client %d, at %s, who asked at %v: %.60v",
-				newest.e.Client, newest.e.Returned, newest.e, d.e.Client, d.e.Level, d.e.Called, d.e)
+			g.fault("a stale reply: c%d (%s) has sent %s at %.4f and seen the size %d, but c%d was told at %.4f that it is %d",
+				d.e.Client, d.e.Level, d.e.Verb(), d.e.Called.Seconds(), d.size, newest.e.Client, newest.e.Returned.Seconds(), newest.size)
 		}
 	}
 }

@@ -46,12 +46,12 @@ func PauseSome(i *Injector) {
 		i.Wait(i.Between(300*time.Millisecond, time.Second))
 	}
 	v := i.Minority()
-	i.Note("pause %v, delay %v", testbed.IDs(v), delay)
+	i.Note("stall %v, with a delay of %v", testbed.IDs(v), delay)
 	for _, n := range v {
 		n.Suspend()
 	}
 	i.Wait(i.FaultDuration())
-	i.Note("go on %v", testbed.IDs(v))
+	i.Note("resume %v", testbed.IDs(v))
 	for _, n := range v {
 		n.Resume()
 	}

@@ -38,7 +38,7 @@ func (r *Run) Save(dir, heading string, logs map[string]string) (failed error) {
 	began := earliest(lines)
 	if h := r.Load.History; h != nil {
 		began = h.Began // so the times in violations are those of the timeline
-		lines = append(lines, commandLines(h)...)
+		lines = slices.Concat(lines, commandLines(h), r.Load.Traffic())
 		failed = errors.Join(failed, h.Save(filepath.Join(dir, "history.jsonl")), h.Draw(dir, r.Load.ClocksSet))
 	}
 	write("faults.txt", testbed.Timeline(began, faults))

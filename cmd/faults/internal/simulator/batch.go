@@ -39,6 +39,9 @@ func (o Outcome) String() string {
 		first, _, _ := strings.Cut(slices.Concat(o.Violations, o.Errors)[0], "\n")
 		verdict = fmt.Sprintf("FAILED: %.300s", first)
 	}
+	if len(o.Violations) > 0 && len(o.Errors) > 0 {
+		verdict += fmt.Sprintf("; and then: %.300s", o.Errors[0])
+	}
 	return fmt.Sprintf("seed %d (%s): %d faults, %d acknowledged, %.0f s in %.1f s of CPU; %s",
 		o.Seed, NewPlan(o.Seed).Shape(), o.Faults, o.Acknowledged, o.Simulated.Seconds(), o.CPU.Seconds(), verdict)
 }
@@ -99,8 +102,12 @@ func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
 	defer func() { fail(os.RemoveAll(dir)) }()
 	fail(o.run(b.Command(ctx, seed, dir), dir))
 	if b.Keep != "" && ctx.Err() == nil && (o.Failed() || b.KeepAll) {
-		o.Kept = filepath.Join(b.Keep, filepath.Base(dir))
-		fail(keep(dir, o.Kept))
+		kept := filepath.Join(b.Keep, filepath.Base(dir))
+		err := keep(dir, kept)
+		fail(err)
+		if err == nil {
+			o.Kept = kept
+		}
 	}
 	return o
 }

@@ -44,10 +44,10 @@ var seededBugs = []struct {
 
 // TestFindBugs shows that the simulator finds real bugs. It gives the nodes one bug at a time, and plays seeds until one has a violation.
 func TestFindBugs(t *testing.T) {
-	if info, _ := debug.ReadBuildInfo(); !slices.Contains(info.Settings, debug.BuildSetting{Key: "-tags", Value: "seededbug"}) {
+	if !hasSeededBugs() {
 		t.Skip("skipped: make simulate-bugs runs it")
 	}
-	wanted := strings.FieldsFunc(*bugsFlag, func(r rune) bool { return r == ',' })
+	wanted := strings.Fields(strings.ReplaceAll(*bugsFlag, ",", " "))
 	for _, name := range wanted {
 		if !slices.Contains(listedBugs(), name) {
 			t.Fatalf("there is no bug %q; the bugs are %q", name, listedBugs())
@@ -58,12 +58,11 @@ func TestFindBugs(t *testing.T) {
 			continue
 		}
 		t.Run(bug.name, func(t *testing.T) {
-			b, runs := newBatch(t, "REDRAFT_SEEDED_BUG="+bug.name), 0
-			b.Keep = *keepFlag
+			b, runs := newBatch(t, bug.name, *keepFlag), 0
 			for o := range b.Play(seedsByFaults(bug.faults)) {
 				runs++
 				if len(o.Violations) > 0 {
-					t.Logf("%s: found in run %d, by %v", bug.name, runs, o)
+					t.Logf("%s: found in run %d, by %s", bug.name, runs, describe(o, bug.name))
 					return
 				}
 				if o.Failed() {
@@ -88,6 +87,11 @@ func seedsByFaults(faults []string) (seeds []uint64) {
 	}
 	slices.SortStableFunc(seeds, func(a, b uint64) int { return counts[b] - counts[a] })
 	return seeds
+}
+
+func hasSeededBugs() bool {
+	info, _ := debug.ReadBuildInfo()
+	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-tags", Value: "seededbug"})
 }
 
 func listedBugs() (names []string) {

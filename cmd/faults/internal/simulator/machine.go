@@ -169,7 +169,8 @@ func (m *machine) LosePower(rnd *rand.Rand) error {
 	m.world.network.Abandon(m.name)
 	m.Kill()
 	losses, err := m.disk.Crash(rnd)
-	m.world.Journal.Note("%s has lost %d changes of names and the unsynced data of %v; %v are torn", m.name, losses.Names, losses.Dropped, losses.Torn)
+	m.world.Journal.Note("%s has lost its power. Undone changes of names: %d. Files with dropped data: %v. Torn files: %v",
+		m.name, losses.Names, losses.Dropped, losses.Torn)
 	m.world.paths.addLosses(losses)
 	return errors.Join(err, m.changeFiles(m.forgetLocks))
 }

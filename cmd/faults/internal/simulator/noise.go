@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -13,7 +12,7 @@ import (
 // startNoise causes small faults all the time, until stop is called. So they also meet the recovery from the plan's faults.
 func (w *world) startNoise() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	c, nodes := chooser{rand.New(rand.NewPCG(w.plan.Seed, 2))}, slices.Clone(w.Nodes)
+	c, nodes := w.plan.chooserFor("noise"), slices.Clone(w.Nodes)
 	sleep := func(most time.Duration) {
 		select {
 		case <-time.After(time.Duration(c.Int64N(int64(most)))):

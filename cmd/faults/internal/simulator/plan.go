@@ -1,8 +1,10 @@
 package simulator
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -58,13 +60,19 @@ func (c chooser) chance(percent int) bool { return c.IntN(100) < percent }
 // pick returns one of some values. A value that is given twice is twice as likely.
 func pick[T any](c chooser, values ...T) T { return values[c.IntN(len(values))] }
 
+// chooserFor returns the random choices for one purpose. They are independent of all others, so a new workload or fault changes only the
+// plans that get it.
+func (p *Plan) chooserFor(purpose string) chooser {
+	return chooser{rand.New(rand.NewChaCha8(sha256.Sum256(fmt.Append(nil, p.Seed, " ", purpose))))}
+}
+
 // NewPlan returns the plan of a seed.
 func NewPlan(seed uint64) *Plan {
-	c, p := chooser{rand.New(rand.NewPCG(seed, 0))}, &Plan{Seed: seed}
-	p.chooseCluster(c)
-	p.chooseSettings(c)
-	p.chooseWorkloads(c)
-	p.chooseFaults(c)
+	p := &Plan{Seed: seed}
+	p.chooseCluster(p.chooserFor("cluster"))
+	p.chooseSettings(p.chooserFor("settings"))
+	p.chooseWorkloads(p.chooserFor("workloads"))
+	p.chooseFaults(p.chooserFor("faults"))
 	return p
 }
 
@@ -114,7 +122,8 @@ const (
 
 func (p *Plan) chooseWorkloads(c chooser) {
 	for _, w := range workloads() {
-		if c.chance(w.percent) && (w.fits == nil || w.fits(p)) {
+		isDrawn := p.chooserFor("workload " + w.name).chance(w.percent)
+		if isDrawn && (w.fits == nil || w.fits(p)) {
 			p.Workloads = append(p.Workloads, w.name)
 		}
 	}
@@ -128,20 +137,15 @@ func (p *Plan) chooseWorkloads(c chooser) {
 
 // chooseFaults switches a few kinds of faults on, and draws the schedule from them.
 func (p *Plan) chooseFaults(c chooser) {
-	var possible, chosen []fault
-	for _, f := range faults() {
-		if f.fits(p) {
-			possible = append(possible, slices.Repeat([]fault{f}, f.weight)...)
-		}
-	}
-	for range 1 + c.IntN(4) {
-		chosen = append(chosen, pick(c, possible...))
+	var chosen []fault
+	for number := range 1 + c.IntN(4) {
+		chosen = append(chosen, p.drawFault(fmt.Sprint("kind ", number)))
 	}
 	quiet := false
-	for range 4 + c.IntN(4) {
+	for number := range 4 + c.IntN(4) {
 		f := pick(c, chosen...)
 		if f.long && slices.Contains(p.Faults, f.name) {
-			f = pick(c, possible...)
+			f = p.drawFault(fmt.Sprint("substitute ", number))
 		}
 		p.Faults = append(p.Faults, f.name)
 		maps.Copy(p.Settings, f.settings)
@@ -152,6 +156,22 @@ func (p *Plan) chooseFaults(c chooser) {
 	}
 	p.Noise = c.chance(25) && !quiet
 }
+
+// drawFault returns one of the faults that fit the plan, with a probability in proportion to its weight. Each fault draws a random time at
+// the rate of its weight, and the first one wins.
+func (p *Plan) drawFault(purpose string) (winner fault) {
+	first := math.Inf(1)
+	for _, f := range faults() {
+		at := p.chooserFor(purpose+" "+f.name).ExpFloat64() / float64(f.weight)
+		if at < first && f.fits(p) {
+			winner, first = f, at
+		}
+	}
+	return winner
+}
+
+// includes reports whether the plan has a workload or a fault with a name.
+func (p *Plan) includes(name string) bool { return p.has(name) || slices.Contains(p.Faults, name) }
 
 // has reports whether a workload is switched on.
 func (p *Plan) has(workload string) bool { return slices.Contains(p.Workloads, workload) }

@@ -41,6 +41,28 @@ func TestPlansHaveEverything(t *testing.T) {
 	}
 }
 
+func TestOrderOfWorkloads(t *testing.T) {
+	all := workloads()
+	if first, last := all[0].name, all[len(all)-1].name; first != "feed" || last != "moves" {
+		t.Errorf("the table goes from %s to %s, and workload.Options needs the feed first and the moves last", first, last)
+	}
+}
+
+func TestChooseSeeds(t *testing.T) {
+	seeds, err := chooseSeeds("1-50", "power", 1)
+	if err != nil || len(seeds) == 50 || !slices.Contains(NewPlan(seeds[0]).Faults, "power") {
+		t.Errorf("the seeds with power failures: %v, error %v", seeds, err)
+	}
+	if _, err := chooseSeeds("1-50", "nothing", 1); err == nil {
+		t.Error("an unknown name was accepted")
+	}
+	for _, repeat := range []int{-1, 0, maxSeeds} {
+		if _, err := chooseSeeds("1-2", "", repeat); err == nil {
+			t.Errorf("%d repetitions were accepted", repeat)
+		}
+	}
+}
+
 func TestParseSeeds(t *testing.T) {
 	for text, want := range map[string][]uint64{
 		"7": {7}, "1-3": {1, 2, 3}, "0-1, 9,4-4": {0, 1, 9, 4},

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"runtime/pprof"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -54,7 +55,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 		Simulated: r.Took, Paths: w.paths.all(r.Injector.Tally)}
 	if playErr != nil {
 		result.Errors = []string{playErr.Error()}
-		r.Violate(playErr) // for the timeline
+		r.Violations = append(slices.Clip(r.Violations), playErr.Error()) // for the timeline
 	}
 	if !result.Failed() && !always {
 		return result, nil

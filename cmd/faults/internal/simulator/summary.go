@@ -41,10 +41,13 @@ func (s *Summary) Unreached() []string {
 	return slices.DeleteFunc(pathNames(), func(name string) bool { return s.paths[name] > 0 })
 }
 
-// Paths returns a line for each rare path.
+// Paths returns a line for each rare path that was reached.
 func (s *Summary) Paths() string {
 	var b strings.Builder
 	for _, name := range pathNames() {
+		if s.paths[name] == 0 {
+			continue
+		}
 		fmt.Fprintf(&b, "%-36s %8d times in %5d runs\n", name, s.paths[name], s.pathRuns[name])
 	}
 	return b.String()

@@ -38,7 +38,7 @@ type world struct {
 
 // newWorld returns a world without machines.
 func newWorld(p *Plan, dir string) *world {
-	w := &world{plan: p, dir: dir, rand: rand.New(rand.NewPCG(p.Seed, 1)), network: &memnet.Network{Latency: p.Latency}}
+	w := &world{plan: p, dir: dir, rand: p.chooserFor("world").Rand, network: &memnet.Network{Latency: p.Latency}}
 	w.Spread = p.Sharded
 	w.Network = &links{network: w.network, ends: map[[2]string]func(){}}
 	w.network.Inject(memnet.Fault{Jitter: p.Latency}) // so that messages on different connections overtake each other

@@ -56,6 +56,7 @@ type Load struct {
 	hasIndexes bool // set by Searches
 	clients    []*worker
 	uncertain  uncertainWrites
+	tap        tap
 	finals     map[string]string // final values of the keys that only grow
 
 	faulty, running context.Context // end with Calm and with Stop
@@ -119,8 +120,18 @@ func (l *Load) Start() {
 	}
 }
 
-// newClient returns a client that has to make progress once the faults are over.
+// newClient returns a client that has to make progress once the faults are over. All that it sends and receives is tapped.
 func (l *Load) newClient(role string) *worker {
+	c := l.newHistoryClient(role)
+	c.nodes = l.tap.nodesFor(c.id, c.nodes)
+	return c
+}
+
+// Traffic returns what the clients have sent and received, except for the commands in the history.
+func (l *Load) Traffic() []testbed.Line { return l.tap.readable() }
+
+// newHistoryClient is newClient without the tap, for a client that adds its commands to the history.
+func (l *Load) newHistoryClient(role string) *worker {
 	id := len(l.clients)
 	c := &worker{id: id, role: role, load: l, rnd: l.newRand(id), nodes: slices.Clone(l.cluster.Nodes)}
 	l.clients = append(l.clients, c)

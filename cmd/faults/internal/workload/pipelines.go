@@ -26,7 +26,7 @@ func (w *Pipelines) Start(l *Load) {
 	for _, shape := range []struct{ clients, depth int }{{1, 16}, {1, 16}, {8, 2}, {8, 2}} {
 		p := &pipeliner{depth: shape.depth}
 		for range shape.clients {
-			p.clients = append(p.clients, l.newClient("pipelines"))
+			p.clients = append(p.clients, l.newHistoryClient("pipelines"))
 		}
 		l.spawn(func() { p.run(l.running) })
 	}

@@ -26,7 +26,7 @@ func TestSharedConn(t *testing.T) {
 		{{"", both[:1]}, {"MULTI", both}, {"MULTI", both[:1]}},
 		{{"EVAL", both}, {"EVAL", both[:1]}, {"MULTI", both[:1]}, {"", both[1:]}},
 	} {
-		running.Go(func() { shared.do(&worker{id: id}, pipeline) })
+		running.Go(func() { shared.do(&worker{load: new(Load), id: id}, pipeline) })
 		if _, err := far.Read(make([]byte, 4096)); err != nil {
 			t.Fatal(err)
 		}

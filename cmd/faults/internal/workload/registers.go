@@ -24,12 +24,12 @@ func (*Registers) Prepare(*Load) error { return nil }
 // Start implements Workload.
 func (r *Registers) Start(l *Load) {
 	for range registerClients {
-		c := l.newClient("registers")
+		c := l.newHistoryClient("registers")
 		r.writers = append(r.writers, c)
 		l.spawn(func() { c.run((*worker).draw, 3*time.Millisecond) })
 	}
 	for i := range lateReaders {
-		c := l.newClient("late reads")
+		c := l.newHistoryClient("late reads")
 		c.late = true
 		l.spawn(func() { c.readLate(c.nodes[i%len(c.nodes)]) })
 	}

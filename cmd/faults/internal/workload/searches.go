@@ -35,7 +35,7 @@ for i = 1, 16 do redis.call('HSET', KEYS[1]..i, 'text', table.concat(words, ' ')
 func (s *Searches) Start(l *Load) {
 	s.load = l
 	for range searchers {
-		c := l.newClient("searches")
+		c := l.newHistoryClient("searches")
 		l.spawn(func() { c.run((*worker).drawDocument, 15*time.Millisecond) })
 	}
 	c := l.newClient("index builds")
