@@ -58,7 +58,7 @@ func faults() []fault {
 		{name: "full-disk", weight: 2, inject: (*world).fillSome, minNodes: 3},
 		{name: "short-disk", weight: 1, inject: (*world).leaveLittleSpace, minNodes: 3, long: true},
 		{name: "full-disks", weight: 2, inject: (*world).fillAll, long: true, settings: map[string]string{"max-log-bytes": "8mb"},
-			needs: func(p *Plan) bool { return !p.has("large") && !p.has("feed") }},
+			needs: storesLittle},
 		{name: "damage", weight: 6, inject: shared(inject.DamageOne), minNodes: 3, takesNodes: true},
 		{name: "emptied", weight: 3, inject: shared(inject.EmptyBeforeElection), minNodes: 3, takesNodes: true},
 
@@ -170,5 +170,9 @@ func suitsLateSnapshot(p *Plan) bool {
 	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.has)
 	return p.Nodes == 3 && !p.Sharded && !p.WAN && !takesSnapshots
 }
+
+// storesLittle reports whether a few MiB are enough for the reserve of each node. Backups and the archive are not part of that, because
+// they belong on another disk.
+func storesLittle(p *Plan) bool { return !p.has("large") && !p.has("feed") && !p.Backups }
 
 func isNewest(p *Plan) bool { return p.Level == fsm.NewestLevel }
