@@ -15,8 +15,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 const testCluster = "c1"
@@ -331,7 +329,7 @@ func TestPrune(t *testing.T) {
 		must(t, os.WriteFile(path, fileBytes(testCluster, first, 9), 0o600))
 		must(t, os.Chtimes(path, changed, changed))
 	}
-	_, err := PruneOn(fileutil.Disk{}, dir, testCluster, 10, now.Add(-time.Hour))
+	_, err := Prune(dir, testCluster, 10, now.Add(-time.Hour))
 	must(t, err)
 	wantFiles(t, dir, "2-3 6-11 7-")
 }

@@ -20,3 +20,13 @@ func TestWriteFile(t *testing.T) {
 		t.Error("WriteFile returned no error for a path below a file")
 	}
 }
+
+func TestSyncDir(t *testing.T) {
+	dir := t.TempDir()
+	if err := SyncDir(dir); err != nil {
+		t.Error(err)
+	}
+	if err := SyncDir(filepath.Join(dir, "missing")); err == nil {
+		t.Error("a missing directory gave no error")
+	}
+}

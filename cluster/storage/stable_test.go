@@ -3,15 +3,13 @@ package storage
 import (
 	"testing"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
 func TestTermWithoutCandidateIsNoVote(t *testing.T) {
 	dir := t.TempDir()
 	var f fatals
 	open := func() *Stable {
-		s, err := OpenStableOn(fileutil.Disk{}, dir, f.add)
+		s, err := OpenStable(dir, f.add)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +68,7 @@ func TestTermWithoutCandidateIsNoVote(t *testing.T) {
 // TestStuckVoteIsNoticed: while a write of the term or vote hangs, Hanging must return for how long.
 func TestStuckVoteIsNoticed(t *testing.T) {
 	var f fatals
-	s, err := OpenStableOn(fileutil.Disk{}, t.TempDir(), f.add)
+	s, err := OpenStable(t.TempDir(), f.add)
 	if err != nil {
 		t.Fatal(err)
 	}

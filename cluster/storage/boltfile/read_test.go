@@ -132,3 +132,19 @@ func FuzzReadBolt(f *testing.F) {
 		}
 	})
 }
+
+func TestOpenCreatesFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "new.db")
+	var opened []string
+	f, err := Open(path, func(name string) (*os.File, error) {
+		opened = append(opened, filepath.Base(name))
+		return os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o600)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if got := fmt.Sprint(opened); got != "[new.db.tmp new.db]" {
+		t.Errorf("it has opened %s, want a temporary name first", got)
+	}
+}

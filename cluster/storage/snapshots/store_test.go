@@ -255,3 +255,14 @@ func TestSnapshotWithWrongID(t *testing.T) {
 		t.Error("FindUsable has accepted the snapshot")
 	}
 }
+
+func TestLinkNewest(t *testing.T) {
+	from, to := testSnapshots(t, 10, 20), t.TempDir()
+	corrupt(t, from, 20)
+	if index, _, err := LinkNewest(from, to); index != 10 || err != nil {
+		t.Fatalf("the snapshot of entry %d was linked, error %v; want the undamaged one", index, err)
+	}
+	if index, _, err := FindUsable(to, 11, 20, nil); index != 10 || err != nil {
+		t.Errorf("the new directory has the snapshot of entry %d, error %v", index, err)
+	}
+}

@@ -122,3 +122,16 @@ func TestReaderPassesBadSector(t *testing.T) {
 	segment, marks := writeSegment(t, storagetest.Pattern(1, 60), storagetest.Pattern(2, 3*sectorSize), storagetest.Pattern(3, 60))
 	expectEntries(t, badSectorsAsZeros{badSector{bytes.NewReader(segment), sectorSize}}, marks, 1, 3)
 }
+
+func TestLink(t *testing.T) {
+	from, to := filepath.Dir(writeLog(t, []byte("a"), []byte("b"))), t.TempDir()
+	if err := Link(from, to, 1, 2); err != nil {
+		t.Fatal(err)
+	}
+	if segments, err := filepath.Glob(filepath.Join(to, "*.wal")); len(segments) == 0 {
+		t.Errorf("no segment was linked (%v)", err)
+	}
+	if err := Link(t.TempDir(), to, 1, 2); err == nil {
+		t.Error("a log without the entries gave no error")
+	}
+}

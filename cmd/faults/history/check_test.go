@@ -69,6 +69,7 @@ func TestModel(t *testing.T) {
 func TestGrowing(t *testing.T) {
 	t.Parallel()
 	const writes = "1-2 stale APPEND log:1 a; > 2\n3-4 stale APPEND log:1 b; > 4\n"
+	const pushes = "1-2 stale RPUSH list:1 a; > 1\n3-4 stale RPUSH list:1 b; > 2\n"
 	for _, c := range []struct {
 		name, lines, final, fault string
 	}{
@@ -88,6 +89,10 @@ func TestGrowing(t *testing.T) {
 		{"old state, stale", writes + "9000-9001 stale GET log:1 > nil", "a;b;", ""},
 		{"old state, session", writes + "9-10 session2 GET log:1 > a;", "a;b;", ""},
 		{"own write missing, session", "1-2 session2 APPEND log:1 a; > 2\n3-4 session2 GET log:1 > nil", "a;", "its own connection"},
+		{"list", pushes + "5-6 linearizable LRANGE list:1 0 -1 > a;b;", "a;b;", ""},
+		{"lost element", pushes, "a;", "0 times there"},
+		{"elements in the wrong order", pushes, "b;a;", "it ends at"},
+		{"old list", pushes + "5-6 linearizable LRANGE list:1 0 -1 > a;", "a;b;", "a stale reply"},
 		{"counter", "1-2 stale INCR count:1 > 1\n3-4 linearizable GET count:1 > 1", "1", ""},
 		{"lost increment", "1-2 stale INCR count:1 > 1\n3-4 stale INCR count:1 > 2", "1", "in the end"},
 		{"same result twice", "1-9 stale INCR count:1 > 1\n3-8 stale INCR count:1 > 1", "2", "two increments"},
