@@ -158,7 +158,7 @@ func (s *spaceMonitor) run() {
 		case s.usage.Load().Spare() <= 0:
 			pause = spaceInterval / 10
 		}
-		timer.Reset(periodic.UntilNextRun(pause))
+		timer.Reset(periodic.UntilNextMultiple(pause)) // never later, because HistoryDelay depends on it
 	}
 }
 
