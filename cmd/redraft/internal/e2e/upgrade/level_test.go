@@ -15,17 +15,7 @@ func TestFeatureLevelRises(t *testing.T) { harness.AlwaysSimulated(t, testFeatur
 
 func testFeatureLevelRises(t *harness.T) {
 	const previous = fsm.NewestLevel - 1
-	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
-	for i := range 3 {
-		p := t.NewNode(fmt.Sprint("node", i+1), c.Args...)
-		p.Level = previous
-		if i > 0 {
-			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
-		}
-		c.Nodes = append(c.Nodes, p.Start().Ready())
-	}
-	harness.AwaitVoters(t, c.Nodes[0], 3)
-	c.Spread()
+	c := startSpreadOf(t, func(p *harness.Node) { p.Level = previous })
 	w := harness.StartWriters(c.Nodes, 1)
 	for _, p := range c.Nodes {
 		time.Sleep(1500 * time.Millisecond) // longer than the interval at which the leader requests the status of the nodes
@@ -42,4 +32,21 @@ func testFeatureLevelRises(t *harness.T) {
 		w.Verify(t, p)
 	}
 	harness.Agree(t, c.Nodes)
+}
+
+// startSpreadOf starts a spread cluster of three nodes. It calls makeOld for each node before that starts.
+func startSpreadOf(t *harness.T, makeOld func(*harness.Node)) *harness.SpreadCluster {
+	t.Helper()
+	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
+	for i := range 3 {
+		p := t.NewNode(fmt.Sprint("node", i+1), c.Args...)
+		makeOld(p)
+		if i > 0 {
+			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
+		}
+		c.Nodes = append(c.Nodes, p.Start().Ready())
+	}
+	harness.AwaitVoters(t, c.Nodes[0], 3)
+	c.Spread()
+	return c
 }

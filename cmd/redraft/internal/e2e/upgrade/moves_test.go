@@ -15,17 +15,7 @@ func TestMovesDuringUpgrade(t *testing.T) { harness.Processes(t, testMovesDuring
 func testMovesDuringUpgrade(t *harness.T) {
 	harness.SkipIfShort(t)
 	old := t.OldProgram(harness.LatestRelease())
-	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
-	for i := range 3 {
-		p := t.NewNode(fmt.Sprint("node", i+1), c.Args...)
-		p.Bin = old
-		if i > 0 {
-			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
-		}
-		c.Nodes = append(c.Nodes, p.Start().Ready())
-	}
-	harness.AwaitVoters(t, c.Nodes[0], 3)
-	c.Spread()
+	c := startSpreadOf(t, func(p *harness.Node) { p.Bin = old })
 	for i, step := range []struct {
 		node int
 		bin  string
