@@ -57,9 +57,9 @@ func TestCheckElements(t *testing.T) {
 	}{
 		{[]any{"b"}, []any{"a"}, []string{"a"}, "<nil>"},
 		{nil, []any{"a"}, nil, "<nil>"},
-		{[]any{"b"}, nil, nil, "element a 0 times"},
+		{[]any{"b"}, nil, nil, "lost the element a"},
 		{[]any{"a", "b"}, []any{"b"}, nil, "element b 2 times"},
-		{[]any{"a", "c"}, nil, nil, "element c 1 times"},
+		{[]any{"a", "c"}, nil, nil, "element c, whose push was refused"},
 		{[]any{"a"}, nil, []string{"a"}, `BLMOVE answered "a"`},
 		{nil, []any{"a"}, []string{"a", "a"}, `BLMOVE answered "a"`},
 	} {

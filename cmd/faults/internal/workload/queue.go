@@ -95,8 +95,13 @@ func checkElements(logs []queueLog, waiting, taken []any) error {
 	var err error
 	for _, log := range logs {
 		for element, how := range log.pushed {
-			if n := stored[element]; n > 1 || n == 0 && how == history.Acknowledged || n == 1 && how == history.NotApplied {
-				err = errors.Join(err, fmt.Errorf("the queue has element %s %d times, and the outcome of its push was %v", element, n, how))
+			switch n := stored[element]; {
+			case n > 1:
+				err = errors.Join(err, fmt.Errorf("the queue has the element %s %d times", element, n))
+			case n == 0 && how == history.Acknowledged:
+				err = errors.Join(err, fmt.Errorf("the queue has lost the element %s, whose push was acknowledged", element))
+			case n == 1 && how == history.NotApplied:
+				err = errors.Join(err, fmt.Errorf("the queue has the element %s, whose push was refused", element))
 			}
 		}
 		for _, element := range log.got {
