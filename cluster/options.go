@@ -94,6 +94,7 @@ type Options struct {
 	// this node is the only member of its cluster and holds nothing, the node gives that cluster up, and joins.
 	//
 	// One goroutine at a time calls Join. The node also calls it after Open, to find members that have moved while it knows no leader.
+	// If Join knows several members, it should not always return the same one.
 	// Join may call ask to find out which node listens at a cluster address.
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.

@@ -24,6 +24,9 @@ import (
 // Timeout is how long one member has to answer.
 const Timeout = 3 * time.Second
 
+// patience is how long a target may be passed over because others answer sooner.
+const patience = 10 * time.Second
+
 // Error is a failure to join that lasts until an operator acts.
 type Error struct {
 	target string
@@ -49,7 +52,8 @@ type joiner struct {
 	secure   func() *tls.Config // TLS for connections to client ports; without TLS it is nil or returns nil
 	options  *setup.Options     // of this node
 
-	wrongTargets bool // in the last attempt no target was a node of redraft
+	wrongTargets bool                 // in the last attempt no target was a node of redraft
+	due          map[string]time.Time // by target: from when on findAny waits for its answer
 }
 
 // Func is the type of cluster.Options.Join.
@@ -78,14 +82,17 @@ func NewFunc(o *setup.Options, secure func() *tls.Config, giveUp context.CancelC
 }
 
 // findAny asks all targets at the same time, and returns the cluster address of the first member that it finds.
+//
+// If the calls go on, it also waits for each slower target now and then, and returns that member instead. Otherwise nodes that have all
+// moved would find only their neighbors, and two zones would never meet.
 func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskFunc) (string, error) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
-		addr string
-		err  error
+		target, addr string
+		err          error
 	}
 	results := make(chan result, len(targets))
 	for _, target := range targets {
@@ -96,20 +103,51 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 			} else if err != nil {
 				err = fmt.Errorf("%s: %w", target, err)
 			}
-			results <- result{addr, err}
+			results <- result{target, addr, err}
 		})
 	}
+	awaited := j.dueTargets(targets)
+	var found string
 	var failures []error
 	for range targets {
 		r := <-results
-		if r.err == nil {
-			return r.addr, nil
+		wasAwaited := awaited[r.target]
+		if wasAwaited {
+			delete(awaited, r.target)
+			j.due[r.target] = time.Now().Add(patience)
 		}
-		failures = append(failures, r.err)
+		switch {
+		case r.err != nil:
+			failures = append(failures, r.err)
+		case wasAwaited:
+			return r.addr, nil
+		default:
+			found = cmp.Or(found, r.addr)
+		}
+		if found != "" && len(awaited) == 0 {
+			return found, nil
+		}
 	}
 	// The log repeats a reason whenever its text changes, so the order must not depend on who has answered first.
 	slices.SortFunc(failures, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return "", errors.Join(failures...)
+}
+
+// dueTargets returns the targets that have been passed over for too long.
+func (j *joiner) dueTargets(targets []string) map[string]bool {
+	if j.due == nil {
+		j.due = map[string]time.Time{}
+		for _, target := range targets {
+			j.due[target] = time.Now().Add(patience)
+		}
+	}
+	due := map[string]bool{}
+	for _, target := range targets {
+		if time.Now().After(j.due[target]) {
+			due[target] = true
+		}
+	}
+	return due
 }
 
 // noneIsRedraft reports whether an error of findAny says that no target is a node of redraft.

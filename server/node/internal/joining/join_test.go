@@ -8,9 +8,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/server/node/internal/setup"
 	"github.com/redraftdb/redraft/server/resp/client"
 )
@@ -63,6 +65,48 @@ func TestJoinErrorIsStable(t *testing.T) {
 	if first, second := find("127.0.0.1:10001"), find("127.0.0.1:10002"); first != second {
 		t.Errorf("the errors differ:\n%s\n%s", first, second)
 	}
+}
+
+// TestDistantMembersAreFound: after all nodes have moved, each has to find the others. If the nearest member always won, two zones would
+// never meet. A target that is silent may delay only a few calls.
+func TestDistantMembersAreFound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const near, far, late, silent = "127.0.0.1:10001", "127.0.0.1:10002", "127.0.0.1:10003", "127.0.0.1:10004"
+		began := time.Now()
+		delays := map[string]time.Duration{near: time.Millisecond, far: 2 * time.Second, late: time.Second, silent: time.Hour}
+		ask := func(ctx context.Context, addr string) (string, error) {
+			if addr == late && time.Since(began) < 15*time.Second {
+				return "", syscall.ECONNREFUSED
+			}
+			select {
+			case <-time.After(delays[addr]):
+				return strings.Replace(addr, ":1000", ":", 1), nil
+			case <-ctx.Done():
+				return "", ctx.Err()
+			}
+		}
+		j := &joiner{options: &setup.Options{}}
+		j.options.Network = memnet.New().Host("joiner")
+		found, slowCalls := map[string]bool{}, 0
+		for time.Since(began) < 40*time.Second {
+			called := time.Now()
+			addr, err := j.findAny(t.Context(), []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3", "127.0.0.1:4"}, ask)
+			if err != nil {
+				t.Fatal(err)
+			}
+			found[addr] = true
+			if time.Since(called) > delays[near] {
+				slowCalls++
+				if called.Sub(began) < patience {
+					t.Errorf("a call after %v has not returned the nearest member at once", called.Sub(began))
+				}
+			}
+			time.Sleep(200 * time.Millisecond)
+		}
+		if len(found) != 3 || slowCalls > 9 {
+			t.Errorf("found %v, with %d slow calls", found, slowCalls)
+		}
+	})
 }
 
 func TestNodeNames(t *testing.T) {
