@@ -1,3 +1,6 @@
+// The race detector turns optimizations off, and so changes what is allocated.
+//go:build !race
+
 package server
 
 import (
