@@ -67,10 +67,16 @@ func Simulated(t *testing.T, test func(*T)) {
 // AlwaysSimulated is like Simulated, but ignores REDRAFT_PROCESSES. That is for tests that call [Node.Stall], or depend on exact timing.
 func AlwaysSimulated(t *testing.T, test func(*T)) {
 	t.Parallel()
+	endTurn := awaitTurn()
+	defer endTurn()
+	SimulatedAlone(t, test)
+}
+
+// awaitTurn waits until the caller may keep the processors busy.
+func awaitTurn() (end func()) {
 	turns := simulationTurns()
 	turns <- struct{}{}
-	defer func() { <-turns }()
-	SimulatedAlone(t, test)
+	return func() { <-turns }
 }
 
 // simulationTurns has room for as many simulations as may run at once. A simulation never waits in real time, and its nodes keep more than
@@ -89,6 +95,10 @@ func SimulatedAlone(t *testing.T, test func(*T)) {
 // Loopback runs a test in real time. Its nodes are in this process, and use TCP, so that other programs reach them.
 func Loopback(t *testing.T, test func(*T)) {
 	t.Parallel()
+	if runtime.GOMAXPROCS(0) == 1 { // a simulation would starve the nodes, and cause elections
+		endTurn := awaitTurn()
+		defer endTurn()
+	}
 	inRealTime(t, !onlyProcesses(), test)
 }
 
