@@ -24,8 +24,8 @@ import (
 // Timeout is how long one member has to answer.
 const Timeout = 3 * time.Second
 
-// patience is how long a target may be passed over because others answer sooner.
-const patience = 10 * time.Second
+// slowTargetInterval is how often findAny waits for a target even though others answer sooner.
+const slowTargetInterval = 10 * time.Second
 
 // Error is a failure to join that lasts until an operator acts.
 type Error struct {
@@ -106,26 +106,25 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 			results <- result{target, addr, err}
 		})
 	}
-	awaited := j.dueTargets(targets)
-	var found string
+	overdue := j.overdueTargets(targets)
+	var first string
 	var failures []error
 	for range targets {
 		r := <-results
-		wasAwaited := awaited[r.target]
-		if wasAwaited {
-			delete(awaited, r.target)
-			j.due[r.target] = time.Now().Add(patience)
+		if overdue[r.target] {
+			delete(overdue, r.target)
+			j.due[r.target] = time.Now().Add(slowTargetInterval)
+			if r.err == nil {
+				return r.addr, nil
+			}
 		}
-		switch {
-		case r.err != nil:
+		if r.err != nil {
 			failures = append(failures, r.err)
-		case wasAwaited:
-			return r.addr, nil
-		default:
-			found = cmp.Or(found, r.addr)
+		} else if first == "" {
+			first = r.addr
 		}
-		if found != "" && len(awaited) == 0 {
-			return found, nil
+		if first != "" && len(overdue) == 0 {
+			return first, nil
 		}
 	}
 	// The log repeats a reason whenever its text changes, so the order must not depend on who has answered first.
@@ -133,21 +132,21 @@ func (j *joiner) findAny(ctx context.Context, targets []string, ask cluster.AskF
 	return "", errors.Join(failures...)
 }
 
-// dueTargets returns the targets that have been passed over for too long.
-func (j *joiner) dueTargets(targets []string) map[string]bool {
+// overdueTargets returns the targets that findAny has not waited for within slowTargetInterval.
+func (j *joiner) overdueTargets(targets []string) map[string]bool {
 	if j.due == nil {
 		j.due = map[string]time.Time{}
 		for _, target := range targets {
-			j.due[target] = time.Now().Add(patience)
+			j.due[target] = time.Now().Add(slowTargetInterval)
 		}
 	}
-	due := map[string]bool{}
+	overdue := map[string]bool{}
 	for _, target := range targets {
 		if time.Now().After(j.due[target]) {
-			due[target] = true
+			overdue[target] = true
 		}
 	}
-	return due
+	return overdue
 }
 
 // noneIsRedraft reports whether an error of findAny says that no target is a node of redraft.

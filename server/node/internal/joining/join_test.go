@@ -97,7 +97,7 @@ func TestDistantMembersAreFound(t *testing.T) {
 			found[addr] = true
 			if time.Since(called) > delays[near] {
 				slowCalls++
-				if called.Sub(began) < patience {
+				if called.Sub(began) < slowTargetInterval {
 					t.Errorf("a call after %v has not returned the nearest member at once", called.Sub(began))
 				}
 			}
