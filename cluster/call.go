@@ -31,10 +31,11 @@ const (
 	callRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
 
 	// The answers to these do not end with the newest commit.
-	callTransfer byte = 13 // transfer the leadership; see Node.RequestTransfer
-	callReport   byte = 14 // say whether the node is empty or a member; see package founding
-	callRecall   byte = 15 // the leader has a member at the node's address; see package recall
-	callAskSlow  byte = 16 // the same as callAsk, but not urgent; see Node.AskSlow
+	callTransfer  byte = 13 // transfer the leadership; see Node.RequestTransfer
+	callReport    byte = 14 // say whether the node is empty or a member; see package founding
+	callRecall    byte = 15 // the leader has a member at the node's address; see package recall
+	callAskSlow   byte = 16 // the same as callAsk, but not urgent; see Node.AskSlow
+	callSkipLists byte = 17 // collect the voters' lists of entries to skip; see skipLists
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -132,6 +133,8 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		return nil, g.handleTransfer(ctx, from, body)
 	case callAsk, callAskSlow:
 		return g.handleAsk(ctx, from, body)
+	case callSkipLists:
+		return g.skipper.handleCall()
 	case callProposeEmpty:
 		_, err := g.proposer.Propose(ctx, nil, nil)
 		return nil, err

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -14,9 +13,6 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
-	"github.com/redraftdb/redraft/cluster/join"
-	"github.com/redraftdb/redraft/cluster/link"
-	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -32,7 +28,7 @@ import (
 //  2. In each term, before it applies an entry, a node compares the lists of a majority of the voters, itself included. A healthy
 //     start does not wait for this: nothing is applied without a leader, and a leader needs a majority as well. A node that gets
 //     to know a list with an entry that its own does not have compares again. If no majority of the voters in its own log
-//     answers, it asks those that the leader knows.
+//     answers, the leader collects the lists for it.
 //  3. An entry that a majority lists is skipped, even by a node that was not told to. An entry that cannot get a majority any
 //     more is applied, even by a node that was told to skip it. While the decision depends on voters that have not answered, a
 //     node waits in front of the entry.
@@ -182,14 +178,12 @@ func (s *entrySkipper) compare() error {
 		if s.comparedTerm.Load() == term {
 			return nil
 		}
-		voters := g.members.voters()
-		lists := s.collectLists(voters)
-		if len(lists) <= len(voters)/2 {
-			voters = s.leadersVoters()
-			lists = s.collectLists(voters)
+		lists := s.collectLists(g.members.voters())
+		if !lists.hasMajority() {
+			lists = s.leadersLists()
 		}
-		if len(lists) > len(voters)/2 {
-			if err := s.decide(lists, len(voters)); err != nil {
+		if lists.hasMajority() {
+			if err := s.decide(lists); err != nil {
 				return err
 			}
 			s.comparedTerm.Store(term)
@@ -201,81 +195,12 @@ func (s *entrySkipper) compare() error {
 	}
 }
 
-// leadersVoters asks the leader for the voters. It returns nil if no other node is known to lead, or the leader does not answer.
-//
-// A node that catches up knows only old voters, which may be gone. It would wait for them for ever, because Raft takes no more entries
-// while the applier waits.
-func (s *entrySkipper) leadersVoters() []raft.Server {
-	g := s.group
-	addr, id := g.leader()
-	if id == "" || id == g.node.id {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(g.ctx, reachTimeout)
-	defer cancel()
-	response, err := g.joiner.Send(ctx, link.To(id, addr), g.joiner.NewRequest(join.KindCheck, 0))
-	if err != nil {
-		return nil
-	}
-	var voters []raft.Server
-	for _, m := range response.Members {
-		if m.Voter {
-			voters = append(voters, raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.Addr)})
-		}
-	}
-	return voters
-}
-
-// voterSkipList is a voter's list of entries to skip, and the index that it had applied before.
-type voterSkipList struct {
-	names   []string
-	applied uint64
-}
-
-// collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
-// all voters, for the election timeout at most.
-func (s *entrySkipper) collectLists(voters []raft.Server) []voterSkipList {
-	g := s.group
-	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
-	defer cancel()
-	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
-	for _, v := range voters {
-		if v.ID == g.node.raftID() {
-			applied := g.progress.index()
-			answers <- &voterSkipList{names: s.list(), applied: applied}
-			continue
-		}
-		asking := g.spawn(panics.Reply(answers, nil, func() *voterSkipList {
-			status, err := g.peers.request(ctx, v)
-			if err != nil {
-				return nil
-			}
-			return &voterSkipList{names: status.skipped, applied: status.applied}
-		}))
-		if !asking { // the group stops
-			answers <- nil
-		}
-	}
-	var lists []voterSkipList
-	anyListed := false
-	for range voters {
-		if l := <-answers; l != nil {
-			lists = append(lists, *l)
-			anyListed = anyListed || len(l.names) > 0
-		}
-		if !anyListed && len(lists) > len(voters)/2 {
-			break
-		}
-	}
-	return lists
-}
-
-// decide decides about every entry in the lists. voters is the number of all voters. It returns an error if this node has treated
-// an entry differently from a majority. The caller holds mu.
-func (s *entrySkipper) decide(lists []voterSkipList, voters int) error {
+// decide decides about every entry in the lists. It returns an error if this node has treated an entry differently from a majority. The
+// caller holds mu.
+func (s *entrySkipper) decide(lists skipLists) error {
 	names := map[string]bool{}
-	for _, l := range lists {
-		for _, name := range l.names {
+	for _, l := range lists.Answers {
+		for _, name := range l.Names {
 			names[name] = true
 		}
 	}
@@ -283,22 +208,22 @@ func (s *entrySkipper) decide(lists []voterSkipList, voters int) error {
 	s.awaitsVoters.Store(false)
 	here, _ := s.group.machine.Applied() // before the list, as for list
 	own := s.group.machine.Skipped()
-	majority := voters/2 + 1
+	majority := lists.Voters/2 + 1
 	for name := range names {
 		index, err := entry.ParseName(name)
 		if err != nil {
 			continue // from a newer version
 		}
 		listed, applied := 0, 0
-		for _, l := range lists {
-			if slices.Contains(l.names, name) {
+		for _, l := range lists.Answers {
+			if slices.Contains(l.Names, name) {
 				listed++
-			} else if l.applied >= index {
+			} else if l.Applied >= index {
 				applied++
 			}
 		}
 		skip := listed >= majority
-		undecided := !skip && listed+voters-len(lists) >= majority
+		undecided := !skip && listed+lists.Voters-len(lists.Answers) >= majority
 		if undecided {
 			s.awaitsVoters.Store(true)
 		}

@@ -90,6 +90,26 @@ func TestSkippedEntry(t *testing.T) {
 	})
 }
 
+// TestFollowerReachesOnlyLeader: a follower that cannot ask a majority for their lists must apply entries all the same, and skip what the
+// majority skips.
+func TestFollowerReachesOnlyLeader(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 5, nil)
+		name := stopMajority(t, c)
+		c.stopAll()
+		remote := c.nodes[4]
+		for _, n := range c.nodes[:4] {
+			c.restart(n, skip(name))
+		}
+		for _, n := range c.followers() {
+			c.net.separate(remote.Addr(), n.Addr())
+		}
+		c.restart(remote, nil)
+		c.put("b=2")
+		redistest.Eventually(t, "the follower to catch up", func() bool { return remote.state() == "map[a:1 b:2] ["+name+"]" })
+	})
+}
+
 // TestSkipNeedsMajority: only one of three nodes is told to skip an entry. The entry must not be skipped.
 func TestSkipNeedsMajority(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
@@ -212,7 +232,8 @@ func TestSkipDuringComparison(t *testing.T) {
 		name := entry.Name(index+1, []byte("abcd"))
 		// The goroutines of the node's group read its machine, so the skipper gets a group of its own.
 		skipper := &entrySkipper{group: &group{groupBase: n.rootBase(), machine: &skippingMachine{n.machine, name}}}
-		if err := skipper.decide([]voterSkipList{{[]string{name}, index}, {[]string{name}, index}}, 3); err != nil {
+		list := voterSkipList{Names: []string{name}, Applied: index}
+		if err := skipper.decide(skipLists{Voters: 3, Answers: []voterSkipList{list, list}}); err != nil {
 			t.Errorf("decide returned %v; fatal errors: %v", err, n.fatalErrors())
 		}
 	})
@@ -221,27 +242,34 @@ func TestSkipDuringComparison(t *testing.T) {
 // TestJoinAfterAllVotersWereReplaced: a node that joins must not wait for the voters at the beginning of the log, who are gone. The
 // log is so long that Raft stops receiving while the applier waits.
 func TestJoinAfterAllVotersWereReplaced(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		c := newTestCluster(t, 1, avoidElections)
-		first := c.leader()
-		first.put("early=1")
-		var writers sync.WaitGroup
-		for range maxAppendEntries {
-			writers.Go(func() {
-				for range 140 { // Raft queues 128 messages for the applier
-					_ = first.groups()[0].raft.Barrier(0).Error() // unlike proposals, barriers are not combined into one entry
-				}
-			})
-		}
-		writers.Wait()
-		second := c.add(nil)
-		redistest.Eventually(t, "the second node to be a voter", func() bool { return second.Status(0).Voter })
-		if err := first.RemoveMember(testContext(t), 0, first.ID()); err != nil {
-			t.Fatal(err)
-		}
-		first.kill()
-		c.put("late=1")
-		third := c.add(nil)
-		redistest.Eventually(t, "the third node to catch up", func() bool { return third.machine.get("late") == "1" })
-	})
+	t.Parallel()
+	for name, newestCall := range map[string]byte{"this version": 0, "earlier version": callAskSlow} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, func(t *simtest.T) { testJoinAfterAllVotersWereReplaced(t, newestCall) })
+		})
+	}
+}
+
+func testJoinAfterAllVotersWereReplaced(t *simtest.T, newestCall byte) {
+	c := newTestCluster(t, 1, func(o *Options) { avoidElections(o); o.newestCall = newestCall })
+	first := c.leader()
+	first.put("early=1")
+	var writers sync.WaitGroup
+	for range maxAppendEntries {
+		writers.Go(func() {
+			for range 140 { // Raft queues 128 messages for the applier
+				_ = first.groups()[0].raft.Barrier(0).Error() // unlike proposals, barriers are not combined into one entry
+			}
+		})
+	}
+	writers.Wait()
+	second := c.add(nil)
+	redistest.Eventually(t, "the second node to be a voter", func() bool { return second.Status(0).Voter })
+	if err := first.RemoveMember(testContext(t), 0, first.ID()); err != nil {
+		t.Fatal(err)
+	}
+	first.kill()
+	c.put("late=1")
+	third := c.add(nil)
+	redistest.Eventually(t, "the third node to catch up", func() bool { return third.machine.get("late") == "1" })
 }

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/panics"
+)
+
+// This file collects the voters' lists of entries to skip: step 2 in skip.go.
+
+// skipLists is what the voters have answered. Its JSON is the answer to callSkipLists.
+type skipLists struct {
+	Voters  int             `json:"voters"` // how many were asked
+	Answers []voterSkipList `json:"answers"`
+}
+
+// voterSkipList is a voter's list of entries to skip, and the index that it had applied before.
+type voterSkipList struct {
+	Names   []string `json:"names,omitempty"`
+	Applied uint64   `json:"applied"`
+}
+
+// hasMajority reports whether a majority of the voters has answered.
+func (l skipLists) hasMajority() bool { return len(l.Answers) > l.Voters/2 }
+
+// collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
+// all voters, for the election timeout at most.
+func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
+	g := s.group
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
+	defer cancel()
+	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
+	for _, v := range voters {
+		if v.ID == g.node.raftID() {
+			applied := g.progress.index()
+			answers <- &voterSkipList{Names: s.list(), Applied: applied}
+			continue
+		}
+		asking := g.spawn(panics.Reply(answers, nil, func() *voterSkipList {
+			status, err := g.peers.request(ctx, v)
+			if err != nil {
+				return nil
+			}
+			return &voterSkipList{Names: status.skipped, Applied: status.applied}
+		}))
+		if !asking { // the group stops
+			answers <- nil
+		}
+	}
+	lists := skipLists{Voters: len(voters)}
+	anyListed := false
+	for range voters {
+		if l := <-answers; l != nil {
+			lists.Answers = append(lists.Answers, *l)
+			anyListed = anyListed || len(l.Names) > 0
+		}
+		if !anyListed && lists.hasMajority() {
+			break
+		}
+	}
+	return lists
+}
+
+// leadersLists has the leader collect the lists. There are none if no other node is known to lead, or the leader does not answer.
+//
+// A follower may reach only its leader, and one that catches up knows only old voters, which may be gone. It must not wait for them:
+// Raft takes no more entries while the applier waits, and the leader may need this node for its majority.
+func (s *entrySkipper) leadersLists() skipLists {
+	g := s.group
+	addr, id := g.leader()
+	if id == "" || id == g.node.id {
+		return skipLists{}
+	}
+	leader := link.To(id, addr)
+	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout+reachTimeout)
+	defer cancel()
+	answer, err := g.call(ctx, leader, callSkipLists, nil)
+	if isUnknownCall(err) {
+		return s.collectLists(s.votersOf(ctx, leader))
+	}
+	var lists skipLists
+	if err != nil || json.Unmarshal(answer, &lists) != nil {
+		return skipLists{}
+	}
+	return lists
+}
+
+// handleCall answers callSkipLists.
+func (s *entrySkipper) handleCall() ([]byte, error) {
+	return json.Marshal(s.collectLists(s.group.members.voters()))
+}
+
+// votersOf asks a leader of an earlier version for the voters. It returns nil if the leader does not answer.
+func (s *entrySkipper) votersOf(ctx context.Context, leader string) []raft.Server {
+	joiner := s.group.joiner
+	response, err := joiner.Send(ctx, leader, joiner.NewRequest(join.KindCheck, 0))
+	if err != nil {
+		return nil
+	}
+	var voters []raft.Server
+	for _, m := range response.Members {
+		if m.Voter {
+			voters = append(voters, raft.Server{ID: raft.ServerID(m.ID), Address: raft.ServerAddress(m.Addr)})
+		}
+	}
+	return voters
+}
