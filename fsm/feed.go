@@ -52,6 +52,13 @@ func ChangeFeedOf(m *Machine) ChangeFeed { return ChangeFeed{m} }
 // SetSink sets who keeps the feed. It must be called before anything is applied.
 func (f ChangeFeed) SetSink(s changefeed.Sink) { f.machine.feed.Sink = s }
 
+// Sync has the sink make the feed durable, as far as entries were applied. It waits for the disk.
+func (f ChangeFeed) Sync() {
+	if sink := f.machine.feed.Sink; sink != nil {
+		sink.Sync()
+	}
+}
+
 // KeepMillis returns for how long changes are kept, and 0 if the feed is off. It takes no lock.
 func (f ChangeFeed) KeepMillis() int64 {
 	if keep := f.machine.parameters.Load().feed; keep.Bytes > 0 {

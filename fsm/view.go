@@ -144,9 +144,7 @@ func (m *Machine) Snapshot() (write func(io.Writer) error, release func(), err e
 	m.setFrozen(v)
 	of, changes := m.state, m.changes.Load()
 	write = func(w io.Writer) error {
-		if m.feed.Sink != nil {
-			m.feed.Sink.Sync()
-		}
+		ChangeFeedOf(m).Sync()
 		err := v.write(w)
 		if err == nil {
 			m.saved(of, changes)

@@ -28,7 +28,8 @@ type Sink interface {
 	Append(segment, offset uint64, frames []byte)
 	// Publish is called when the head has changed, after an entry or a snapshot.
 	Publish(Head)
-	// Sync makes the frames durable. It is called before a snapshot is complete, because a restart does not produce them again then.
+	// Sync makes the frames durable. It is called before a snapshot is complete or the group is dropped, because a restart does not
+	// produce them again then.
 	Sync()
 }
 

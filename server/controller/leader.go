@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
@@ -53,6 +54,9 @@ func (hc *hostedCopy) report(ctx context.Context, g *clustermap.Group) error {
 	age := time.Since(hc.reported)
 	if !worthReporting(g.Status, now, age) && !affectsShares(now.Bytes-g.Status.Bytes, hc.Root.MaxMemory(), age) {
 		return nil
+	}
+	if now.Sealed { // the group is dropped next. After a power failure, no node would replay its log to make the feed again
+		fsm.ChangeFeedOf(hc.copy.Machine).Sync()
 	}
 	hc.reported = time.Now()
 	return hc.change(ctx, clustermap.Do(clustermap.Step{Report: &clustermap.Report{Group: hc.number, Status: now}}))

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/changefeed"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/placement"
@@ -53,12 +54,23 @@ type world struct {
 // A worldGroup is a Raft group.
 type worldGroup struct {
 	machine *fsm.Machine
+	feed    *worldFeed // nil in group 0
 	index   uint64
 	term    uint64
 	leader  string
 	members []Member // only ID and Voter are set
 	changed chan struct{}
 }
+
+// A worldFeed is the sink of a data group's change feed. It keeps no frames.
+type worldFeed struct {
+	machine  *fsm.Machine
+	complete atomic.Bool // it was synced after the group was sealed
+}
+
+func (*worldFeed) Append(uint64, uint64, []byte) {}
+func (*worldFeed) Publish(changefeed.Head)       {}
+func (f *worldFeed) Sync()                       { f.complete.Store(f.machine.Ownership().Sealed) }
 
 // A worldNode is a node, and the Cluster of its Controller.
 type worldNode struct {
@@ -210,6 +222,15 @@ func (w *world) tick() {
 	}
 }
 
+// checkFeeds fails the test if the map lets a group be dropped whose change feed would not survive a power failure. The caller holds mu.
+func (w *world) checkFeeds() {
+	for _, g := range w.root.ClusterMap().Groups {
+		if g.Status.Sealed && !w.groups[g.Number].feed.complete.Load() {
+			w.t.Errorf("group %d has reported its seal before its change feed was synced", g.Number)
+		}
+	}
+}
+
 // readMap gives the node the newest map.
 func (n *worldNode) readMap() {
 	if c := locked(n.w, func() *Controller {
@@ -272,7 +293,9 @@ func (n *worldNode) newCopy(number int) Copy {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.groups[number] == nil {
-		w.groups[number] = &worldGroup{machine: fsm.NewDataMachine(number), changed: make(chan struct{})}
+		feed := &worldFeed{machine: fsm.NewDataMachine(number)}
+		fsm.ChangeFeedOf(feed.machine).SetSink(feed)
+		w.groups[number] = &worldGroup{machine: feed.machine, feed: feed, changed: make(chan struct{})}
 	}
 	return Copy{Machine: w.groups[number].machine, Serve: func() {}, Withdraw: func() {}, Vacate: func() bool { return true }, Resume: func() {}}
 }
@@ -308,6 +331,7 @@ func (n *worldNode) propose(ctx context.Context, group int, items ...[]byte) (re
 			return nil
 		}
 		replies, index, leader = g.apply(items...), g.index, n.w.node(g.leader).controller
+		n.w.checkFeeds()
 		return nil
 	})
 	if leader != nil && group != 0 { // the ownership may have changed
