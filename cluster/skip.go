@@ -27,8 +27,8 @@ import (
 //     yet. The latter are kept in node.json, so that a later start need not name them again. The node's status contains the list.
 //  2. In each term, before it applies an entry, a node compares the lists of a majority of the voters, itself included. A healthy
 //     start does not wait for this: nothing is applied without a leader, and a leader needs a majority as well. A node that gets
-//     to know a list with an entry that its own does not have compares again. If no majority of the voters in its own log
-//     answers, the leader collects the lists for it.
+//     to know a list with an entry that its own does not have compares again. If too few of the voters in its own log
+//     answer, the leader collects the lists for it.
 //  3. An entry that a majority lists is skipped, even by a node that was not told to. An entry that cannot get a majority any
 //     more is applied, even by a node that was told to skip it. While the decision depends on voters that have not answered, a
 //     node waits in front of the entry.
@@ -178,10 +178,7 @@ func (s *entrySkipper) compare() error {
 		if s.comparedTerm.Load() == term {
 			return nil
 		}
-		lists := s.collectLists(g.members.voters())
-		if !lists.hasMajority() {
-			lists = s.leadersLists()
-		}
+		lists := s.fullestLists()
 		if lists.hasMajority() {
 			if err := s.decide(lists); err != nil {
 				return err
@@ -223,7 +220,7 @@ func (s *entrySkipper) decide(lists skipLists) error {
 			}
 		}
 		skip := listed >= majority
-		undecided := !skip && listed+lists.Voters-len(lists.Answers) >= majority
+		undecided := !skip && listed+lists.missing() >= majority
 		if undecided {
 			s.awaitsVoters.Store(true)
 		}

@@ -28,6 +28,26 @@ type voterSkipList struct {
 // hasMajority reports whether a majority of the voters has answered.
 func (l skipLists) hasMajority() bool { return len(l.Answers) > l.Voters/2 }
 
+// missing returns how many voters have not answered.
+func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
+
+// fullestLists collects the lists. If no majority answers, or the last comparison has left an entry undecided, it also asks the leader, who
+// may reach more voters. The caller holds mu.
+func (s *entrySkipper) fullestLists() skipLists {
+	own := s.collectLists(s.group.members.voters())
+	if !own.hasMajority() {
+		return s.leadersLists()
+	}
+	if len(s.undecided) == 0 {
+		return own
+	}
+	leaders := s.leadersLists()
+	if leaders.hasMajority() && leaders.missing() < own.missing() {
+		return leaders
+	}
+	return own
+}
+
 // collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
 // all voters, for the election timeout at most.
 func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {

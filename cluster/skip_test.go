@@ -110,6 +110,27 @@ func TestFollowerReachesOnlyLeader(t *testing.T) {
 	})
 }
 
+// TestFollowerMissesDecidingVoters: a follower reaches a majority, but too few of those that list an entry. It must skip the entry all the
+// same.
+func TestFollowerMissesDecidingVoters(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 5, nil)
+		name := stopMajority(t, c)
+		c.stopAll()
+		near, remote := c.nodes[3], c.nodes[4]
+		for _, n := range c.nodes[:3] {
+			c.restart(n, skip(name))
+		}
+		for _, n := range c.followers() {
+			c.net.separate(remote.Addr(), n.Addr())
+		}
+		c.restart(near, nil)
+		c.restart(remote, nil)
+		c.put("b=2")
+		redistest.Eventually(t, "the follower to catch up", func() bool { return remote.state() == "map[a:1 b:2] ["+name+"]" })
+	})
+}
+
 // TestSkipNeedsMajority: only one of three nodes is told to skip an entry. The entry must not be skipped.
 func TestSkipNeedsMajority(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
