@@ -112,9 +112,9 @@ SLOW_FIRST := $(E2E)/spread ./fsm ./cluster ./server $(E2E)/routing $(E2E)/... .
 test: ## the tests, as a user would run them
 	$(GO_SHARED) $(GOTEST) -p 3 -parallel 6 -timeout 15m $(SLOW_FIRST)
 
-# The sequences run side by side. The first needs most of the CPU time, and the next two mostly wait. The linters have a low priority, and
-# take the time that the others leave.
-CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients test-upgrade' nice:lint
+# The sequences run side by side. The first needs most of the CPU time, and the others often wait. The linters come last,
+# when the tests that they load have been compiled.
+CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients test-upgrade lint'
 
 # CI compiles the program three times: as `make build` does, with the race detector, and as of the latest release. A further build tag,
 # system or commit costs minutes, and belongs in the nightly run.

@@ -54,7 +54,7 @@ func (t *T) OldProgram(release Release) string {
 		if out, err := unpack.CombinedOutput(); err != nil {
 			return fmt.Errorf("unpacking %s: %w\n%s", commit, err, out)
 		}
-		if err := goBuild(source, path+".new", "old"); err != nil {
+		if err := goBuild(source, path+".new", "old", noInlining); err != nil {
 			return err
 		}
 		return os.Rename(path+".new", path)
@@ -64,6 +64,9 @@ func (t *T) OldProgram(release Release) string {
 	}
 	return path
 }
+
+// noInlining saves a quarter of the time that a release takes to compile. It leaves the dependencies alone, which are compiled already.
+const noInlining = "-gcflags=github.com/redraftdb/redraft/...=-dwarf=false -l"
 
 func requireCommit(t *T, commit string) {
 	t.Helper()
