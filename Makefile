@@ -113,7 +113,7 @@ test: ## the tests, as a user would run them
 	$(GO_SHARED) $(GOTEST) -p 3 -parallel 6 -timeout 15m $(SLOW_FIRST)
 
 # The sequences run side by side. The first needs most of the CPU time, and the others often wait. The linters come last,
-# when the tests that they load have been compiled.
+# when most of the tests that they load have been compiled.
 CHECK_SEQUENCES ?= 'test race' 'test-operations simulate-short' 'test-interop test-clients test-upgrade lint'
 
 # CI compiles the program three times: as `make build` does, with the race detector, and as of the latest release. A further build tag,

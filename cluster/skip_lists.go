@@ -41,9 +41,9 @@ func (s *entrySkipper) fullestLists() skipLists {
 	if len(s.undecided) == 0 {
 		return own
 	}
-	leaders := s.leadersLists()
-	if leaders.hasMajority() && leaders.missing() < own.missing() {
-		return leaders
+	fromLeader := s.leadersLists()
+	if fromLeader.hasMajority() && fromLeader.missing() < own.missing() {
+		return fromLeader
 	}
 	return own
 }
