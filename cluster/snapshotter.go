@@ -23,8 +23,10 @@ const (
 	// replayLimit is how long the Machine may have taken for the entries since the last snapshot before another one is taken. A
 	// node that starts has to apply them again.
 	replayLimit = 30 * time.Second
-	// snapshotRetryDelay is how long the snapshotter waits after a failure.
-	snapshotRetryDelay = 10 * time.Second
+	// The snapshotter waits for minSnapshotRetryDelay after a failure, and twice as long after each further one, up to
+	// maxSnapshotRetryDelay.
+	minSnapshotRetryDelay = 100 * time.Millisecond
+	maxSnapshotRetryDelay = 10 * time.Second
 	// urgentFactor is by how many times the log has to exceed snapshotBytes for a snapshot to be taken although one is being
 	// sent.
 	urgentFactor = 4
@@ -89,28 +91,47 @@ func (s *snapshotter) notifyIfDue() {
 
 // run takes snapshots until the group stops.
 func (s *snapshotter) run() {
+	delay := minSnapshotRetryDelay
 	for {
 		select {
 		case <-s.wake:
 		case <-s.group.ctx.Done():
 			return
 		}
-		if !s.due() {
+		err := s.takeIfDue()
+		if err == nil || s.group.ctx.Err() != nil {
+			delay = minSnapshotRetryDelay
 			continue
 		}
-		if err := s.takeInTurn(); err != nil && s.group.ctx.Err() == nil {
-			s.group.log.Warn("no snapshot could be taken, and the log goes on growing", "error", err)
-			select {
-			case <-time.After(snapshotRetryDelay):
-			case <-s.group.ctx.Done():
-				return
-			}
+		s.group.log.Warn("no snapshot could be taken, and the log goes on growing", "error", err)
+		s.awaitRetry(delay)
+		delay = min(2*delay, maxSnapshotRetryDelay)
+		s.notify()
+	}
+}
+
+// awaitRetry waits for the delay after a failure. It returns early if space gets short meanwhile, because the log could fill the
+// disk in the rest of the time. If space is short already, it waits all the same: that may be why the snapshot has failed.
+func (s *snapshotter) awaitRetry(delay time.Duration) {
+	g := s.group
+	wasShort, elapsed := g.space.snapshotPays(), time.After(delay)
+	for wasShort || !g.space.snapshotPays() {
+		select {
+		case <-s.wake:
+		case <-elapsed:
+			return
+		case <-g.ctx.Done():
+			return
 		}
 	}
 }
 
-// takeInTurn takes a snapshot when no other group of this node takes one that was due. Each costs memory, processor time and disk space.
-func (s *snapshotter) takeInTurn() error {
+// takeIfDue takes a snapshot if one is due. The groups of a node take turns, because each snapshot costs memory, processor time and
+// disk space.
+func (s *snapshotter) takeIfDue() error {
+	if !s.due() {
+		return nil
+	}
 	g := s.group
 	select {
 	case g.node.snapshotTurn <- struct{}{}:

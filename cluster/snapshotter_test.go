@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -50,5 +51,58 @@ func TestSnapshotByBytes(t *testing.T) {
 			n.put(fmt.Sprintf("k%d=%s", i, strings.Repeat("x", 1<<17)))
 		}
 		redistest.Eventually(t, "a snapshot", func() bool { return n.Status(0).Snapshots == 1 })
+	})
+}
+
+// TestSnapshotRetry: a snapshot that has failed once must be repeated soon. One that keeps failing must be repeated rarely.
+func TestSnapshotRetry(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 1, func(o *Options) { o.SnapshotBytes = 1 << 10 })
+		n := c.leader()
+		failSnapshot := func() {
+			n.machine.setFailSnapshots(true)
+			n.put("key=" + strings.Repeat("x", 2<<10))
+			redistest.Eventually(t, "a snapshot to fail", func() bool { return n.Status(0).SnapshotFailures > 0 })
+		}
+		failSnapshot()
+		n.machine.setFailSnapshots(false)
+		time.Sleep(time.Second)
+		if taken := n.Status(0).Snapshots; taken != 1 {
+			t.Fatalf("%d snapshots a second after a failure, want 1", taken)
+		}
+
+		failSnapshot()
+		time.Sleep(time.Minute)
+		before := n.Status(0).SnapshotFailures
+		time.Sleep(time.Minute)
+		if failures := n.Status(0).SnapshotFailures - before; failures < 5 || failures > 7 {
+			t.Errorf("%d attempts in the second minute of failures, want about 6", failures)
+		}
+	})
+}
+
+// TestSnapshotRetryOnShortDisk: when the disk gets short, the node must not wait for the end of the delay after failed snapshots.
+// The log could fill the disk meanwhile.
+func TestSnapshotRetryOnShortDisk(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		disk := &testVolume{total: 32 << 20, free: 1 << 40}
+		c := newTestCluster(t, 1, func(o *Options) { o.SnapshotBytes, o.Disk = 1<<20, withSpace(disk.stat) })
+		n := c.leader()
+		n.machine.disableHistory()
+		n.machine.setFailSnapshots(true)
+		for range 8 {
+			n.put("key=" + strings.Repeat("x", 1<<20))
+		}
+		time.Sleep(time.Minute) // the delay grows to its limit
+		failures := func() uint64 { return n.Status(0).SnapshotFailures }
+		before := failures()
+		redistest.Eventually(t, "another failure", func() bool { return failures() > before })
+
+		before = failures()
+		disk.now.Store(16 << 20)
+		time.Sleep(maxSnapshotRetryDelay / 2)
+		if attempts := failures() - before; attempts != 1 {
+			t.Errorf("%d attempts since the disk got short, want 1", attempts)
+		}
 	})
 }
