@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/clocks"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -27,15 +28,21 @@ type leaderPosition struct {
 // last returns the newest report, or nil if there has been none since this node started.
 func (t *leaderTime) last() *proposal.Reading { return t.reading.Load() }
 
-// note records timestamp as the present time in the log. That time never goes back, so note ignores a timestamp that is not later than
-// the last one: its message was delayed.
+// note records timestamp as the present time in the log, unless its message was delayed.
 func (t *leaderTime) note(timestamp int64) {
 	next := &proposal.Reading{Timestamp: timestamp, At: time.Now()}
-	for old := t.last(); old == nil || old.Timestamp < timestamp; old = t.last() {
+	for old := t.last(); old == nil || !isDelayed(next, old); old = t.last() {
 		if t.reading.CompareAndSwap(old, next) {
 			return
 		}
 	}
+}
+
+// isDelayed reports whether the time in the log has advanced too little between the last report and the next. It loses at most a tenth
+// when it approaches the clocks. The limit is twice that, so that reports count again after an election in which the time has stood still.
+func isDelayed(next, last *proposal.Reading) bool {
+	passed := next.At.Sub(last.At)
+	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()
 }
 
 // tell returns the present time in the log and this node's applied index as the body of a callStatus, and records the time on this node

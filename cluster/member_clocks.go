@@ -142,7 +142,7 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 }
 
 // firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and newest is the newest
-// timestamp in the log of g. If the log lags, firstTimestamp allows a skip.
+// timestamp in the log of g. If the log lags by more than clocks.Tolerance, firstTimestamp allows a skip.
 func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound) int64 {
 	now := c.elapsed()
 	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
@@ -158,10 +158,10 @@ func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound
 	start := clocks.Start(*c.agreed.Load(), r.readings, offset(ahead.ClockTime(logged)))
 	logs.Stored = offset(ahead.LogTime((now + start).Milliseconds()))
 	first := clocks.Continue(start, logs)
-	if first < start {
-		first = max(first, min(offset(logged), start)) // the log may have skipped since the last report
+	if start-first > clocks.Tolerance {
 		c.allowSkip()
 	}
+	first = max(first, min(offset(logged), start)) // the log may have skipped since the last report
 	return (now + first).Milliseconds()
 }
 

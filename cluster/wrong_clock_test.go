@@ -290,6 +290,67 @@ func TestLateReportOfTheTime(t *testing.T) {
 	})
 }
 
+// TestReportFromBeforePartition: after a partition, a follower gets a report that the leader sent at its beginning. It is newer than the
+// last one, but the follower must not take it for the present time.
+func TestReportFromBeforePartition(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		c := newTestCluster(t, 3, avoidElections)
+		c.readClocks()
+		time.Sleep(2 * statusInterval)
+		g, next := c.leader().groups()[0], c.followers()[0]
+		for _, n := range c.nodes {
+			c.net.cut(n.Addr())
+		}
+		time.Sleep(noticeableDrift)
+		report := g.leaderTime.tell(g.leadership.Load(), g.progress.index())
+		time.Sleep(2 * time.Second)
+		next.groups()[0].leaderTime.hear(report)
+		if lag := time.Since(time.UnixMilli(next.machine.Clock() + next.ClockLag(0))); lag > noticeableDrift {
+			t.Errorf("a follower computes times to live from %v ago", lag)
+		}
+		next.groups()[0].applier.lastClock.Store(nil) // as after a restart
+		first := next.clocks.start(next.groups()[0], proposal.BeginLeadership(next.clocks), next.machine.Clock())
+		if lag := time.Since(time.UnixMilli(first)); lag > noticeableDrift {
+			t.Errorf("the first timestamp is %v behind", lag)
+		}
+	})
+}
+
+// TestReportsAfterTimeStoodStill: if the time in the log has really stood still, its reports look delayed. They must count again soon.
+func TestReportsAfterTimeStoodStill(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		var told leaderTime
+		const pause = time.Second
+		told.note(time.Now().UnixMilli())
+		time.Sleep(pause)
+		for range 10 {
+			time.Sleep(time.Second)
+			told.note(time.Now().Add(-pause).UnixMilli())
+		}
+		if lag := time.Since(time.UnixMilli(told.last().Now())); (lag - pause).Abs() > noticeableDrift {
+			t.Errorf("the time is %v behind, want %v", lag, pause)
+		}
+	})
+}
+
+// TestElectionKeepsSmallLag: a lag of less than a second is no reason for a warning, but an election must not remove it at once either.
+func TestElectionKeepsSmallLag(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		const step = 900 * time.Millisecond
+		c, offsets := newClockCluster(t, 3)
+		c.keepDeadline()
+		old, next := c.leader(), c.followers()[0]
+		time.Sleep(2 * statusInterval)
+		for _, offset := range offsets {
+			offset.Store(int64(step))
+		}
+		c.readClocks()
+		before := c.clockAhead(old)
+		check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
+		expectTime(t, c.leader(old), 0, before, noticeableDrift)
+	})
+}
+
 // TestIdleLogRecordsTimeThatIsAhead: after a restart of all nodes, the last entry of a log shows whether it is ahead. So an idle log
 // must get entries, or it would then fall behind the logs of busy groups.
 func TestIdleLogRecordsTimeThatIsAhead(t *testing.T) {

@@ -124,10 +124,11 @@ type Logs struct {
 // Continue returns the time at which a new leader begins. start is the result of Start.
 //
 // All groups must have the same time, because keys take their deadlines along when their slots move. Usually that is the time of the
-// clocks. If the logs are more than Tolerance from it, the leader continues their time instead:
+// clocks. In two cases the leader continues the time of the logs instead:
 //
-//   - If all logs are behind, a jump would expire keys early. The latest report counts, since others may have been delayed.
-//   - If its own log is ahead, a time that stood still during the election would fall behind that of the other groups.
+//   - If all logs are behind, however little, a jump would expire keys early. The latest report counts, since others may have been
+//     delayed.
+//   - If its own log is more than Tolerance ahead, a time that stood still during the election would fall behind that of the other groups.
 //
 // A log that is right does not follow another one that is ahead, since its keys would expire early. Nor does it follow the stored time:
 // the clocks may have been wrong when that was stored.
@@ -135,8 +136,8 @@ func Continue(start time.Duration, logs Logs) time.Duration {
 	switch {
 	case logs.Own-start > Tolerance:
 		return cmp.Or(logs.Latest, logs.Stored, start)
-	case logs.Latest != 0 && start-logs.Latest > Tolerance:
-		return logs.Latest
+	case logs.Latest != 0:
+		return min(logs.Latest, start)
 	}
 	return start
 }

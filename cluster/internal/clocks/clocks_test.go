@@ -147,7 +147,8 @@ func TestContinue(t *testing.T) {
 	const start = 100 * time.Hour
 	for name, c := range map[string]struct{ own, latest, want time.Duration }{
 		"all nodes have restarted": {start - time.Hour, 0, start},
-		"the logs are right":       {start - Tolerance, start - Tolerance, start},
+		"the logs are right":       {start, start, start},
+		"the logs lag a little":    {start - Tolerance/2, start - Tolerance/2, start - Tolerance/2},
 		"all logs are behind":      {start - 2*time.Hour, start - time.Hour, start - time.Hour},
 		"one report is old":        {start - time.Hour, start, start},
 		"all logs are ahead":       {start + time.Minute, start + time.Hour, start + time.Hour},
