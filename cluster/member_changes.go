@@ -183,7 +183,10 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 	if err := c.change(ctx, func() raft.Future { return g.raft.RemoveServer(s.ID, 0, proposal.Timeout) }); err != nil || self {
 		return err
 	}
-	return c.removeClientAddr(ctx, id)
+	if err := c.removeClientAddr(ctx, id); err != nil { // the member is gone all the same, so the caller must not try again
+		g.log.Warn("a node was removed, but its address for clients may still be stored", "node", id, "error", err)
+	}
+	return nil
 }
 
 // removeClientAddr removes a node's address for clients from the replicated state.

@@ -130,6 +130,28 @@ func TestRemovedNodeNoticesRemoval(t *testing.T) {
 	})
 }
 
+// TestDeposedDuringRemoval: the leader loses its leadership between the removal of a member and that of its address. It must not report
+// that nothing was changed.
+func TestDeposedDuringRemoval(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		var depose func()
+		c := newTestCluster(t, 3, func(o *Options) {
+			o.ForgetItem = func(id string) []byte {
+				depose()
+				return []byte("forget=" + id)
+			}
+		})
+		leader := c.leader()
+		depose = func() {
+			c.net.cut(leader.Addr())
+			redistest.Eventually(t, "the leader to step down", func() bool { return !leader.Status(0).Ready })
+		}
+		if err := leader.RemoveMember(testContext(t), 0, c.followers()[0].ID()); err != nil {
+			t.Errorf("the member is removed, but the error is %q", err)
+		}
+	})
+}
+
 // TestRemovedBeforeVote: a node is removed before it has recorded that it has its vote. After a restart it must notice that.
 func TestRemovedBeforeVote(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
