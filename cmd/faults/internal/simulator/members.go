@@ -3,6 +3,7 @@ package simulator
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
@@ -61,12 +62,25 @@ func (w *world) visit(i *inject.Injector) {
 		i.Violate(err)
 		disturb(i)
 	}
-	i.Violate(testbed.AwaitFor(testbed.SettleTimeout, 200*time.Millisecond, guest.ID+" cannot be removed", func() error {
-		_, err := w.Nodes[0].Ask(testbed.Timeout, "RAFT", "REMOVE", guest.ID)
-		return err
-	}))
+	i.Violate(w.removeMember(guest.ID))
 	guest.Kill()
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
+}
+
+// removeMember repeats RAFT REMOVE until it succeeds. An attempt whose reply was lost may have removed the member, so it may be unknown
+// at the next one.
+func (w *world) removeMember(id string) error {
+	mayBeRemoved := false
+	return testbed.AwaitFor(testbed.SettleTimeout, 200*time.Millisecond, id+" cannot be removed", func() error {
+		_, err := w.Nodes[0].Ask(testbed.Timeout, "RAFT", "REMOVE", id)
+		switch {
+		case err == nil || !strings.Contains(err.Error(), "no node with this id"):
+			mayBeRemoved = true
+		case mayBeRemoved:
+			return nil
+		}
+		return err
+	})
 }
 
 // changeAddresses restarts one node or all of them with other cluster ports, sometimes after a power failure. Often another fault strikes
