@@ -38,8 +38,9 @@ func (t *leaderTime) note(timestamp int64) {
 	}
 }
 
-// isDelayed reports whether the time in the log has advanced too little between the last report and the next. It loses at most a tenth
-// when it approaches the clocks. The limit is twice that, so that reports count again after an election in which the time has stood still.
+// isDelayed reports whether the time in the log has advanced too little between the last report and the next. That time runs at most a
+// tenth slower than the monotonic clock. isDelayed allows two tenths, so that reports are accepted again after the time has stood still
+// during an election.
 func isDelayed(next, last *proposal.Reading) bool {
 	passed := next.At.Sub(last.At)
 	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()
