@@ -30,7 +30,7 @@ func Kinds() []Kind {
 	often := []string{"100", "300"}
 	return []Kind{
 		{Name: "pause", fault: inject.PauseSome},
-		{Name: "late", fault: inject.AnswerLate},
+		{Name: "late", fault: inject.OneOf(inject.AnswerLate, inject.AnswerLate, inject.TransferLate)},
 		{Name: "partition", fault: inject.Partition, tcp: true, snapshots: often},
 		{Name: "install", fault: inject.DisturbInstall, tcp: true, snapshots: []string{"200", onRequest}},
 		{Name: "power", fault: inject.LosePower, power: true, snapshots: often},
@@ -39,7 +39,7 @@ func Kinds() []Kind {
 		{Name: "full", fault: inject.FillAll(8, 63), disk: "size=200m,mode=700", large: 512 << 10},
 		{Name: "late-snapshot", fault: inject.DelaySnapshot, tcp: true, lateSnapshot: true, snapshots: []string{onRequest}},
 		{Name: "mixed", clocks: true, fault: inject.OneOf(inject.KillSome, inject.KillAll, inject.PauseSome, inject.Isolate, inject.OneWay,
-			inject.AnswerLate, inject.Flap, inject.ChangeMembers, inject.SetClocks)},
+			inject.AnswerLate, inject.TransferLate, inject.Flap, inject.ChangeMembers, inject.SetClocks)},
 		{Name: "rolling-replace", fault: inject.ReplaceInTurn, rolling: true, snapshots: often},
 	}
 }
@@ -52,7 +52,7 @@ func SpreadKinds() []Kind {
 		{Name: "step", fault: inject.DisturbStep},
 		{Name: "reshape", reshape: true, fault: inject.OneOf(inject.DisturbStep, inject.DisturbStep, inject.DisturbStep, inject.KillSome,
 			inject.KillAll, inject.PauseSome, inject.Isolate, inject.OneWay, inject.Transfer)},
-		{Name: "pause", fault: inject.OneOf(inject.PauseSome, inject.AnswerLate)},
+		{Name: "pause", fault: inject.OneOf(inject.PauseSome, inject.AnswerLate, inject.TransferLate)},
 		{Name: "power", fault: inject.LosePower, power: true, snapshots: often},
 		{Name: "partition", fault: inject.OneOf(inject.Partition, inject.DisturbStep), tcp: true, snapshots: often},
 		{Name: "rolling-replace", fault: inject.ReplaceInTurn, rolling: true, snapshots: often},

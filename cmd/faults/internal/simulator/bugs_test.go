@@ -23,7 +23,7 @@ var seededBugs = []struct {
 	faults []string
 }{
 	{"lease", []string{"late"}},
-	{"verify-leader", []string{"late"}},
+	{"verify-leader", []string{"late-transfer"}},
 	{"definite", []string{"isolate", "one-way", "flap"}},
 	{"late-snapshot", []string{"late-snapshot"}},
 	{"crash-installing", []string{"install-crash"}},

@@ -47,6 +47,7 @@ func faults() []fault {
 		{name: "isolate", weight: 3, inject: shared(inject.Isolate), minNodes: 2},
 		{name: "one-way", weight: 2, inject: shared(inject.OneWay), minNodes: 2},
 		{name: "late", weight: 5, inject: shared(inject.AnswerLate), minNodes: 2},
+		{name: "late-transfer", weight: 4, inject: shared(inject.TransferLate), minNodes: 2},
 		{name: "flap", weight: 2, inject: shared(inject.Flap), minNodes: 2},
 		{name: "partition", weight: 2, inject: shared(inject.Partition), minNodes: 3, long: true},
 		{name: "links", weight: 3, inject: (*world).disturbLinks, minNodes: 2},
