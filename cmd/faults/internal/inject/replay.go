@@ -51,29 +51,45 @@ func readDigests(n *testbed.Node) map[int]testbed.Digests {
 	return all
 }
 
-// RestoreWhilePaused holds a mover while its slots are paused, until a deadline in them is due. Then another member of its group replays.
+// RestoreWhilePaused holds a mover while its slots are paused, until a deadline in them is due. Then the other members of its group
+// replay in turn. They do so several times, because what else is due or about to expire changes while the slots stay paused.
 func RestoreWhilePaused(i *Injector) {
-	paused := step{name: "give", after: "freeze", provoke: (*Injector).addDeadline}
-	h := i.hold(paused)
+	h := i.holdWithDeadline()
 	if h == nil {
-		i.Skip("no mover is held")
+		i.Skip("no mover with a busy slot is held")
 		return
 	}
-	defer i.release(paused.name)
+	defer i.release(pausedStep)
 	groups, _ := i.Groups()
 	at := slices.IndexFunc(groups, func(g testbed.Group) bool { return g.Number == h.Group })
 	if at < 0 {
 		i.Skip("the members of the mover's group are unknown")
 		return
 	}
-	i.Wait(i.Between(300*time.Millisecond, time.Second))
-	for _, n := range i.Others(h.Node) {
-		if slices.Contains(groups[at].Members, n.Announced) {
-			i.replay(n, 0)
-			return
-		}
+	members := slices.DeleteFunc(i.Others(h.Node), func(n *testbed.Node) bool { return !slices.Contains(groups[at].Members, n.Announced) })
+	for _, n := range slices.Repeat(members[:min(2, len(members))], 2) {
+		i.Wait(i.Between(300*time.Millisecond, 700*time.Millisecond))
+		i.replay(n, 0)
 	}
 }
 
-// addDeadline gives a slot of the attempt a key that is about to expire.
-func (i *Injector) addDeadline(h *HeldMover) { i.writeMoving(h, "due", "x", 250*time.Millisecond) }
+// pausedStep is a step before which the slots of an attempt are paused.
+const pausedStep = "give"
+
+// holdWithDeadline holds a mover before pausedStep, with a key in its slots that is about to expire. It may take several tries, because an
+// attempt may have no busy slot, and another mover may come to the step first. It returns nil if they all fail.
+func (i *Injector) holdWithDeadline() *HeldMover {
+	for range 4 {
+		var written *HeldMover
+		h := i.hold(step{name: pausedStep, after: "freeze", provoke: func(i *Injector, first *HeldMover) {
+			if i.writeMoving(first, "due", "x", 250*time.Millisecond) {
+				written = first
+			}
+		}})
+		if h == nil || written != nil && written.Group == h.Group {
+			return h
+		}
+		i.release(pausedStep)
+	}
+	return nil
+}

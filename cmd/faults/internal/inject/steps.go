@@ -82,16 +82,18 @@ func (i *Injector) changeMuch(h *HeldMover) {
 	i.writeMoving(h, "much", strings.Repeat("x", 100<<10), 2*time.Second)
 }
 
-// writeMoving sets a key with a TTL in a busy slot of the attempt, if it has one. The name of the key begins with prefix.
-func (i *Injector) writeMoving(h *HeldMover, prefix, value string, ttl time.Duration) {
+// writeMoving sets a key with a TTL in a busy slot of the attempt, if it has one, and reports whether it did. The name of the key begins
+// with prefix.
+func (i *Injector) writeMoving(h *HeldMover, prefix, value string, ttl time.Duration) bool {
 	set, _ := testbed.ParseSlots(h.Slots)
 	for n := range testbed.BusyTags {
 		if tag := testbed.BusyTag(n); set.Has(testbed.SlotOf(tag)) {
 			_, err := h.Node.Ask(time.Second, "SET", prefix+"{"+tag+"}", value, "PX", fmt.Sprint(ttl.Milliseconds()))
 			i.Note("a write of %d bytes to slot %d: %v", len(value), testbed.SlotOf(tag), err)
-			return
+			return err == nil
 		}
 	}
+	return false
 }
 
 // cancelMove cancels the plan of the attempt.
