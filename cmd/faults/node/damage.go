@@ -48,6 +48,9 @@ type extent struct {
 func (n *Node) pickFile(rnd *rand.Rand) (extent, error) {
 	var paths []string
 	err := filepath.WalkDir(n.Dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && strings.Contains(d.Name(), ".damaged-") { // the node has set it aside, and never reads it again
+			return fs.SkipDir
+		}
 		if err == nil && (strings.HasSuffix(path, ".wal") || strings.HasSuffix(path, "state.bin")) {
 			paths = append(paths, path)
 		}

@@ -106,6 +106,16 @@ func TestFillDisk(t *testing.T) {
 	}
 }
 
+// Damage to files that the node has set aside would test nothing.
+func TestDamageSparesSetAsideFiles(t *testing.T) {
+	t.Parallel()
+	n := testNode(t, func(n *Node) error { return os.MkdirAll(filepath.Join(n.Dir, "group-0.damaged-1"), 0o700) })
+	write(t, filepath.Join(n.Dir, "group-0.damaged-1", "1.wal"), bytes.Repeat([]byte{1}, 20*sector), false)
+	if e, err := n.pickFile(rand.New(rand.NewPCG(1, 1))); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the file %q was chosen (error %v), want none", e.path, err)
+	}
+}
+
 // TestDamage: each type of damage must change the files, and only at one place unless it affects the whole directory.
 func TestDamage(t *testing.T) {
 	t.Parallel()

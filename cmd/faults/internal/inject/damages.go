@@ -33,15 +33,39 @@ func DamageOne(i *Injector) {
 
 // EmptyBeforeElection is the case of DamageOne in which a follower loses everything, just before the others need its vote.
 func EmptyBeforeElection(i *Injector) {
-	leader, all := i.Leader(), node.Damages()
+	leader := i.Leader()
 	if leader == nil {
 		i.Skip("nobody leads")
 		return
 	}
-	d := all[slices.IndexFunc(all, func(d node.Damage) bool { return d.Name == "an emptied directory" })]
-	n := i.Others(leader)[0]
+	n, d := i.Others(leader)[0], damageNamed("an emptied directory")
 	i.damageBeforeElection(n, d, leader)
 	i.awaitRepair(n, d)
+}
+
+// CorruptBeforeElection zeroes a sector of a follower just before another one, which has been down, needs its vote. The leader is cut off,
+// so no node can tell the damaged follower that it has had more entries. It has to find the damage itself. The cluster has three nodes.
+func CorruptBeforeElection(i *Injector) {
+	leader := i.Leader()
+	if leader == nil {
+		i.Skip("nobody leads")
+		return
+	}
+	followers, d := i.Others(leader), damageNamed("a sector of zeros")
+	lagging := i.Stop(followers[0])
+	i.Wait(i.Between(500*time.Millisecond, time.Second))
+	damaged := i.stopAndDamage(followers[1], d)
+	cut := i.loseEach(leader, network.Cut(), network.Cut())
+	damaged.End()
+	lagging.End()
+	i.Wait(i.Between(3*time.Second, 5*time.Second))
+	cut.End()
+	i.awaitRepair(followers[1], d)
+}
+
+func damageNamed(name string) node.Damage {
+	all := node.Damages()
+	return all[slices.IndexFunc(all, func(d node.Damage) bool { return d.Name == name })]
 }
 
 func (i *Injector) awaitRepair(n *testbed.Node, d node.Damage) {

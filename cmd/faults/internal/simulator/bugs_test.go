@@ -27,7 +27,7 @@ var seededBugs = []struct {
 	{"definite", []string{"isolate", "one-way", "flap"}},
 	{"late-snapshot", []string{"late-snapshot"}},
 	{"crash-installing", []string{"install-crash"}},
-	{"damaged-log", []string{"damage"}},
+	{"damaged-log", []string{"corrupt-log", "damage"}},
 	{"damaged-snapshot", []string{"damage"}},
 	{"emptied-voter", []string{"emptied"}},
 	{"copied-member", []string{"clone", "clone-all"}},

@@ -35,6 +35,7 @@ func faults() []fault {
 	shortLog := map[string]string{"repl-backlog-size": smallBacklog}
 	// The next snapshot would repair what an installation has broken.
 	rareSnapshots := map[string]string{"repl-backlog-size": smallBacklog, "snapshot-entries": onRequest}
+	onlyLog := map[string]string{"log-store": "wal", "snapshot-entries": onRequest} // so that damage seldom hits a snapshot
 	return []fault{
 		// Processes.
 		{name: "kill", weight: 3, inject: shared(inject.KillSome)},
@@ -61,6 +62,7 @@ func faults() []fault {
 		{name: "full-disks", weight: 2, inject: (*world).fillAll, long: true, settings: map[string]string{"max-log-bytes": "8mb"},
 			needs: storesLittle},
 		{name: "damage", weight: 6, inject: shared(inject.DamageOne), minNodes: 3, takesNodes: true},
+		{name: "corrupt-log", weight: 6, inject: shared(inject.CorruptBeforeElection), needs: isTrio, takesNodes: true, settings: onlyLog},
 		{name: "emptied", weight: 3, inject: shared(inject.EmptyBeforeElection), minNodes: 3, takesNodes: true},
 
 		// Snapshots.
@@ -169,11 +171,14 @@ func (w *world) disturbClocks(i *inject.Injector) { w.wrongClocks.Disturb(i) }
 // newer snapshot. So nothing may make the nodes take snapshots.
 func suitsLateSnapshot(p *Plan) bool {
 	takesSnapshots := p.Backups || slices.ContainsFunc([]string{"backups", "settings", "filler", "large"}, p.has)
-	return p.Nodes == 3 && !p.Sharded && !p.WAN && !takesSnapshots
+	return isTrio(p) && !p.WAN && !takesSnapshots
 }
 
 // storesLittle reports whether a few MiB are enough for the reserve of each node. Backups and the archive are not part of that, because
 // they belong on another disk.
 func storesLittle(p *Plan) bool { return !p.has("large") && !p.has("feed") && !p.Backups }
+
+// isTrio reports whether the cluster is one group of three nodes, in which the vote of one follower decides an election.
+func isTrio(p *Plan) bool { return p.Nodes == 3 && !p.Sharded }
 
 func isNewest(p *Plan) bool { return p.Level == fsm.NewestLevel }
