@@ -14,8 +14,8 @@ import (
 // arrive make the node believe that it has a majority, which has already elected another leader.
 func AnswerLate(i *Injector) {
 	n := i.Minority()[0]
-	i.delayReplies(n, 120*time.Millisecond, 220*time.Millisecond)
-	defer i.heal(n)
+	delayed := i.delayReplies(n, 120*time.Millisecond, 220*time.Millisecond)
+	defer delayed.End()
 	if i.Chance(50) {
 		i.Note("%s is stopped", n.ID)
 		n.Suspend()
@@ -43,8 +43,8 @@ func TransferLate(i *Injector) {
 
 // probeTransfer delays the replies to a leader, and probes it while it transfers the leadership.
 func (i *Injector) probeTransfer(old *testbed.Node) {
-	i.delayReplies(old, 80*time.Millisecond, 120*time.Millisecond) // with more, the transfer would time out
-	defer i.heal(old)
+	delayed := i.delayReplies(old, 80*time.Millisecond, 120*time.Millisecond) // with longer delays, the transfer would time out
+	defer delayed.End()
 	var transfer sync.WaitGroup
 	defer transfer.Wait()
 	transfer.Go(func() { // the probe cannot wait for this reply, because by then the old leader knows of the new one
@@ -55,19 +55,18 @@ func (i *Injector) probeTransfer(old *testbed.Node) {
 }
 
 // delayReplies delays the messages to a node, and lets the cluster run like that for a while. Each sender gets its own delay, so that the
-// replies to one round of heartbeats arrive apart, and a read can begin between them.
-func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) {
+// replies to one round of heartbeats arrive apart, and a read can begin between them. The end of the fault heals the whole network.
+func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Active {
 	for _, from := range i.Others(n) {
 		delay := i.Between(least, most)
 		i.Note("replies to %s from %s take %v", n.ID, from.ID, delay)
 		i.links().Set([]string{from.ID}, []string{n.ID}, network.Link{Delay: delay})
 	}
 	i.Wait(i.Between(400*time.Millisecond, time.Second))
-}
-
-func (i *Injector) heal(n *testbed.Node) {
-	i.Note("healed %s", n.ID)
-	i.Fail(i.Network.Heal())
+	return Active{func() {
+		i.Note("healed %s", n.ID)
+		i.Fail(i.Network.Heal())
+	}}
 }
 
 // probe writes at the other nodes until one succeeds, for up to a second. At once it reads at a node that may still believe that it leads.
