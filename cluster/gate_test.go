@@ -20,8 +20,9 @@ type gatedConn struct {
 	net.Conn
 	gate     *answerGate
 	closed   bool
-	admitted int // how many reads may return although the gate is shut
-	appends  int // messages to append entries, without heartbeats
+	held     bool // reads wait although the gate is open
+	admitted int  // how many reads may return although the gate is shut
+	appends  int  // messages to append entries, without heartbeats
 }
 
 // newAnswerGate returns an open gate, and adds it to the options of a node.
@@ -51,24 +52,39 @@ func (g *answerGate) setShut(shut bool) { g.change(func() { g.shut = shut }) }
 // admitOne lets one read return on each connection over which the node replicates its log.
 func (g *answerGate) admitOne() {
 	g.change(func() {
-		busiest := map[string]*gatedConn{} // by the address of the follower
-		for _, c := range g.conns {
-			to := c.RemoteAddr().String()
-			if b := busiest[to]; !c.closed && (b == nil || b.appends < c.appends) {
-				busiest[to] = c
-			}
-		}
-		for _, c := range busiest {
+		for _, c := range g.replicating() {
 			c.admitted = 1
 		}
 	})
+}
+
+// holdReplication holds back only the answers on the connection over which the node replicates its log to a follower.
+func (g *answerGate) holdReplication(follower string) (release func()) {
+	var c *gatedConn
+	g.change(func() {
+		c = g.replicating()[follower]
+		c.held = true
+	})
+	return func() { g.change(func() { c.held = false }) }
+}
+
+// replicating returns the connections over which the node replicates its log, by the address of the follower. The caller holds mu.
+func (g *answerGate) replicating() map[string]*gatedConn {
+	busiest := map[string]*gatedConn{}
+	for _, c := range g.conns {
+		to := c.RemoteAddr().String()
+		if b := busiest[to]; !c.closed && (b == nil || b.appends < c.appends) {
+			busiest[to] = c
+		}
+	}
+	return busiest
 }
 
 // Read waits for data, and then for the gate.
 func (c *gatedConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.gate.change(func() {
-		for c.gate.shut && !c.closed && c.admitted == 0 {
+		for (c.gate.shut || c.held) && !c.closed && c.admitted == 0 {
 			c.gate.changed.Wait()
 		}
 		c.admitted = 0

@@ -25,7 +25,13 @@ type memberChanges struct {
 	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
 
-	failedTransfer atomic.Uint64 // the last term in which a transfer of this node has failed
+	failedTransfer atomic.Pointer[transferFailure] // the last one of this node; nil if there was none
+}
+
+// transferFailure says when a transfer of the leadership has failed.
+type transferFailure struct {
+	term uint64
+	at   time.Time
 }
 
 // promote gives a member a vote.
@@ -244,8 +250,8 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	g := c.group
 	term := g.raft.CurrentTerm()
-	if c.failedTransfer.Load() == term {
-		if err := c.awaitAnyCurrent(ctx, targets); err != nil {
+	if failure := c.failedTransfer.Load(); failure != nil && failure.term == term {
+		if err := c.awaitAnyCurrent(ctx, targets, failure.at); err != nil {
 			return err
 		}
 	}
@@ -254,18 +260,22 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 	g.lease.Release(g.ctx)
 	return c.run(ctx, start, func(err error) {
 		if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-			c.failedTransfer.Store(term)
+			c.failedTransfer.Store(&transferFailure{term: term, at: time.Now()})
 		}
 	})
 }
 
-// awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log.
-func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server) error {
+// awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log, and has
+// accepted a message after the time since. The whole log is not enough: the library may still be waiting for an answer that was lost.
+func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server, since time.Time) error {
 	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
 	defer cancel()
+	hasCaughtUp := func(v Voter) bool {
+		return v.ID != g.node.id && v.State == VoterCurrent && g.transport.LastAccepted(raft.ServerID(v.ID)).After(since)
+	}
 	return c.pollVoters(ctx, voters, func(voters []Voter) error {
-		if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID != g.node.id && v.State == VoterCurrent }) {
+		if slices.ContainsFunc(voters, hasCaughtUp) {
 			return nil
 		}
 		return errTargetBehind

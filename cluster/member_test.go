@@ -396,6 +396,37 @@ func TestTransfersToStuckFollower(t *testing.T) {
 	})
 }
 
+// The library's goroutine is also stuck if the follower has everything and only its answer is lost, as after a power failure.
+func TestTransfersAfterLostAnswer(t *testing.T) {
+	simtest.Run(t, func(t *simtest.T) {
+		gates := map[string]*answerGate{}
+		c := newTestCluster(t, 3, func(o *Options) { gates[o.Listen] = newAnswerGate(o) })
+		leader, f := c.leader(), c.followers()[0]
+		for range 20 { // so that the gate can tell which connection has the entries
+			leader.put("a=1")
+			time.Sleep(idlePause)
+		}
+		release := gates[leader.Addr()].holdReplication(f.Addr())
+		defer release()
+		leader.put("a=2")
+		check(t, f.WaitLinearizable(testContext(t), 0, false))
+		for i := range 5 {
+			time.Sleep(idlePause)
+			if err := leader.TransferLeadership(testContext(t), 0, f.ID()); err == nil {
+				t.Fatalf("transfer %d has succeeded, although the leader does not know that the follower has the last entry", i+1)
+			}
+		}
+		if _, err := leader.Propose(testContext(t), 0, [][]byte{[]byte("b=1")}, nil); err != nil {
+			t.Fatalf("a write after the transfers: %v", err)
+		}
+		release()
+		redistest.Eventually(t, "a transfer", func() bool { return leader.TransferLeadership(testContext(t), 0, f.ID()) == nil })
+		if fatal := leader.fatalErrors(); len(fatal) > 0 {
+			t.Error(fatal)
+		}
+	})
+}
+
 func TestTransferDuringTransfer(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 3, nil)

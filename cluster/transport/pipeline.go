@@ -227,8 +227,11 @@ func (p *pipeline) passAnswers() {
 	}
 }
 
-// noteAnswer updates LastAnswer and unaccepted, and ends sleepWhileIdle if the library may have something to do.
+// noteAnswer updates LastAnswer, LastAccepted and unaccepted, and ends sleepWhileIdle if the library may have something to do.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
+	if future.Error() == nil && future.Response().Success {
+		p.transport.accepted.Store(p.id, time.Now())
+	}
 	switch {
 	case len(future.Request().Entries) > 0:
 		p.transport.noteBusy()

@@ -152,6 +152,7 @@ type branchGuard interface {
 // Transport implements raft.Transport. See the package comment.
 type Transport struct {
 	*raft.NetworkTransport
+	answerTimes
 	options   Options
 	raft      func() *raft.Raft
 	storage   Storage
@@ -163,7 +164,6 @@ type Transport struct {
 	// election that has, or will get, this node's vote.
 	leaderHeard, candidateSeen atomic.Int64
 
-	answered  sync.Map // by raft.ServerID: the time.Time that LastAnswer returns
 	pipelines pipelines
 	teller    commitTeller
 	commits   commits
@@ -382,17 +382,12 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	}
 	if err == nil {
 		t.answered.Store(id, time.Now())
+		if resp.Success && !isHeartbeat(args) {
+			t.accepted.Store(id, time.Now())
+		}
 		backtrack(args, resp, t.storage.FirstIndex())
 	}
 	return err
-}
-
-// LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there was
-// none.
-func (t *Transport) LastAnswer(id raft.ServerID) time.Time {
-	at, _ := t.answered.Load(id)
-	last, _ := at.(time.Time)
-	return last
 }
 
 // leadsIn reports whether this node is the leader of a term.
