@@ -265,14 +265,14 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 	})
 }
 
-// awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log, and has
-// accepted a message after the time since. The whole log is not enough: the library may still be waiting for an answer that was lost.
-func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server, since time.Time) error {
+// awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log and has accepted
+// a message after failedAt. The whole log is not enough: the library may still be waiting for an answer that was lost.
+func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server, failedAt time.Time) error {
 	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
 	defer cancel()
 	hasCaughtUp := func(v Voter) bool {
-		return v.ID != g.node.id && v.State == VoterCurrent && g.transport.LastAccepted(raft.ServerID(v.ID)).After(since)
+		return v.ID != g.node.id && v.State == VoterCurrent && g.transport.LastAccepted(raft.ServerID(v.ID)).After(failedAt)
 	}
 	return c.pollVoters(ctx, voters, func(voters []Voter) error {
 		if slices.ContainsFunc(voters, hasCaughtUp) {
