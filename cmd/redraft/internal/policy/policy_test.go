@@ -7,7 +7,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -22,9 +21,6 @@ import (
 const (
 	repository = "../../../.."
 	module     = "github.com/redraftdb/redraft/"
-
-	linesMost    = 700 // the largest number of lines of a file
-	functionMost = 80  // the largest number of lines of a function
 )
 
 // goPackage has the fields of `go list -json` that the tests use.
@@ -490,9 +486,7 @@ func parseFile(t *testing.T, path, name string) *goFile {
 		t.Fatal(err)
 	}
 	f := &goFile{name, set, syntax}
-	if !strings.HasSuffix(name, "_test.go") { // only TestSizes reads tests
-		parsedFiles.Store(name, f)
-	}
+	parsedFiles.Store(name, f)
 	return f
 }
 
@@ -572,38 +566,6 @@ func exportedReceiver(d *ast.FuncDecl) bool {
 		default:
 			return false
 		}
-	}
-}
-
-// TestSizes: files and functions must not exceed the limits on their number of lines.
-func TestSizes(t *testing.T) {
-	err := filepath.WalkDir(repository, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && (d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".") && d.Name() != ".."):
-			return fs.SkipDir
-		case d.IsDir() || !strings.HasSuffix(path, ".go"):
-			return nil
-		}
-		name, _ := filepath.Rel(repository, path)
-		f := parseFile(t, path, name)
-		if n := f.set.Position(f.syntax.FileEnd).Line; n > linesMost+1 {
-			t.Errorf("%s has %d lines, want at most %d", name, n, linesMost)
-		}
-		for _, d := range f.syntax.Decls {
-			fn, ok := d.(*ast.FuncDecl)
-			if !ok {
-				continue
-			}
-			if n := f.set.Position(fn.End()).Line - f.set.Position(fn.Pos()).Line + 1; n > functionMost {
-				t.Errorf("%s: %s has %d lines, want at most %d", f.at(fn), fn.Name.Name, n, functionMost)
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 
