@@ -64,7 +64,8 @@ func (a *applier) Apply(l *raft.Log) any {
 	if a.stopped.Load() {
 		return nil
 	}
-	if l = a.fromDisk(l); l == nil {
+	l = a.fromDisk(l)
+	if l == nil {
 		a.stopped.Store(true)
 		return nil
 	}

@@ -129,7 +129,8 @@ func (m *clockMonitor) checkGroups() (largest time.Duration) {
 			largest = ahead
 		}
 		subject := "the time in the log" + event.Of(g.number)
-		switch m.wrongGroups[g.number] = isFarOff(ahead, before[g.number]); {
+		m.wrongGroups[g.number] = isFarOff(ahead, before[g.number])
+		switch {
 		case m.wrongGroups[g.number] && !before[g.number]:
 			g.log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
 				"it approaches them by a second every ten seconds")

@@ -36,7 +36,8 @@ func (g *group) newestCommit() transport.Commit {
 		return transport.Commit{}
 	}
 	c := transport.Commit{Term: l.Term(), Index: g.committed.Index()}
-	if c.EntryTerm = g.logs.Term(c.Index); c.EntryTerm == 0 { // the log begins later
+	c.EntryTerm = g.logs.Term(c.Index)
+	if c.EntryTerm == 0 { // the log begins later
 		return transport.Commit{}
 	}
 	return c

@@ -74,7 +74,8 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 	}
 	b := &groupBase{node: n, number: o.Number, options: n.groupOptions(o), log: n.log.With("group", o.Number),
 		memberIDs: o.Members, admits: o.Admit}
-	if b.dir, err = n.dir.OpenGroup(o.Number, b.log); err != nil {
+	b.dir, err = n.dir.OpenGroup(o.Number, b.log)
+	if err != nil {
 		return err
 	}
 	b.joiner = b.newJoiner(b.findLeader, n.hosted.lastVote(o.Number, n.joiner.Started))

@@ -88,7 +88,8 @@ func TestOldRemovalIsIgnored(t *testing.T) {
 		g := n.groups()[1]
 		for _, caughtUp := range []bool{false, true} {
 			check(t, g.dir.Save(func(id *datadir.Identity) {
-				if id.Confirmed.Index = 1000; caughtUp {
+				id.Confirmed.Index = 1000
+				if caughtUp {
 					id.Confirmed.Index = 1
 				}
 			}))

@@ -196,7 +196,8 @@ func TestDataGroupLosses(t *testing.T) {
 			n.kill()
 			check(t, loss.do())
 			c.restart(n, func(o *Options) {
-				if o.NodeID, o.Join = id, c.joinAddr; loss.name == "directory" && !raceDetector { // see changesAddresses
+				o.NodeID, o.Join = id, c.joinAddr
+				if loss.name == "directory" && !raceDetector { // see changesAddresses
 					o.Listen = t.FreeAddr()
 				}
 			})

@@ -106,7 +106,8 @@ func TestJoinWaitsForTheCluster(t *testing.T) {
 		tries := 0
 		o := testOptions(t)
 		o.Join = func(ctx context.Context, ask AskFunc) (string, error) {
-			if tries++; tries < 3 {
+			tries++
+			if tries < 3 {
 				return "", errors.New("no node is running yet")
 			}
 			return c.joinAddr(ctx, ask)

@@ -71,7 +71,8 @@ func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, e
 	if !isUnknownCall(err) {
 		return r, err
 	}
-	if b, err = n.calls.Call(ctx, link.To("", addr), callStatus, 0, nil); err != nil {
+	b, err = n.calls.Call(ctx, link.To("", addr), callStatus, 0, nil)
+	if err != nil {
 		return r, err
 	}
 	s, err := decodeStatus(b)

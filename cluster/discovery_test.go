@@ -71,7 +71,8 @@ func (f *fleet) launch(tune func(*Options)) *starting {
 	}()
 	f.t.Cleanup(func() {
 		cancel()
-		if <-s.done; s.err == nil && !slices.Contains(f.nodes, s.testNode) {
+		<-s.done
+		if s.err == nil && !slices.Contains(f.nodes, s.testNode) {
 			s.kill()
 		}
 	})
@@ -86,7 +87,8 @@ func (f *fleet) launch(tune func(*Options)) *starting {
 func (f *fleet) list(dir, addr string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.name[dir] = addr; addr == "" {
+	f.name[dir] = addr
+	if addr == "" {
 		delete(f.name, dir)
 	}
 }
@@ -347,7 +349,8 @@ func TestDiscoveryReplacedClusterStaysDown(t *testing.T) {
 			o.Discovery.Addresses = func(context.Context) ([]string, error) { <-goOn; return nil, nil }
 		})
 		old := f.launch(withDir(c))
-		if <-old.done; !errors.Is(old.err, join.ErrOtherCluster) {
+		<-old.done
+		if !errors.Is(old.err, join.ErrOtherCluster) {
 			t.Errorf("a member of the replaced cluster has started with the error %v", old.err)
 		}
 	})

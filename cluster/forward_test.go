@@ -252,7 +252,8 @@ func TestExactlyOnce(t *testing.T) {
 					item := fmt.Sprintf("%d.%d=1", i, j)
 					err := n.write(testContext(t), item)
 					mu.Lock()
-					if done = append(done, item); err != nil {
+					done = append(done, item)
+					if err != nil {
 						t.Errorf("%s: %v", item, err)
 					}
 					mu.Unlock()

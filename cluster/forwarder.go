@@ -93,7 +93,8 @@ func (f *forwarder) send() (ok bool) {
 	}
 	f.call.End()
 	f.copies++
-	if f.call, ok = f.group.node.link.Start(f.to, callRequest, f.group.number, f.body, f.onAnswer); !ok {
+	f.call, ok = f.group.node.link.Start(f.to, callRequest, f.group.number, f.body, f.onAnswer)
+	if !ok {
 		f.copies--
 	}
 	return ok

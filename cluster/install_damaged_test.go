@@ -94,7 +94,8 @@ func TestWholeLogCompacted(t *testing.T) {
 		// A node that has just joined may still add an entry of its own. That one would stay in the log, so the steps are repeated.
 		redistest.Eventually(t, "the leader's log to be empty", func() bool {
 			var err error
-			if last, err = leader.Propose(testContext(t), 0, [][]byte{[]byte("a=" + strings.Repeat("x", 10000)), []byte("a=1")}, nil); err != nil {
+			last, err = leader.Propose(testContext(t), 0, [][]byte{[]byte("a=" + strings.Repeat("x", 10000)), []byte("a=1")}, nil)
+			if err != nil {
 				t.Fatal(err)
 			}
 			redistest.Eventually(t, "the follower to apply the write", func() bool { return f.Status(0).Applied >= last })

@@ -21,7 +21,8 @@ func (c *testCluster) checkReadsAskVoters() {
 	leader := c.leader()
 	for range 10 {
 		check(c.t, leader.WaitLinearizable(testContext(c.t), 0, false))
-		if time.Sleep(leaseDefault / 10); leader.hasLease() {
+		time.Sleep(leaseDefault / 10)
+		if leader.hasLease() {
 			c.t.Fatal("the leader holds a lease")
 		}
 	}

@@ -234,7 +234,8 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 	for open > 0 && !(graceOver && len(r.readings) >= enough && c.knows(r, len(members))) {
 		select {
 		case a := <-answers:
-			if open--; a.err == nil {
+			open--
+			if a.err == nil {
 				r.add(a)
 			}
 		case <-grace:

@@ -154,7 +154,8 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 	// The request has no address, so that the leader does not take this node for a member that has moved.
 	request, _ := json.Marshal(&join.Request{Kind: join.KindCheck, ID: n.id, Version: join.ProtocolVersion, Arch: join.Architecture,
 		Level: math.MaxUint64}) // cannot fail
-	if answer, err = l.Call(ctx, to, callMember, 0, request); err != nil {
+	answer, err = l.Call(ctx, to, callMember, 0, request)
+	if err != nil {
 		return nil, err
 	}
 	var response join.Response

@@ -247,7 +247,8 @@ func (n *Node) bind() error {
 		return kind != callForward && kind != callRequest && kind != callMember && kind != callAskSlow
 	}
 	var err error
-	if n.link, err = link.Listen(o); err != nil {
+	n.link, err = link.Listen(o)
+	if err != nil {
 		return err
 	}
 	n.calls = n.link

@@ -112,10 +112,12 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	}
 	rest := b[statusFixedSize:]
 	var ok bool
-	if s.leaderID, rest, ok = cutString(rest); !ok {
+	s.leaderID, rest, ok = cutString(rest)
+	if !ok {
 		return nodeStatus{}, errMalformed
 	}
-	if s.clientAddr, rest, ok = cutString(rest); !ok {
+	s.clientAddr, rest, ok = cutString(rest)
+	if !ok {
 		return nodeStatus{}, errMalformed
 	}
 	level, n := binary.Uvarint(rest)
@@ -135,7 +137,8 @@ func decodeStatus(b []byte) (nodeStatus, error) {
 	}
 	for _, field := range []*int64{&s.agreedTime, &s.logTime, &s.dataLimit} {
 		rest = rest[n:]
-		if *field, n = binary.Varint(rest); n <= 0 {
+		*field, n = binary.Varint(rest)
+		if n <= 0 {
 			break
 		}
 	}

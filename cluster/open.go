@@ -46,13 +46,16 @@ func (g *group) open() (err error) {
 		return err
 	}
 	lines := liblog.New(g.log, "raft")
-	if g.stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal); err != nil {
+	g.stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal)
+	if err != nil {
 		return err
 	}
-	if g.snapshots, err = snapshots.Open(dir, g.snapshotOptions()); err != nil {
+	g.snapshots, err = snapshots.Open(dir, g.snapshotOptions())
+	if err != nil {
 		return err
 	}
-	if g.logs, err = storage.OpenLog(dir, g.logOptions()); err != nil {
+	g.logs, err = storage.OpenLog(dir, g.logOptions())
+	if err != nil {
 		return err
 	}
 	config := g.config(lines)

@@ -48,7 +48,8 @@ func TestNewLeaderKnowsPeers(t *testing.T) {
 			var requested time.Time
 			redistest.Eventually(t, "new statuses", func() bool {
 				for _, p := range next.Status(0).Peers {
-					if requested = time.Now().Add(-p.Age); !p.Known || requested.Before(began) {
+					requested = time.Now().Add(-p.Age)
+					if !p.Known || requested.Before(began) {
 						return false
 					}
 				}

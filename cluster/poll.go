@@ -43,7 +43,8 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 		open, ids = open+atOnce, ids[atOnce:]
 		select {
 		case m := <-answers:
-			if open--; m.id != "" {
+			open--
+			if m.id != "" {
 				return m.id, m.term
 			}
 		case <-late:
@@ -62,7 +63,8 @@ func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id st
 		if mark, voters := n.askLeader(attempt, number, ids); len(voters) > 0 {
 			err = n.pollUntil(attempt, number, mark, voters, check)
 		}
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			break
 		}
 	}
@@ -71,7 +73,8 @@ func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id st
 
 // askLeader finds the leader of a group, and returns its mark and the ids of its voters. They are empty if no leader answers.
 func (n *Node) askLeader(ctx context.Context, number int, ids []string) (mark leaderMark, voters []string) {
-	if mark.id, mark.term = n.FindLeader(ctx, number, ids); mark.id == "" {
+	mark.id, mark.term = n.FindLeader(ctx, number, ids)
+	if mark.id == "" {
 		return mark, nil
 	}
 	request, _ := json.Marshal(n.joiner.NewRequest(join.KindCheck, 0)) // cannot fail
@@ -105,7 +108,8 @@ func (n *Node) pollUntil(ctx context.Context, number int, mark leaderMark, ids [
 		defer mu.Unlock()
 		if ctx.Err() == nil { // a request that was cut short shows nothing
 			voters[i].State = state
-			if result = check(voters); result == nil {
+			result = check(voters)
+			if result == nil {
 				cancel()
 			}
 		}

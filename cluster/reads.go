@@ -99,7 +99,8 @@ func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	if err != nil || !r.deadlinePassed() {
 		return index, err
 	}
-	if index, err = r.group.proposer.Propose(ctx, nil, nil); err != nil {
+	index, err = r.group.proposer.Propose(ctx, nil, nil)
+	if err != nil {
 		return 0, r.group.notLeader() // the read has changed nothing, and can be repeated
 	}
 	return index, nil

@@ -75,7 +75,8 @@ func TestLongRoundTrip(t *testing.T) {
 				}
 				return err
 			})
-			if t.Logf("%s: %.2f", test.name, got); got > test.roundTrips+0.35 {
+			t.Logf("%s: %.2f", test.name, got)
+			if got > test.roundTrips+0.35 {
 				t.Errorf("the slowest %s took %.2f round trips, want about %v", test.name, got, test.roundTrips)
 			}
 		}

@@ -104,11 +104,13 @@ func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) ra
 	defer g.cancel()
 	g.skipper.standalone = true
 	lines := liblog.New(g.log, "raft")
-	if g.stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal); err != nil {
+	g.stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal)
+	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, g.stable.Close()) }()
-	if g.snapshots, err = snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: g.log}); err != nil {
+	g.snapshots, err = snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: g.log})
+	if err != nil {
 		return err
 	}
 	g.logs = left.Log()

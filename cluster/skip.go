@@ -61,7 +61,8 @@ func skipEntriesOf(number int, all []string) (names []string, err error) {
 	for _, name := range all {
 		group := 0
 		if before, rest, found := strings.Cut(name, "/"); found {
-			if group, err = strconv.Atoi(before); err != nil || group < 0 {
+			group, err = strconv.Atoi(before)
+			if err != nil || group < 0 {
 				return nil, fmt.Errorf("%q does not name an entry: want the number of a group in front of the slash", name)
 			}
 			name = rest

@@ -166,13 +166,15 @@ func (s *snapshotter) take(ctx context.Context) error { return s.takeUnless(ctx,
 func (s *snapshotter) takeUnless(ctx context.Context, cancelled *atomic.Bool) error {
 	began := time.Now()
 	s.updateHistory(func(h *snapshotHistory) {
-		if h.running++; h.running == 1 {
+		h.running++
+		if h.running == 1 {
 			h.began = began
 		}
 	})
 	err := s.attempt(ctx, cancelled)
 	s.updateHistory(func(h *snapshotHistory) {
-		if h.running--; err != nil && cancelled.Load() {
+		h.running--
+		if err != nil && cancelled.Load() {
 			return
 		}
 		h.tried, h.failed, h.took = true, err != nil, time.Since(began)

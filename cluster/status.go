@@ -132,7 +132,8 @@ func (n *Node) Status(number int) Status {
 // lastEntry returns the index and the term of the last entry, which may be only in the snapshot.
 func (g *group) lastEntry() (index, term uint64) {
 	index = g.raft.LastIndex()
-	if term = g.logs.Term(index); index > 0 && term == 0 {
+	term = g.logs.Term(index)
+	if index > 0 && term == 0 {
 		term = g.snapshots.Newest().Term
 	}
 	return index, term

@@ -31,7 +31,8 @@ func TestAbort(t *testing.T) {
 		if took := time.Since(began); took > 10*time.Millisecond {
 			t.Errorf("the node has ended after %v", took)
 		}
-		if c.leader(old); time.Since(began) < heartbeatDefault/2 {
+		c.leader(old)
+		if time.Since(began) < heartbeatDefault/2 {
 			t.Error("another node leads before it can have missed the leader")
 		}
 		c.restart(old, nil)
@@ -90,7 +91,8 @@ func TestAbortEndsExport(t *testing.T) {
 		}
 		go func() { _ = n.BetweenSnapshots(t.Context(), 0, export) }()
 		synctest.Wait()
-		if n.Abort(); !ended.Load() {
+		n.Abort()
+		if !ended.Load() {
 			t.Error("Abort has returned during the export")
 		}
 		if n.BetweenSnapshots(t.Context(), 0, export) == nil {

@@ -53,7 +53,8 @@ func (s *Submission) Forward(group int, frame []byte, items int, sinks []any) {
 // begin returns the group of a new request. If this node lacks the group, the request fails, and begin returns nil.
 func (s *Submission) begin(number int, forwards bool) (g *group) {
 	s.forwards = forwards
-	if g, s.err = s.node.group(number); s.err != nil {
+	g, s.err = s.node.group(number)
+	if s.err != nil {
 		s.ready()
 	}
 	return g

@@ -146,7 +146,8 @@ func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
 			ages = append(ages, time.Since(s.requestedAt))
 		}
 	}
-	if slices.Sort(ages); len(ages) > len(voters)/2 {
+	slices.Sort(ages)
+	if len(ages) > len(voters)/2 {
 		return now.Add(-ages[len(voters)/2])
 	}
 	return time.Time{}

@@ -138,7 +138,8 @@ func (s *idSink) Array(n int) {
 
 // Bulk keeps the string if it is the second one.
 func (s *idSink) Bulk(b []byte) {
-	if s.n++; s.n == 2 {
+	s.n++
+	if s.n == 2 {
 		s.id = append(s.id[:0], b...)
 	}
 	s.Recorder.Bulk(b)

@@ -228,10 +228,12 @@ func (h *scripting) MemoryError() string {
 func (g *growth) allowsCall(st *state, args [][]byte) bool {
 	const overhead, checkEvery = 32, 64 << 10 // bytes
 	n := int64(logitem.Size(args) + overhead*len(args))
-	if g.unchecked -= n; g.unchecked >= 0 {
+	g.unchecked -= n
+	if g.unchecked >= 0 {
 		return true
 	}
-	if g.measure(st); !g.add(n) {
+	g.measure(st)
+	if !g.add(n) {
 		return false
 	}
 	g.unchecked = checkEvery

@@ -31,10 +31,12 @@ func TestRoom(t *testing.T) {
 		t.Errorf("the room has ended at %d bytes in slabs of %d", s.Live, s.Mapped)
 	}
 	_, release, _ := l.m.Snapshot()
-	if l.ask("DEL", "k0", "k1"); l.m.Room() >= 0 {
+	l.ask("DEL", "k0", "k1")
+	if l.m.Room() >= 0 {
 		t.Error("cells that a snapshot keeps count as room")
 	}
-	if release(); l.m.Room() < 0 { // the leader proposes no write that would update it
+	release()
+	if l.m.Room() < 0 { // the leader proposes no write that would update it
 		t.Error("there is no room after the snapshot")
 	}
 }
@@ -125,7 +127,8 @@ func TestLimitedGrowth(t *testing.T) {
 	db := l.m.state.Databases[0]
 	limit := db.DataBytes() + 100_000
 	both := func(it []byte) string {
-		if db.Freeze(); l.m.NeedsLimit(it) {
+		db.Freeze()
+		if l.m.NeedsLimit(it) {
 			it = Limited(it, limit, "")
 		}
 		got := replies(l, [][]byte{it})

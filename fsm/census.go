@@ -45,7 +45,8 @@ func (m *Machine) AwaitedKeys(node string) (watched, awaited, needed int) {
 		}
 		for _, key := range c.Keys {
 			if !isNeeded[key] {
-				if isNeeded[key] = c.NeedsKey; c.NeedsKey {
+				isNeeded[key] = c.NeedsKey
+				if c.NeedsKey {
 					needed++
 				}
 			}

@@ -105,7 +105,8 @@ func (m *Machine) flushDatabases(from, to int) (keys uint64) {
 			m.feed.Flushing(db, db == 0 && !st.hasAllKeys())
 		}
 		st.Databases[db] = st.newDatabase()
-		if st.restrict(); db == 0 {
+		st.restrict()
+		if db == 0 {
 			st.indexes.Rebuild(st.Databases[0])
 		}
 		m.reportAdded()
@@ -153,7 +154,8 @@ func (m *Machine) slotsLost() {
 
 // slotsGained is called after the machine has taken slots from another group.
 func (m *Machine) slotsGained(a Attempt) {
-	if m.feed.Mark(changefeed.Took, a.From, a.Number); a.Number >= ownership.Fenced { // salvaged keys may be older than the feed says
+	m.feed.Mark(changefeed.Took, a.From, a.Number)
+	if a.Number >= ownership.Fenced { // salvaged keys may be older than the feed says
 		m.feed.Interrupt()
 	}
 	if st := m.state; st.ownership.LastAttempt > 0 {
@@ -184,7 +186,8 @@ func (m *Machine) replaceState(st *state) {
 	if m.replaced != nil {
 		m.replaced()
 	}
-	if m.publishOwnership(); st.Guarded {
+	m.publishOwnership()
+	if st.Guarded {
 		m.refuseForeignTails()
 		m.markForeignWatchers()
 	}

@@ -80,7 +80,8 @@ func (ctx *commandContext) flush(name string, from, to int) {
 		st.dropIndexes()
 	}
 	ctx.Result.Changes += ctx.machine.flushDatabases(from, to)
-	if note.Keys = before - st.keys(); note.Part {
+	note.Keys = before - st.keys()
+	if note.Part {
 		note.Slots = done
 	}
 	noteFlush(ctx, note)

@@ -37,7 +37,8 @@ func (m *Machine) translateAt(level uint64, f *ForeignStream, args [][]byte) (it
 		return nil, nil
 	}
 	if level >= call.LevelModules { // below it, the indexes of the snapshot are left out too
-		if args, err = foreign.Unwrap(args); err != nil {
+		args, err = foreign.Unwrap(args)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -134,7 +135,8 @@ func withoutNewOptions(spec *command.Spec, args [][]byte) [][]byte {
 				return slices.Concat(args[:i], args[i+1:])
 			}
 			if isOneOf(args[i], "MAXLEN", "MINID", "LIMIT") {
-				if i++; i < len(args) && isOneOf(args[i], "=", "~") {
+				i++
+				if i < len(args) && isOneOf(args[i], "=", "~") {
 					i++
 				}
 			} else if !command.IsWord(args[i], "NOMKSTREAM") {

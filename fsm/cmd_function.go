@@ -261,7 +261,8 @@ func functionRestoreCommand(ctx *commandContext) {
 	}
 	var libraries *scripts.Libraries
 	problem := ctx.onEngine(func(e *lua.Engine) (err error) {
-		if libraries, err = ctx.loadPayload(e, ctx.Args[2]); err == nil && policy != "FLUSH" {
+		libraries, err = ctx.loadPayload(e, ctx.Args[2])
+		if err == nil && policy != "FLUSH" {
 			libraries, err = ctx.addLibraries(libraries, policy == "REPLACE")
 		}
 		return err
@@ -314,7 +315,8 @@ func (ctx *commandContext) addLibraries(others *scripts.Libraries, replace bool)
 	for _, l := range others.All() {
 		ctx.Spend(ctx.changeWork(all, l))
 		var err error
-		if all, err = all.With(l); err != nil {
+		all, err = all.With(l)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -335,7 +337,8 @@ func (o *listOptions) read(args [][]byte) (problem string) {
 		case !o.withCode && command.IsWord(args[i], "WITHCODE"):
 			o.withCode = true
 		case !o.named && command.IsWord(args[i], "LIBRARYNAME"):
-			if i++; i == len(args) {
+			i++
+			if i == len(args) {
 				return errNoLibraryName
 			}
 			o.named, o.pattern = true, args[i]

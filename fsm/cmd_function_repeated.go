@@ -65,7 +65,8 @@ type deletedLibraries []string
 
 func (d *deletedLibraries) add(name string) {
 	const most = 64
-	if *d = append(*d, name); len(*d) > most {
+	*d = append(*d, name)
+	if len(*d) > most {
 		*d = slices.Delete(*d, 0, 1)
 	}
 }

@@ -152,7 +152,8 @@ func dropStep(m *Machine, a Attempt, r Receipt) ownership.Answer {
 		return answer
 	}
 	m.worked += sweepPerEntry * call.WorkStore
-	if m.sweep(); m.state.ownership.Stage == ownership.Dropping {
+	m.sweep()
+	if m.state.ownership.Stage == ownership.Dropping {
 		return ownership.Pending
 	}
 	return ownership.OK
@@ -224,14 +225,16 @@ func moveKeysCommand(ctx *commandContext) {
 func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
 	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
 	if tokens := optionalArg(page, 3); tokens != nil {
-		if ctx.Overspend(int64(len(tokens))); st.tokens.Load(tokens, arriving) != nil {
+		ctx.Overspend(int64(len(tokens)))
+		if st.tokens.Load(tokens, arriving) != nil {
 			return false
 		}
 	}
 	if len(file) > 0 || !hasRecords {
 		options := keyspace.ReadOptions{Limits: st.parameters.data.Limits, Modules: ModuleCodecs(st.Level)}
 		keys, err := st.Databases[0].LoadBatch(file, access, arriving, options, st.indexes.KeyChanged)
-		if ctx.Overspend(int64(keys) * call.WorkStore); err != nil || !hasRecords {
+		ctx.Overspend(int64(keys) * call.WorkStore)
+		if err != nil || !hasRecords {
 			return err == nil
 		}
 	}

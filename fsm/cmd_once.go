@@ -172,7 +172,8 @@ func onceCommand(ctx *commandContext) {
 	run.Reset(ctx.Out, string(ctx.Args[2]) == "3")
 	run.ctx.Budget, run.scriptWrote = ctx.Budget, false
 	m.apply(run.ctx, item, uint64(ctx.Random), run)
-	if ctx.Budget = run.ctx.Budget; !run.wasRefused() {
+	ctx.Budget = run.ctx.Budget
+	if !run.wasRefused() {
 		st.tokens.Expire(tokensExpired(st), 2) // so that tokens go faster than they come
 		st.tokens.Add(token, st.Clock, run.Encoded())
 		for _, s := range m.senders {

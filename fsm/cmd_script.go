@@ -180,7 +180,8 @@ func evalCommand(ctx *commandContext) {
 	s := ctx.state.scripts.Find([]byte(lua.Digest(source)))
 	if s == nil {
 		var err error
-		if s, err = ctx.compile(source); err != nil {
+		s, err = ctx.compile(source)
+		if err != nil {
 			ctx.Out.Error("ERR " + err.Error())
 			return
 		}

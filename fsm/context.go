@@ -72,14 +72,16 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 
 // finish updates what follows from the keys that a command has changed: their sizes, and the search indexes.
 func (ctx *commandContext) finish() {
-	if ctx.UpdateSizes(); ctx.Writing && ctx.state.indexes.Outdated() {
+	ctx.UpdateSizes()
+	if ctx.Writing && ctx.state.indexes.Outdated() {
 		ctx.updateIndexes()
 	}
 }
 
 // then calls Call.Then after a command has been answered.
 func (ctx *commandContext) then(c *Call) {
-	if c.Reads = ctx.reads; c.Then != nil {
+	c.Reads = ctx.reads
+	if c.Then != nil {
 		c.Then(c)
 	}
 }

@@ -81,7 +81,8 @@ func (m *Machine) look(db int, key []byte, visit func(in *keyspace.Database, ref
 	defer m.mu.RUnlock()
 	in := m.state.Databases[db]
 	ref, found := in.Find(key)
-	if found = found && !in.Hidden(ref); found {
+	found = found && !in.Hidden(ref)
+	if found {
 		visit(in, ref)
 	}
 	return found

@@ -152,7 +152,8 @@ func (p *keyProbe) run(spec *command.Spec, args [][]byte) (worked bool) {
 		if !others[name] && p.rnd.IntN(10) == 0 {
 			continue
 		}
-		if p.create(p.all, group, name, members); others[name] {
+		p.create(p.all, group, name, members)
+		if others[name] {
 			before[name] = p.all.ask("DUMP", name)
 		} else {
 			p.create(p.declared, group, name, members)

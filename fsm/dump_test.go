@@ -82,7 +82,8 @@ func keySample(l *testLog, n int) (keys []string) {
 	i := 0
 	l.m.state.Databases[0].Each(func(ref keyspace.Ref) {
 		key := string(l.m.state.Databases[0].Key(ref))
-		if i++; i%every == 0 || strings.HasPrefix(key, "big") || len(key) > 1000 {
+		i++
+		if i%every == 0 || strings.HasPrefix(key, "big") || len(key) > 1000 {
 			keys = append(keys, key)
 		}
 	})

@@ -64,11 +64,13 @@ func TestDumpVersion(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newLog(t)
-			if l.apply(nil, SetLevel(c.level)); c.set != "" {
+			l.apply(nil, SetLevel(c.level))
+			if c.set != "" {
 				l.config(ParamRDBVersion, c.set)
 			}
 			l.apply(nil, SetLevel(call.LevelGroups))
-			if l.withHashes(); c.level < call.LevelSafeguards {
+			l.withHashes()
+			if c.level < call.LevelSafeguards {
 				l.expectDumpVersions("before the upgrade", c.plain, c.plain)
 				if !bytes.Contains(l.image(), []byte(ParamRDBVersion)) {
 					t.Error("the snapshot lacks the parameter, which that of an earlier version has")

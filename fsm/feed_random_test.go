@@ -181,7 +181,8 @@ func TestFeedBesideAMove(t *testing.T) {
 	var feeds [2]feedLog
 	for i := range feeds {
 		rnd, v := rand.New(rand.NewPCG(1, 0)), beginLargeMove(t)
-		if v.catchUp("the start"); i == 1 {
+		v.catchUp("the start")
+		if i == 1 {
 			v.sender.Close()
 		}
 		feeds[i].testLog = v.from.testLog

@@ -48,7 +48,8 @@ func (l *feedLog) take() []changefeed.Record {
 func recordsIn(t testing.TB, frames []byte) (all []changefeed.Record) {
 	for joined := []byte(nil); len(frames) > 0; {
 		f, size := changefeed.NextFrame(frames)
-		if joined, frames = append(joined, f.Piece...), frames[size:]; f.Last || size == 0 {
+		joined, frames = append(joined, f.Piece...), frames[size:]
+		if f.Last || size == 0 {
 			var r changefeed.Record
 			if !r.Decode(joined) {
 				t.Fatalf("invalid record %.200q", joined)
@@ -190,13 +191,15 @@ func TestFeedRetention(t *testing.T) {
 	recent := l.head.End
 	l.stamp += 100_000
 	l.ask("INCR", "n")
-	if l.restart(); l.syncs != 1 {
+	l.restart()
+	if l.syncs != 1 {
 		t.Errorf("the snapshot has synced the feed %d times", l.syncs)
 	}
 	ChangeFeedOf(l.m).SetSink(l)
 	for _, want := range []uint64{recent, l.head.End} {
 		l.stamp = l.m.Due()
-		if l.apply(nil); l.head.Start != want {
+		l.apply(nil)
+		if l.head.Start != want {
 			t.Errorf("at %d the feed starts at %d, want %d", l.stamp, l.head.Start, want)
 		}
 	}
@@ -215,7 +218,8 @@ func TestGapsInTheFeedInvalidateCursors(t *testing.T) {
 		t.Errorf("after it was off, the feed has %+v and %q", l.head, l.frames)
 	}
 	cursor = l.head.End
-	if l.m.Skip(l.index+1, 1, "entry"); l.head.Start <= cursor {
+	l.m.Skip(l.index+1, 1, "entry")
+	if l.head.Start <= cursor {
 		t.Errorf("after a skipped entry, the feed has %+v", l.head)
 	}
 }

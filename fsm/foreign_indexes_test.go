@@ -14,7 +14,8 @@ func TestReplicationFormatOfIndexes(t *testing.T) {
 		"FT.CREATE i SCHEMA f TAG → PING redraft-index:\x09ft.create\x01i\x06SCHEMA\x01f\x03TAG\n" +
 		"FT.ALIASADD a i → PING redraft-index:\x0bft.aliasadd\x01a\x01i\n" +
 		"FT.DROPINDEX a DD → MULTI; PING redraft-index:\x0cft.dropindex\x01i; DEL h; EXEC")
-	if l.ask("FT.ALIASDEL", "a"); l.sent() != "" {
+	l.ask("FT.ALIASDEL", "a")
+	if l.sent() != "" {
 		t.Error("a command that has failed is sent")
 	}
 }

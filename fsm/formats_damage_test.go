@@ -39,7 +39,8 @@ func readKeysInto(db *keyspace.Database, file []byte, skip bool, o keyspace.Read
 		r.SkipUnsupported(func(e *snapshot.UnsupportedError) { got.reports = append(got.reports, e.Error()) })
 	}
 	for e := (snapshot.Entry{}); err == nil && e.Op != snapshot.OpEOF; {
-		switch e, err = r.Next(); {
+		e, err = r.Next()
+		switch {
 		case err != nil:
 		case e.Op == snapshot.OpKey:
 			err = db.ReadKey(r, e, o)
@@ -124,7 +125,8 @@ func (d *damageReader) try(input []byte, read func() error) error {
 	metrics.Read(allocated)
 	before := allocated[0].Value.Uint64()
 	err := read()
-	if metrics.Read(allocated); allocated[0].Value.Uint64()-before > limit {
+	metrics.Read(allocated)
+	if allocated[0].Value.Uint64()-before > limit {
 		d.t.Errorf("reading has allocated %d bytes: %q", allocated[0].Value.Uint64()-before, input)
 	}
 	if err != nil && !strings.Contains(err.Error(), "at byte ") {
@@ -281,7 +283,8 @@ func FuzzForeignPayload(f *testing.F) {
 		if again, ok := bulk(l.ask("DUMP", "k")); ok && l.ask(restoreWords("k", again)...) != "+OK\n" {
 			t.Fatalf("RESTORE refuses %q, which DUMP returned", again)
 		}
-		if l.restart(); l.m.DebugDigest() != digest {
+		l.restart()
+		if l.m.DebugDigest() != digest {
 			t.Fatal("the value has changed")
 		}
 	})

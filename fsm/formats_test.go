@@ -77,7 +77,8 @@ func logOfVersion(t testing.TB, version int) *testLog {
 			l.ask(words...)
 		}
 	}
-	if l.db = 0; version >= snapshot.Version {
+	l.db = 0
+	if version >= snapshot.Version {
 		l.ask("FUNCTION", "LOAD", rdbLibrary)
 	} else {
 		l.ask("XGROUP", "SETID", "stream", "group", "1-2") // forgets how many entries the group has read
@@ -175,7 +176,8 @@ func TestFormatsBelowTheLevel(t *testing.T) {
 	refused := func(want string, words ...string) {
 		t.Helper()
 		var out reply.Recorder
-		if l.apply([]reply.Sink{&out}, l.itemOf(words...)); out.String() != "-"+want+"\n" {
+		l.apply([]reply.Sink{&out}, l.itemOf(words...))
+		if out.String() != "-"+want+"\n" {
 			t.Errorf("%q: got %s, want %s", words, out.String(), want)
 		}
 	}
@@ -297,7 +299,8 @@ func TestFormatsManyDeadlines(t *testing.T) {
 	for i := range fields {
 		field := strconv.Itoa(i) + strings.Repeat("x", i%100/99*70_000)
 		deadlines = append(deadlines, field)
-		if l.ask("HSET", "h", field, "v"); i%3 == 0 {
+		l.ask("HSET", "h", field, "v")
+		if i%3 == 0 {
 			l.ask("HPEXPIREAT", "h", strconv.Itoa(4e12+i*7919%1000), "FIELDS", "1", field)
 		}
 	}

@@ -123,7 +123,8 @@ func (f *footprint) addItem(m *Machine, spec *command.Spec, db int, args [][]byt
 // refusesItem reports whether an item must be refused, and if so remembers that for the rest of the entry.
 func (m *Machine) refusesItem(spec *command.Spec, h logitem.Header, args [][]byte) bool {
 	f := footprint{state: m.state, earlier: &m.refusals, writing: true, partial: h.Partial}
-	if f.addItem(m, spec, h.DB, args); !f.refused {
+	f.addItem(m, spec, h.DB, args)
+	if !f.refused {
 		return false
 	}
 	f.slots = &m.refusals.slots
@@ -150,7 +151,8 @@ func (h *scripting) nonLocal(spec *command.Spec, args [][]byte) string {
 		return errScriptAllKeys
 	}
 	f := footprint{state: st, writing: h.ctx.Writing, scripted: true, partial: true}
-	switch f.addCommand(spec, h.db, args); {
+	f.addCommand(spec, h.db, args)
+	switch {
 	case !f.refused:
 		return ""
 	case f.flushes:

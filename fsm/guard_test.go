@@ -143,7 +143,8 @@ func TestClientsThatWaitDuringAMove(t *testing.T) {
 	if pushing.woken != 1 || !strings.Contains(pushing.out.String(), errSlotRefused) {
 		t.Errorf("BLMOVE into a frozen slot answers %q", pushing.out.String())
 	}
-	if leaving.ask("BLPOP", "x", "0"); !strings.Contains(leaving.out.String(), errSlotRefused) || leaving.woken != 1 {
+	leaving.ask("BLPOP", "x", "0")
+	if !strings.Contains(leaving.out.String(), errSlotRefused) || leaving.woken != 1 {
 		t.Errorf("a blocking command on a frozen slot answers %q", leaving.out.String())
 	}
 	v.give()
@@ -353,7 +354,8 @@ func TestSnapshotsAtEachStage(t *testing.T) {
 		both(b, b2, it)
 		both(a, a2, item("DBSIZE"))
 	}
-	if a.reload(); !v.sender.ended() {
+	a.reload()
+	if !v.sender.ended() {
 		t.Error("the sender has survived a snapshot")
 	}
 	both(a, a2, Give(v.Attempt, v.sender.Receipt()))

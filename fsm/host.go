@@ -18,7 +18,8 @@ func (h host) KeyChanged(db int, key []byte, how call.Change) { h.ctx.machine.ke
 func (h host) FieldsExpired(db int, key []byte, fields [][]byte) {
 	m := h.ctx.machine
 	m.expiredFields.byCommands += uint64(len(fields))
-	if m.keyChanged(db, key, call.FieldsExpired); m.feed.On() {
+	m.keyChanged(db, key, call.FieldsExpired)
+	if m.feed.On() {
 		m.feed.FieldsExpired(db, key, fields)
 	}
 	if m.state.Replicating() {

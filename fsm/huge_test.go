@@ -27,7 +27,8 @@ func TestHugeValuesDoNotStopTheProcess(t *testing.T) {
 		for line := range strings.SplitSeq(commands, ", ") {
 			var args [][]byte
 			for _, word := range strings.Fields(line) {
-				if args = append(args, []byte(word)); word == "HUGE" {
+				args = append(args, []byte(word))
+				if word == "HUGE" {
 					args[len(args)-1] = huge
 				}
 			}

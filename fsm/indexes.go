@@ -100,7 +100,8 @@ func (m *Machine) HasIndexes() bool {
 // loadIndexes fills the indexes of a snapshot, after its keys have been read.
 func (st *state) loadIndexes() error {
 	err := st.indexes.LoadContents(st.Databases[0], st.indexContents)
-	if st.indexContents = nil; err != nil {
+	st.indexContents = nil
+	if err != nil {
 		return fmt.Errorf("reading a snapshot: %w", err)
 	}
 	return nil

@@ -45,7 +45,8 @@ func TestIndexIsBuiltInSteps(t *testing.T) {
 			} else {
 				l.ask(write...)
 			}
-			if l.apply(nil, BuildIndexes()); l.m.worked > 300_000 {
+			l.apply(nil, BuildIndexes())
+			if l.m.worked > 300_000 {
 				t.Fatalf("an entry has done %d units of work", l.m.worked)
 			}
 		}
@@ -73,10 +74,12 @@ func TestIndexesCountAsMemory(t *testing.T) {
 	l := newPartsLog(t)
 	l.fillHashes(100)
 	before := l.m.Used()
-	if l.says("OK", "FT.CREATE i SCHEMA text TEXT"); l.m.Used() < before+100*50 {
+	l.says("OK", "FT.CREATE i SCHEMA text TEXT")
+	if l.m.Used() < before+100*50 {
 		t.Errorf("the index takes %d bytes", l.m.Used()-before)
 	}
-	if l.says("OK", "FT.DROPINDEX i"); l.m.Used() != before {
+	l.says("OK", "FT.DROPINDEX i")
+	if l.m.Used() != before {
 		t.Errorf("%d bytes are left", l.m.Used()-before)
 	}
 }
@@ -272,7 +275,8 @@ func TestExpiryOfAwaitedKeyIsIndexed(t *testing.T) {
 	l.says(":1", "PEXPIRE k 1")
 	l.stamp += 10
 	l.apply(nil, Transaction(nil, nil, [][]byte{item("LPUSH", "k", "x"), item("SWAPDB", "0", "1")}))
-	if l.restart(); l.m.state.Databases[0].Stored() != 0 {
+	l.restart()
+	if l.m.state.Databases[0].Stored() != 0 {
 		t.Error("the key was not deleted")
 	}
 }

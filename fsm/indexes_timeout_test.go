@@ -29,7 +29,8 @@ func TestSearchTimeout(t *testing.T) {
 		spec, args := l.parse(strings.Fields(query + " TIMEOUT 1"))
 		for _, partial := range []bool{false, true} {
 			var out reply.Recorder
-			if l.m.Read(0, 1, []Call{{Spec: spec, Args: args, Out: &out, Partial: partial}}); out.String() != timedOut {
+			l.m.Read(0, 1, []Call{{Spec: spec, Args: args, Out: &out, Partial: partial}})
+			if out.String() != timedOut {
 				t.Errorf("%s, partial %v: got %.80s", query, partial, &out)
 			}
 		}

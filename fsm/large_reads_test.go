@@ -42,7 +42,8 @@ func TestKeysBeyondLimitOfWork(t *testing.T) {
 	l.apply(nil, SetLevel(NewestLevel))
 	l.limitWork(1000)
 	lines := strings.Fields(l.ask("KEYS", "*"))
-	if slices.Sort(lines); len(slices.Compact(lines)) != 1+101_000 {
+	slices.Sort(lines)
+	if len(slices.Compact(lines)) != 1+101_000 {
 		t.Errorf("got %d lines: %.20q", len(lines), lines[:min(20, len(lines))])
 	}
 }

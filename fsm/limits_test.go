@@ -128,13 +128,15 @@ func (m *stringModel) step() {
 	case 6:
 		m.ask("PERSIST", key)
 	case 7:
-		if m.ask("RENAME", key, other); found && key != other {
+		m.ask("RENAME", key, other)
+		if found && key != other {
 			delete(want, key)
 			want[other] = old
 		}
 	case 8:
 		db := m.rnd.IntN(2)
-		if m.ask("COPY", key, other, "DB", strconv.Itoa(db), "REPLACE"); found && (db != m.db || key != other) {
+		m.ask("COPY", key, other, "DB", strconv.Itoa(db), "REPLACE")
+		if found && (db != m.db || key != other) {
 			m.want[db][other] = old
 		}
 	case 9:

@@ -89,7 +89,8 @@ func TestListpacksInSnapshotsAndMoves(t *testing.T) {
 		}
 		release()
 	}
-	if a.check(); len(seen) != 6 {
+	a.check()
+	if len(seen) != 6 {
 		t.Errorf("got %v, want two encodings of lists, three of sets, and a missing key", seen)
 	}
 }
@@ -149,7 +150,8 @@ func TestListpackSetWithDuplicates(t *testing.T) {
 	for _, members := range [][]string{{}, {"1", "1"}, {"1", "a", "1"}, {"a", "b", "c", "d", "a"}} {
 		for _, wide := range []bool{false, true} {
 			payload := snapshot.AppendPayload(nil, snapshot.Version, func(w *snapshot.Writer) {
-				if w.Key(snapshot.TypeSet, nil); wide {
+				w.Key(snapshot.TypeSet, nil)
+				if wide {
 					w.WideLength(uint16(len(members)))
 				} else {
 					w.Length(uint64(len(members)))
@@ -176,7 +178,8 @@ func TestWorkOfLargeListpackSets(t *testing.T) {
 		"SINTER set set", "SDIFF set set", "SUNIONSTORE new set"} {
 		l.expect(paramWork, l.itemOf(strings.Fields(line)...))
 	}
-	if l.check(); l.m.DebugDigest() != before {
+	l.check()
+	if l.m.DebugDigest() != before {
 		t.Error("the data have changed")
 	}
 }
@@ -205,7 +208,8 @@ func TestExpiredReadyKeyFollowsRedisVersion(t *testing.T) {
 		l.says(":1", "PEXPIRE list 10")
 		l.stamp += 20
 		l.says("OK", "SWAPDB 0 1")
-		if c.want(""); l.m.Stats().Expired != deleted {
+		c.want("")
+		if l.m.Stats().Expired != deleted {
 			t.Errorf("%s has deleted %d keys, want %d", version, l.m.Stats().Expired, deleted)
 		}
 	}

@@ -106,7 +106,8 @@ func (l *Loader) ReadRDB(r io.Reader) (length int64, err error) {
 		}
 	})
 	for e := (snapshot.Entry{}); e.Op != snapshot.OpEOF; {
-		if e, err = rd.Next(); refused != nil {
+		e, err = rd.Next()
+		if refused != nil {
 			return 0, refused
 		}
 		if err == nil {

@@ -230,7 +230,8 @@ func TestLoadConfigurationWins(t *testing.T) {
 	if l.m.Databases() != 2 {
 		t.Errorf("there are %d databases", l.m.Databases())
 	}
-	if l, _, err = loadFile(t, LoadOptions{Users: acl.New()}, file); err != nil || l.m.Access().Users.Named("alice") != nil {
+	l, _, err = loadFile(t, LoadOptions{Users: acl.New()}, file)
+	if err != nil || l.m.Access().Users.Named("alice") != nil {
 		t.Errorf("the users of the configuration have not replaced those of the file, error %v", err)
 	}
 }

@@ -38,7 +38,8 @@ func TestLongStringForms(t *testing.T) {
 			t.Errorf("%s: got %q with %d units, want %q with %d", words, got, paged.m.worked, want, flat.m.worked)
 		}
 	}
-	if paged.check(); !bytes.Equal(paged.image(), flat.image()) || paged.m.DebugDigest() != flat.m.DebugDigest() {
+	paged.check()
+	if !bytes.Equal(paged.image(), flat.image()) || paged.m.DebugDigest() != flat.m.DebugDigest() {
 		t.Error("the snapshots or the digests differ")
 	}
 }
@@ -95,7 +96,8 @@ func TestLongStringIsNotCopied(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		l.ask(strings.Fields(words)...)
 		runtime.ReadMemStats(&after)
-		if release(); after.TotalAlloc-before.TotalAlloc > 1<<20 {
+		release()
+		if after.TotalAlloc-before.TotalAlloc > 1<<20 {
 			t.Errorf("%s allocates %d bytes during a snapshot", words, after.TotalAlloc-before.TotalAlloc)
 		}
 	}

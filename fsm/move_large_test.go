@@ -52,11 +52,13 @@ func (l partsLog) fillLarge() {
 			continue
 		}
 		run := func(name, args string) { l.ask(strings.Fields(name + " " + key + " " + args)...) }
-		switch run("DEL", ""); group {
+		run("DEL", "")
+		switch group {
 		case "string":
 			run("SET", strings.Repeat(long, 200+900*(i%2)))
 		case "hyperloglog":
-			if run("PFADD", repeated("#", 1200)); i%2 == 1 {
+			run("PFADD", repeated("#", 1200))
+			if i%2 == 1 {
 				run("PFDEBUG TODENSE", "")
 			}
 		case "list":
@@ -100,7 +102,8 @@ func (l partsLog) stored(key string) []byte {
 func (v *testMove) catchUp(cause any, keys ...string) (sent int) {
 	v.from.t.Helper()
 	for it := v.next(smallPage); it != nil; it = v.next(smallPage) {
-		if sent += len(it); v.to.answer(it) != ownership.OK {
+		sent += len(it)
+		if v.to.answer(it) != ownership.OK {
 			v.from.t.Fatalf("after %.100q the target refuses %.300q", cause, it)
 		}
 	}
@@ -253,7 +256,8 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 				l := []partsLog{v.from, v.to}[rnd.IntN(2)]
 				before, written := l.image(), l.view()
 				for range 30 {
-					if v.disturb(rnd, specs); rnd.IntN(2) == 0 {
+					v.disturb(rnd, specs)
+					if rnd.IntN(2) == 0 {
 						v.disturb(rnd, specs)
 					}
 					if it := v.next(smallPage); it != nil {
@@ -267,12 +271,14 @@ func TestLargeKeysMoveUnderRandomCommands(t *testing.T) {
 					t.Fatal("a snapshot has changed while it was written")
 				}
 				v.to.check()
-				if v.to.reload(); round%8 == 7 {
+				v.to.reload()
+				if round%8 == 7 {
 					v.catchUp("random commands", largeKeys()...)
 				}
 			}
 			want := v.freeze().from.exactly(v.Slots)
-			if v.give().finish(); v.to.exactly(v.Slots) != want {
+			v.give().finish()
+			if v.to.exactly(v.Slots) != want {
 				t.Error("the keys have changed on their way")
 			}
 			v.from.check()
@@ -290,7 +296,8 @@ func TestPiecesAreReadBesideCommands(t *testing.T) {
 		var reader sync.WaitGroup
 		reader.Go(func() { it, _ = v.sender.Next(smallPage) })
 		v.disturb(rnd, specs)
-		if reader.Wait(); it != nil {
+		reader.Wait()
+		if it != nil {
 			v.to.step(ownership.OK, it)
 		}
 	}
@@ -437,7 +444,8 @@ func TestClosedSenderKeepsNoView(t *testing.T) {
 	v.from.ask(append([]string{"DEL"}, largeKeys()...)...)
 	v.sender.Close()
 	db := v.from.m.state.Databases[0]
-	if db.FreeAll(); db.MemoryUse().Pending != 0 {
+	db.FreeAll()
+	if db.MemoryUse().Pending != 0 {
 		t.Errorf("%d bytes wait to be freed", db.MemoryUse().Pending)
 	}
 }

@@ -30,11 +30,13 @@ func TestModulesMoveInPieces(t *testing.T) {
 			t.Fatalf("an item has %d bytes", len(it))
 		}
 		before, written := v.to.image(), v.to.view()
-		if v.to.step(ownership.OK, it); !bytes.Equal(written(), before) {
+		v.to.step(ownership.OK, it)
+		if !bytes.Equal(written(), before) {
 			t.Fatal("a piece has changed a snapshot")
 		}
 		v.to.check()
-		if items++; items%2 == 0 {
+		items++
+		if items%2 == 0 {
 			v.to.reload()
 		}
 		if items%8 == 0 {
@@ -44,7 +46,8 @@ func TestModulesMoveInPieces(t *testing.T) {
 	}
 	v.catchUp("the pieces", "{x}json", "{x}bloom")
 	want := v.freeze().from.exactly(v.Slots)
-	if v.give().finish(); v.to.exactly(v.Slots) != want {
+	v.give().finish()
+	if v.to.exactly(v.Slots) != want {
 		t.Error("the keys have changed on their way")
 	}
 }

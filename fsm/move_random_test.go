@@ -134,7 +134,8 @@ func (w *moveWorld) move() {
 		from.step(ownership.OK, Retake(v.Attempt))
 		return
 	}
-	if v.finish(); to.exactly(v.Slots) != sent {
+	v.finish()
+	if to.exactly(v.Slots) != sent {
 		w.t.Fatalf("attempt %d of group %d: the keys have changed on their way", v.Number, v.From)
 	}
 }
@@ -153,7 +154,8 @@ func TestMovesWithRandomWrites(t *testing.T) {
 		w.run(0, item("PUBLISH", "all machines", "get the same time"))
 		for i, g := range w.groups {
 			owned := g.m.Ownership().Owned.Intersect(slotsOf(w.tags...))
-			if g.check(); g.exactly(owned) != w.plain.exactly(owned) || g.m.DigestSlots(owned) != w.plain.m.DigestSlots(owned) {
+			g.check()
+			if g.exactly(owned) != w.plain.exactly(owned) || g.m.DigestSlots(owned) != w.plain.m.DigestSlots(owned) {
 				t.Fatalf("group %d has other keys than the plain machine", i)
 			}
 			if db := g.m.state.Databases[0]; db.Stored() != db.Len() {

@@ -60,7 +60,8 @@ func beginMove(from, to partsLog, set slots.Set) *testMove {
 	from.step(ownership.OK, Leave(v.Attempt))
 	to.step(ownership.OK, Arrive(v.Attempt))
 	var err error
-	if v.sender, err = from.m.Send(v.Attempt); err != nil {
+	v.sender, err = from.m.Send(v.Attempt)
+	if err != nil {
 		from.t.Fatal(err)
 	}
 	from.t.Cleanup(v.sender.Close)
@@ -138,7 +139,8 @@ func TestMoveOfADamagedSketch(t *testing.T) {
 	if want == before {
 		t.Fatal("PFADD has changed no sketch")
 	}
-	if v.freeze().give().finish(); b.m.DigestSlots(set) != want {
+	v.freeze().give().finish()
+	if b.m.DigestSlots(set) != want {
 		t.Error("the target has old sketches")
 	}
 }

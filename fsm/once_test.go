@@ -25,7 +25,8 @@ func (l partsLog) withToken(name string, watched []byte, lines ...string) []byte
 			d.Args = append(d.Args, []byte(strings.ReplaceAll(word, "~", " ")))
 		}
 		spec, _ := l.m.table.Lookup(d.Args)
-		if token.Add(spec, 0, d.Args); spec.Script != 0 {
+		token.Add(spec, 0, d.Args)
+		if spec.Script != 0 {
 			d = DraftScript("default", d)
 		}
 		items = append(items, d)
@@ -68,7 +69,8 @@ func TestOnceOnAllNodes(t *testing.T) {
 		a.apply(nil, it)
 		b.apply(nil, it)
 		b.reload()
-		if b.apply([]reply.Sink{&again}, it); first.String() != again.String() || !bytes.Equal(a.image(), b.image()) {
+		b.apply([]reply.Sink{&again}, it)
+		if first.String() != again.String() || !bytes.Equal(a.image(), b.image()) {
 			t.Fatalf("%s: the replies or the snapshots differ:\n%.200s\n%.200s", line, &first, &again)
 		}
 		a.hasTokens(i + 1)
@@ -83,7 +85,8 @@ func TestOnceLeavesTokenUnused(t *testing.T) {
 	l.once("Function not found", "t", "FCALL f 0")
 	for _, line := range []string{"SETRANGE k 1000000 x", "EVAL return~redis.call('set','k','v') 0"} {
 		it := l.withToken("t", nil, line)
-		if l.expect("-OOM", Limited(it, 1, "")); !l.m.NeedsLimit(it) {
+		l.expect("-OOM", Limited(it, 1, ""))
+		if !l.m.NeedsLimit(it) {
 			t.Errorf("%s gets no limit", line)
 		}
 	}
@@ -147,7 +150,8 @@ func TestOnceLifetime(t *testing.T) {
 	l.once(":0", "t", "DEL n")
 	l.stamp = l.m.Due()
 	l.apply(nil)
-	if l.hasTokens(0); l.m.Due() != 0 || used-l.m.Used() < 50 {
+	l.hasTokens(0)
+	if l.m.Due() != 0 || used-l.m.Used() < 50 {
 		t.Errorf("without the token, something is due at %d, and %d of %d bytes are used", l.m.Due(), l.m.Used(), used)
 	}
 }
@@ -197,7 +201,8 @@ func TestOnceMoves(t *testing.T) {
 
 	v = &testMove{Attempt: Attempt{From: 1, To: 2, Number: ownership.Fenced + 1, Slots: slotsOf("x")}, from: b, to: c}
 	sender, end, err := b.m.SendSalvaged(v.Attempt)
-	if v.sender = sender; err != nil {
+	v.sender = sender
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer sender.Close()

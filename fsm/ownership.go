@@ -118,7 +118,8 @@ func (m *Machine) sweep() {
 	m.state.tokens.Sweep(&m.state.ownership.Leftover, sweepPerEntry)
 	var empty slots.Set
 	for slot := range m.state.ownership.Leftover.Slots() {
-		if left -= db.ClearEach(slot, left, m.state.indexes.KeyChanged); db.StoredIn(slot) == 0 && m.state.tokens.InSlot(slot) == 0 {
+		left -= db.ClearEach(slot, left, m.state.indexes.KeyChanged)
+		if db.StoredIn(slot) == 0 && m.state.tokens.InSlot(slot) == 0 {
 			empty.Add(slot)
 		}
 	}

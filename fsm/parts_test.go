@@ -28,7 +28,8 @@ func (l partsLog) expect(want string, items ...[]byte) {
 	l.t.Helper()
 	for i, it := range items {
 		var out reply.Recorder
-		if l.apply([]reply.Sink{&out}, it); !strings.Contains(out.String(), want) {
+		l.apply([]reply.Sink{&out}, it)
+		if !strings.Contains(out.String(), want) {
 			l.t.Fatalf("item %d, %.60q: got %s, want %s", i, it, out.String(), want)
 		}
 	}
@@ -133,10 +134,12 @@ func TestAbandonedUpload(t *testing.T) {
 	l.expect("OK", parts[0])
 	l.stamp += upload.Patience - 1
 	l.expect("OK", parts[1])
-	if l.stamp += upload.Patience; l.m.Due() != l.stamp {
+	l.stamp += upload.Patience
+	if l.m.Due() != l.stamp {
 		t.Errorf("an entry is due at %d, want %d", l.m.Due(), l.stamp)
 	}
-	if l.apply(nil); l.m.Used() != 0 || l.m.Due() != 0 {
+	l.apply(nil)
+	if l.m.Used() != 0 || l.m.Due() != 0 {
 		t.Errorf("an abandoned upload has left %d bytes", l.m.Used())
 	}
 	l.expect(UploadIncomplete, parts[2])
@@ -179,7 +182,8 @@ func TestUploadInSnapshot(t *testing.T) {
 	if err := restored.m.Restore(&image); err != nil {
 		t.Fatal(err)
 	}
-	if finish(restored); !bytes.Equal(l.image(), restored.image()) || restored.m.Due() == 0 {
+	finish(restored)
+	if !bytes.Equal(l.image(), restored.image()) || restored.m.Due() == 0 {
 		t.Error("a machine that was restored in the middle of an upload has another state")
 	}
 }

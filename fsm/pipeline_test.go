@@ -77,10 +77,12 @@ func TestTravelAtEndOfEntry(t *testing.T) {
 func TestCheckTravellingItem(t *testing.T) {
 	t.Parallel()
 	l, read := newLog(t), pipelineItems("GET k")[0]
-	if l.apply(nil, SetLevel(LevelSafeguards)); l.m.CheckItem(read) == nil {
+	l.apply(nil, SetLevel(LevelSafeguards))
+	if l.m.CheckItem(read) == nil {
 		t.Error("a read may travel below its feature level")
 	}
-	if l.apply(nil, SetLevel(LevelPipelines)); l.m.CheckItem(read) != nil {
+	l.apply(nil, SetLevel(LevelPipelines))
+	if l.m.CheckItem(read) != nil {
 		t.Error("a read may not travel")
 	}
 	for _, line := range []string{"SET k v", "PFCOUNT k", "KEYS *", "EVAL_RO x 1 k"} {

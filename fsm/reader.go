@@ -76,11 +76,13 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 		if i%keyspace.PrefetchBatch == 0 && len(calls)-i >= prefetchLeast {
 			prefetchCalls(&ctx.prefetcher, ctx.State.Databases[c.DB], calls[i:min(len(calls), i+keyspace.PrefetchBatch)])
 		}
-		if c.Refused = ctx.State.Guarded && ctx.state.refusesCall(c, false); c.Refused {
+		c.Refused = ctx.State.Guarded && ctx.state.refusesCall(c, false)
+		if c.Refused {
 			refused = true
 			break
 		}
-		if r.pending = calls[i : i+1]; r.together {
+		r.pending = calls[i : i+1]
+		if r.together {
 			r.pending = calls[i:]
 		} else if r.place.Held() {
 			r.becomeLarge()
@@ -94,7 +96,8 @@ func (r *reader) read(elapsed int64, seed uint64, calls []Call) (answered int, r
 			c.Refused, refused = r.unloaded, r.unloaded
 			break
 		}
-		if answered++; c.enough() {
+		answered++
+		if c.enough() {
 			break
 		}
 	}
@@ -126,7 +129,8 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
 		return false
 	}
-	if c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned; r.view == nil {
+	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned
+	if r.view == nil {
 		ctx.then(c)
 	}
 	return true
@@ -136,7 +140,8 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 func (r *reader) becomeLarge() {
 	ctx := r.ctx
 	ctx.Budget, ctx.retries = ctx.state.readWork(), false
-	if r.unlock(); r.view == nil {
+	r.unlock()
+	if r.view == nil {
 		return
 	}
 	if !r.place.Held() {
@@ -190,7 +195,8 @@ func (r *reader) unlock() {
 		return
 	}
 	ctx := r.ctx
-	if r.view = newReadView(r); r.view == nil {
+	r.view = newReadView(r)
+	if r.view == nil {
 		return
 	}
 	defer ctx.machine.mu.RUnlock()
@@ -198,7 +204,8 @@ func (r *reader) unlock() {
 	ctx.DB = ctx.State.Databases[r.pending[0].DB]
 	for i := range r.pending {
 		c := &r.pending[i]
-		if c.Reads = c.Spec.IsRead() || c.Spec.Script != 0; c.Then != nil {
+		c.Reads = c.Spec.IsRead() || c.Spec.Script != 0
+		if c.Then != nil {
 			c.Then(c)
 		}
 	}

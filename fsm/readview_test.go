@@ -57,7 +57,8 @@ func TestEveryReadOnView(t *testing.T) {
 		var writer sync.WaitGroup
 		writer.Go(func() { w.apply(nil, items...) })
 		during := read()
-		if writer.Wait(); during != want || read() != want {
+		writer.Wait()
+		if during != want || read() != want {
 			t.Error("the replies on the view differ")
 		}
 		r.close()
@@ -118,7 +119,8 @@ func TestLongReadLetsAllPass(t *testing.T) {
 			if out.String() != want || !changed || tracked != len(calls) {
 				t.Errorf("%s: got %q, want %q; %d of %d reads were tracked before the change (%t)", name, &out, want, tracked, len(calls), changed)
 			}
-			if l.m.Tidy(1 << 20); l.m.state.memory().Pending != 0 {
+			l.m.Tidy(1 << 20)
+			if l.m.state.memory().Pending != 0 {
 				t.Errorf("%s: memory is still kept for the view", name)
 			}
 		}
@@ -135,7 +137,8 @@ func TestLongReadEndsWithoutClient(t *testing.T) {
 		var out reply.Recorder
 		c, early := l.callOf(&out, words...), false
 		c.Gone = func(overdue bool) bool { early = early || !overdue; return overdue }
-		if l.m.Read(0, 1, []Call{c}); out.String() != "-"+errReadStopped+"\n" || !early {
+		l.m.Read(0, 1, []Call{c})
+		if out.String() != "-"+errReadStopped+"\n" || !early {
 			t.Errorf("%s: got %q; asked before it was overdue: %t", words[0], &out, early)
 		}
 	}
@@ -158,7 +161,8 @@ func TestScriptGoesOnAfterEntry(t *testing.T) {
 		}
 		return false
 	}
-	if l.m.Read(0, 1, []Call{c}); out.String() != "\"old\"\n" || l.ask("GET", "k") != "\"new\"\n" {
+	l.m.Read(0, 1, []Call{c})
+	if out.String() != "\"old\"\n" || l.ask("GET", "k") != "\"new\"\n" {
 		t.Errorf("the script got %q, and the value is %q", &out, l.ask("GET", "k"))
 	}
 }
@@ -249,7 +253,8 @@ func TestUnloadEndsLongReads(t *testing.T) {
 		unload := sync.OnceFunc(func() {
 			unloader.Go(func() {
 				l.m.Unload()
-				if runtime.GC(); memory.Value() != nil {
+				runtime.GC()
+				if memory.Value() != nil {
 					t.Errorf("form %d: the database is still in memory", form)
 				}
 			})
@@ -264,7 +269,8 @@ func TestUnloadEndsLongReads(t *testing.T) {
 			}
 			return false
 		})
-		if unloader.Wait(); !calls[0].Refused || form == 0 && out.String() != "" {
+		unloader.Wait()
+		if !calls[0].Refused || form == 0 && out.String() != "" {
 			t.Errorf("form %d was not refused: %.100q", form, &out)
 		}
 	}

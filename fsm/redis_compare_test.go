@@ -168,7 +168,8 @@ func (d *differential) sameScan(c *redisClient, s *step, together int) bool {
 				return []string{answer}
 			}
 			found = append(found, elements(lines[2], together)...)
-			if words[at], _ = unquote(lines[1]); words[at] == "0" {
+			words[at], _ = unquote(lines[1])
+			if words[at] == "0" {
 				break
 			}
 		}

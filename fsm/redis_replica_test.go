@@ -133,7 +133,8 @@ func startReplica(t *testing.T, l *testLog) *testReplica {
 	defer listener.Close()
 	r.client.ask("CONFIG", "SET", "repl-timeout", "3600")
 	r.client.ask("REPLICAOF", "127.0.0.1", strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
-	if r.link, err = listener.Accept(); err != nil {
+	r.link, err = listener.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { r.link.Close() })

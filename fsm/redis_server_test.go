@@ -24,7 +24,8 @@ func redisTool(t testing.TB, name string) string {
 	path, err := exec.LookPath(name)
 	if err == nil {
 		var out []byte
-		if out, err = exec.Command(path, "--version").CombinedOutput(); err == nil && name == "redis-server" &&
+		out, err = exec.Command(path, "--version").CombinedOutput()
+		if err == nil && name == "redis-server" &&
 			!strings.Contains(string(out), "v="+redisVersion+" ") {
 			err = fmt.Errorf("%s is not %s: %s", path, redisVersion, out)
 		}

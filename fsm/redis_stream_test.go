@@ -107,7 +107,8 @@ func TestOldStream(t *testing.T) {
 		}
 		words := []string{"XINFO", "STREAM", "s", "FULL", "COUNT", "0"}
 		var ours resp2
-		if l.do(&ours, words...); ours.String() != c.ask(words...) {
+		l.do(&ours, words...)
+		if ours.String() != c.ask(words...) {
 			t.Errorf("last delivered ID %v: got %s, Redis has %s", read, ours.String(), c.ask(words...))
 		}
 	}

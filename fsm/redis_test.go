@@ -157,7 +157,8 @@ func (d *differential) batch(specs []*command.Spec, n int) int {
 	var steps []step
 	for len(steps) < n {
 		s := step{db: db, words: d.command(specs)}
-		if s.spec = d.accepted(s.words); s.spec == nil {
+		s.spec = d.accepted(s.words)
+		if s.spec == nil {
 			continue
 		}
 		steps = append(steps, s)

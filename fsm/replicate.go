@@ -65,7 +65,8 @@ func (ctx *commandContext) handleAndReplicate(do call.Handler, size int) (ended 
 	m.feed.BeginCommand(&ctx.Context)
 	ended = ctx.handleAndRecord(do, size)
 	send, replicated := ctx.Spec.Replicate.(call.Replicator)
-	if replicated = replicated && ended && ctx.Result.Changes > 0 && ctx.State.Sends(); replicated {
+	replicated = replicated && ended && ctx.Result.Changes > 0 && ctx.State.Sends()
+	if replicated {
 		send(&ctx.Context)
 		m.unsent.clear()
 	}
@@ -133,7 +134,8 @@ func (st *state) sendFunctions() {
 // fieldsExpired announces that fields have expired. Replicas and moves get HDEL, in place of the whole hash.
 func (m *Machine) fieldsExpired(db int, key []byte, fields [][]byte) {
 	m.beginEffects()
-	if m.keyChanged(db, key, call.FieldsExpired); m.feed.On() {
+	m.keyChanged(db, key, call.FieldsExpired)
+	if m.feed.On() {
 		m.feed.FieldsExpired(db, key, fields)
 		m.feed.EndUnit()
 	}

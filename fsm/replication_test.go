@@ -223,15 +223,18 @@ func TestPingsKeepReplicationOn(t *testing.T) {
 		want string
 	}{{4999, ""}, {1, "PING"}, {1000, ""}, {60_000, "PING"}} {
 		l.stamp += step.ms
-		if l.apply(nil, PingReplicas()); l.sent() != step.want || l.at.ID != id {
+		l.apply(nil, PingReplicas())
+		if l.sent() != step.want || l.at.ID != id {
 			t.Fatalf("after %d ms: want %q in stream %s, which is at %v", step.ms, step.want, id, l.at)
 		}
 	}
 	l.expect("+60001; SET k v →")
-	if l.apply(nil, PingReplicas()); l.at.ID != "" {
+	l.apply(nil, PingReplicas())
+	if l.at.ID != "" {
 		t.Fatal("the stream is on although no node has had a replica")
 	}
-	if l.apply(nil, StartReplication()); l.at.ID == "" || l.at.ID == id {
+	l.apply(nil, StartReplication())
+	if l.at.ID == "" || l.at.ID == id {
 		t.Errorf("the stream has the id %q, and had %q before it missed a write", l.at.ID, id)
 	}
 }
@@ -243,7 +246,8 @@ func TestReplicationGoesOnAfterSnapshot(t *testing.T) {
 	l.expect("SET k v → SELECT 3; SET k v")
 	l.restart()
 	l.listen()
-	if l.expect("SET k w → SET k w"); l.jumps != 0 {
+	l.expect("SET k w → SET k w")
+	if l.jumps != 0 {
 		t.Error("the position is not that of the snapshot")
 	}
 	image := l.image()
@@ -257,7 +261,8 @@ func TestSkippedEntryBreaksReplication(t *testing.T) {
 	t.Parallel()
 	l := newStreamLog(t)
 	id := l.at.ID
-	if l.m.Skip(l.index+1, 1, "2:0badc0de"); l.at.ID == id || l.at.ID == "" {
+	l.m.Skip(l.index+1, 1, "2:0badc0de")
+	if l.at.ID == id || l.at.ID == "" {
 		t.Errorf("the id is %q, and was %q", l.at.ID, id)
 	}
 }

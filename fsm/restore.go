@@ -116,7 +116,8 @@ func readState(in io.Reader) (*state, error) {
 			if engine == nil {
 				engine = lua.NewEngine()
 			}
-			if st.functions, err = st.functions.Reload(engine, e.Value, st.librarySteps); err != nil {
+			st.functions, err = st.functions.Reload(engine, e.Value, st.librarySteps)
+			if err != nil {
 				return nil, fmt.Errorf("reading a snapshot: a library of functions that ends at byte %d: %w", rd.Offset(), err)
 			}
 		case snapshot.OpSelectDB:
@@ -149,7 +150,8 @@ func (st *state) readAux(name, text string) (err error) {
 	}
 	switch name {
 	case auxFormat:
-		if st.format = number(); st.format > newestSnapshotFormat {
+		st.format = number()
+		if st.format > newestSnapshotFormat {
 			return fmt.Errorf("format %d is of a newer version than this one, which knows %d", st.format, newestSnapshotFormat)
 		}
 	case auxLevel:

@@ -129,7 +129,8 @@ func TestScanAfterFlush(t *testing.T) {
 	for _, cursor := range []string{cursor, "18446744073709551615", "4294967295", "70368744177663", "70368744177664"} {
 		seen := map[string]bool{}
 		for range 20 {
-			if cursor = w.step(cursor, 1, seen); cursor == "0" {
+			cursor = w.step(cursor, 1, seen)
+			if cursor == "0" {
 				break
 			}
 		}

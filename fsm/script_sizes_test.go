@@ -39,7 +39,8 @@ func TestScriptsKeepTheirRules(t *testing.T) {
 			{"EVALSHA", string(ScriptDigest([]byte(deep)))}, {"EVALSHA", string(ScriptDigest([]byte(long)))}} {
 			var out reply.Recorder
 			l.apply([]reply.Sink{&out}, ForScript("default", item(c[0], c[1], "0")))
-			if work[i] = l.m.worked; out.String() != ":1\n" {
+			work[i] = l.m.worked
+			if out.String() != ":1\n" {
 				t.Errorf("%s: got %s", c, out.String())
 			}
 		}
@@ -58,7 +59,8 @@ func TestWorkOfLibraries(t *testing.T) {
 	t.Parallel()
 	for _, sizes := range []bool{false, true} {
 		l := newLog(t)
-		if l.apply(nil, SetLevel(call.LevelPipelines)); sizes {
+		l.apply(nil, SetLevel(call.LevelPipelines))
+		if sizes {
 			l.apply(nil, SetLevel(call.LevelSizes))
 		}
 		var work [3]int64

@@ -80,7 +80,8 @@ func TestUsedScriptStays(t *testing.T) {
 		l.apply(nil, SetLevel(call.LevelRedis8), SetParameters(Setting{ParamRedisVersion, version}))
 		l.ask("EVAL", used, "0")
 		for i := range 509 {
-			if l.ask("EVAL", fmt.Sprint("return ", i), "0"); i == 100 {
+			l.ask("EVAL", fmt.Sprint("return ", i), "0")
+			if i == 100 {
 				l.ask("EVALSHA", digest, "0")
 				l.restart()
 			}

@@ -122,7 +122,8 @@ func (h *scripting) Call(args [][]byte, out lua.CommandReply) bool {
 	spec, text := h.find(args)
 	writes := text == "" && spec.Flags&(command.Write|command.MayReplicate) != 0
 	if text == "" {
-		if text = h.denied(spec, args, out); h.inner.again {
+		text = h.denied(spec, args, out)
+		if h.inner.again {
 			return false
 		}
 	}
@@ -224,7 +225,8 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	} else {
 		out.Error(call.ErrScriptForbidden)
 	}
-	if ctx.finish(); h.ctx.bounded() {
+	ctx.finish()
+	if h.ctx.bounded() {
 		out.Work(before - ctx.Budget)
 	}
 	if spec.IsRead() && !ctx.again {

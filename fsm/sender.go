@@ -81,7 +81,8 @@ func (s *Sender) keyChanged(key []byte) {
 func (s *Sender) Next(maxBytes int) (item []byte, err error) {
 	p := move.NewPage(maxBytes)
 	tokens, spent, err := s.fill(p, maxBytes)
-	if s.release(spent); err != nil || p.Empty() && tokens == nil {
+	s.release(spent)
+	if err != nil || p.Empty() && tokens == nil {
 		return nil, err
 	}
 	file, access, records, err := p.Close()

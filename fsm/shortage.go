@@ -92,7 +92,8 @@ func unwrapShortage(item []byte) (inner []byte, s shortage) {
 		return item, noShortage
 	}
 	r := wire.NewReader(item[len(starvedHead):]) // both have the same length
-	if inner = r.Bytes(); !r.Done() {
+	inner = r.Bytes()
+	if !r.Done() {
 		return item, noShortage // Apply reports that it cannot run it
 	}
 	return inner, s

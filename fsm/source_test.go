@@ -51,7 +51,8 @@ func (l *sourceLog) answer(item []byte, want string) {
 	if !strings.HasPrefix(got, want) {
 		l.t.Fatalf("%.100q: got %q, want %q", item, got, want)
 	}
-	if l.twin.restart(); got != other || !bytes.Equal(l.image(), l.twin.image()) || *l.m.Source() != *l.twin.m.Source() {
+	l.twin.restart()
+	if got != other || !bytes.Equal(l.image(), l.twin.image()) || *l.m.Source() != *l.twin.m.Source() {
 		l.t.Fatalf("%.100q: the machines differ", item)
 	}
 }
@@ -73,7 +74,8 @@ func (l *sourceLog) step(lines ...string) []byte {
 // receive applies commands of the source, which must not fail.
 func (l *sourceLog) receive(lines ...string) {
 	l.t.Helper()
-	if l.answer(l.step(lines...), ":1"); l.m.Source().Stopped != "" {
+	l.answer(l.step(lines...), ":1")
+	if l.m.Source().Stopped != "" {
 		l.t.Fatal(l.m.Source().Stopped)
 	}
 }
@@ -215,7 +217,8 @@ func TestFailedCommandStopsMigration(t *testing.T) {
 	l.answer(CutOver(sourceID, 100), "-"+errCutOverBehind)
 	l.client("EXISTS later", ":0")
 	l.answer(FollowSource("other:1"), "-"+errFollowKeys)
-	if l.answer(FollowSource("old:1"), "+OK\n"); l.m.Source().Stopped != "" || l.m.Source().ID != "" {
+	l.answer(FollowSource("old:1"), "+OK\n")
+	if l.m.Source().Stopped != "" || l.m.Source().ID != "" {
 		t.Errorf("the source is %+v, want one that needs a snapshot", l.m.Source())
 	}
 }

@@ -26,7 +26,8 @@ func TestStreamClaimWaitsForIdleEntries(t *testing.T) {
 		l.config(ParamRedisVersion, version)
 		dueAt := func(want int64) {
 			t.Helper()
-			if l.reload(); l.m.state.nextDue() != want {
+			l.reload()
+			if l.m.state.nextDue() != want {
 				t.Fatalf("%s: the next entry is due at %d, want %d", version, l.m.state.nextDue(), want)
 			}
 		}

@@ -41,7 +41,8 @@ func TestStreamExtrasSurvive(t *testing.T) {
 	want, size := l.fullInfo("s"), l.ask("MEMORY", "USAGE", "s")
 	same := func(after string, l *testLog, key string) {
 		t.Helper()
-		if l.check(); l.fullInfo(key) != want || l.ask("MEMORY", "USAGE", key) != size {
+		l.check()
+		if l.fullInfo(key) != want || l.ask("MEMORY", "USAGE", key) != size {
 			t.Errorf("the stream differs after %s", after)
 		}
 	}

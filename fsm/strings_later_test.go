@@ -28,7 +28,8 @@ func (l *testLog) expectEach(show func(answer string) string, script string) {
 		for text := range strings.SplitSeq(commands, ";") {
 			got = strings.Join(strings.Fields(show(l.ask(strings.Fields(text)...))), " ")
 		}
-		if want = strings.TrimSpace(want); got != want {
+		want = strings.TrimSpace(want)
+		if got != want {
 			l.t.Errorf("%s: got %s, want %s", strings.TrimSpace(commands), got, want)
 		}
 	}
@@ -90,7 +91,8 @@ func TestStringOptionsNeedLevel(t *testing.T) {
 		}
 		for _, s := range []Setting{{ParamEvents, "Eo"}, {ParamEvents, "c"}, {ParamPolicy, "allkeys-lrm"}, {paramScanExpire, "no"}} {
 			var out reply.Recorder
-			if l.apply([]reply.Sink{&out}, SetParameters(s)); (out.String() == "+OK\n") != known {
+			l.apply([]reply.Sink{&out}, SetParameters(s))
+			if (out.String() == "+OK\n") != known {
 				t.Errorf("%v at level %d: %s", s, level, out.String())
 			}
 			for _, p := range Parameters() {

@@ -106,7 +106,8 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	t.reader = nil
-	if t.Call.Refused = m.state.Guarded && m.state.refusesCall(&t.Call, false); t.Call.Refused {
+	t.Call.Refused = m.state.Guarded && m.state.refusesCall(&t.Call, false)
+	if t.Call.Refused {
 		return false
 	}
 	ctx := m.readers.Get().(*commandContext)
@@ -118,7 +119,8 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 		ctx.Budget = m.state.readWork()
 	}
 	ctx.handle(m.state.handlerOf(t.Call.Spec), 0)
-	if again, ctx.again = ctx.again, false; !again {
+	again, ctx.again = ctx.again, false
+	if !again {
 		ctx.then(&t.Call)
 	}
 	ctx.end()

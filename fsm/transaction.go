@@ -89,7 +89,8 @@ func (m *Machine) checkTransaction(args [][]byte) error {
 	var room [][]byte
 	for _, item := range args[2:] {
 		spec, args, _, err := m.readItem(item, room[:0])
-		if room = args; err != nil {
+		room = args
+		if err != nil {
 			return err
 		}
 		if hooksOf(spec).script {
@@ -112,7 +113,8 @@ func (m *Machine) Consistent(w *watch.Watcher, elapsed int64, seed uint64, calls
 		return false
 	}
 	for i := 0; m.state.Guarded && i < len(calls); i++ {
-		if calls[0].Refused = m.state.refusesCall(&calls[i], true); calls[0].Refused {
+		calls[0].Refused = m.state.refusesCall(&calls[i], true)
+		if calls[0].Refused {
 			return true
 		}
 	}

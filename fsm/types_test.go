@@ -140,7 +140,8 @@ func checkStopped(l partsLog, out *reply.Recorder, words []string) {
 	for limit, most := int64(20), p.commandWork; ; limit = min(most, limit+limit/4) {
 		p.commandWork, p.luaSteps = limit, limit
 		out.Reset()
-		if l.logged(out, words); !strings.Contains(out.String(), errTooMuchWork) || limit == most {
+		l.logged(out, words)
+		if !strings.Contains(out.String(), errTooMuchWork) || limit == most {
 			return
 		}
 		if !strings.HasPrefix(out.String(), "-"+errTooMuchWork) || l.digestOfKeys() != before {
@@ -207,7 +208,8 @@ func checkMove(l partsLog, out *reply.Recorder, words []string) {
 		v := beginMove(from, to, set).send()
 		from.ask(words...)
 		want := from.m.DigestSlots(set)
-		if v.freeze().give().finish(); to.m.DigestSlots(set) != want {
+		v.freeze().give().finish()
+		if to.m.DigestSlots(set) != want {
 			l.t.Errorf("%.80q: the target has other values", words)
 		}
 		to.check()

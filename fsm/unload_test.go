@@ -28,7 +28,8 @@ func TestDroppedDatabaseIsGarbage(t *testing.T) {
 		l.image()
 		memory := weak.Make(l.m.state.Databases[0].Memory().Arena)
 		drop(l)
-		if runtime.GC(); memory.Value() != nil {
+		runtime.GC()
+		if memory.Value() != nil {
 			t.Errorf("the database is still in memory after %s", name)
 		}
 		runtime.KeepAlive(l)

@@ -172,17 +172,21 @@ func TestRequirePass(t *testing.T) {
 	if !user().NeedsNoAuth() {
 		t.Error("a new cluster needs a password")
 	}
-	if set("x"); user().NeedsNoAuth() || !user().CheckPassword([]byte("x")) {
+	set("x")
+	if user().NeedsNoAuth() || !user().CheckPassword([]byte("x")) {
 		t.Error("requirepass has not set the password")
 	}
 	l.setUser(acl.Default, "nopass")
-	if set("x"); !user().NeedsNoAuth() {
+	set("x")
+	if !user().NeedsNoAuth() {
 		t.Error("setting requirepass to the same value has changed the user")
 	}
-	if set("y"); user().NeedsNoAuth() || !user().CheckPassword([]byte("y")) {
+	set("y")
+	if user().NeedsNoAuth() || !user().CheckPassword([]byte("y")) {
 		t.Error("a new requirepass has not set the password")
 	}
-	if set(""); !user().NeedsNoAuth() {
+	set("")
+	if !user().NeedsNoAuth() {
 		t.Error("an empty requirepass has not removed the password")
 	}
 }

@@ -19,7 +19,8 @@ func TestLexRangeWithUnequalScoresSurvivesASnapshot(t *testing.T) {
 		return all
 	}
 	before := counts()
-	if l.reload(); counts() != before {
+	l.reload()
+	if counts() != before {
 		t.Error("a restored machine finds other ranges")
 	}
 }

@@ -70,7 +70,8 @@ func TestInputLimitsAreNamed(t *testing.T) {
 		c = n.dial()
 		c.write(strings.Repeat(request("echo", mb[:1000])+request("incr", "n"), 10_000))
 		answered := c.expectLastError(`^-ERR .* \d{7} bytes of commands that were sent without reading replies, and client-query-buffer-limit`)
-		if c = n.dial(); int(c.number(c.do("get n"))) != answered/2 {
+		c = n.dial()
+		if int(c.number(c.do("get n"))) != answered/2 {
 			t.Errorf("%s writes were executed, and %d answered", c.do("get n"), answered/2)
 		}
 	})

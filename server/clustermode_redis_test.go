@@ -115,7 +115,8 @@ func (p *shardPair) compareDescriptions(pair *rawPair) {
 	} {
 		ours, theirs := pair.ask(words(line)...)
 		a, b := wanted.FindAllString(strings.Join(ours, ""), -1), wanted.FindAllString(strings.Join(theirs, ""), -1)
-		if slices.Sort(a); len(a) == 0 || !slices.Equal(a, slices.Sorted(slices.Values(b))) {
+		slices.Sort(a)
+		if len(a) == 0 || !slices.Equal(a, slices.Sorted(slices.Values(b))) {
 			pair.t.Errorf("%s:\n     redraft %q\nredis-server %q", line, ours, theirs)
 		}
 	}
@@ -157,12 +158,14 @@ func compareRouting(t *testing.T, pair *rawPair, all []*command.Spec) {
 			if !redirects(ours) && !redirects(theirs) {
 				continue // the invocation has no keys
 			}
-			if counts[strings.Fields(ours[0])[0]]++; !slices.Equal(ours, theirs) {
+			counts[strings.Fields(ours[0])[0]]++
+			if !slices.Equal(ours, theirs) {
 				t.Errorf("%q:\n     redraft %q\nredis-server %q", line, ours, theirs)
 			}
 		}
 	}
-	if t.Logf("replies: %v", counts); counts["-MOVED"] < 1000 || counts["-CROSSSLOT"] < 100 {
+	t.Logf("replies: %v", counts)
+	if counts["-MOVED"] < 1000 || counts["-CROSSSLOT"] < 100 {
 		t.Error("too few commands were redirected")
 	}
 }

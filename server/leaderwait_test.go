@@ -239,7 +239,8 @@ func TestWaitingWriteIsKept(t *testing.T) {
 						}
 					})
 					for reply := ""; reply != "end"; {
-						if reply = c.read(); strings.HasPrefix(reply, "-") {
+						reply = c.read()
+						if strings.HasPrefix(reply, "-") {
 							t.Fatalf("%s, limit %v: %s", kind, limit, reply)
 						}
 					}

@@ -87,13 +87,15 @@ func TestCheckRDBVersion(t *testing.T) {
 				return strings.Contains(log.String(), "CONFIG SET rdb-version 10")
 			}
 			n := startWith(t, Options{Config: own, Log: slog.New(slog.NewTextHandler(&log, nil))}, fsm.NewestLevel)
-			if n.srv.Attach(n.cluster); warned() {
+			n.srv.Attach(n.cluster)
+			if warned() {
 				t.Error("the check is done before the node has caught up")
 			}
 			if c.cluster != "" {
 				n.cluster.applyItems(fsm.SetParameters(fsm.Setting{Name: fsm.ParamRDBVersion, Value: c.cluster}))
 			}
-			if n.srv.Ready(); warned() != c.warns || strings.Count(log.String(), "CONFIG SET rdb-version") > 1 {
+			n.srv.Ready()
+			if warned() != c.warns || strings.Count(log.String(), "CONFIG SET rdb-version") > 1 {
 				t.Errorf("%+v: got the log %q", c, log.String())
 			}
 		})

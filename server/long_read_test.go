@@ -65,7 +65,8 @@ func TestSlotMovesDuringKeys(t *testing.T) {
 	c.onRequest(func() { requests++ })
 	c.move(slots.Range(9000, 9000), 2, 1)
 	got := <-answer
-	if c.onRequest(nil); got != "[]" || requests > 0 {
+	c.onRequest(nil)
+	if got != "[]" || requests > 0 {
 		t.Errorf("got %.100q after %d more requests", got, requests)
 	}
 }

@@ -24,7 +24,8 @@ func (s *Server) noteRemoval(since *int) {
 		*since = 0
 		return
 	}
-	if *since++; *since == ticksToLeave {
+	*since++
+	if *since == ticksToLeave {
 		s.node.Log.Warn("all clients are disconnected, because this node was removed from the cluster")
 		s.members.Disconnect()
 	}

@@ -195,7 +195,8 @@ func TestClientEndsDuringParts(t *testing.T) {
 			})
 			client, admin := n.dial(), n.dial()
 			client.write(request("set", "k", largeValue))
-			if <-reached; c.killed {
+			<-reached
+			if c.killed {
 				admin.expect("client kill type normal", ":1")
 			}
 			_ = client.conn.Close()

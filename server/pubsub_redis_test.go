@@ -32,7 +32,8 @@ func followTranscript(t *testing.T, addr string) {
 			c = dialAddr(t, addr)
 			connections[name] = c
 		}
-		switch rest = strings.TrimPrefix(rest, " "); line[1] {
+		rest = strings.TrimPrefix(rest, " ")
+		switch line[1] {
 		case '>':
 			c.send(rest)
 		case '<':
@@ -58,7 +59,8 @@ func fits(got, want string) bool {
 		return ok && got == ""
 	}
 	for _, part := range parts[1:last] {
-		if _, got, ok = strings.Cut(got, part); !ok {
+		_, got, ok = strings.Cut(got, part)
+		if !ok {
 			return false
 		}
 	}

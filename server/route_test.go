@@ -84,7 +84,8 @@ func TestForwardedWrites(t *testing.T) {
 		l := leader.dial()
 		l.expect("get a", "2")
 		l.send("select 2", "get b")
-		if l.read(); l.read() != "3" {
+		l.read()
+		if l.read() != "3" {
 			t.Error("the forwarded write did not use the selected database")
 		}
 		waits := f.cluster.recordWaits()

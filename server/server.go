@@ -201,7 +201,8 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 	if err := s.prepareSentinel(); err != nil {
 		return err
 	}
-	if s.loop, err = newLoop(s.options.Network); err != nil { // nothing may fail after this, because a loop has to be closed
+	s.loop, err = newLoop(s.options.Network)
+	if err != nil { // nothing may fail after this, because a loop has to be closed
 		return err
 	}
 	s.sessions = session.NewHost(session.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Rules: rules,

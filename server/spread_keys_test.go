@@ -155,7 +155,8 @@ func (c *threeGroups) scanAll() (keys []string) {
 	for cursor := "0"; ; {
 		reply := c.raw("SCAN " + cursor + " COUNT 7")
 		keys = append(keys, keysIn(reply)...)
-		if cursor = strings.Fields(reply)[0]; cursor == "0" {
+		cursor = strings.Fields(reply)[0]
+		if cursor == "0" {
 			slices.Sort(keys)
 			return keys
 		} else if cursor[0] == '-' {

@@ -66,7 +66,8 @@ func (d *decompressor) Read(p []byte) (n int, err error) {
 	if d.err != nil {
 		return 0, d.err
 	}
-	switch n, err = d.frame.Read(p); {
+	n, err = d.frame.Read(p)
+	switch {
 	case d.file.err != nil:
 		d.err = d.file.err
 	case err == nil || errors.Is(err, io.EOF):

@@ -8,7 +8,8 @@ func (r *Reader) CopyKey(e Entry, w *Writer) error {
 		if e.ExpireMS != NoExpiry {
 			w.ExpireMS(e.ExpireMS)
 		}
-		if w.Key(e.Type, e.Key); e.Type == TypeModule2 {
+		w.Key(e.Type, e.Key)
+		if e.Type == TypeModule2 {
 			w.Length(r.modules.next.number())
 		}
 		r.checksum()

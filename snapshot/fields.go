@@ -19,7 +19,8 @@ func (r *Reader) Fields(t Type, visit FieldVisitor) error {
 	var earliest int64
 	if t == TypeHashMetadata || t == TypeHashListpackEx {
 		var err error
-		if earliest, err = r.time(); err != nil {
+		earliest, err = r.time()
+		if err != nil {
 			return err
 		}
 	}
@@ -40,7 +41,8 @@ func (r *Reader) Fields(t Type, visit FieldVisitor) error {
 
 // pair reads a field and its value.
 func (r *Reader) pair() (field, value []byte, err error) {
-	if field, _, err = r.scratch(&r.field); err == nil {
+	field, _, err = r.scratch(&r.field)
+	if err == nil {
 		value, _, err = r.scratch(&r.value)
 	}
 	return field, value, err
@@ -217,7 +219,8 @@ func (r *Reader) templateFields(t Type, visit FieldVisitor) (err error) {
 	for err == nil && len(names) > 0 {
 		var name, value []byte
 		name, names = names.cut()
-		if value, _, err = r.scratch(&r.value); err == nil {
+		value, _, err = r.scratch(&r.value)
+		if err == nil {
 			err = r.visited(visit(name, value, 0))
 		}
 	}
@@ -233,7 +236,8 @@ func (r *Reader) packedValues(t Type, names fieldNames, visit FieldVisitor) erro
 	}
 	id := p.integer()
 	if t == TypeHashTemplatePackRef && !p.bad {
-		if names, err = r.namesOf(uint64(id)); err != nil {
+		names, err = r.namesOf(uint64(id))
+		if err != nil {
 			return err
 		}
 	}

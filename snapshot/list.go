@@ -56,11 +56,13 @@ func (r *Reader) ListNodes(visit func(n ListNode) error) error {
 			return r.corrupt("a list's node of kind %d", kind)
 		}
 		n := ListNode{Plain: kind == listNodePlain, Elements: 1, Whole: wide && nodes == 1 && kind == listNodePacked}
-		if n.Bytes, _, err = r.AppendString(nil); err != nil {
+		n.Bytes, _, err = r.AppendString(nil)
+		if err != nil {
 			return err
 		}
 		if !n.Plain {
-			if n.Elements, err = ValidateListpack(n.Bytes); err != nil {
+			n.Elements, err = ValidateListpack(n.Bytes)
+			if err != nil {
 				return r.badValue(err)
 			}
 		}

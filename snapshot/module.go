@@ -104,10 +104,12 @@ func (m *ModuleReader) begin(least, most uint64) bool {
 	}
 	m.r.countElement()
 	var kind uint64
-	if m.err = m.r.numbers(&kind); m.err != nil {
+	m.err = m.r.numbers(&kind)
+	if m.err != nil {
 		return false
 	}
-	if m.ended = kind == itemEnd; kind < least || kind > most {
+	m.ended = kind == itemEnd
+	if kind < least || kind > most {
 		m.err = m.unexpected(kind, most)
 	}
 	return m.err == nil
@@ -135,7 +137,8 @@ func (m *ModuleReader) fixed(kind uint64, size int) uint64 {
 		return 0
 	}
 	var b []byte
-	if b, m.err = m.r.take(size); m.err != nil {
+	b, m.err = m.r.take(size)
+	if m.err != nil {
 		return 0
 	}
 	return uint64(littleInt(b))
@@ -146,7 +149,8 @@ func (m *ModuleReader) String() (b []byte) {
 	if !m.begin(itemString, itemString) {
 		return nil
 	}
-	if b, _, m.err = m.r.String(); m.err != nil {
+	b, _, m.err = m.r.String()
+	if m.err != nil {
 		return nil
 	}
 	return b

@@ -59,11 +59,13 @@ func (r *Reader) command() (args [][]byte, err error) {
 	}
 	for ; err == nil && n > 0; n-- {
 		var size uint64
-		if size, err = r.respLength('$', r.limits.String); err != nil {
+		size, err = r.respLength('$', r.limits.String)
+		if err != nil {
 			break
 		}
 		var arg []byte
-		if arg, err = r.append([]byte{}, size); err == nil {
+		arg, err = r.append([]byte{}, size)
+		if err == nil {
 			err = r.expect("\r\n")
 		}
 		args = append(args, slices.Clip(arg))

@@ -53,7 +53,8 @@ func OpenPayload(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, fa
 func OpenPayloadOptionalSum(b []byte) (r *Reader, t Type, ok bool) { return openValue(b, true) }
 
 func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
-	if r, ok = openPayload(b, optionalSum); !ok {
+	r, ok = openPayload(b, optionalSum)
+	if !ok {
 		return nil, 0, false
 	}
 	first, err := r.byte()
@@ -62,7 +63,8 @@ func openValue(b []byte, optionalSum bool) (r *Reader, t Type, ok bool) {
 			first, err = r.byte()
 		}
 	}
-	if t, ok = typeIn(r.version, first); !ok || err != nil {
+	t, ok = typeIn(r.version, first)
+	if !ok || err != nil {
 		_ = r.corrupt("no type has the number %d in version %d", first, r.version) // CheckType returns the error
 		t = noType
 	}

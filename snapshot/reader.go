@@ -169,7 +169,8 @@ func (r *Reader) entry(e *Entry) (wanted bool, err error) {
 func (r *Reader) keyEntry(t Type, e *Entry) (wanted bool, err error) {
 	at := r.offset() - 1
 	e.Op, e.Type = OpKey, t
-	if e.Key, _, err = r.scratch(&r.key); err != nil {
+	e.Key, _, err = r.scratch(&r.key)
+	if err != nil {
 		return false, err
 	}
 	if t.Kind() != KindUnsupported {
@@ -238,7 +239,8 @@ func (r *Reader) qualifier(op Op, e *Entry) error {
 func (r *Reader) operands(e *Entry) (wanted bool, err error) {
 	switch e.Op {
 	case OpAux:
-		if e.Key, _, err = r.scratch(&r.key); err == nil {
+		e.Key, _, err = r.scratch(&r.key)
+		if err == nil {
 			e.Value, _, err = r.scratch(&r.value)
 		}
 	case OpFunction2:

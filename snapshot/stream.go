@@ -178,7 +178,8 @@ func (r *Reader) streamTotals(t *StreamTotals) error {
 func (r *Reader) numbers(into ...*uint64) (err error) {
 	const all = 1<<64 - 1
 	for _, n := range into {
-		if *n, err = r.number(all); err != nil {
+		*n, err = r.number(all)
+		if err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,8 @@ const (
 
 // typeIn returns the type that a byte means in a version. ok is false if it means none.
 func typeIn(version int, b byte) (t Type, ok bool) {
-	switch t = Type(b); {
+	t = Type(b)
+	switch {
 	case t <= TypeStreamListpacks2:
 		return t, t <= TypeModule2 || t >= TypeHashZipmap
 	case t <= TypeStreamListpacks3:

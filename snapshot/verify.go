@@ -24,10 +24,12 @@ func verify(r io.Reader, anyVersion bool) error {
 		return readError(int64(n), err)
 	}
 	if anyVersion && isCompressed(buf) {
-		if r, err = newDecompressor(buf[:n], r); err != nil {
+		r, err = newDecompressor(buf[:n], r)
+		if err != nil {
 			return err
 		}
-		if n, err = io.ReadFull(r, buf[:headerLen]); err != nil {
+		n, err = io.ReadFull(r, buf[:headerLen])
+		if err != nil {
 			return readError(int64(n), err)
 		}
 	}
@@ -53,7 +55,8 @@ func verifyEnd(r io.Reader, buf []byte, version int) error {
 		return nil
 	}
 	want := binary.LittleEndian.Uint64(tail[1:])
-	if sum = Checksum(sum, tail[:1]); want != 0 && want != sum {
+	sum = Checksum(sum, tail[:1])
+	if want != 0 && want != sum {
 		return checksumError(size-8, want, sum)
 	}
 	return nil

@@ -42,7 +42,8 @@ func parseHeader(h []byte) (int, error) {
 	digits, redis := bytes.CutPrefix(h, []byte(magic))
 	if !redis {
 		var valkey bool
-		if digits, valkey = bytes.CutPrefix(h, []byte(valkeyMagic)); !valkey {
+		digits, valkey = bytes.CutPrefix(h, []byte(valkeyMagic))
+		if !valkey {
 			return 0, fmt.Errorf("%w at byte 0: wrong signature", ErrFormat)
 		}
 	}

@@ -196,14 +196,16 @@ func TestWriterAfterErrors(t *testing.T) {
 	dir, l := filepath.Join(t.TempDir(), "archive"), &testLog{first: 1, last: 3}
 	must(t, os.WriteFile(dir, nil, 0o600))
 	w := newTestWriter(dir, "a", l)
-	if w.step(time.Now(), false); w.Status().Err == nil || w.Status().Last != 0 {
+	w.step(time.Now(), false)
+	if w.Status().Err == nil || w.Status().Last != 0 {
 		t.Fatalf("without a directory the status is %+v", w.Status())
 	}
 	must(t, os.Remove(dir))
 	w.step(time.Now(), false)
 	must(t, w.open.file.Close()) // the next write fails
 	l.last = 6
-	if w.step(time.Now(), false); w.Status().Err == nil || w.Status().Last != 3 {
+	w.step(time.Now(), false)
+	if w.Status().Err == nil || w.Status().Last != 3 {
 		t.Fatalf("after a failed write the status is %+v", w.Status())
 	}
 	w.step(time.Now(), false)
@@ -211,7 +213,8 @@ func TestWriterAfterErrors(t *testing.T) {
 
 	must(t, os.RemoveAll(dir))
 	l.last = 7
-	if w.step(time.Now(), false); w.Status().Err == nil {
+	w.step(time.Now(), false)
+	if w.Status().Err == nil {
 		t.Fatal("the Writer has not noticed that its file is gone")
 	}
 	w.step(time.Now(), false)
@@ -243,7 +246,8 @@ func TestOtherHistory(t *testing.T) {
 		w.step(now, false)
 		must(t, w.Status().Err) // so far it is like a node that lags behind another one
 		for _, l.testLog = range []testLog{{first: 1, last: last}, {first: 11, last: 14}} {
-			if w.step(now, false); !errors.Is(w.Status().Err, errOtherHistory) {
+			w.step(now, false)
+			if !errors.Is(w.Status().Err, errOtherHistory) {
 				t.Fatalf("with the entries %d to %d, the error is %v", l.first, l.last, w.Status().Err)
 			}
 			wantFiles(t, dir, "1-10")
@@ -266,7 +270,8 @@ func TestFlush(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { w.Run(ctx) })
-	if w.Flush(t.Context()); w.Status().Last != 3 {
+	w.Flush(t.Context())
+	if w.Status().Last != 3 {
 		t.Errorf("the status is %+v", w.Status())
 	}
 	stop()
@@ -346,7 +351,8 @@ func FuzzDecoder(f *testing.F) {
 			for err == nil {
 				from := d.offset
 				var e Entry
-				if e, err = d.entry(); err == nil && !bytes.Equal(appendEntry(nil, e), file[from:d.offset]) {
+				e, err = d.entry()
+				if err == nil && !bytes.Equal(appendEntry(nil, e), file[from:d.offset]) {
 					t.Fatalf("the entry at offset %d is %v", from, e)
 				}
 			}

@@ -41,7 +41,8 @@ func ParseName(path string) (f File, ok bool) {
 	first, rest, _ := strings.Cut(filepath.Base(path), "-")
 	f.Path = path
 	var err error
-	if f.First, err = strconv.ParseUint(first, 10, 64); err != nil || f.First == 0 {
+	f.First, err = strconv.ParseUint(first, 10, 64)
+	if err != nil || f.First == 0 {
 		return f, false
 	}
 	last, complete := strings.CutSuffix(rest, completeSuffix)

@@ -31,7 +31,8 @@ func (w *Writer) checkHistory(first, last uint64) error {
 		}
 		w.past.compared = index
 		var err error
-		if own, err = w.applied.Read(index); err != nil {
+		own, err = w.applied.Read(index)
+		if err != nil {
 			return nil
 		}
 	}

@@ -112,7 +112,8 @@ func completeLeftover(disk fileutil.Disk, f File) error {
 	if p.last < p.First {
 		return disk.Remove(f.Path)
 	}
-	if p.file, err = disk.OpenFile(f.Path, os.O_WRONLY, 0); err != nil {
+	p.file, err = disk.OpenFile(f.Path, os.O_WRONLY, 0)
+	if err != nil {
 		return err
 	}
 	if err = p.file.Truncate(p.size); err == nil {

@@ -103,7 +103,8 @@ func (r *Reader) openNext() (err error) {
 	if r.openListed() {
 		return nil
 	}
-	if r.files, err = List(r.dirs...); err != nil || r.openListed() {
+	r.files, err = List(r.dirs...)
+	if err != nil || r.openListed() {
 		return err
 	}
 	if r.damage != nil {

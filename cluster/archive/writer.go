@@ -176,7 +176,8 @@ func (w *Writer) add(e Entry, skipped []string, now time.Time) (err error) {
 	}
 	if w.open == nil {
 		header := Header{Cluster: w.cluster, First: e.Index, Skipped: skipped}
-		if w.open, err = createPartial(w.Disk, w.dir, w.node, header, now); err != nil {
+		w.open, err = createPartial(w.Disk, w.dir, w.node, header, now)
+		if err != nil {
 			return err
 		}
 	}

@@ -159,7 +159,8 @@ type incomingSnapshot struct {
 
 // check returns an error if Raft must not install the snapshot. It is called when the log can no longer change.
 func (i *incomingSnapshot) check(index, term uint64) (err error) {
-	if i.had, err = i.storage.HasSnapshot(index, term); err != nil {
+	i.had, err = i.storage.HasSnapshot(index, term)
+	if err != nil {
 		return fmt.Errorf("looking for entry %d: %w", index, err)
 	}
 	if i.had {

@@ -28,7 +28,8 @@ func TestNodeIDIsText(t *testing.T) {
 	}
 	d.Close()
 	for _, o.NodeID = range []string{id, ""} {
-		if d, err = Open(o); err != nil || d.Identity().NodeID != id {
+		d, err = Open(o)
+		if err != nil || d.Identity().NodeID != id {
 			t.Fatalf("with the ID %q: %v", o.NodeID, err)
 		}
 		group, err := d.OpenGroup(1, o.Log)

@@ -96,7 +96,8 @@ func TestRefusing(t *testing.T) {
 		{Patience + 7, 0, false, false},
 	} {
 		l := &Limits{Spare: 100 + c.left}
-		if l.Follow(before, now.Add(c.after), 100, enough, c.timedOut); l.Refusing != c.refusing {
+		l.Follow(before, now.Add(c.after), 100, enough, c.timedOut)
+		if l.Refusing != c.refusing {
 			t.Errorf("step %d: Refusing is %v, want %v", i, l.Refusing, c.refusing)
 		}
 		before = l

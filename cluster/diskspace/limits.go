@@ -68,7 +68,8 @@ func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, t
 	}
 	left := l.Spare - proposed
 	if left <= 0 {
-		if l.shortSince = before.shortSince; l.shortSince.IsZero() {
+		l.shortSince = before.shortSince
+		if l.shortSince.IsZero() {
 			l.shortSince = now
 		}
 	}

@@ -151,7 +151,8 @@ func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
 	rest := body[headSize:]
 	if data[0] == version2 {
 		var err error
-		if rest, err = head.decodeSources(rest); err != nil {
+		rest, err = head.decodeSources(rest)
+		if err != nil {
 			return head, room, err
 		}
 	}

@@ -151,7 +151,8 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(raw[:len(raw)-ChecksumSize])
-	if raw, err = hex.DecodeString(goldenForwarded); err != nil {
+	raw, err = hex.DecodeString(goldenForwarded)
+	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(raw)

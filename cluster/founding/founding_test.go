@@ -237,7 +237,8 @@ func TestLateWithdrawal(t *testing.T) {
 	if Step(2, a, report(b)).Found {
 		t.Error("the founder has counted a promise for its earlier attempt")
 	}
-	if b = Step(2, b, late).State; b.Promise != (Promise{}) {
+	b = Step(2, b, late).State
+	if b.Promise != (Promise{}) {
 		t.Errorf("the promise %+v was kept", b.Promise)
 	}
 }

@@ -33,7 +33,8 @@ func (w *waitLog) note(now time.Time, err error) (due, warning bool) {
 	if !w.reasons[reason] && len(w.reasons) < maxReasons {
 		w.reasons[reason], due = true, true
 	}
-	if warning = !now.Before(w.nextWarning); warning {
+	warning = !now.Before(w.nextWarning)
+	if warning {
 		w.nextWarning = now.Add(warnEvery)
 	}
 	return due || warning, warning

@@ -72,7 +72,8 @@ func TestValid(t *testing.T) {
 func TestNoMajority(t *testing.T) {
 	h, group, _ := newTestHolder()
 	group.grants = false
-	if h.renew(t.Context()); h.Valid(group.leadership) {
+	h.renew(t.Context())
+	if h.Valid(group.leadership) {
 		t.Error("the lease is valid although nobody has granted it")
 	}
 }
@@ -81,10 +82,12 @@ func TestNoMajority(t *testing.T) {
 func TestPause(t *testing.T) {
 	h, group, _ := newTestHolder()
 	h.renew(t.Context())
-	if h.Pause(); h.Valid(group.leadership) {
+	h.Pause()
+	if h.Valid(group.leadership) {
 		t.Error("the lease is still valid during the pause")
 	}
-	if h.renew(t.Context()); h.Valid(group.leadership) {
+	h.renew(t.Context())
+	if h.Valid(group.leadership) {
 		t.Error("there is a new lease during the pause")
 	}
 	h.Resume()
@@ -107,7 +110,8 @@ func TestPause(t *testing.T) {
 		t.Error("the grant of a request from before the pause was counted")
 	}
 	group.sending = nil
-	if h.renew(t.Context()); !h.Valid(group.leadership) {
+	h.renew(t.Context())
+	if !h.Valid(group.leadership) {
 		t.Error("there is no lease after the pause")
 	}
 	h.requests.Wait()
@@ -144,7 +148,8 @@ func TestOnlyVoter(t *testing.T) {
 	if !h.Valid(group.leadership) || h.needsRenewal() {
 		t.Error("the lease of an only voter has expired, or needs a renewal")
 	}
-	if h.Pause(); h.Valid(group.leadership) || !h.needsRenewal() {
+	h.Pause()
+	if h.Valid(group.leadership) || !h.needsRenewal() {
 		t.Error("the lease of an only voter is valid during a change of the membership, or none is requested afterwards")
 	}
 }

@@ -65,10 +65,12 @@ func TestVotesDuringLease(t *testing.T) {
 	v := newTestVoter(clock)
 	current := func() uint64 { return 7 }
 	request := Request{Leader: "a", Term: 7, Sequence: 1, Duration: testDuration}
-	if clock.at += testDuration - 1; v.AdmitVote("a") || v.Grant(request, current) || v.CampaignDelay("me") != 1 {
+	clock.at += testDuration - 1
+	if v.AdmitVote("a") || v.Grant(request, current) || v.CampaignDelay("me") != 1 {
 		t.Error("the voter voted, granted a lease or may campaign during the startup delay")
 	}
-	if clock.at++; v.CampaignDelay("me") != 0 || !v.Grant(request, current) {
+	clock.at++
+	if v.CampaignDelay("me") != 0 || !v.Grant(request, current) {
 		t.Error("the startup delay is longer than a lease")
 	}
 	if v.AdmitVote("b") || v.AdmitVote("") || v.CampaignDelay("me") != testDuration || v.CampaignDelay("a") != 0 {
@@ -81,10 +83,12 @@ func TestVotesDuringLease(t *testing.T) {
 	v.Release(request) // not newer than the grant
 	v.Release(Request{Leader: "b", Term: 7, Sequence: 9})
 	v.Release(Request{Leader: "a", Term: 6, Sequence: 9})
-	if clock.at += testDuration - 1; v.AdmitVote("b") {
+	clock.at += testDuration - 1
+	if v.AdmitVote("b") {
 		t.Error("the lease was released by an old message or by another node")
 	}
-	if clock.at++; !v.AdmitVote("b") || v.CampaignDelay("me") != 0 {
+	clock.at++
+	if !v.AdmitVote("b") || v.CampaignDelay("me") != 0 {
 		t.Error("the voter still refuses votes after the lease has expired")
 	}
 	v.VoteAnswered()
@@ -93,7 +97,8 @@ func TestVotesDuringLease(t *testing.T) {
 		t.Error("the voter refused a second lease")
 	}
 	request.Sequence = 11
-	if v.Release(request); !v.AdmitVote("b") || v.CampaignDelay("me") != 0 {
+	v.Release(request)
+	if !v.AdmitVote("b") || v.CampaignDelay("me") != 0 {
 		t.Error("the voter still refuses votes after the release")
 	}
 	// A shorter lease must not end a longer one early.
@@ -101,7 +106,8 @@ func TestVotesDuringLease(t *testing.T) {
 	request.Sequence = 12
 	v.Grant(request, current)
 	request.Sequence, request.Duration = 13, 1
-	if v.Grant(request, current); v.CampaignDelay("me") != testDuration {
+	v.Grant(request, current)
+	if v.CampaignDelay("me") != testDuration {
 		t.Error("the shorter lease replaced the longer one")
 	}
 }

@@ -73,7 +73,8 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is no named result
 	var there Peer
 	if err = tlsHandshake(conn); err == nil {
-		if there, err = l.clientHandshake(conn, secret, expected, purpose, group); err != nil {
+		there, err = l.clientHandshake(conn, secret, expected, purpose, group)
+		if err != nil {
 			err = fmt.Errorf("authentication: %w", err)
 		}
 	}

@@ -86,7 +86,8 @@ func Listen(o Options) (*Link, error) {
 	listener := o.listener
 	if listener == nil {
 		var err error
-		if listener, err = o.Network.Listen(context.Background(), o.ListenNetwork, o.Listen); err != nil {
+		listener, err = o.Network.Listen(context.Background(), o.ListenNetwork, o.Listen)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -11,7 +11,8 @@ func TestRecentMinimum(t *testing.T) {
 	now := time.Now()
 	for i, step := range []struct{ pause, took, want time.Duration }{{0, 5, 5}, {0, 1, 1}, {0, 9, 1}, {time.Hour, 7, 1}, {minimumPeriod, 8, 7}} {
 		now = now.Add(step.pause)
-		if m.add(step.took, now); m.get() != step.want {
+		m.add(step.took, now)
+		if m.get() != step.want {
 			t.Errorf("step %d: the minimum is %v, want %v", i, m.get(), step.want)
 		}
 	}

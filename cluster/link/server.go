@@ -169,7 +169,8 @@ func (s *serverConn) checkAlive() {
 		s.silentChecks = 0
 		return
 	}
-	if s.silentChecks++; s.silentChecks > s.link.checksIn(s.link.options.timeouts.idle) {
+	s.silentChecks++
+	if s.silentChecks > s.link.checksIn(s.link.options.timeouts.idle) {
 		s.fail()
 	}
 }

@@ -94,7 +94,8 @@ func TestStreamsRouting(t *testing.T) {
 		}
 		_, err = a.Streams(7).Dial(addr, 5*time.Second)
 		wantErrors(t, err, ErrGroup)
-		if dialed, err = a.Streams(6).Dial(addr, 0); err != nil {
+		dialed, err = a.Streams(6).Dial(addr, 0)
+		if err != nil {
 			t.Fatal(err)
 		}
 		b.Close()

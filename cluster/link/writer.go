@@ -58,7 +58,8 @@ func (w *frameWriter) run() error {
 			runtime.Gosched()
 		}
 		for {
-			if buf = w.fill(buf[:0]); len(buf) == 0 {
+			buf = w.fill(buf[:0])
+			if len(buf) == 0 {
 				break
 			}
 			if err := w.write(buf); err != nil {

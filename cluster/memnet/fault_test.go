@@ -30,10 +30,12 @@ func withHosts(t *testing.T, test func(p hostPair)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.client, err = p.a.DialContext(t.Context(), "tcp", hostAddr); err != nil {
+		p.client, err = p.a.DialContext(t.Context(), "tcp", hostAddr)
+		if err != nil {
 			t.Fatal(err)
 		}
-		if p.server, err = l.Accept(); err != nil {
+		p.server, err = l.Accept()
+		if err != nil {
 			t.Fatal(err)
 		}
 		test(p)

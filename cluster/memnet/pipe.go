@@ -146,7 +146,8 @@ func (p *pipe) write(b []byte) (written int, err error) {
 		}
 		n := min(len(b)-written, bufferSize-p.buffer.Len())
 		p.send(b[written : written+n])
-		if written += n; written == len(b) {
+		written += n
+		if written == len(b) {
 			return written, nil
 		}
 		if !p.finished {

@@ -25,7 +25,8 @@ func (p *Proposer) Take(head entry.Head, index uint64) *Batch {
 	defer p.mu.Unlock()
 	var b *Batch
 	if head.Origin == p.origin && head.Incarnation == p.incarnation {
-		if b = p.inFlight[head.Sequence]; b != nil {
+		b = p.inFlight[head.Sequence]
+		if b != nil {
 			p.removeLocked(b)
 			b.state, p.applying = applying, true
 		}

@@ -286,7 +286,8 @@ func TestSkipWaitsForEntries(t *testing.T) {
 	p := New(g, g, Options{NodeID: "n1", ElectionTimeout: time.Second})
 	expectSkip := func(want bool, when string) {
 		t.Helper()
-		if p.next(); g.leadership.Now() >= time.Hour.Milliseconds() != want {
+		p.next()
+		if g.leadership.Now() >= time.Hour.Milliseconds() != want {
 			t.Fatalf("%s, the timestamp is %d", when, g.leadership.Now())
 		}
 	}

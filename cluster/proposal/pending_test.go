@@ -15,7 +15,8 @@ func TestStartDoesNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(1000, func() { open++; p.Start(items, sinks, ready) }); n > 0 {
 		t.Errorf("Start makes %v allocations", n)
 	}
-	if p.Close(); open != 0 {
+	p.Close()
+	if open != 0 {
 		t.Errorf("%d owners were not called", open)
 	}
 }

@@ -222,7 +222,8 @@ func (r *Request) Outcome() (o Outcome, index uint64, changed <-chan struct{}) {
 	l := r.all
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if o = r.outcome(); r.changed == nil && o != Applied && !r.ended {
+	o = r.outcome()
+	if r.changed == nil && o != Applied && !r.ended {
 		r.changed = make(chan struct{})
 	}
 	return o, r.index, r.changed

@@ -97,7 +97,8 @@ func TestOutcomeFromLog(t *testing.T) {
 					t.Error("nobody was told")
 				}
 			}
-			if r.End(); len(l.open) != 0 {
+			r.End()
+			if len(l.open) != 0 {
 				t.Error("the request is still open after End")
 			}
 		})
@@ -123,7 +124,8 @@ func TestRequestSinks(t *testing.T) {
 	l.Applied(r.source(2, 0, 2), 7, 1, 4)
 	<-ended
 	clear(sinks)
-	if l.Sinks(r.source(0, 2, 1), sinks); sinks[0] != nil {
+	l.Sinks(r.source(0, 2, 1), sinks)
+	if sinks[0] != nil {
 		t.Error("the machine got a sink after End")
 	}
 	r, _ = l.Begin(1, 2, nil) // a request whose replies nobody needs

@@ -111,7 +111,8 @@ func (l *Log) open(o *Options) error {
 	if err != nil {
 		return err
 	}
-	if l.reached, err = openReached(l.disk, l.dir, last); err != nil {
+	l.reached, err = openReached(l.disk, l.dir, last)
+	if err != nil {
 		return err
 	}
 	l.reached.fatal = l.guard.abort

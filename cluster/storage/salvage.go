@@ -38,7 +38,8 @@ var _ Backend = (*Salvaged)(nil)
 func Salvage(from, to string, o Options) (*Salvaged, error) {
 	s := &Salvaged{options: o}
 	var err error
-	if s.Snapshot, s.Term, err = snapshots.LinkNewestOn(o.Disk, from, to); err != nil {
+	s.Snapshot, s.Term, err = snapshots.LinkNewestOn(o.Disk, from, to)
+	if err != nil {
 		return nil, err
 	}
 	end, err := s.open(filepath.Join(from, logDir))

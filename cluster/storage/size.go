@@ -70,7 +70,8 @@ func (l *Log) FirstEntryToKeep(bytes int64, snapshot uint64) (uint64, error) {
 		if err := l.GetLog(i, &e); err != nil {
 			return min(i, snapshot) + 1, nil // what is in front of a gap is of no use
 		}
-		if bytes -= int64(len(e.Data)) + entryOverhead; bytes < 0 && i <= snapshot {
+		bytes -= int64(len(e.Data)) + entryOverhead
+		if bytes < 0 && i <= snapshot {
 			return i + 1, nil
 		}
 	}

@@ -44,7 +44,8 @@ func TestCommitWithMessages(t *testing.T) {
 	}
 	for _, c := range []struct{ first, last, want uint64 }{{6, 7, 1}, {8, 9, 8}, {7, 8, 8}, {9, 10, 1}, {9, 8, 1}} {
 		a := bring(c.first, c.last)
-		if l.announce(a); a.LeaderCommitIndex != c.want {
+		l.announce(a)
+		if a.LeaderCommitIndex != c.want {
 			t.Errorf("a message with the entries %d to %d tells the commit index %d, want %d", c.first, c.last, a.LeaderCommitIndex, c.want)
 		}
 	}

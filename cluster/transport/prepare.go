@@ -15,7 +15,8 @@ func (t *Transport) prepare(args *raft.AppendEntriesRequest) (err error) {
 			args.Entries = slices.Delete(args.Entries, i, len(args.Entries))
 			break
 		}
-		if args.Entries[i], err = t.options.Fill(args.Entries[i]); err != nil {
+		args.Entries[i], err = t.options.Fill(args.Entries[i])
+		if err != nil {
 			return err
 		}
 		bytes += len(args.Entries[i].Data)

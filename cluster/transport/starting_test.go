@@ -28,7 +28,8 @@ func TestHeartbeatToStartingNode(t *testing.T) {
 		leader, _ := startRafts(t)
 		errStarting, errEnded, attempts := errors.New("starting"), errors.New("ended"), 0
 		try := func() error {
-			if attempts++; attempts <= 3 {
+			attempts++
+			if attempts <= 3 {
 				return errStarting
 			}
 			return errEnded

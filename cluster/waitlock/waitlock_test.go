@@ -18,14 +18,16 @@ func TestHolderMayWait(t *testing.T) {
 			all.Go(func() {
 				for range 100 {
 					m.Lock()
-					if time.Sleep(time.Second); m.TryLock() {
+					time.Sleep(time.Second)
+					if m.TryLock() {
 						t.Error("TryLock has locked a locked mutex")
 					}
 					m.Unlock()
 				}
 			})
 		}
-		if all.Wait(); time.Since(began) != 1000*time.Second || !m.TryLock() {
+		all.Wait()
+		if time.Since(began) != 1000*time.Second || !m.TryLock() {
 			t.Errorf("the holders took %v, or the mutex is not free", time.Since(began))
 		}
 	})

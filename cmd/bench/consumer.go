@@ -40,7 +40,8 @@ func consumeDuring(addr string, work func() error) (received, error) {
 	}
 	defer func() { _ = conn.Close() }()
 	c := &consumer{conn: conn, in: bufio.NewReaderSize(conn, 256<<10), cursor: "NOW"}
-	if c.catchUp(); c.err != nil {
+	c.catchUp()
+	if c.err != nil {
 		return received{}, c.err
 	}
 	c.received = received{}
@@ -108,7 +109,8 @@ func (c *consumer) line(kind byte) (text []byte) {
 	if c.err != nil {
 		return nil
 	}
-	if text, c.err = c.in.ReadSlice('\n'); c.err != nil {
+	text, c.err = c.in.ReadSlice('\n')
+	if c.err != nil {
 		return nil
 	}
 	if len(text) < 3 || text[0] != kind {
@@ -137,7 +139,8 @@ func (c *consumer) bulk() (text []byte) {
 	if c.err != nil {
 		return nil
 	}
-	if text, c.err = c.in.Peek(n + 2); c.err != nil {
+	text, c.err = c.in.Peek(n + 2)
+	if c.err != nil {
 		return nil
 	}
 	_, c.err = c.in.Discard(n + 2)

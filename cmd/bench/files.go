@@ -26,7 +26,8 @@ func files(o *options, names []string) error {
 		return fmt.Errorf("starting redis-server: %w", err)
 	}
 	_, err = writer.nodes[0].Ask(time.Minute, "SAVE")
-	if writer.stop(); err != nil {
+	writer.stop()
+	if err != nil {
 		return err
 	}
 	path := filepath.Join(writer.nodes[0].Dir, rdbName)
@@ -80,7 +81,8 @@ func measureFile(o *options, name, path string) (s fileSample, err error) {
 		}
 		return err
 	})
-	if s.serves = time.Since(began).Seconds(); err != nil {
+	s.serves = time.Since(began).Seconds()
+	if err != nil {
 		return s, err
 	}
 	began = time.Now()

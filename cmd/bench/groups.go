@@ -74,7 +74,8 @@ func nodeMemory(o *options, names []string) error {
 			data, errData := dataBytes(n)
 			sum, most, residents, err = sum+data, max(most, data), residents+all, errors.Join(err, errResident, errData)
 		}
-		if c.stop(); err != nil {
+		c.stop()
+		if err != nil {
 			return err
 		}
 		count := float64(len(c.nodes))

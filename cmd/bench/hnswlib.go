@@ -39,10 +39,12 @@ func startHnswlib(o *options) (h *hnswlib, err error) {
 	}
 	h = &hnswlib{process: exec.Command(program, args...)}
 	h.process.Stderr = os.Stderr
-	if h.in, err = h.process.StdinPipe(); err != nil {
+	h.in, err = h.process.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
-	if h.out, err = h.process.StdoutPipe(); err != nil {
+	h.out, err = h.process.StdoutPipe()
+	if err != nil {
 		return nil, err
 	}
 	return h, h.process.Start()

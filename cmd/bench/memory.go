@@ -95,7 +95,8 @@ func measureMemory(o *options, name string, d dataset) (footprint, error) {
 }
 
 func footprintOf(n *node.Node) (f footprint, err error) {
-	if f.resident, err = resident(n); err != nil {
+	f.resident, err = resident(n)
+	if err != nil {
 		return f, err
 	}
 	text, err := infoField(n, "memory", "used_memory")

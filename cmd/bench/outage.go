@@ -127,7 +127,8 @@ func (w *writer) try(limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
 		var err error
-		if w.client, err = w.nodes[0].Dialer.Dial(ctx, w.nodes[0].Addr); err != nil {
+		w.client, err = w.nodes[0].Dialer.Dial(ctx, w.nodes[0].Addr)
+		if err != nil {
 			w.client = nil
 			return err
 		}

@@ -122,7 +122,8 @@ type searchSample struct {
 func (search searcher) measure(o *options, ef int) (s searchSample, err error) {
 	began := time.Now()
 	for count := queryCount; ; count += queryCount {
-		if s.found, err = search(ef); err != nil || time.Since(began) >= o.length {
+		s.found, err = search(ef)
+		if err != nil || time.Since(began) >= o.length {
 			s.rate = float64(count) / time.Since(began).Seconds()
 			return s, err
 		}

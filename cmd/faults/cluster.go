@@ -60,7 +60,8 @@ func newCluster(rnd *rand.Rand, o clusterOptions) (*cluster, error) {
 	if err != nil {
 		return c, err
 	}
-	if c.root, err = os.MkdirTemp("", rootPrefix+strconv.Itoa(os.Getpid())+"-"); err != nil {
+	c.root, err = os.MkdirTemp("", rootPrefix+strconv.Itoa(os.Getpid())+"-")
+	if err != nil {
 		return c, err
 	}
 	for i := range o.size {

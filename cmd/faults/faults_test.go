@@ -63,7 +63,8 @@ func TestFaults(t *testing.T) {
 	for i := *from; i < *from+*runs; i++ {
 		r := NewRun(chosen, seed, i, *lasts)
 		r.oldBin = *oldBin
-		if r.Bin = *program; r.Bin == "" {
+		r.Bin = *program
+		if r.Bin == "" {
 			r.Bin = build(t, r.Kind)
 		}
 		passed := t.Run(r.Name(), func(t *testing.T) { play(t, r) })

@@ -123,7 +123,8 @@ func (r *Run) workloads() (list []workload.Workload) {
 // went wrong. The caller must call Close.
 func (r *Run) Play() (err error) {
 	rnd := r.newRand(0)
-	if r.cluster, err = newCluster(rnd, r.options()); err != nil {
+	r.cluster, err = newCluster(rnd, r.options())
+	if err != nil {
 		return err
 	}
 	if err := r.cluster.startRedis(); err != nil {

@@ -10,7 +10,8 @@ import (
 func TestVersion(t *testing.T) {
 	changelog, err := os.ReadFile("../../docs/changelog.md")
 	_, newest, _ := strings.Cut(string(changelog), "\n## ")
-	if newest, _, _ = strings.Cut(newest, "\n"); strings.TrimSuffix(version, "-dev") != newest {
+	newest, _, _ = strings.Cut(newest, "\n")
+	if strings.TrimSuffix(version, "-dev") != newest {
 		t.Errorf("the version is %s, and the changelog begins with %q (%v)", version, newest, err)
 	}
 	for _, arg := range []string{"version", "--version", "-v"} {

@@ -158,7 +158,8 @@ func TestRulesDoNotAccumulate(t *testing.T) {
 			rules = append(rules, fmt.Sprintf("+select|%d", rnd.IntN(3)))
 		}
 		var err error
-		if u, _, err = u.Set(rules, table, false); err != nil {
+		u, _, err = u.Set(rules, table, false)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if n := len(u.selectors[0].commands); n > len(names)+4 {
@@ -193,7 +194,8 @@ func TestRulesAgainstBits(t *testing.T) {
 			name = "@all"
 		}
 		var err error
-		if u, _, err = u.Set([]string{sign(allow) + name}, table, false); err != nil {
+		u, _, err = u.Set([]string{sign(allow) + name}, table, false)
+		if err != nil {
 			t.Fatal(err)
 		}
 		category, _ := command.Category(strings.TrimPrefix(name, "@"))
@@ -245,13 +247,16 @@ func TestPasswords(t *testing.T) {
 			t.Errorf("password %q: accepted is %v", password, !want)
 		}
 	}
-	if u = u.WithPassword(""); !u.CheckPassword([]byte("any")) || !u.NeedsNoAuth() {
+	u = u.WithPassword("")
+	if !u.CheckPassword([]byte("any")) || !u.NeedsNoAuth() {
 		t.Error("user with nopass: a password is needed")
 	}
-	if u = u.WithPassword("x"); u.CheckPassword([]byte("one")) || !u.CheckPassword([]byte("x")) || u.NeedsNoAuth() {
+	u = u.WithPassword("x")
+	if u.CheckPassword([]byte("one")) || !u.CheckPassword([]byte("x")) || u.NeedsNoAuth() {
 		t.Error("WithPassword: the new password is not accepted, or the old ones still are")
 	}
-	if u = user(t, testTable(t), "nopass"); u.CheckPassword([]byte("x")) || u.NeedsNoAuth() {
+	u = user(t, testTable(t), "nopass")
+	if u.CheckPassword([]byte("x")) || u.NeedsNoAuth() {
 		t.Error("disabled user: a password is accepted, or none is needed")
 	}
 }

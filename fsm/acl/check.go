@@ -264,7 +264,8 @@ func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget)
 	}
 	a := &invocation{spec: spec, args: args, place: s.Place, inexact: s.Inexact, ignoresFilters: s.IgnoresFilters, budget: *left}
 	defer func() { *left = a.budget }()
-	if v = u.check(a); v.Reason != Allowed {
+	v = u.check(a)
+	if v.Reason != Allowed {
 		return v, s.Wording.inScript(v.Reason, s.User, spec.FullName())
 	}
 	if option := a.spec.DynamicKeysOption(a.args); option != "" && !u.canReadAllKeys(a) {

@@ -62,7 +62,8 @@ func AppendWords(dst []byte, words []string) []byte {
 func CountWords(b []byte) (n int) {
 	r := wire.NewReader(b)
 	for ; r.Len() > 0; n++ {
-		if r.Bytes(); r.Failed() {
+		r.Bytes()
+		if r.Failed() {
 			break
 		}
 	}

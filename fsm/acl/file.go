@@ -29,7 +29,8 @@ func Load(path, text string, table *command.Table, channels bool) (*Users, error
 	l := &fileParser{path: path, table: table, channels: channels, users: &Users{}}
 	for i, line := range strings.Split(command.PlainText(text), "\n") {
 		l.number = i + 1
-		if line = strings.Trim(line, " \t\r\n"); line != "" && line[0] != '#' {
+		line = strings.Trim(line, " \t\r\n")
+		if line != "" && line[0] != '#' {
 			l.line(strings.Split(line, " "))
 		}
 	}

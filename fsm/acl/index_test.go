@@ -59,12 +59,14 @@ func TestIndex(t *testing.T) {
 			if rnd.IntN(20) == 0 {
 				words, keys = append(words, "resetkeys"), nil
 			}
-			if words = append(words, "~"+key); !slices.Contains(keys, key) {
+			words = append(words, "~"+key)
+			if !slices.Contains(keys, key) {
 				keys = append(keys, key)
 			}
 		}
 		var err error
-		if u, err = u.Change(words, false); err != nil {
+		u, err = u.Change(words, false)
+		if err != nil {
 			t.Fatal(err)
 		}
 		s := &u.selectors[0]
@@ -91,7 +93,8 @@ func TestManyRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if u, err = u.Change(words, false); err != nil {
+		u, err = u.Change(words, false)
+		if err != nil {
 			t.Fatal(err)
 		}
 		if rules, bytes := u.Size(); rules < n || bytes < n {

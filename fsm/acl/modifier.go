@@ -50,7 +50,8 @@ func mergeSelectors(args []string, reopens bool) ([]string, error) {
 		case !open:
 			merged = append(merged, a)
 		default:
-			if selector = append(selector, a); ends {
+			selector = append(selector, a)
+			if ends {
 				merged, open = append(merged, strings.Join(selector, " ")), false
 			}
 		}
@@ -149,7 +150,8 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	case !spec.Container():
 		return sign + spec.Name + "|" + arg, nil
 	}
-	if spec = publicCommand(table, name); spec == nil {
+	spec = publicCommand(table, name)
+	if spec == nil {
 		return "", errUnknown
 	}
 	return sign + spec.FullName(), nil

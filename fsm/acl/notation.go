@@ -119,7 +119,8 @@ func (n Notation) beyondSummary(s *selector) (words []string) {
 		done[spec.FullName()] = true
 		words = append(words, sign(s.allows(spec, nil))+spec.FullName())
 		for _, sub := range spec.Sub {
-			if done[sub.FullName()] = true; s.allows(sub, nil) != s.allows(spec, nil) {
+			done[sub.FullName()] = true
+			if s.allows(sub, nil) != s.allows(spec, nil) {
 				words = append(words, sign(s.allows(sub, nil))+sub.FullName())
 			}
 		}

@@ -36,7 +36,8 @@ func BenchmarkFill(b *testing.B) {
 	a := New()
 	n := 0
 	for b.Loop() {
-		if n++; n == 2<<20 {
+		n++
+		if n == 2<<20 {
 			a, n = New(), 0
 		}
 		a.Alloc(100)

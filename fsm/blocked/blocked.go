@@ -121,7 +121,8 @@ func (l *Commands) Remove(c *Command) {
 		if _, there := l.byKey.Delete(wait{k, c.process.id, c.arrival, c}); !there || !c.NeedsKey {
 			continue
 		}
-		if l.needed[k]--; l.needed[k] == 0 {
+		l.needed[k]--
+		if l.needed[k] == 0 {
 			delete(l.needed, k)
 		}
 	}

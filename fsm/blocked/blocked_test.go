@@ -63,7 +63,8 @@ func compare(t *testing.T, l *Commands, list []*Command) {
 					needed = needed || c.NeedsKey
 				}
 			}
-			if waits += len(want); l.Awaited(key) != (len(want) > 0) {
+			waits += len(want)
+			if l.Awaited(key) != (len(want) > 0) {
 				t.Fatalf("%v: Awaited returns %v with %d commands", key, l.Awaited(key), len(want))
 			}
 			want = slices.DeleteFunc(want, func(c *Command) bool { return c.process.away })

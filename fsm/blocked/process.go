@@ -26,7 +26,8 @@ const AwayMost = 10_000
 func (l *Commands) join(c *Command) {
 	p := l.process(c.Origin.Node, c.Origin.Incarnation)
 	if p == nil {
-		if p = c.process; p == nil { // otherwise the command comes from a snapshot
+		p = c.process
+		if p == nil { // otherwise the command comes from a snapshot
 			p = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation}
 		}
 		p.id = c.arrival
@@ -38,7 +39,8 @@ func (l *Commands) join(c *Command) {
 
 // leave removes a command from its process.
 func (l *Commands) leave(c *Command) {
-	if c.process.commands--; c.process.commands > 0 {
+	c.process.commands--
+	if c.process.commands > 0 {
 		return
 	}
 	for i, p := range l.processes {

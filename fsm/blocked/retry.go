@@ -38,7 +38,8 @@ func (r retries) remove(c *Command) {
 		return
 	}
 	for _, k := range c.Keys {
-		if r.byKey[k]--; r.byKey[k] == 0 {
+		r.byKey[k]--
+		if r.byKey[k] == 0 {
 			delete(r.byKey, k)
 		}
 	}

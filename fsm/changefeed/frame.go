@@ -36,7 +36,8 @@ func NextFrame(b []byte) (f Frame, size int) {
 		return f, 0
 	}
 	word := binary.LittleEndian.Uint16(b[checksumSize:])
-	if size = frameHeader + int(word&maxPiece); size == frameHeader || size > len(b) {
+	size = frameHeader + int(word&maxPiece)
+	if size == frameHeader || size > len(b) {
 		return f, 0
 	}
 	return Frame{Piece: b[frameHeader:size], First: word&notFirst == 0, Last: word&notLast == 0}, size

@@ -22,7 +22,8 @@ func TestRecordsOfAnyLength(t *testing.T) {
 		w.Flush()
 		for rest := Intact(offset, frames); len(rest) > 0; {
 			f, n := NextFrame(rest)
-			if rest = rest[n:]; f.First != (joined == nil) || f.Last != (len(rest) == 0) {
+			rest = rest[n:]
+			if f.First != (joined == nil) || f.Last != (len(rest) == 0) {
 				t.Fatalf("size %d: the frame at byte %d has the wrong flags", size, len(joined))
 			}
 			joined = append(joined, f.Piece...)
@@ -42,7 +43,8 @@ func TestDamageIsFound(t *testing.T) {
 	}
 	for bit := range 8 * len(w.Frames) {
 		b := bytes.Clone(w.Frames)
-		if b[bit/8] ^= 1 << (bit % 8); len(Intact(0, b))+len(Intact(0, w.Frames[:bit/8])) > 0 {
+		b[bit/8] ^= 1 << (bit % 8)
+		if len(Intact(0, b))+len(Intact(0, w.Frames[:bit/8])) > 0 {
 			t.Errorf("damage at bit %d is accepted", bit)
 		}
 	}

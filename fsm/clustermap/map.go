@@ -218,7 +218,8 @@ func Decode(b []byte) (*Map, error) {
 
 // indexOwners sets m.owners.
 func (m *Map) indexOwners() {
-	if m.owners = nil; len(m.Groups) == 1 {
+	m.owners = nil
+	if len(m.Groups) == 1 {
 		return
 	}
 	m.owners = new([slots.Count]uint16)

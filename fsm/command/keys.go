@@ -185,7 +185,8 @@ func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 	case BeginIndex:
 		first = k.Begin.Index
 	case BeginKeyword:
-		if first = k.Begin.after(args); first == 0 {
+		first = k.Begin.after(args)
+		if first == 0 {
 			return noRun
 		}
 	default:

@@ -69,7 +69,8 @@ func splitQuoted(text, line []byte, i int, quote byte) (quoted []byte, end int, 
 
 // unescape returns the character of the escape whose backslash is before line[i], and the position after it.
 func unescape(line []byte, i int) (c byte, end int) {
-	switch c = line[i]; c {
+	c = line[i]
+	switch c {
 	case 'n':
 		c = '\n'
 	case 'r':

@@ -115,7 +115,8 @@ func (t *Table) Lookup(args [][]byte) (*Spec, Result) {
 	case len(args) == 1:
 		return s, Found
 	}
-	if name, ok = toLower(&buf, args[1]); ok {
+	name, ok = toLower(&buf, args[1])
+	if ok {
 		if sub := s.done.subs[string(name)]; sub != nil {
 			return sub, Found
 		}
@@ -142,7 +143,8 @@ func (t *Table) Named(full string) *Spec {
 	if s == nil || sub == nil {
 		return s
 	}
-	if low, ok = toLower(&buf, sub); !ok {
+	low, ok = toLower(&buf, sub)
+	if !ok {
 		return nil
 	}
 	return s.done.subs[string(low)]

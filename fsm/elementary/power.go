@@ -98,7 +98,8 @@ func isHalfway(x, y float64) bool {
 	power := odd
 	for n := 1.0; n < y && n <= digits; n++ {
 		var over uint64
-		if over, power = bits.Mul64(power, odd); over != 0 {
+		over, power = bits.Mul64(power, odd)
+		if over != 0 {
 			return false
 		}
 	}

@@ -27,7 +27,8 @@ func TestPolygonRanges(t *testing.T) {
 					n++
 				}
 			}
-			if inside++; n != 1 {
+			inside++
+			if n != 1 {
 				t.Fatalf("%v of %v is in %d ranges", Decode(bits), g.vertices, n)
 			}
 		}

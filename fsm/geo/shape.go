@@ -105,7 +105,8 @@ func (s *Shape) Ranges() []Range {
 	center := cellAt(s.Center, MaxLatitude, s.step())
 	var within area
 	if center.step > 1 {
-		if within = s.bounds(); center.coversTooLittle(within) {
+		within = s.bounds()
+		if center.coversTooLittle(within) {
 			center = cellAt(s.Center, MaxLatitude, center.step-1)
 		}
 	}

@@ -68,7 +68,8 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 		}
 		if p < len(pattern) {
 			next, ok := matchAtom(pattern, p, s[i], fold)
-			if tries += next - p; ok {
+			tries += next - p
+			if ok {
 				p, i = next, i+1
 				continue
 			}

@@ -51,7 +51,8 @@ func SelfTest(where uint64, most int) error {
 		binary.LittleEndian.PutUint64(element[:], n^where)
 		for i := range both {
 			var err error
-			if both[i], _, err = Add(both[i], element[:], most); err != nil {
+			both[i], _, err = Add(both[i], element[:], most)
+			if err != nil {
 				return fmt.Errorf("TESTFAILED %w", err)
 			}
 		}

@@ -179,7 +179,8 @@ func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
 		if at >= len(b) {
 			return b, false, ErrCorrupt
 		}
-		if old = runAt(b, at); index < first+old.length {
+		old = runAt(b, at)
+		if index < first+old.length {
 			break
 		}
 	}

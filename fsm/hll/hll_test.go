@@ -30,10 +30,12 @@ func TestEncodings(t *testing.T) {
 			want := n > model[i]
 			model[i] = max(model[i], n)
 			was, changed := s, false
-			if s, changed, err = RaiseRegister(s, i, n, most); err != nil || changed != want {
+			s, changed, err = RaiseRegister(s, i, n, most)
+			if err != nil || changed != want {
 				t.Fatalf("round %d, step %d: sparse sketch: changed is %v, want %v; error %v", round, step, changed, want, err)
 			}
-			if _, changed, err = RaiseRegister(d, i, n, most); err != nil || changed != want {
+			_, changed, err = RaiseRegister(d, i, n, most)
+			if err != nil || changed != want {
 				t.Fatalf("round %d, step %d: dense sketch: changed is %v, want %v; error %v", round, step, changed, want, err)
 			}
 			if _, cached := CachedCount(s); want && cached && !IsDense(s) {
@@ -78,7 +80,8 @@ func TestCount(t *testing.T) {
 	b := New()
 	for i := range 100_000 {
 		var err error
-		if b, _, err = Add(b, strconv.AppendInt(nil, int64(i%50_000), 10), 3000); err != nil {
+		b, _, err = Add(b, strconv.AppendInt(nil, int64(i%50_000), 10), 3000)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

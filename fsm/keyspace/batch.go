@@ -59,7 +59,8 @@ func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOpt
 	var last []byte // the key that was stored last
 	for stored := false; err == nil; keys++ {
 		var e snapshot.Entry
-		switch e, err = rd.Next(); {
+		e, err = rd.Next()
+		switch {
 		case err != nil:
 		case e.Op == snapshot.OpEOF:
 			return keys, nil

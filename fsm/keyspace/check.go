@@ -88,7 +88,8 @@ func (db *Database) checkProducers() (err error) {
 func (db *Database) checkVisible() error {
 	keys, expires := 0, 0
 	db.Each(func(ref Ref) {
-		if keys++; ref.Deadline() != 0 {
+		keys++
+		if ref.Deadline() != 0 {
 			expires++
 		}
 	})
@@ -114,7 +115,8 @@ func (db *Database) indexed(d deadline, field bool) bool {
 	if _, ok := index.Get(d); ok || !db.pauses(d.slot) {
 		return ok
 	}
-	if index = db.part.parked; field {
+	index = db.part.parked
+	if field {
 		index = db.fields.parked
 	}
 	_, ok := index.Get(d)

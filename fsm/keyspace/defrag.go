@@ -78,14 +78,16 @@ func (db *Database) defragSlot(limit int) int {
 		if l := db.objects.load(ref.record).large; l != nil && l.CellBytes() > 0 && !db.mem.Private(ref.born()) {
 			ref = db.fork(ref, l)
 		}
-		if looked += db.defragInside(ref, limit); db.defrag.inside != 0 {
+		looked += db.defragInside(ref, limit)
+		if db.defrag.inside != 0 {
 			return looked // there is more of the value: the cursor stays at its key
 		}
 		if db.mem.Arena.Sparse(ref.cell) {
 			db.move(ref)
 		}
 	}
-	if db.defrag.frag = next; !more {
+	db.defrag.frag = next
+	if !more {
 		db.nextSlot()
 	}
 	return looked
@@ -101,7 +103,8 @@ func (db *Database) defragInside(ref Ref, limit int) int {
 		return 0
 	}
 	next, more := l.Defragment(&db.mem, db.defrag.inside, limit)
-	if db.defrag.inside = next; !more {
+	db.defrag.inside = next
+	if !more {
 		db.defrag.inside = 0
 		return min(limit, l.Len())
 	}

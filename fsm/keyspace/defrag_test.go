@@ -21,7 +21,8 @@ func TestDefragment(t *testing.T) {
 		if last != nil {
 			var got, want Digest
 			frozen.AddTo(&got)
-			if db.AddTo(&want); got != want {
+			db.AddTo(&want)
+			if got != want {
 				t.Error("a view has changed")
 			}
 			last.Release(1 << 30)
@@ -72,7 +73,8 @@ func testDefragment(t *testing.T, sometimes func(*Database)) {
 		}
 		db.Defragment(64)
 	}
-	if db.AddTo(&after); after != before {
+	db.AddTo(&after)
+	if after != before {
 		t.Errorf("got digest %x after defragmentation, want %x", after, before)
 	}
 	if s := db.Memory().Arena.Stats(); s.Mapped > s.Live+s.Live/4+defragSlack {
@@ -115,7 +117,8 @@ func TestMove(t *testing.T) {
 	seen := image(t, view)
 	for _, key := range all {
 		ref, _ := db.Find(key)
-		if ref = db.move(ref); db.LargeLen(ref) > 0 {
+		ref = db.move(ref)
+		if db.LargeLen(ref) > 0 {
 			db.fork(ref, db.objects.load(ref.record).large)
 		}
 		ref, _ = db.Find(key)
@@ -123,7 +126,8 @@ func TestMove(t *testing.T) {
 		db.defrag = defragCursor{}
 	}
 	check(t, db)
-	if db.AddTo(&after); after != before {
+	db.AddTo(&after)
+	if after != before {
 		t.Errorf("got digest %x after the move, want %x", after, before)
 	}
 	for db.Len() > 0 {
@@ -132,7 +136,8 @@ func TestMove(t *testing.T) {
 		}
 		check(t, db)
 	}
-	if db.FreeAll(); !bytes.Equal(image(t, view), seen) {
+	db.FreeAll()
+	if !bytes.Equal(image(t, view), seen) {
 		t.Error("the view has changed")
 	}
 }

@@ -173,7 +173,8 @@ func (m *model) compareContents(db *Database) {
 			break
 		}
 	}
-	if slices.Sort(scanned); !slices.Equal(scanned, slices.Sorted(maps.Keys(m.want))) {
+	slices.Sort(scanned)
+	if !slices.Equal(scanned, slices.Sorted(maps.Keys(m.want))) {
 		m.t.Fatalf("Scan returned %d keys, want each of %d once", len(scanned), len(m.want))
 	}
 }
@@ -248,7 +249,8 @@ func TestOverlappingViews(t *testing.T) {
 		step()
 	}
 	m.db.FreeAll()
-	if m.compare(m.db); m.db.MemoryUse().Pending != 0 {
+	m.compare(m.db)
+	if m.db.MemoryUse().Pending != 0 {
 		t.Errorf("memory is kept without a view: %+v", m.db.MemoryUse())
 	}
 }

@@ -24,7 +24,8 @@ func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
 	old, used := db.StreamAt(ref), ref.Access()
 	s := old.Writable(&db.mem)
-	if change(s); s == old {
+	change(s)
+	if s == old {
 		db.Resized(ref)
 		return s
 	}
@@ -51,7 +52,8 @@ func readStream(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptio
 const AuxStream = "redraft-stream"
 
 func writeStream(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
-	if streamOf(v).EncodeKey(out, key); !out.IsSnapshot() {
+	streamOf(v).EncodeKey(out, key)
+	if !out.IsSnapshot() {
 		return
 	}
 	var piece []byte

@@ -122,7 +122,8 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	if end := offset + len(v); end > len(b) && (!ref.has(flagObject) || end >= value.LongString) || len(v) >= value.LongString {
 		return false
 	}
-	if b = value.Splice(b, offset, v); ref.has(flagObject) {
+	b = value.Splice(b, offset, v)
+	if ref.has(flagObject) {
 		db.objects.replace(ref.object(), b)
 	}
 	ref.SetRaw()

@@ -51,7 +51,8 @@ func (d *Draft) Encode() []byte {
 func (d *Draft) Parts(size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		e := encoder{buf: make([]byte, 0, size), limit: size, yield: yield}
-		if e.item(d); !e.stopped {
+		e.item(d)
+		if !e.stopped {
 			yield(e.buf)
 		}
 	}
@@ -81,7 +82,8 @@ func (e *encoder) item(d *Draft) {
 func (e *encoder) write(b []byte) {
 	for !e.stopped {
 		n := min(len(b), e.limit-len(e.buf))
-		if e.buf, b = bigcopy.Append(e.buf, b[:n]), b[n:]; len(b) == 0 {
+		e.buf, b = bigcopy.Append(e.buf, b[:n]), b[n:]
+		if len(b) == 0 {
 			return
 		}
 		e.stopped, e.buf = !e.yield(e.buf), e.buf[:0]

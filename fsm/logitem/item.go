@@ -155,7 +155,8 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		h.Author = &o
 	}
 	h.Tracked, h.Partial, h.Imports = first&flagTracked != 0, first&flagPartial != 0, first&flagImports != 0
-	if h.Travels = first&flagTravels != 0; first&flagFollowing != 0 {
+	h.Travels = first&flagTravels != 0
+	if first&flagFollowing != 0 {
 		following := r.Uvarint()
 		if following == 0 || following > followingMost {
 			return h, 0
@@ -165,7 +166,8 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 	if first&flagUser != 0 {
 		h.User = string(r.Bytes())
 	}
-	if first &^= flags; first > databasesMost {
+	first &^= flags
+	if first > databasesMost {
 		return h, 0
 	}
 	h.DB = int(first)

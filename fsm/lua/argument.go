@@ -26,7 +26,8 @@ func badArgument(L *lua.LState, n int, why string) {
 		}
 	}
 	if isMethodCall(L) {
-		if n--; n == 0 {
+		n--
+		if n == 0 {
 			fail(L, "calling '%s' on bad self (%s)", name, why)
 		}
 	}

@@ -196,7 +196,8 @@ func (e *Engine) next(L *lua.LState, t *lua.LTable, key lua.LValue) (k, v lua.LV
 	}
 	for from := j; j < in.Keys(); j++ {
 		k, v := vm.At(t, j)
-		if e.countHashing(L, k); v != lua.LNil {
+		e.countHashing(L, k)
+		if v != lua.LNil {
 			e.countSteps(L, j-from)
 			return k, v
 		}
@@ -288,7 +289,8 @@ func baseXPCall(e *Engine, L *lua.LState) int {
 	L.SetTop(0)
 	L.Push(handler)
 	L.Push(failed.Object)
-	if failed = e.protect(L, 1); failed != nil {
+	failed = e.protect(L, 1)
+	if failed != nil {
 		L.SetTop(0)
 		L.Push(lua.LFalse)
 		L.Push(failed.Object)

@@ -120,12 +120,14 @@ func (d *jsonDecoder) object() lua.LValue {
 			d.expected("object key string")
 		}
 		d.add(d.token.value)
-		if d.next(); d.token.kind != jsonColon {
+		d.next()
+		if d.token.kind != jsonColon {
 			d.expected("colon")
 		}
 		d.next()
 		d.add(d.value())
-		if d.next(); d.token.kind == jsonObjectEnd {
+		d.next()
+		if d.token.kind == jsonObjectEnd {
 			break
 		} else if d.token.kind != jsonComma {
 			d.expected("comma or object end")
@@ -149,7 +151,8 @@ func (d *jsonDecoder) array() lua.LValue {
 	first := len(d.values)
 	for d.next(); d.token.kind != jsonArrayEnd || len(d.values) > first; d.next() {
 		d.add(d.value())
-		if d.next(); d.token.kind == jsonArrayEnd {
+		d.next()
+		if d.token.kind == jsonArrayEnd {
 			break
 		} else if d.token.kind != jsonComma {
 			d.expected("comma or array end")
@@ -333,7 +336,8 @@ func jsonUnescape(s string) (c rune, length int, complaint string) {
 	case 't':
 		return '\t', 2, ""
 	case 'u':
-		if c, length = jsonUnicode(s); length == 0 {
+		c, length = jsonUnicode(s)
+		if length == 0 {
 			return 0, 0, "invalid unicode escape code"
 		}
 		return c, length, ""
@@ -352,7 +356,8 @@ func jsonUnicode(s string) (c rune, length int) {
 		return c, 6
 	}
 	low, ok := jsonHex(s[6:])
-	if c = utf16.DecodeRune(c, low); !ok || c == utf8.RuneError {
+	c = utf16.DecodeRune(c, low)
+	if !ok || c == utf8.RuneError {
 		return 0, 0
 	}
 	return c, 12

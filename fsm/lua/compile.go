@@ -27,10 +27,12 @@ func compile(source, name string, large bool, pay func(steps int) error) (c comp
 		return c, fmt.Errorf("%s: %w", name, err)
 	}
 	w := syntaxWalk{foldPowers: true, large: large}
-	if c.portable, err = w.compile(source, name, pay); err != nil {
+	c.portable, err = w.compile(source, name, pay)
+	if err != nil {
 		return c, err
 	}
-	if c.plain = c.portable; w.powersDiffer && !large {
+	c.plain = c.portable
+	if w.powersDiffer && !large {
 		c.plain, err = new(syntaxWalk).compile(source, name, nil)
 	}
 	return c, err
@@ -85,7 +87,8 @@ func (w *syntaxWalk) generate(statements []ast.Stmt, name string, hidden chunk.L
 			code, err = nil, errors.New("chunk is too complex")
 		}
 	}()
-	if code, err = lua.Compile(statements, name); err != nil {
+	code, err = lua.Compile(statements, name)
+	if err != nil {
 		return nil, err
 	}
 	for _, p := range chunk.Functions(code) {
@@ -130,7 +133,8 @@ func chunkName(name string) string {
 		return strings.Clone(name[1:min(len(name), maxChunkName)])
 	case strings.HasPrefix(name, "@"):
 		const most = maxChunkName - len(` '...' `) - 1
-		if name = name[1:]; len(name) > most {
+		name = name[1:]
+		if len(name) > most {
 			return dots + name[len(name)-most:]
 		}
 		return strings.Clone(name)

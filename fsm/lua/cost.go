@@ -151,7 +151,8 @@ func (e *Engine) countInheritance(L *lua.LState, t *lua.LTable, key lua.LValue, 
 		if !ok || mt == e.readOnlyMark || mt == e.globalsMark {
 			break
 		}
-		if t, ok = vm.Field(mt, event).(*lua.LTable); !ok {
+		t, ok = vm.Field(mt, event).(*lua.LTable)
+		if !ok {
 			break
 		}
 	}

@@ -34,7 +34,8 @@ type editionTables struct {
 
 // useEdition puts the tables of an Edition into the globals. It creates them at their first use, which scripts cannot notice.
 func (e *Engine) useEdition(ed Edition) {
-	if e.editionTables = e.editions[ed]; e.editionTables == nil {
+	e.editionTables = e.editions[ed]
+	if e.editionTables == nil {
 		e.editionTables = &editionTables{edition: ed, dialect: ed.version().Dialect()}
 		e.editions[ed] = e.editionTables
 		e.redis, e.cjson = openRedis(e), openJSON(e)

@@ -270,10 +270,12 @@ func (e *Engine) isRegistered(name string) bool {
 // parsePositional reads a name and a function.
 func (r *registration) parsePositional(L *lua.LState) (problem string) {
 	var ok bool
-	if r.Name, ok = textOf(L.Get(1)); !ok {
+	r.Name, ok = textOf(L.Get(1))
+	if !ok {
 		return errRegisterName
 	}
-	if r.callback, ok = L.Get(2).(*lua.LFunction); !ok {
+	r.callback, ok = L.Get(2).(*lua.LFunction)
+	if !ok {
 		return errRegisterCallback
 	}
 	return ""
@@ -294,15 +296,18 @@ func (r *registration) parseNamed(e *Engine, L *lua.LState) (problem string) {
 		}
 		switch strings.ToLower(key) {
 		case "function_name":
-			if r.Name, hasName = textOf(v); !hasName {
+			r.Name, hasName = textOf(v)
+			if !hasName {
 				return errNamedName
 			}
 		case "description":
-			if r.Description, r.Described = textOf(v); !r.Described {
+			r.Description, r.Described = textOf(v)
+			if !r.Described {
 				return errNamedDescription
 			}
 		case "callback":
-			if r.callback, ok = v.(*lua.LFunction); !ok {
+			r.callback, ok = v.(*lua.LFunction)
+			if !ok {
 				return errNamedCallback
 			}
 		case "flags":

@@ -44,7 +44,8 @@ func (c *instanceCache) add(in *instance) {
 // instantiate returns the instance of a library, or the error of the library. It runs the library unless the instance is in the cache.
 func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem string) {
 	t := threadOf(e.main)
-	if in = e.instances.byName[l.Name]; in != nil && in.library == l && in.limits == limits {
+	in = e.instances.byName[l.Name]
+	if in != nil && in.library == l && in.limits == limits {
 		return in, ""
 	}
 	registered, problem := e.register(l, limits, nil)
@@ -61,7 +62,8 @@ func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem s
 		in.callbacks[r.Name], roots[i] = r.callback, r.callback
 	}
 	var reusable bool
-	if in.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] }); reusable {
+	in.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })
+	if reusable {
 		e.instances.add(in)
 	}
 	return in, ""

@@ -77,7 +77,8 @@ func TestLarge(t *testing.T) {
 		{"local f " + repeat("f = function() end ", maxFunctions+1), "", "more than 25000 functions"},
 	} {
 		for want, limits := range map[*string]Limits{&c.before: levelSeven(), &c.after: levelEight()} {
-			if limits.Memory = 8 << 20; *want == "" {
+			limits.Memory = 8 << 20
+			if *want == "" {
 				continue
 			}
 			if got := runFor(e, limits, c.source); !strings.Contains(got, *want) {

@@ -89,7 +89,8 @@ func FuzzMsgpack(f *testing.F) {
 		if len(s) > shallow {
 			return
 		}
-		if values, err = call(t, e, "cmsgpack", "unpack", once[0]); err != nil {
+		values, err = call(t, e, "cmsgpack", "unpack", once[0])
+		if err != nil {
 			t.Fatalf("%q: packed as %q, which is refused: %v", s, once[0], err)
 		}
 		if twice, err := call(t, e, "cmsgpack", "pack", values...); err != nil || once[0] != twice[0] {

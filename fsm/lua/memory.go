@@ -62,7 +62,8 @@ func (e *Engine) reachableMemory(L *lua.LState) (bytes, steps int64) {
 		s.queue = s.queue[:len(s.queue)-1]
 		s.visit(last)
 	}
-	if steps = s.steps / valuesPerStep; e.limits.Large {
+	steps = s.steps / valuesPerStep
+	if e.limits.Large {
 		steps = s.steps/2 + stepsOfKey*s.seen.size
 	}
 	return s.bytes + e.heldBytes + e.temporaryBytes, steps
@@ -103,7 +104,8 @@ func (s *memoryWalk) addCode(p *lua.FunctionProto) {
 
 // add adds a value. Tables, functions and threads are queued for visit.
 func (s *memoryWalk) add(v lua.LValue) {
-	if s.steps++; s.steps%checkInterval == 0 && s.engine.host.Interrupted() {
+	s.steps++
+	if s.steps%checkInterval == 0 && s.engine.host.Interrupted() {
 		s.engine.halted = killed
 		s.engine.unwind(s.L)
 	}

@@ -67,7 +67,8 @@ func (m *matcher) matchSequence(s, p int) int {
 			}
 			return -1
 		case c == '%' && m.patternByte(p+1) == 'b':
-			if s = m.matchBalanced(s, p+2); s < 0 {
+			s = m.matchBalanced(s, p+2)
+			if s < 0 {
 				return -1
 			}
 			p += 4
@@ -84,7 +85,8 @@ func (m *matcher) matchSequence(s, p int) int {
 			p = end
 			continue
 		case c == '%' && clib.IsDigit(m.patternByte(p+1)):
-			if s = m.matchBackreference(s, m.pattern[p+1]); s < 0 {
+			s = m.matchBackreference(s, m.pattern[p+1])
+			if s < 0 {
 				return -1
 			}
 			p += 2

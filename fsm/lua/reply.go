@@ -30,7 +30,8 @@ func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 // countReplyPart counts a part of a reply, and reports whether the run may continue.
 func (e *Engine) countReplyPart(steps, bytes int) bool {
 	e.steps -= int64(steps)
-	if e.temporaryBytes += int64(bytes); e.temporaryBytes > e.limits.Memory {
+	e.temporaryBytes += int64(bytes)
+	if e.temporaryBytes > e.limits.Memory {
 		e.halted, e.neededBytes = tooLarge, e.temporaryBytes
 		return false
 	}

@@ -122,8 +122,10 @@ func (w *syntaxWalk) method(name string) {
 
 // enter goes one level deeper and reports whether the walk continues.
 func (w *syntaxWalk) enter() bool {
-	if w.depth++; w.depth > maxSyntaxDepth {
-		if w.err = errSyntaxDepth; w.large {
+	w.depth++
+	if w.depth > maxSyntaxDepth {
+		w.err = errSyntaxDepth
+		if w.large {
 			w.err = fmt.Errorf("%w: more than %d", errSyntaxDepth, maxSyntaxDepth)
 		}
 	}

@@ -92,7 +92,8 @@ func (t *thread) count(f *vm.Frame, inst uint32) {
 	if e.steps < e.checkpoint {
 		e.checkpointReached(t.L)
 	}
-	if e.temporaryBytes = 0; len(e.newTables) > 0 {
+	e.temporaryBytes = 0
+	if len(e.newTables) > 0 {
 		e.newTables = e.newTables[:0]
 	}
 	if t.callsBelow+f.Index > maxCalls {

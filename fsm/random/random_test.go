@@ -35,7 +35,8 @@ func TestSample(t *testing.T) {
 			for _, i := range picked {
 				counts[i]++
 			}
-			if slices.Sort(picked); len(slices.Compact(picked)) != c.count {
+			slices.Sort(picked)
+			if len(slices.Compact(picked)) != c.count {
 				t.Fatalf("sample of %d from %d: got a number twice", c.count, c.n)
 			}
 		}

@@ -12,7 +12,8 @@ import (
 // claim claims a port until fd is closed. A claim is the lock of an empty file, and ends with its process.
 func claim(port int) (fd int, err error) {
 	path := filepath.Join(os.TempDir(), "redraft-test-port-"+strconv.Itoa(port))
-	if fd, err = syscall.Open(path, syscall.O_CREAT|syscall.O_RDONLY|syscall.O_CLOEXEC, 0o600); err != nil {
+	fd, err = syscall.Open(path, syscall.O_CREAT|syscall.O_RDONLY|syscall.O_CLOEXEC, 0o600)
+	if err != nil {
 		return 0, err
 	}
 	if syscall.Flock(fd, syscall.LOCK_EX|syscall.LOCK_NB) != nil {

@@ -23,7 +23,8 @@ const (
 func ClaimPorts(count int) (first int, release func(), err error) {
 	for range 1000 {
 		first = firstPort + rand.IntN(lastPort-firstPort+2-count)
-		if release, err = claimRange(first, count); !errors.Is(err, syscall.EADDRINUSE) {
+		release, err = claimRange(first, count)
+		if !errors.Is(err, syscall.EADDRINUSE) {
 			return first, release, err
 		}
 	}
@@ -82,7 +83,8 @@ func probe(port int) error {
 
 // bind returns a stream socket that is bound to an address.
 func bind(family int, addr syscall.Sockaddr) (fd int, err error) {
-	if fd, err = newSocket(family); err != nil {
+	fd, err = newSocket(family)
+	if err != nil {
 		return 0, err
 	}
 	if err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err == nil {
@@ -99,7 +101,8 @@ func bind(family int, addr syscall.Sockaddr) (fd int, err error) {
 func newSocket(family int) (fd int, err error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	if fd, err = syscall.Socket(family, syscall.SOCK_STREAM, 0); err == nil {
+	fd, err = syscall.Socket(family, syscall.SOCK_STREAM, 0)
+	if err == nil {
 		syscall.CloseOnExec(fd)
 	}
 	return fd, err

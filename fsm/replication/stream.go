@@ -111,7 +111,8 @@ func (s *Stream) Begin(db int, name string, arguments int) {
 		s.selected = db
 		s.pending = appendBulk(appendBulk(appendHeader(s.pending, '*', 2), "SELECT"), strconv.Itoa(db))
 	}
-	if s.effects++; s.effects == 1 {
+	s.effects++
+	if s.effects == 1 {
 		s.selectStart, s.itemStart = start, len(s.pending)
 	}
 	s.pending = appendBulk(appendHeader(s.pending, '*', 1+arguments), name)

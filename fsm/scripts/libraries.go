@@ -172,7 +172,8 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 	if counted {
 		newest.Large = librarySteps&largeFlag != 0
 		edition := librarySteps >> editionShift
-		if newest.Edition = lua.Edition(edition); int64(newest.Edition) != edition || !newest.Edition.Known() {
+		newest.Edition = lua.Edition(edition)
+		if int64(newest.Edition) != edition || !newest.Edition.Known() {
 			return nil, errField
 		}
 		rules = []lua.Limits{newest}
@@ -183,7 +184,8 @@ func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64
 		e.SetLoadLimits(limits)
 		var with *Libraries
 		var l *lua.Library
-		if with, l, err = ls.Load(e, source, false, false, nil); err == nil {
+		with, l, err = ls.Load(e, source, false, false, nil)
+		if err == nil {
 			l.Steps = librarySteps
 			with.steps += librarySteps & stepsMask
 			return with, nil

@@ -49,7 +49,8 @@ func (s *segment) seek(depth uint8, frag uint32) int {
 	bound := place(frag, 0)
 	for step := 0; i < len(p) && p[i]-1 < bound; step++ {
 		// Entries that are inserted in order form long runs. No gap lies before a smaller entry, so they can be skipped.
-		if i++; step > 8 && i+step < len(p) && p[i+step]-1 < bound {
+		i++
+		if step > 8 && i+step < len(p) && p[i+step]-1 < bound {
 			i, step = i+step, 2*step
 		} else if step > 8 {
 			step /= 2

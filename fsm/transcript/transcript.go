@@ -72,7 +72,8 @@ func split(line string) ([]string, error) {
 				return nil, err
 			}
 			rest = line[len(quoted):]
-			if word, err = strconv.Unquote(quoted); err != nil {
+			word, err = strconv.Unquote(quoted)
+			if err != nil {
 				return nil, err
 			}
 		}

@@ -162,7 +162,8 @@ func TestFit(t *testing.T) {
 		if fits != inside || got != f.truncate(uint64(n)+uint64(by)) {
 			t.Fatalf("%v: %d + %d: Wrap gives %d, fits %v", f, n, by, got, fits)
 		}
-		if _, fits = f.Add(n, by, Fail); fits != inside {
+		_, fits = f.Add(n, by, Fail)
+		if fits != inside {
 			t.Fatalf("%v: %d + %d: Fail returns fits = %v", f, n, by, fits)
 		}
 	}

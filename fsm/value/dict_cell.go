@@ -123,7 +123,8 @@ func (d *Dict) freeCell(m *Memory, ref arena.Ref) {
 	if f == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}
-	if _, at = d.part(cell, f, at); c == codeLong {
+	_, at = d.part(cell, f, at)
+	if c == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}
 	m.Free(ref, bornIn(cell))

@@ -143,7 +143,8 @@ func TestDictModel(t *testing.T) {
 		seen, old := make(chan map[string]string, 1), d
 		go func() { seen <- readAll(old, cells) }()
 		was := maps.Clone(model)
-		if d = d.Writable(&m); d == old || d.Writable(&m) != d {
+		d = d.Writable(&m)
+		if d == old || d.Writable(&m) != d {
 			t.Fatal("Writable must return a clone of a Dict in a view, and the clone itself after that")
 		}
 		changeDict(t, r, pairs, &m, d, model, 100)
@@ -189,7 +190,8 @@ func TestDictFreedDuringView(t *testing.T) {
 	go func() { seen <- readAll(d, cells) }()
 	for n, done := 0, false; !done; n++ {
 		var freed int
-		if freed, done = d.FreeSome(&m, 100); freed > 110 || n > 100 {
+		freed, done = d.FreeSome(&m, 100)
+		if freed > 110 || n > 100 {
 			t.Fatalf("step freed %d cells, or there are too many steps: %d", freed, n)
 		}
 	}

@@ -290,7 +290,8 @@ func (h *Hash) SetDeadlines(all []FieldDeadline) error {
 			return wrong("is not in the order of the fields", rest[0])
 		}
 	}
-	if h.makeExpiring(all); h.expiring == nil {
+	h.makeExpiring(all)
+	if h.expiring == nil {
 		return nil
 	}
 	for _, f := range all {

@@ -124,7 +124,8 @@ func TestExpiringHashModel(t *testing.T) {
 			for range r.IntN(10) {
 				changeExpiring(t, &h, model, now, limits, r.IntN)
 			}
-			if now += int64(r.IntN(60)); r.IntN(3) == 0 {
+			now += int64(r.IntN(60))
+			if r.IntN(3) == 0 {
 				removeDue(t, &h, model, now, 1+r.IntN(5))
 			}
 			if !bytes.Equal(old, before) {
@@ -227,7 +228,8 @@ func freeExpiringDict(t *testing.T, m *Memory, z *ExpiringDict) {
 	n, total := z.Len(), 0
 	for done := false; !done; {
 		var freed int
-		if freed, done = z.FreeSome(m, 3); freed > 3+n {
+		freed, done = z.FreeSome(m, 3)
+		if freed > 3+n {
 			t.Fatalf("a step freed %d cells, want at most 3 more than there are fields", freed)
 		}
 		total += freed

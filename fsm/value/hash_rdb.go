@@ -88,7 +88,8 @@ func describePack(pack listpack.Listpack) (h snapshot.ExpiringHash) {
 	eachTriple(pack, func(_, _, d listpack.Element) bool {
 		h.Fields++
 		if at := deadlineIn(d); at != 0 {
-			if h.Deadlines++; h.Deadlines == 1 || at < h.Earliest {
+			h.Deadlines++
+			if h.Deadlines == 1 || at < h.Earliest {
 				h.Earliest = at
 			}
 		}

@@ -67,7 +67,8 @@ type lexBound struct {
 // ParseLexInterval reads the bounds of ZRANGEBYLEX: "-" and "+" for the beginning and the end of all names, or a
 // name after a bracket, or after a parenthesis if it is exclusive.
 func ParseLexInterval(low, high []byte) (in LexInterval, ok bool) {
-	if in.min, ok = parseLexBound(low); !ok {
+	in.min, ok = parseLexBound(low)
+	if !ok {
 		return in, false
 	}
 	in.max, ok = parseLexBound(high)

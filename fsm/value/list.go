@@ -99,7 +99,8 @@ func (l *List) contains(v []byte, backwards bool) (found bool) {
 // Push adds an element at the front or at the back. It copies the bytes, which may be a view of the list as it was
 // before its first change.
 func (l *List) Push(v []byte, front bool) {
-	if l.Reserve(v); l.isListpack {
+	l.Reserve(v)
+	if l.isListpack {
 		l.pushListpack(front, v)
 		return
 	}
@@ -126,7 +127,8 @@ func (l *List) Push(v []byte, front bool) {
 
 // Insert inserts an element before or after element i.
 func (l *List) Insert(i int, after bool, v []byte) {
-	if l.Reserve(v); l.isListpack {
+	l.Reserve(v)
+	if l.isListpack {
 		if after {
 			i++
 		}
@@ -139,7 +141,8 @@ func (l *List) Insert(i int, after bool, v []byte) {
 
 // Set replaces element i by v.
 func (l *List) Set(i int, v []byte) {
-	if l.Reserve(v); l.isListpack {
+	l.Reserve(v)
+	if l.isListpack {
 		l.setPack(l.pack.Replace(l.m.nextScratch(l.pack, len(l.pack)+len(v)), l.pack.OffsetOf(i), v))
 		return
 	}

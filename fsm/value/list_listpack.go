@@ -47,7 +47,8 @@ func (l *List) convertToQuicklist() {
 
 // PushAll is Push for several elements. It chooses the encoding once for all of them.
 func (l *List) PushAll(elements [][]byte, front bool) {
-	if l.Reserve(elements...); l.isListpack {
+	l.Reserve(elements...)
+	if l.isListpack {
 		l.pushListpack(front, elements...)
 		return
 	}

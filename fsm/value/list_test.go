@@ -174,7 +174,8 @@ func checkNodes(t testing.TB, q *Quicklist) {
 				n, e = walk(p.branch, depth+1)
 			case !p.plain:
 				var err error
-				if e, err = snapshot.ValidateListpack(p.bytes); e == 0 || err != nil {
+				e, err = snapshot.ValidateListpack(p.bytes)
+				if e == 0 || err != nil {
 					t.Fatalf("got an invalid node, or one with %d elements: %x", e, p.bytes)
 				}
 			}

@@ -83,7 +83,8 @@ func (p *PagedString) Compact(limit int) (more bool) {
 		if p.pages[i].bytes == nil {
 			continue
 		}
-		if limit--; limit < 0 {
+		limit--
+		if limit < 0 {
 			return true
 		}
 		copy(p.basePage(i), p.stored(i))

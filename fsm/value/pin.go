@@ -35,7 +35,8 @@ func (p *Pin) push(r retired) {
 func (p *Pin) pop() retired {
 	last := &p.kept[len(p.kept)-1]
 	r := (*last)[len(*last)-1]
-	if *last = (*last)[:len(*last)-1]; len(*last) == 0 {
+	*last = (*last)[:len(*last)-1]
+	if len(*last) == 0 {
 		*last, p.kept = nil, p.kept[:len(p.kept)-1]
 	}
 	return r
@@ -64,7 +65,8 @@ func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) 
 	older, found := slices.BinarySearchFunc(m.pins, p, func(a, b *Pin) int { return cmp.Compare(a.epoch, b.epoch) })
 	if found {
 		m.pins, m.privateFrom = slices.Delete(m.pins, older, older+1), 0
-		if m.Frozen = len(m.pins) > 0; m.Frozen {
+		m.Frozen = len(m.pins) > 0
+		if m.Frozen {
 			m.privateFrom = m.pins[len(m.pins)-1].epoch
 		}
 	}

@@ -148,7 +148,8 @@ func (b *listBranch) remove(m *Memory, k int) {
 		return
 	}
 	b.children[i] = sub.asChild()
-	if i = max(i, 1); i == len(b.children) {
+	i = max(i, 1)
+	if i == len(b.children) {
 		return
 	}
 	if left, right := b.children[i-1].branch, b.children[i].branch; len(left.children)+len(right.children) <= branchWidth/2 {

@@ -67,7 +67,8 @@ func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err err
 	s := &d.set
 	switch t {
 	case snapshot.TypeSetIntset:
-		if s.ints, err = r.Intset(); err == nil && d.converts && s.Len() > s.limit {
+		s.ints, err = r.Intset()
+		if err == nil && d.converts && s.Len() > s.limit {
 			s.convertToLarge()
 		}
 	case snapshot.TypeSetListpack:
@@ -76,7 +77,8 @@ func (d *setDecoder) decode(r *snapshot.Reader, t snapshot.Type) (_ Set, err err
 	default:
 		err = r.CountedSet(d.begin, d.add)
 	}
-	if d.endNumbers(); err == nil && s.Len() == 0 {
+	d.endNumbers()
+	if err == nil && s.Len() == 0 {
 		err = ErrEmpty
 	}
 	if err != nil && s.dict != nil {

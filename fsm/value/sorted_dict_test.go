@@ -155,7 +155,8 @@ func TestSortedDictModel(t *testing.T) {
 		}
 		seen := make(chan error, 1)
 		go func() { seen <- sameSortedDict(old, cells, order, was) }()
-		if z = z.Writable(&m); z == old || z.Writable(&m) != z {
+		z = z.Writable(&m)
+		if z == old || z.Writable(&m) != z {
 			t.Fatal("Writable must return a clone of a SortedDict in a view, and the clone itself after that")
 		}
 		changeSortedDict(t, r, pairs, &m, z, model, 150)
@@ -194,7 +195,8 @@ func TestSortedDictModel(t *testing.T) {
 func sameSortedDict(z *SortedDict, cells Cells, order []string, scores map[string]float64) (err error) {
 	i := len(order)
 	z.Range(cells, 0, z.Len(), true, func(member []byte, score float64) bool {
-		if i--; i < 0 || order[i] != string(member) || scores[order[i]] != score {
+		i--
+		if i < 0 || order[i] != string(member) || scores[order[i]] != score {
 			err = fmt.Errorf("the view has changed: got member %.40q with %g at rank %d", member, score, i)
 		}
 		return err == nil

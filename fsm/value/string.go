@@ -62,7 +62,8 @@ func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 				piece = zeros
 			}
 			piece = piece[:min(len(piece), to-at, pageSize-at%pageSize)]
-			if at += len(piece); !yield(piece) {
+			at += len(piece)
+			if !yield(piece) {
 				return
 			}
 		}
@@ -100,7 +101,8 @@ func (s String) FindBit(want byte, from, to uint64) (at uint64, ok bool) {
 	start := from &^ 7
 	for piece := range s.Pieces(int(from/8), int((to+7)/8)) {
 		end := start + 8*uint64(len(piece))
-		if at, ok = FindBit(piece, want, max(from, start)-start, min(to, end)-start); ok {
+		at, ok = FindBit(piece, want, max(from, start)-start, min(to, end)-start)
+		if ok {
 			return start + at, true
 		}
 		start = end

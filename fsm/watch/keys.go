@@ -58,7 +58,8 @@ func CountKeys(b []byte) (n int) {
 	r.Uvarint()
 	for ; r.Len() > 0; n++ {
 		r.Uvarint()
-		if r.Bytes(); r.Failed() {
+		r.Bytes()
+		if r.Failed() {
 			break
 		}
 	}

@@ -198,7 +198,8 @@ func (l *Watchers) KeyExpired(key Key) {
 func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
 		w := l.unmarked[i] // mark moves the last one to its place, which was visited before
-		if l.Budget -= len(w.keys); l.Budget < 0 {
+		l.Budget -= len(w.keys)
+		if l.Budget < 0 {
 			l.mark(w)
 			continue
 		}

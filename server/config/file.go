@@ -105,7 +105,8 @@ func (r *Reader) readLine(source, line string) {
 		d.markInvalid(errQuotes)
 		return
 	}
-	switch d.Parameter, ok = r.config.Lookup(words[0]); {
+	d.Parameter, ok = r.config.Lookup(words[0])
+	switch {
 	case !ok:
 		r.markUnknown(d, ErrUnknownParameter, "`redraft help parameters` lists the directives")
 	case len(words) < 2:
@@ -179,7 +180,8 @@ func (r *Reader) set(d *Directive, words []string) {
 	d.overrides = d.overrides && !p.Is(parameter.Partial)
 	r.seen[p.Name] = true
 	var err error
-	if d.value, err = p.Parse(c.Get(p.Name), value); err != nil {
+	d.value, err = p.Parse(c.Get(p.Name), value)
+	if err != nil {
 		d.markInvalid(err)
 	} else if p.Accepted == nil {
 		c.store(p, d.value)

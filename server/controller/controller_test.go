@@ -350,7 +350,8 @@ func TestWorthReporting(t *testing.T) {
 		{func(s *clustermap.Status) { s.Bytes -= 10 << 20 }, bytesInterval, true},
 	} {
 		now := old
-		if test.change(&now); worthReporting(old, now, test.age) != test.want {
+		test.change(&now)
+		if worthReporting(old, now, test.age) != test.want {
 			t.Errorf("%+v after %v: want %v", now, test.age, test.want)
 		}
 	}

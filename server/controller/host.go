@@ -139,7 +139,8 @@ func (h *host) votersGone(number int) bool {
 	v, root, voters, gone := h.View(number), h.View(0), 0, 0
 	for _, m := range v.Members {
 		if m.Voter {
-			if voters++; root.member(m.ID).ID == "" {
+			voters++
+			if root.member(m.ID).ID == "" {
 				gone++
 			}
 		}

@@ -156,7 +156,8 @@ func (hc *hostedCopy) withdraw() {
 func (hc *hostedCopy) round(ctx context.Context, g *clustermap.Group, leads bool) error {
 	if leads {
 		hc.claims.leads(time.Now())
-		if hc.noteElection(g); hc.awaitsSuccessor(g) {
+		hc.noteElection(g)
+		if hc.awaitsSuccessor(g) {
 			return nil
 		}
 		return errors.Join(hc.copyAndReport(ctx, g), hc.removeOthers(ctx, g), hc.passToMaster(ctx, g))

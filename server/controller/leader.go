@@ -113,7 +113,8 @@ func (hc *hostedCopy) removeOthers(ctx context.Context, g *clustermap.Group) err
 		return err
 	}
 	m := hc.Map()
-	if g = m.Group(hc.number); g == nil {
+	g = m.Group(hc.number)
+	if g == nil {
 		return nil
 	}
 	if steps := departed(g, v); steps != nil {

@@ -92,7 +92,8 @@ func TestReplicaTakesOver(t *testing.T) {
 			w.await(func() string { return missing(leader() != master.id, "there is no election") })
 			first := leader()
 			w.revive(master)
-			if w.masters(); first != replica.id || leader() != replica.id {
+			w.masters()
+			if first != replica.id || leader() != replica.id {
 				w.fail("the leader was %s and is %s, want %s", first, leader(), replica.id)
 			}
 			master, replica = replica, master

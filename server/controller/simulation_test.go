@@ -272,7 +272,8 @@ func TestFullNodes(t *testing.T) {
 				w.full.Store(true)
 				request(w)
 				for range 120 {
-					if time.Sleep(time.Second); w.unfinished() == "" && w.refused.Load() > 0 {
+					time.Sleep(time.Second)
+					if w.unfinished() == "" && w.refused.Load() > 0 {
 						w.fail("the request has ended as if it had worked")
 					}
 				}

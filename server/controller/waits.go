@@ -51,7 +51,8 @@ func (l *waitLog) note(log *slog.Logger, waits []placement.Wait, now time.Time) 
 		if !known {
 			since = now
 		}
-		if l.since[w] = since; now.Sub(since) >= warnAfter && !slices.Contains(l.warned, w) {
+		l.since[w] = since
+		if now.Sub(since) >= warnAfter && !slices.Contains(l.warned, w) {
 			l.warned = append(l.warned, w)
 			log.Warn("the groups are not as planned yet", "reason", w.Text)
 		}

@@ -153,7 +153,8 @@ func (w *world) electorate(group int, members []Member) (running []string) {
 	voters := 0
 	for _, m := range members {
 		if m.Voter {
-			if voters++; w.runs(m.ID, group) {
+			voters++
+			if w.runs(m.ID, group) {
 				running = append(running, m.ID)
 			}
 		}
@@ -280,7 +281,8 @@ func (n *worldNode) view(group int) (v View) {
 	v.Term, v.Leader = g.term, g.leader
 	for _, m := range g.members {
 		m.Up = w.runs(m.ID, group)
-		if m.Down = !m.Up; group == 0 {
+		m.Down = !m.Up
+		if group == 0 {
 			m.Host = w.node(m.ID).host
 		}
 		v.Members = append(v.Members, m)
@@ -532,7 +534,8 @@ func (w *world) remove(n *worldNode) bool {
 	if leader == nil || leader == n {
 		return false
 	}
-	if leader.readMap(); leader.controller.CheckRemove(n.id) != nil || !w.dispensable(n) || leader.RemoveMember(w.t.Context(), 0, n.id) != nil {
+	leader.readMap()
+	if leader.controller.CheckRemove(n.id) != nil || !w.dispensable(n) || leader.RemoveMember(w.t.Context(), 0, n.id) != nil {
 		return false
 	}
 	w.note("%s is removed", n.id)

@@ -26,7 +26,8 @@ func TestContext(t *testing.T) {
 		c.End()
 		c.Cancel()
 		<-derived.Done()
-		if ctx = c.Begin(time.Hour); ctx.Err() != context.Canceled {
+		ctx = c.Begin(time.Hour)
+		if ctx.Err() != context.Canceled {
 			t.Error("a request that began after Cancel is not canceled")
 		}
 		c.End()
@@ -67,7 +68,8 @@ func TestEndedContextStaysEnded(t *testing.T) {
 		<-done
 		c.End()
 		for _, next := range []func(){func() { c.Begin(time.Hour) }, c.Cancel} {
-			if next(); ctx.Err() != context.DeadlineExceeded || ctx.Done() != done {
+			next()
+			if ctx.Err() != context.DeadlineExceeded || ctx.Done() != done {
 				t.Errorf("the context of an earlier request has changed: its error is %v", ctx.Err())
 			}
 		}

@@ -64,7 +64,8 @@ func (q *testLoop) connect() (client net.Conn, server serverConn) {
 	if err != nil {
 		q.t.Fatal(err)
 	}
-	if server = socket.Of(accepted).(*socket.Conn); !q.PollsSockets() {
+	server = socket.Of(accepted).(*socket.Conn)
+	if !q.PollsSockets() {
 		server = pump.New(accepted, nil)
 	}
 	q.t.Cleanup(func() { _, _ = client.Close(), server.Close() })

@@ -36,7 +36,8 @@ func newPoller() (*poller, error) {
 		p.count = p.poll(fd)
 		return p.count > 0 || !p.wait
 	}
-	if p.raw, err = p.file.SyscallConn(); err != nil {
+	p.raw, err = p.file.SyscallConn()
+	if err != nil {
 		return nil, err
 	}
 	return p, nil

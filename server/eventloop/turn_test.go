@@ -36,7 +36,8 @@ func TestDefer(t *testing.T) {
 	if !slices.Equal([]*Conn{next(), next()}, []*Conn{a, b}) {
 		t.Error("the deferred turns have changed places")
 	}
-	if a.Rearm(false); next() != a || a.Defer() {
+	a.Rearm(false)
+	if next() != a || a.Defer() {
 		t.Error("want another turn, which is not deferred because it is alone")
 	}
 }

@@ -54,22 +54,27 @@ type Identity struct {
 func Load(o Options) (*Identity, error) {
 	i := &Identity{options: o}
 	var err error
-	if i.protocols, err = ParseProtocols(o.Protocols); err != nil {
+	i.protocols, err = ParseProtocols(o.Protocols)
+	if err != nil {
 		return nil, err
 	}
-	if i.ciphers, err = ParseCiphers(o.Ciphers); err != nil {
+	i.ciphers, err = ParseCiphers(o.Ciphers)
+	if err != nil {
 		return nil, err
 	}
-	if i.own, err = o.Own.load(); err != nil {
+	i.own, err = o.Own.load()
+	if err != nil {
 		return nil, err
 	}
 	i.client = i.own
 	if o.Client != (Pair{}) {
-		if i.client, err = o.Client.load(); err != nil {
+		i.client, err = o.Client.load()
+		if err != nil {
 			return nil, err
 		}
 	}
-	if i.trusted, err = i.loadAuthorities(o.CAFile, o.CADir); err != nil {
+	i.trusted, err = i.loadAuthorities(o.CAFile, o.CADir)
+	if err != nil {
 		return nil, err
 	}
 	i.authorities = poolOf(i.trusted)

@@ -38,7 +38,8 @@ func readKey(path, pass string) ([]byte, error) {
 	}
 	for {
 		var block *pem.Block
-		if block, rest = pem.Decode(rest); block == nil {
+		block, rest = pem.Decode(rest)
+		if block == nil {
 			return nil, errNoKey
 		}
 		if !strings.HasSuffix(block.Type, "PRIVATE KEY") {

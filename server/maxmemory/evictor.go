@@ -200,7 +200,8 @@ func (ev *Evictor) take() []fsm.Victim {
 	}
 	n := min(len(ev.queue), evictAtOnce)
 	victims := ev.queue[:n:n]
-	if ev.queue = ev.queue[n:]; len(ev.queue) == 0 {
+	ev.queue = ev.queue[n:]
+	if len(ev.queue) == 0 {
 		ev.queue = nil
 	}
 	return victims

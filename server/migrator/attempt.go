@@ -73,7 +73,8 @@ func (a *attempt) run(ctx context.Context) error {
 
 // follow connects, loads a snapshot if the source sends one, and applies the stream.
 func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
-	if a.link, err = openLink(ctx, a.addr, a.settings); err != nil {
+	a.link, err = openLink(ctx, a.addr, a.settings)
+	if err != nil {
 		return err
 	}
 	a.link.received = &a.received
@@ -93,7 +94,8 @@ func (a *attempt) follow(ctx context.Context, from *fsm.Source) (err error) {
 	to := fsm.Source{ID: psync.id, DB: from.DB, Skipped: from.Skipped}
 	if psync.full {
 		a.setKeepAlive(a.link.sendNewline)
-		if to.DB, to.Skipped, err = a.load(ctx, psync.id == from.ID); err != nil {
+		to.DB, to.Skipped, err = a.load(ctx, psync.id == from.ID)
+		if err != nil {
 			return err
 		}
 	}

@@ -75,7 +75,8 @@ func newRigAt(t *testing.T, s Settings, level uint64) *rig {
 }
 
 func (r *rig) configure(s Settings) {
-	if s.Host, s.Port = "node", "7"; s.Timeout == 0 {
+	s.Host, s.Port = "node", "7"
+	if s.Timeout == 0 {
 		s.Timeout = testTimeout
 	}
 	r.settings.Store(&s)
@@ -102,7 +103,8 @@ func (r *rig) propose(_ context.Context, item []byte, out reply.Sink) error {
 		return errors.New("the disks are full")
 	}
 	r.apply(item, out)
-	if r.proposals++; r.proposals%2 == 1 {
+	r.proposals++
+	if r.proposals%2 == 1 {
 		return errors.New("the outcome is unknown")
 	}
 	return nil
@@ -112,7 +114,8 @@ func (r *rig) propose(_ context.Context, item []byte, out reply.Sink) error {
 func (r *rig) expect(db int, line, want string) {
 	r.t.Helper()
 	var out reply.Recorder
-	if r.apply(logitem.Append(nil, db, bytes.Fields([]byte(line))), &out); !strings.HasPrefix(out.String(), want) {
+	r.apply(logitem.Append(nil, db, bytes.Fields([]byte(line))), &out)
+	if !strings.HasPrefix(out.String(), want) {
 		r.t.Fatalf("%s: got %.100q, want %q", line, out.String(), want)
 	}
 }

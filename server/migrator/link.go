@@ -137,7 +137,8 @@ func (l *link) askWords(words ...string) (values []string, err error) {
 			continue
 		}
 		if line[0] != ':' {
-			if line, err = l.readValue(line, bufferBytes, words[0]); err != nil {
+			line, err = l.readValue(line, bufferBytes, words[0])
+			if err != nil {
 				return nil, err
 			}
 		}
@@ -186,7 +187,8 @@ func (l *link) logIn(s Settings) (clusterID string, err error) {
 		return "", fmt.Errorf("the source refuses the connection: %.200s", answer[1:])
 	}
 	_, rest, isNode := strings.Cut(answer, "\nraft_cluster_id:")
-	if clusterID, _, _ = strings.Cut(rest, "\r"); isNode && clusterID == "" {
+	clusterID, _, _ = strings.Cut(rest, "\r")
+	if isNode && clusterID == "" {
 		return "", ErrStarting
 	}
 	return clusterID, nil
@@ -226,7 +228,8 @@ func (l *link) handshake(s Settings, id string, offset int64) (psyncReply, error
 	}
 	known := s.OneShard
 	if !s.OneShard {
-		if known, err = l.checkAllSlots(); err != nil {
+		known, err = l.checkAllSlots()
+		if err != nil {
 			return psyncReply{}, err
 		}
 	}

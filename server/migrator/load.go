@@ -45,7 +45,8 @@ func (a *attempt) load(ctx context.Context, sameHistory bool) (db int, skipped i
 	a.c.Log.Info("migration: the source sends a snapshot", "source", a.addr)
 	began := time.Now()
 	l := &loader{attempt: a, scratch: keyspace.New(rand.Uint64())}
-	if l.from, err = a.link.beginTransfer(); err != nil {
+	l.from, err = a.link.beginTransfer()
+	if err != nil {
 		return 0, 0, err
 	}
 	l.meter = meter.New(l.from.total, meter.Bytes)

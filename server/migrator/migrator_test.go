@@ -170,7 +170,8 @@ func TestUnsupportedKeysAreCounted(t *testing.T) {
 	s := r.accept("? -1")
 	s.say(fullResync(firstID, rdbWithModule()))
 	s.awaitAck(100)
-	if r.expect(0, "DBSIZE", ":1"); r.machine.Source().Skipped != 1 {
+	r.expect(0, "DBSIZE", ":1")
+	if r.machine.Source().Skipped != 1 {
 		t.Errorf("the source is %+v", r.machine.Source())
 	}
 }

@@ -78,7 +78,8 @@ func shardSlots(answer string) int {
 		}
 		slotsOf[w[id]] = w[firstSlot:]
 		if slices.Contains(strings.Split(w[flags], ","), "myself") {
-			if shard = w[master]; shard == "-" {
+			shard = w[master]
+			if shard == "-" {
 				shard = w[id]
 			}
 		}

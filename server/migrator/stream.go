@@ -97,7 +97,8 @@ func (r *commandReader) tooLong(further int64) error {
 
 // next returns the arguments of the next command, which are valid until the next call. There are none for an empty line.
 func (r *commandReader) next() ([][]byte, error) {
-	if clear(r.args); cap(r.buf) > batchBytes || cap(r.args) > batchBytes {
+	clear(r.args)
+	if cap(r.buf) > batchBytes || cap(r.args) > batchBytes {
 		r.args, r.buf = nil, nil
 	}
 	r.args, r.buf = r.args[:0], r.buf[:0]
@@ -115,7 +116,8 @@ func (r *commandReader) next() ([][]byte, error) {
 // line reads a line, and returns it without its end.
 func (r *commandReader) line() ([]byte, error) {
 	line, err := r.in.ReadSlice('\n')
-	if r.offset += int64(len(line)); r.offset > r.limit {
+	r.offset += int64(len(line))
+	if r.offset > r.limit {
 		return nil, r.tooLong(0)
 	}
 	return bytes.TrimRight(line, "\r\n"), err

@@ -103,7 +103,8 @@ func (a *attempt) stillPlanned() slots.Set { return planned(a.c.Map(), a.From, a
 
 // cancelMove ends the plan for those of the slots that are still to move to the target.
 func (a *attempt) cancelMove(ctx context.Context, set slots.Set, reason string) error {
-	if set = set.Intersect(a.stillPlanned()); set.IsEmpty() {
+	set = set.Intersect(a.stillPlanned())
+	if set.IsEmpty() {
 		return nil
 	}
 	if err := a.changeMap(ctx, CancelMove, clustermap.Step{CancelMove: &clustermap.CancelMove{Slots: set, Reason: reason}}); err != nil {
@@ -118,7 +119,8 @@ func (a *attempt) run(ctx context.Context) (err error) {
 	if err := a.advance(ctx, Leave, fsm.Leave(a.Attempt), ownership.Leaving); err != nil {
 		return err
 	}
-	if a.sender, err = a.c.Machine.Send(a.Attempt); err != nil {
+	a.sender, err = a.c.Machine.Send(a.Attempt)
+	if err != nil {
 		return err
 	}
 	defer a.sender.Close()
@@ -273,7 +275,8 @@ func (a *attempt) freezeAndGive(ctx context.Context) (last [][]byte, err error) 
 	if err := a.advance(ctx, Freeze, fsm.Freeze(a.Attempt), ownership.Frozen); err != nil {
 		return nil, err
 	}
-	if last, err = a.sendLast(ctx); err != nil {
+	last, err = a.sendLast(ctx)
+	if err != nil {
 		if a.heavyKeys != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			err = a.heavyKeys
 		}
@@ -296,7 +299,8 @@ func (a *attempt) sendLast(ctx context.Context) (unsent [][]byte, err error) {
 		if item == nil {
 			return unsent, err
 		}
-		if unsent = append(unsent, item); len(unsent) == 1 && len(item) <= min(fewBytes, a.c.MaxItem()/2) {
+		unsent = append(unsent, item)
+		if len(unsent) == 1 && len(item) <= min(fewBytes, a.c.MaxItem()/2) {
 			continue
 		}
 		if err := a.send(ctx, Last, unsent...); err != nil {

@@ -128,7 +128,8 @@ func explore(b bounds) (states int, violation string) {
 	}
 	for ; at < len(queue); at++ {
 		s := queue[at].state
-		if violation = m.check(s); violation != "" {
+		violation = m.check(s)
+		if violation != "" {
 			var schedule []message
 			for v := at; v != 0; v = int(queue[v].parent) {
 				schedule = append(schedule, queue[v].by)
@@ -149,7 +150,8 @@ func (m *model) check(s state) (violation string) {
 	owners := 0
 	for g := range uint8(3) {
 		if group := m.group(s.logs, g); group.Serves(0, false) && m.cm(s.logs).Group(int(g)) != nil {
-			if owners++; group.value != s.latest && (!s.emptied || group.value != 0) {
+			owners++
+			if group.value != s.latest && (!s.emptied || group.value != 0) {
 				return "a lost write"
 			}
 		}
@@ -194,7 +196,8 @@ func (m *model) clients(s state, g uint8) {
 		m.do(next, message{kind: write, from: g, value: next.latest})
 	}
 	if next := s; s.flushes < m.flushes && group.Stage != ownership.Given {
-		if next.flushes++; group.Serves(0, false) && named {
+		next.flushes++
+		if group.Serves(0, false) && named {
 			next.latest = 0
 		}
 		next.emptied = s.emptied || group.Serves(0, false) && !named
@@ -211,7 +214,8 @@ func (m *model) faults(s state, g uint8) {
 	group, mapped := m.group(s.logs, g), m.cm(s.logs).Group(int(g))
 	// A seal may come at any time after the planner has asked for it, which it does only for a group that has had slots.
 	if next, msg := s, (message{kind: seal, from: g}); s.seals < m.drops && mapped != nil && mapped.NeedsSeal() && !group.Sealed {
-		if next.seals++; m.apply(&next.logs, msg) == ownership.OK {
+		next.seals++
+		if m.apply(&next.logs, msg) == ownership.OK {
 			m.emit(next, msg)
 		}
 	}
@@ -219,7 +223,8 @@ func (m *model) faults(s state, g uint8) {
 	if group.Sealed || m.bounds.flaw == noSeal {
 		msg.kind = dropSealed
 	}
-	if s.drops++; s.drops <= m.drops && m.apply(&s.logs, msg) == ownership.OK {
+	s.drops++
+	if s.drops <= m.drops && m.apply(&s.logs, msg) == ownership.OK {
 		m.emit(s, msg)
 	}
 }
@@ -269,7 +274,8 @@ func (m *model) start(s state, i int) {
 	cm := m.cm(s.logs)
 	for g := range uint8(3) {
 		next, group := s, m.group(s.logs, g)
-		if next.drivers[i] = m.resume(s.logs, g); group.Stage != ownership.None {
+		next.drivers[i] = m.resume(s.logs, g)
+		if group.Stage != ownership.None {
 			m.emit(next, message{})
 			continue
 		}
@@ -379,7 +385,8 @@ func TestModel(t *testing.T) {
 	}
 	for _, b := range all {
 		states, violation := explore(b)
-		if t.Logf("%d states with %+v", states, b); violation != "" {
+		t.Logf("%d states with %+v", states, b)
+		if violation != "" {
 			t.Error(violation)
 		}
 	}
@@ -399,7 +406,8 @@ func TestModelFindsFlaws(t *testing.T) {
 			b.attempts, b.drops, b.oldMaps = 3, 1, true
 		}
 		states, violation := explore(b)
-		if t.Logf("if %s: %s (%d states)", f, violation, states); !strings.HasPrefix(violation, want) {
+		t.Logf("if %s: %s (%d states)", f, violation, states)
+		if !strings.HasPrefix(violation, want) {
 			t.Errorf("if %s, want %s", f, want)
 		}
 	}

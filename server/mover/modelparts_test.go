@@ -132,7 +132,8 @@ func (p *parts) applyToGroup(part uint16, m message) effect {
 		answer = o.Take(a, r, uint64(min(1, value)), 1)
 	case firstKeys, lastKeys:
 		var fresh bool
-		if answer, fresh = o.Receive(a.From, a.Number, r.Items, uint64(m.before), r.Digest); fresh {
+		answer, fresh = o.Receive(a.From, a.Number, r.Items, uint64(m.before), r.Digest)
+		if fresh {
 			value = m.value
 		}
 	case seal:

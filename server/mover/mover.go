@@ -120,7 +120,8 @@ func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
 		_, errClear := m.clearArrivals(ctx) // also while a target does not answer
 		return true, cmp.Or(err, errClear)
 	}
-	if worked, err = m.clearArrivals(ctx); worked {
+	worked, err = m.clearArrivals(ctx)
+	if worked {
 		return true, err
 	}
 	return m.begin(ctx)

@@ -243,7 +243,8 @@ func TestSlowLastKeysThawTheSlots(t *testing.T) {
 	d := w.start(0, func(c *Config) {
 		c.MaxFreeze = 100 * time.Millisecond
 		c.BeforeStep = func(step Step) {
-			if present = step; step == Freeze && !thawed.Load() {
+			present = step
+			if step == Freeze && !thawed.Load() {
 				w.fill("{k}", 1, 2*fewBytes)
 			}
 			thawed.CompareAndSwap(false, step == Abort)

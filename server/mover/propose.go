@@ -43,7 +43,8 @@ func (m *Mover) propose(ctx context.Context, step Step, group int, items ...[]by
 	m.holdAt(ctx, step)
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout+time.Duration(size(items)/slowestBytesPerSecond)*time.Second)
 	defer cancel()
-	if replies, err = m.repeat(ctx, group, items); err != nil {
+	replies, err = m.repeat(ctx, group, items)
+	if err != nil {
 		return nil, fmt.Errorf("step %s in group %d: %w", step, group, err)
 	}
 	return replies, nil

@@ -91,7 +91,8 @@ func (m *Mover) fenceAll(ctx context.Context) (number uint64, err error) {
 		if cm.IsAbandoned(g.Number) || g.Founder != 0 { // a group with a founder has never been a target
 			continue
 		}
-		if number, err = m.fence(ctx, g.Number); err != nil && !errors.Is(err, clustermap.ErrNoGroup) {
+		number, err = m.fence(ctx, g.Number)
+		if err != nil && !errors.Is(err, clustermap.ErrNoGroup) {
 			return 0, fmt.Errorf("all other groups have to answer, or be abandoned too: %w", err)
 		}
 	}

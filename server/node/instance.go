@@ -87,7 +87,8 @@ func (in *instance) serve() (err error) {
 	defer giveUp(nil)
 	c := in.openOptions(giveUp)
 	gates := newStartGates(o, &c)
-	if in.node, err = cluster.Open(opening, c); err != nil {
+	in.node, err = cluster.Open(opening, c)
+	if err != nil {
 		return openError(ctx, opening, err)
 	}
 

@@ -168,7 +168,8 @@ func (n *Node) await(ctx context.Context, condition func(*instance) bool) (*inst
 func (n *Node) publish(in *instance) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.current = in; in != nil {
+	n.current = in
+	if in != nil {
 		n.addr = in.options.Addresses.Client
 	}
 	close(n.changed)

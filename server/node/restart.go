@@ -43,7 +43,8 @@ func (n *Node) run() error {
 		if err = in.run(); err == nil {
 			return nil
 		}
-		if plan, err = n.next(plan, outcome{err, time.Since(began), in.ready.Load()}); err != nil || n.running.Err() != nil {
+		plan, err = n.next(plan, outcome{err, time.Since(began), in.ready.Load()})
+		if err != nil || n.running.Err() != nil {
 			return err
 		}
 	}
@@ -53,7 +54,8 @@ func (n *Node) run() error {
 func (n *Node) prepare(plan startPlan) (_ *instance, err error) {
 	o := n.options
 	if reload := o.Process.Reload; plan.again && reload != nil {
-		if o.Config, err = reload(); err != nil {
+		o.Config, err = reload()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -38,7 +38,8 @@ func (p *planner) autoBalance(targets []int) {
 		return
 	}
 	before := p.m
-	if groups = filter(groups, p.permanent); slotsUneven(groups) {
+	groups = filter(groups, p.permanent)
+	if slotsUneven(groups) {
 		p.balance(targets, slots.Set{})
 	} else {
 		p.balanceBytes(groups)

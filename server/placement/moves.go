@@ -30,7 +30,8 @@ func (p *planner) planMoves() {
 	for _, g := range filter(p.groups(), p.emptying) {
 		homeless = homeless.Union(p.planned(g))
 	}
-	if homeless = p.failedLast(homeless.Minus(claimed)); !homeless.IsEmpty() {
+	homeless = p.failedLast(homeless.Minus(claimed))
+	if !homeless.IsEmpty() {
 		p.distribute(targets, homeless)
 	}
 	if p.options.AutoBalance && claimed.IsEmpty() {

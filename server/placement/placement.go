@@ -93,7 +93,8 @@ func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
 		p.evenOutMembers()
 		d.Promote, d.Demote = p.planVoters()
 	}
-	if d.Seal = p.seal; len(p.steps) > 0 {
+	d.Seal = p.seal
+	if len(p.steps) > 0 {
 		d.Change = clustermap.Change{IfEpoch: new(m.Epoch), Steps: p.steps}
 	}
 	return d

@@ -24,7 +24,8 @@ func TestGrowAndShrink(t *testing.T) {
 		had := len(w.nodes)
 		for len(w.nodes) < size {
 			id := w.add("")
-			if w.settle(); !w.m.HomeGroup(id).Slots.IsEmpty() {
+			w.settle()
+			if !w.m.HomeGroup(id).Slots.IsEmpty() {
 				w.fail("%s has got slots without a request", id)
 			}
 		}
@@ -47,7 +48,8 @@ func TestGrowAndShrink(t *testing.T) {
 		w.moved = 0
 		w.setRole(clustermap.Role{Node: id, Draining: true})
 		w.settle()
-		if w.checkEven(size); w.moved != had {
+		w.checkEven(size)
+		if w.moved != had {
 			w.fail("%d slots have moved, want %d", w.moved, had)
 		}
 		w.remove(id)
@@ -61,7 +63,8 @@ func TestSlotsStayInGroup0(t *testing.T) {
 	w := newWorld(t, 1, 3)
 	w.setMode(clustermap.Spread)
 	w.settle()
-	if w.checkSettled(); w.moved != 0 || len(w.m.Groups) != 4 {
+	w.checkSettled()
+	if w.moved != 0 || len(w.m.Groups) != 4 {
 		w.fail("%d slots have moved", w.moved)
 	}
 }
@@ -71,7 +74,8 @@ func TestDownNodeIsNotReplaced(t *testing.T) {
 	w := spreadWorld(t, 6)
 	before := w.m
 	w.node("n02").Up = false
-	if w.settle(); w.m != before || w.node("n02").Voter || len(w.rootVoters()) != MaxVoters {
+	w.settle()
+	if w.m != before || w.node("n02").Voter || len(w.rootVoters()) != MaxVoters {
 		w.fail("want the same map, and another voter in group 0")
 	}
 }
@@ -98,7 +102,8 @@ func TestReplacement(t *testing.T) {
 		}
 		w.remove("n02")
 		w.settle()
-		if w.checkEven(3); w.m.HomeGroup(id).Number != group || w.moved != 0 {
+		w.checkEven(3)
+		if w.m.HomeGroup(id).Number != group || w.moved != 0 {
 			w.fail("group %d was not adopted; %d slots have moved", group, w.moved)
 		}
 	}
@@ -156,7 +161,8 @@ func TestClaimsAndReplicas(t *testing.T) {
 	group := w.m.HomeGroup("n02").Number
 	w.remove("n02")
 	w.settle()
-	if w.checkEven(3); w.m.Group(group).Home != "n05" {
+	w.checkEven(3)
+	if w.m.Group(group).Home != "n05" {
 		w.fail("the replica has not adopted group %d", group)
 	}
 }
@@ -207,7 +213,8 @@ func TestGather(t *testing.T) {
 		}
 	}
 	w.stuck = slots.Set{}
-	if w.settle(); w.m.IsSpread() || len(w.rootVoters()) != 7 {
+	w.settle()
+	if w.m.IsSpread() || len(w.rootVoters()) != 7 {
 		w.fail("want one group with 7 voters")
 	}
 }
@@ -235,7 +242,8 @@ func TestAutoBalanceBySlots(t *testing.T) {
 	w.node("n02").Up = false
 	w.add("")
 	w.moved = 0
-	if w.settle(); w.moved != 0 {
+	w.settle()
+	if w.moved != 0 {
 		w.fail("slots have moved while a node is down")
 	}
 	w.node("n02").Up = true
@@ -270,7 +278,8 @@ func TestAutoBalanceEndsWithHugeSlot(t *testing.T) {
 			w := spreadWorld(t, nodes)
 			w.auto, w.slotBytes = true, func(slot int) int64 { return 1000 + int64(1-prefer(slot == huge))<<34 }
 			w.moved = 0
-			if w.settle(); w.moved == 0 || w.moved > slots.Count {
+			w.settle()
+			if w.moved == 0 || w.moved > slots.Count {
 				w.fail("%d slots have moved because of slot %d", w.moved, huge)
 			}
 		}
@@ -282,7 +291,8 @@ func TestAutoBalanceDoesNotRepeatFailures(t *testing.T) {
 	w := spreadWorld(t, 2)
 	w.auto, w.stuck = true, slots.Range(8191, 8191).Union(slots.Range(slots.Count-1, slots.Count-1))
 	w.add("")
-	if w.settle(); w.failures != 2 {
+	w.settle()
+	if w.failures != 2 {
 		w.fail("%d moves have failed, want 2", w.failures)
 	}
 	w.stuck = slots.Set{}

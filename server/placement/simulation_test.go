@@ -124,7 +124,8 @@ func (w *world) round() bool {
 		due = append(due, w.memberWork(&w.m.Groups[i]), w.moveWork(&w.m.Groups[i]))
 	}
 	for _, work := range due {
-		if busy = busy || work != nil; work != nil && w.rand.IntN(3) > 0 {
+		busy = busy || work != nil
+		if work != nil && w.rand.IntN(3) > 0 {
 			work()
 		}
 	}
@@ -220,7 +221,8 @@ func (w *world) plan() bool {
 		w.node(id).Voter = true
 	}
 	for _, id := range d.Demote {
-		if w.node(id).Voter = false; w.node(id).Leader || !w.hasQuorum(w.rootVoters()) {
+		w.node(id).Voter = false
+		if w.node(id).Leader || !w.hasQuorum(w.rootVoters()) {
 			w.fail("%s is demoted", id)
 		}
 	}
@@ -345,7 +347,8 @@ func TestRandomEvents(t *testing.T) {
 				}
 			}
 			before := w.m.Encode()
-			if Plan(w.m, w.nodes, w.auto); !bytes.Equal(before, w.m.Encode()) {
+			Plan(w.m, w.nodes, w.auto)
+			if !bytes.Equal(before, w.m.Encode()) {
 				w.fail("Plan has changed the map")
 			}
 			w.settle() // also while nodes are down

@@ -116,7 +116,8 @@ func (h *Hub) remove(sub *subscription, kind Kind) {
 	t.members[sub.index] = t.members[last]
 	t.members[sub.index].index = sub.index
 	t.members[last] = nil
-	if t.members = t.members[:last]; last == 0 {
+	t.members = t.members[:last]
+	if last == 0 {
 		delete(h.topics[kind], t.name)
 		if t.element != nil {
 			h.patterns.Remove(t.element)
@@ -150,7 +151,8 @@ func (h *Hub) removeAll(subs map[string]*subscription, kind Kind) {
 	defer h.mu.Unlock()
 	removed := 0
 	for _, sub := range subs {
-		if removed++; removed%unsubscribeMax == 0 {
+		removed++
+		if removed%unsubscribeMax == 0 {
 			h.mu.Unlock()
 			runtime.Gosched()
 			h.mu.Lock()
@@ -188,14 +190,16 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 	for e := h.patterns.Front(); e != nil; e = e.Next() {
 		t := e.Value.(*topic)
 		matches, steps := glob.MatchWithin([]byte(t.name), p.Channel, left-compared)
-		if compared += steps + patternCost; compared > left {
+		compared += steps + patternCost
+		if compared > left {
 			h.cutOffKind(budget, Pattern, "comparing a channel with all patterns takes too long", p.Channel)
 			break
 		}
 		if matches {
 			budget.Spend(compared)
 			receivers += h.send(to, budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
-			if left, compared = budget.Left(push.PatternShare), 0; h.isCutOff(budget, Pattern) {
+			left, compared = budget.Left(push.PatternShare), 0
+			if h.isCutOff(budget, Pattern) {
 				break
 			}
 		}

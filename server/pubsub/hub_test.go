@@ -71,7 +71,8 @@ func TestPublish(t *testing.T) {
 	if n := h.Publish(fsm.Publication{Channel: []byte("news"), Message: []byte("two"), Shard: true}, h.budget); n != 1 || a.take() != "" || b.take() != "smessage news two" {
 		t.Errorf("the shard message had %d receivers, want 1, or the receivers got other messages", n)
 	}
-	if sa.UpdateMode(); !sa.Subscribed() {
+	sa.UpdateMode()
+	if !sa.Subscribed() {
 		t.Error("a client with subscriptions is not in subscriber mode")
 	}
 	h.Unsubscribe(sa, Pattern, "n*", func() {})

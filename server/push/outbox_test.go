@@ -76,7 +76,8 @@ func TestOutboxOrder(t *testing.T) {
 			t.Errorf("%q comes before the reply and %q after it, with %d bytes left; want 5, 6 and 0", before, after, o.Size())
 		}
 		o.Close()
-		if o.PushBytes([]byte("7")); c.take() != "" || o.Size() != 0 {
+		o.PushBytes([]byte("7"))
+		if c.take() != "" || o.Size() != 0 {
 			t.Error("a closed outbox accepts messages")
 		}
 	})

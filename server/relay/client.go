@@ -55,7 +55,8 @@ func (c *Client) Acquire(ctx context.Context, r Route) (*Stream, error) {
 	}
 	if s == nil {
 		var err error
-		if s, err = c.pool.get(ctx, r.Group, r.Members); err != nil {
+		s, err = c.pool.get(ctx, r.Group, r.Members)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -120,7 +121,8 @@ func (c *Client) Watched() *Stream { return c.watched }
 // Unwatch gives up the stream of Watch, on which no request may be open. The member forgets the keys with the next request.
 func (c *Client) Unwatch() {
 	s := c.watched
-	if c.watched = nil; s != nil && s.works() {
+	c.watched = nil
+	if s != nil && s.works() {
 		c.giveUp(s)
 	}
 }
@@ -149,7 +151,8 @@ func (c *Client) Untrack() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, t := range c.tracked {
-		if t.track(nil); t.Stream != c.watched {
+		t.track(nil)
+		if t.Stream != c.watched {
 			t.Close()
 		}
 	}
@@ -196,7 +199,8 @@ func (p *Pool) ask(ctx context.Context, r Route, h Header) (*Stream, Result, err
 	if answer.Kind == Done {
 		return s, answer.Result, nil
 	}
-	if s.Close(); errors.Is(answer.Err, ErrNotRun) {
+	s.Close()
+	if errors.Is(answer.Err, ErrNotRun) {
 		p.decline(s.peer.id, r.Group)
 	}
 	return nil, Result{}, cmp.Or(answer.Err, ErrLost)

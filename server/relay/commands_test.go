@@ -19,7 +19,8 @@ func TestCommandsAreEncodedInPieces(t *testing.T) {
 	var got bytes.Buffer
 	w := frameWriter{conn: &got}
 	w.writeCommands(commands)
-	if w.flush(); !bytes.Equal(got.Bytes(), want) || commands.Size() != len(want) {
+	w.flush()
+	if !bytes.Equal(got.Bytes(), want) || commands.Size() != len(want) {
 		t.Errorf("%d bytes were written and %d announced, want the %d of AppendCommand", got.Len(), commands.Size(), len(want))
 	}
 	if cap(w.buf) > 2*maxCopied {

@@ -56,7 +56,8 @@ func TestScanner(t *testing.T) {
 		for rest := all; len(rest) > 0; {
 			n, ended := s.scan(rest[:min(size, len(rest))])
 			got[len(got)-1] += string(rest[:n])
-			if rest = rest[n:]; ended {
+			rest = rest[n:]
+			if ended {
 				got = append(got, "")
 			}
 		}

@@ -168,7 +168,8 @@ func (p *Pool) takeIdle(id string) (*peer, *Stream) {
 	m.usedAt = time.Now()
 	for n := len(m.idle); n > 0; n-- {
 		s := m.idle[n-1]
-		if m.idle = slices.Delete(m.idle, n-1, n); s.works() {
+		m.idle = slices.Delete(m.idle, n-1, n)
+		if s.works() {
 			return m, s
 		}
 	}

@@ -158,7 +158,8 @@ func answer(t *testing.T, s *Stream) (string, Part) {
 		if p.Kind != Reply {
 			return b.String(), p
 		}
-		if b.Write(p.Data); p.Last {
+		b.Write(p.Data)
+		if p.Last {
 			b.WriteByte('|')
 		}
 	}
@@ -204,7 +205,8 @@ func TestStreamsAreReused(t *testing.T) {
 			return len(a.origins) == 0
 		})
 		setIdleTime(idleTimeout)
-		if exchange(t, c, ""); b.ran.Load() != 0 {
+		exchange(t, c, "")
+		if b.ran.Load() != 0 {
 			t.Error("a member that was not needed counts as failed")
 		}
 	})
@@ -225,7 +227,8 @@ func TestWatchKeepsStream(t *testing.T) {
 		if exchange(t, c, "") != s {
 			t.Error("the client has got another stream")
 		}
-		if c.Unwatch(); exchange(t, other, "") != s {
+		c.Unwatch()
+		if exchange(t, other, "") != s {
 			t.Error("the stream was not returned")
 		}
 	})
@@ -284,7 +287,8 @@ func TestOutcomes(t *testing.T) {
 			t.Errorf("a request to a member that closes: %+v", p)
 		}
 		c.Release(1, s)
-		if exchange(t, c, ""); b.ran.Load() != 1 {
+		exchange(t, c, "")
+		if b.ran.Load() != 1 {
 			t.Error("the member that has declined was asked again")
 		}
 	})
@@ -343,7 +347,8 @@ func TestCut(t *testing.T) {
 			t.Errorf("got %+v", p)
 		}
 		c.Release(1, s)
-		if exchange(t, c, ""); b.ran.Load() != 1 {
+		exchange(t, c, "")
+		if b.ran.Load() != 1 {
 			t.Error("the other member was not used")
 		}
 		redistest.Eventually(t, "the member ends the waiting", func() bool { return a.count() == 0 })
@@ -386,10 +391,12 @@ func TestInvalidations(t *testing.T) {
 		var got invalidations
 		c.Track(got.add, false, nil)
 		s := send(t, c, changed("a")+"+value\r\n"+changed("b"))
-		if answer(t, s); !got.are("a")() {
+		answer(t, s)
+		if !got.are("a")() {
 			t.Error("an invalidation has overtaken a reply, or has waited for a later one")
 		}
-		if c.Release(1, s); !got.are("ab")() {
+		c.Release(1, s)
+		if !got.are("ab")() {
 			t.Error("the invalidation does not follow the reply")
 		}
 		if exchange(t, c.pool.NewClient(), "") == s || exchange(t, c, "") != s {
@@ -409,7 +416,8 @@ func TestSubscribe(t *testing.T) {
 		var got invalidations
 		subscribe := func() { c.Subscribe(t.Context(), route(), Header{Protocol: 2}) }
 		c.Track(got.add, true, subscribe)
-		if subscribe(); a.ran.Load() != 1 || !got.are("")() {
+		subscribe()
+		if a.ran.Load() != 1 || !got.are("")() {
 			t.Fatalf("%d requests, and the invalidations %q", a.ran.Load(), got.text)
 		}
 		c.Subscribe(t.Context(), Route{Group: 1, Members: []string{"b", "a"}}, Header{Protocol: 2})

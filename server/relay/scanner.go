@@ -22,7 +22,8 @@ func (s *scanner) scan(b []byte) (n int, ended bool) {
 		if s.skip > 0 {
 			step := min(s.skip, int64(len(b)-n))
 			n += int(step)
-			if s.skip -= step; s.skip == 0 {
+			s.skip -= step
+			if s.skip == 0 {
 				s.open--
 			}
 			continue

@@ -45,7 +45,8 @@ func serveSnapshot(conn net.Conn, group int, open OpenFunc) {
 			buf = make([]byte, want)
 		}
 		var n int
-		if n, err = io.ReadFull(file, buf[:want]); errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		n, err = io.ReadFull(file, buf[:want])
+		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 			err = nil // the origin finds out from the checksum whether that was all
 		}
 		data = buf[:n]

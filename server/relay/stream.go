@@ -138,10 +138,12 @@ func (s *Stream) Next() (Part, bool) {
 	}
 	p := s.parts[s.taken]
 	s.parts[s.taken] = Part{}
-	if s.taken++; s.taken == len(s.parts) {
+	s.taken++
+	if s.taken == len(s.parts) {
 		s.parts, s.taken = s.parts[:0], 0
 	}
-	if s.queued -= len(p.Data); s.queued == 0 {
+	s.queued -= len(p.Data)
+	if s.queued == 0 {
 		s.hasRoom.Signal()
 	}
 	s.open = s.open && p.Kind != Done
@@ -302,7 +304,8 @@ func (s *Stream) receive(in *incoming, b []byte) error {
 			s.parts = append(s.parts, Part{Kind: Reply, Data: b[:n:n], Last: ended})
 			s.queued, s.holding = s.queued+n, true
 		}
-		if b = b[n:]; in.isNotice && ended {
+		b = b[n:]
+		if in.isNotice && ended {
 			if err := s.noticed(in.notice); err != nil {
 				return err
 			}

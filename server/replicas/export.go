@@ -161,7 +161,8 @@ func (h *Hub) export(ctx context.Context, content Content) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.writing = nil; e.err == nil {
+	h.writing = nil
+	if e.err == nil {
 		h.counters.Exports++
 	}
 	close(e.written)

@@ -16,7 +16,8 @@ const spaceCheckBytes = 1 << 20
 
 // writeFile writes a snapshot to the file of an export.
 func (h *Hub) writeFile(ctx context.Context, e *export, s Snapshot) (err error) {
-	if e.file, err = createUnnamed(h.dir); err != nil {
+	e.file, err = createUnnamed(h.dir)
+	if err != nil {
 		return err
 	}
 	began := time.Now()

@@ -244,7 +244,8 @@ func (r *Replica) sendStream() error {
 		if !ok {
 			return errGone
 		}
-		if sent = len(data); sent > 0 {
+		sent = len(data)
+		if sent > 0 {
 			if err := r.write(data); err != nil {
 				return err
 			}

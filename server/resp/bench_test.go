@@ -22,7 +22,8 @@ type loopConn struct {
 
 func (c *loopConn) Read(p []byte) (int, error) {
 	n := copy(p, c.data[c.at:])
-	if c.at += n; c.at == len(c.data) {
+	c.at += n
+	if c.at == len(c.data) {
 		c.at = 0
 	}
 	return n, nil

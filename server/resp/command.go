@@ -28,7 +28,8 @@ func DecodeCommand(b []byte) (args [][]byte) {
 	count, b := cutHeader(b, '*')
 	for range count {
 		var n int
-		if n, b = cutHeader(b, '$'); n < 0 || !bytes.HasPrefix(b[n:], []byte("\r\n")) {
+		n, b = cutHeader(b, '$')
+		if n < 0 || !bytes.HasPrefix(b[n:], []byte("\r\n")) {
 			return nil
 		}
 		args, b = append(args, b[:n:n]), b[n+2:]

@@ -339,7 +339,8 @@ func TestJoinedBatchesAreBounded(t *testing.T) {
 	conn.buf = []byte("PING\n" + large + "*0\r\n" + large + strings.Repeat("PING\n", maxBuffer))
 	var got []byte
 	for batch, _ := conn.scan(); len(batch) > 0; batch, _ = conn.scan() {
-		if got = append(got, batch...); len(conn.joined) > maxBuffer+len(ping) {
+		got = append(got, batch...)
+		if len(conn.joined) > maxBuffer+len(ping) {
 			t.Fatalf("a batch has %d copied bytes", len(conn.joined))
 		}
 	}

@@ -181,7 +181,8 @@ func (f *framer) findLine(b []byte) event {
 	found := -1
 	if !f.hidden {
 		seen := b[f.pos:]
-		if found = bytes.IndexByte(seen, '\n'); found >= 0 {
+		found = bytes.IndexByte(seen, '\n')
+		if found >= 0 {
 			seen = seen[:found]
 		}
 		if bytes.IndexByte(seen, 0) >= 0 {
@@ -248,7 +249,8 @@ func parseLength(b []byte) (n int64, ok bool) {
 	}
 	var u uint64
 	for _, c := range digits {
-		if c -= '0'; c > 9 || u > (math.MaxUint64-uint64(c))/10 {
+		c -= '0'
+		if c > 9 || u > (math.MaxUint64-uint64(c))/10 {
 			return 0, false
 		}
 		u = u*10 + uint64(c)

@@ -66,7 +66,8 @@ func (c *Conn) Discard() (gone bool) {
 	scratch := make([]byte, 32<<10)
 	for total := 0; total < maxReadAhead; {
 		n, err := c.read(scratch)
-		if total += n; n == 0 {
+		total += n
+		if n == 0 {
 			return err != nil && !errors.Is(err, syscall.EAGAIN)
 		}
 	}

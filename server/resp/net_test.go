@@ -73,7 +73,8 @@ func serveConn(conn *Conn, password string) {
 		var out Writer
 		for len(batch) > 0 {
 			var args [][]byte
-			if _, args, _, batch, err = redcon.ReadNextCommand(batch, nil); err != nil {
+			_, args, _, batch, err = redcon.ReadNextCommand(batch, nil)
+			if err != nil {
 				return
 			}
 			execute(conn, &out, args, password)

@@ -142,7 +142,8 @@ func (c *Conn) fitSize(n, space int) {
 	case n > c.size/4:
 		c.smallReads = 0
 	case c.size > minBuffer:
-		if c.smallReads++; c.smallReads == 16 {
+		c.smallReads++
+		if c.smallReads == 16 {
 			c.size, c.smallReads = c.size/2, 0
 		}
 	}

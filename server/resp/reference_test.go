@@ -262,7 +262,8 @@ func checkAgainstReference(t testing.TB, in []byte, authenticated bool, pieces [
 	want, fault := referenceRequests(in, DefaultLimits(), authenticated)
 	foreign := false
 	for i, command := range want {
-		if foreign = isHTTP(command[0]); foreign {
+		foreign = isHTTP(command[0])
+		if foreign {
 			want, fault = want[:i], ""
 			break
 		}

@@ -80,7 +80,8 @@ func TestWriterBuffer(t *testing.T) {
 		t.Errorf("after Reset the buffer has %d bytes and capacity %d, want 0 bytes and some capacity", len(w.Buf), cap(w.Buf))
 	}
 	w.Bulk(make([]byte, 2*maxKeptBuffer))
-	if w.Reset(); cap(w.Buf) != maxKeptBuffer {
+	w.Reset()
+	if cap(w.Buf) != maxKeptBuffer {
 		t.Errorf("after a long reply, Reset kept a buffer of %d bytes", cap(w.Buf))
 	}
 }
@@ -207,7 +208,8 @@ func BenchmarkWriter(b *testing.B) {
 			b.ReportAllocs()
 			var w Writer
 			for range b.N {
-				if write(&w); len(w.Buf) > 32<<10 {
+				write(&w)
+				if len(w.Buf) > 32<<10 {
 					w.Reset()
 				}
 			}

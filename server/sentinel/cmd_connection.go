@@ -101,7 +101,8 @@ func helloCommand(c *client, args [][]byte) {
 	protocol := c.protocol()
 	if len(args) > 1 {
 		var err error
-		if protocol, err = strconv.Atoi(string(args[1])); err != nil {
+		protocol, err = strconv.Atoi(string(args[1]))
+		if err != nil {
 			c.out.Error(errProtover)
 			return
 		}

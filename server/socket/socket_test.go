@@ -77,7 +77,8 @@ func TestWriteNow(t *testing.T) {
 	total := 3
 	for piece := make([]byte, 1<<20); ; {
 		n := c.WriteNow(piece)
-		if total += n; n < len(piece) {
+		total += n
+		if n < len(piece) {
 			break
 		}
 	}

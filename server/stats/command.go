@@ -17,7 +17,8 @@ func (c *Command) AddDuration(ns int64) {
 	h := c.histogram.Load()
 	if h == nil {
 		c.histogram.CompareAndSwap(nil, &Histogram{})
-		if h = c.histogram.Load(); h == nil {
+		h = c.histogram.Load()
+		if h == nil {
 			return // Reset was called in between
 		}
 	}

@@ -89,7 +89,8 @@ func (d *Distribution) Percentile(p float64) int64 {
 	rank := max(1, uint64(p/100*float64(d.Total)+0.5))
 	sum := uint64(0)
 	for bucket, n := range d.counts {
-		if sum += n; sum >= rank {
+		sum += n
+		if sum >= rank {
 			if p == 0 && bucket > 0 {
 				return bucketMax(bucket-1) + 1
 			}

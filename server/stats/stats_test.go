@@ -33,7 +33,8 @@ func TestErrors(t *testing.T) {
 	if got := e.Total(); got != 3+2*maxErrorKinds {
 		t.Errorf("Total returned %d errors", got)
 	}
-	if e.Reset(); e.Total() != 0 {
+	e.Reset()
+	if e.Total() != 0 {
 		t.Error("Total is not 0 after Reset")
 	}
 }
@@ -44,7 +45,8 @@ func TestUndoOfUncountedError(t *testing.T) {
 	var e Errors
 	e.Add("ERR no")
 	e.Reset()
-	if e.Undo("ERR no"); e.Total() != 0 {
+	e.Undo("ERR no")
+	if e.Total() != 0 {
 		t.Errorf("Total returned %d after Reset and Undo", e.Total())
 	}
 	for i := range maxErrorKinds {
@@ -166,10 +168,12 @@ func TestSlowlog(t *testing.T) {
 	if e := entries[2]; len(e.Args) != slowlogArgs || string(e.Args[slowlogArgs-1]) != "... (6 more arguments)" || len(e.Name) != MaxText {
 		t.Errorf("many arguments were stored as %q with the client name %q", e.Args, e.Name)
 	}
-	if l.SetMaxLen(1); l.Len() != 1 || l.Newest(1)[0].ID != 3 {
+	l.SetMaxLen(1)
+	if l.Len() != 1 || l.Newest(1)[0].ID != 3 {
 		t.Errorf("after SetMaxLen(1) there are %d entries, or not the newest", l.Len())
 	}
-	if l.Reset(); l.Len() != 0 || len(l.Newest(1)) != 0 {
+	l.Reset()
+	if l.Len() != 0 || len(l.Newest(1)) != 0 {
 		t.Error("there are entries after Reset")
 	}
 }
@@ -192,7 +196,8 @@ func TestACLLog(t *testing.T) {
 		if entries := l.Newest(10); len(entries) != 2 || entries[0].Count != 1 {
 			t.Errorf("the entries after a minute are %+v, want a new one", entries)
 		}
-		if l.Reset(); len(l.Newest(1)) != 0 {
+		l.Reset()
+		if len(l.Newest(1)) != 0 {
 			t.Error("there are entries after Reset")
 		}
 	})

@@ -38,7 +38,8 @@ func TestShards(t *testing.T) {
 			for _, n := range g.Nodes[1:] {
 				text += map[bool]string{true: " " + n.ID, false: " (" + n.ID + ")"}[n.Voter]
 			}
-			if texts = append(texts, text); g.Term <= epoch {
+			texts = append(texts, text)
+			if g.Term <= epoch {
 				t.Errorf("%s: the epoch %d follows %d", c.name, g.Term, epoch)
 			}
 			epoch = g.Term

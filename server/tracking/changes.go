@@ -131,7 +131,8 @@ func (t *Tracker) Applied() {
 	}
 	clear(t.changed)
 	t.changed = t.changed[:0]
-	if t.flushes = 0; t.anyKey {
+	t.flushes = 0
+	if t.anyKey {
 		t.invalidateAll()
 		t.anyKey = false
 	}

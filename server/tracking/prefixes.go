@@ -43,11 +43,13 @@ func (s prefixSet) with(texts []string) prefixSet {
 	for _, text := range texts {
 		at, found := searchPrefix(rest, text)
 		all = append(all, rest[:at]...)
-		if rest = rest[at:]; !found {
+		rest = rest[at:]
+		if !found {
 			all = append(all, &prefix{text: text})
 		}
 	}
-	if all = append(all, rest...); len(all) == len(s.all) {
+	all = append(all, rest...)
+	if len(all) == len(s.all) {
 		return s
 	}
 	return newPrefixSet(all)

@@ -35,7 +35,8 @@ func TestPrefixSet(t *testing.T) {
 			more = slices.Compact(more)
 			set = set.with(more)
 			for i, p := range set.find(more) {
-				if texts[more[i]] = true; p.text != more[i] {
+				texts[more[i]] = true
+				if p.text != more[i] {
 					t.Fatalf("find returned the prefix %[2]q for %[1]q", more[i], p.text)
 				}
 			}

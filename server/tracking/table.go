@@ -66,7 +66,8 @@ func (t *Table) Add(m Machine, budget *push.Budget) *Tracker {
 	t.switching.Lock()
 	defer t.switching.Unlock()
 	tracker := &Tracker{Table: t, machine: m, budget: budget}
-	if t.trackers = append(t.trackers, tracker); t.count() > 0 {
+	t.trackers = append(t.trackers, tracker)
+	if t.count() > 0 {
 		m.Track(tracker)
 	}
 	return tracker

@@ -78,7 +78,8 @@ func TestEveryLength(t *testing.T) {
 			if whole+len(p.text) > length {
 				break
 			}
-			if whole += len(p.text); p.group != "" {
+			whole += len(p.text)
+			if p.group != "" {
 				want = append(want, p.group)
 			}
 		}

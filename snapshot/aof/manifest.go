@@ -98,7 +98,8 @@ func pairs(line string) (map[string]string, error) {
 		if rest == "" {
 			return nil, fmt.Errorf("%.64q has no value", name)
 		}
-		if values[strings.ToLower(name)], line, err = word(rest); err != nil {
+		values[strings.ToLower(name)], line, err = word(rest)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -114,7 +115,8 @@ func word(line string) (first, rest string, err error) {
 	first = line[:end]
 	if line[0] == '"' {
 		quoted, err := strconv.QuotedPrefix(line)
-		if end = len(quoted); err != nil || !strings.ContainsRune(spaces, rune(line[end])) {
+		end = len(quoted)
+		if err != nil || !strings.ContainsRune(spaces, rune(line[end])) {
 			return "", "", fmt.Errorf("wrong quotes in %.64q", line)
 		}
 		first, _ = strconv.Unquote(quoted) // QuotedPrefix has checked it

@@ -92,7 +92,8 @@ func (r *Reader) Next() ([]Command, error) {
 		if inMulti {
 			continue
 		}
-		if r.complete = r.offset; len(r.commands) > 0 {
+		r.complete = r.offset
+		if len(r.commands) > 0 {
 			return r.commands, nil
 		}
 		r.args, r.data = r.args[:0], r.data[:0]

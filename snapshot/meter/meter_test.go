@@ -21,7 +21,8 @@ func TestReadingText(t *testing.T) {
 		"1200 keys after 10s":                           {Done: 1200, Total: 1000, Unit: "keys"},
 		"1.0 GB after 10s":                              {Done: 999_999_999, Unit: Bytes},
 	} {
-		if r.Elapsed = 10 * time.Second; r.String() != want {
+		r.Elapsed = 10 * time.Second
+		if r.String() != want {
 			t.Errorf("got %q, want %q", r, want)
 		}
 	}

@@ -87,7 +87,8 @@ func Listen(o Options) (*Watch, error) {
 	w.ctx, w.cancel = context.WithCancel(context.Background())
 	o.Link.ClusterID, o.Link.Handle, o.Link.OnHello = nil, w.handleCall, w.noteHello
 	var err error
-	if w.link, err = link.Listen(o.Link); err != nil {
+	w.link, err = link.Listen(o.Link)
+	if err != nil {
 		w.cancel()
 		return nil, err
 	}

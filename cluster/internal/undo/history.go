@@ -58,7 +58,8 @@ func ReadHistory(dir string) (History, error) {
 	if json.Unmarshal(raw, &h.Applied) != nil || h.Cluster == "" || h.Group < 0 {
 		return h, fmt.Errorf("%s is damaged", path)
 	}
-	switch raw, err = os.ReadFile(filepath.Join(dir, flushesFile)); {
+	raw, err = os.ReadFile(filepath.Join(dir, flushesFile))
+	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return h, err
 	case err == nil || strings.HasPrefix(filepath.Base(dir), setPrefix):
@@ -81,7 +82,8 @@ func (h *History) parseFlushes(lines []byte) {
 			h.Damage = damage
 			continue
 		}
-		if h.Flushes = append(h.Flushes, f); f.Index == h.Last {
+		h.Flushes = append(h.Flushes, f)
+		if f.Index == h.Last {
 			return
 		}
 	}

@@ -70,7 +70,8 @@ func (n *node) want(indexes ...uint64) {
 			got = append(got, f.Index)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, indexes) || n.store.Status().Flushes != len(indexes) {
+	slices.Sort(got)
+	if !slices.Equal(got, indexes) || n.store.Status().Flushes != len(indexes) {
 		n.Fatalf("flushes %v and status %+v, want %v", got, n.store.Status(), indexes)
 	}
 }

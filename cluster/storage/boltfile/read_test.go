@@ -107,7 +107,8 @@ func TestReadDamagedBolt(t *testing.T) {
 	}
 	// Only damage to the structure of a file can be found, because bbolt has no checksums for the data. That is 20 files on
 	// average, and fewer than 3 once in three million runs.
-	if t.Logf("Read found the damage in %d of 150 files", noticed); noticed < 3 {
+	t.Logf("Read found the damage in %d of 150 files", noticed)
+	if noticed < 3 {
 		t.Error("the damage was found too rarely, want at least 3 files")
 	}
 }

@@ -57,7 +57,8 @@ func (s *Store) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	about, err := readMeta(path)
 	if err == nil {
 		var file *os.File
-		if file, err = openState(path, about.Size); err == nil {
+		file, err = openState(path, about.Size)
+		if err == nil {
 			return &about.SnapshotMeta, &reader{
 				about:   &about.SnapshotMeta,
 				buffer:  bufio.NewReaderSize(file, 1<<18),

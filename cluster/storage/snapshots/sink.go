@@ -49,7 +49,8 @@ func (s *Store) newSink(about raft.SnapshotMeta) (*Sink, error) {
 		return nil, err
 	}
 	var err error
-	if sink.state, err = sink.create(stateFile); err != nil {
+	sink.state, err = sink.create(stateFile)
+	if err != nil {
 		return nil, errors.Join(err, sink.discard())
 	}
 	sink.buffered = bufio.NewWriterSize(io.MultiWriter(sink.state, sink.sum), 64<<10)

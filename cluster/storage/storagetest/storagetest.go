@@ -24,7 +24,8 @@ func Change(t testing.TB, path string, how func([]byte) []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if b = how(b); b == nil {
+	b = how(b)
+	if b == nil {
 		err = os.Remove(path)
 	} else {
 		err = os.WriteFile(path, b, 0o600)

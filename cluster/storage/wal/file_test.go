@@ -50,7 +50,8 @@ func TestSegmentFilePads(t *testing.T) {
 		write(n)
 	}
 	_ = f.Close()
-	if f, err = files.OpenWriter(dir, "x"); err != nil {
+	f, err = files.OpenWriter(dir, "x")
+	if err != nil {
 		t.Fatal(err)
 	}
 	at -= 3 // the last write was incomplete, so it is repeated

@@ -115,7 +115,8 @@ func (r *Reader) GetLog(index uint64, e *raft.Log) error {
 
 // open opens the segment's file in dir, and finds its entries.
 func (s *readerSegment) open(dir string, marks commitMarks) (err error) {
-	if s.file, err = os.Open(filepath.Join(dir, s.name)); err != nil {
+	s.file, err = os.Open(filepath.Join(dir, s.name))
+	if err != nil {
 		return err
 	}
 	info, err := s.file.Stat()
@@ -200,7 +201,8 @@ func (b badSectorsAsZeros) ReadAt(p []byte, offset int64) (int, error) {
 	done := 0
 	for done < len(p) {
 		n, err := b.file.ReadAt(p[done:], offset+int64(done))
-		if done += n; !errors.Is(err, syscall.EIO) {
+		done += n
+		if !errors.Is(err, syscall.EIO) {
 			return done, err
 		}
 		bad := min(len(p)-done, int(sectorSize-(offset+int64(done))%sectorSize))

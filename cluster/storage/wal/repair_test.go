@@ -48,7 +48,8 @@ func TestRepair(t *testing.T) {
 			stuck++
 		}
 	}
-	if t.Logf("tested %d crashes; after %d of them raft-wal alone accepts no entries", len(crashing.all), stuck); stuck < 5 {
+	t.Logf("tested %d crashes; after %d of them raft-wal alone accepts no entries", len(crashing.all), stuck)
+	if stuck < 5 {
 		t.Error("too few crashes stop raft-wal alone, want at least 5, or the test does not check the repair")
 	}
 }
@@ -169,7 +170,8 @@ func (f *crashFile) WriteAt(p []byte, offset int64) (int, error) {
 				f.files.t.Fatal(err)
 			}
 		}
-		if at = to; prefix && at == until {
+		at = to
+		if prefix && at == until {
 			break
 		}
 	}

@@ -26,7 +26,8 @@ func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
 	last := end.offset
 	for at, ended := end.offset, false; !ended; {
 		n, err := f.ReadAt(piece, at)
-		if ended = errors.Is(err, io.EOF); err != nil && !ended {
+		ended = errors.Is(err, io.EOF)
+		if err != nil && !ended {
 			return nil, err
 		}
 		if string(piece[:n]) != string(zeros[:n]) {

@@ -153,7 +153,8 @@ func TestErrorsDoNotCount(t *testing.T) {
 	o.Mix, o.Replicas = []Share{{Incr, 1}}, 3
 	addr, seen = listen(t, map[string]string{"INCR": ":1\r\n", "WAIT": ":2\r\n"})
 	o.Addrs = []string{addr}
-	if r, err = Run(o); err != nil || r.Commands != 0 || r.Errors["WAIT: too few replicas"] == 0 {
+	r, err = Run(o)
+	if err != nil || r.Commands != 0 || r.Errors["WAIT: too few replicas"] == 0 {
 		t.Errorf("the result is %+v, %v, want only errors about too few replicas", r, err)
 	}
 }

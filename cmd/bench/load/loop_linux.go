@@ -351,7 +351,8 @@ func replySize(b []byte) (size int, ok bool) {
 			return 0, false
 		}
 		for range n {
-			if size, ok = replySize(b[end:]); size == 0 {
+			size, ok = replySize(b[end:])
+			if size == 0 {
 				return 0, ok
 			}
 			end += size

@@ -81,7 +81,8 @@ func (r *requests) choose() Command {
 		r.turn++
 	}
 	for _, s := range r.o.Mix {
-		if at -= s.Weight; at < 0 {
+		at -= s.Weight
+		if at < 0 {
 			return s.Command
 		}
 	}

@@ -59,10 +59,12 @@ const sendBuffer = "4096 1048576 4194304"
 
 func (n *Namespaces) setUp(ids []string, rate string) error {
 	var err error
-	if n.bridge, err = newNamespace(); err != nil {
+	n.bridge, err = newNamespace()
+	if err != nil {
 		return err
 	}
-	if n.inside, err = os.Open("/proc/self/task/" + strconv.Itoa(n.bridge.id) + "/ns/net"); err != nil {
+	n.inside, err = os.Open("/proc/self/task/" + strconv.Itoa(n.bridge.id) + "/ns/net")
+	if err != nil {
 		return err
 	}
 	if err := n.bridge.run(bridgeSetup, "ip", "-batch", "-"); err != nil {

@@ -265,7 +265,8 @@ func (n *Proxy) pump(r *relay, from, to string, src, dst net.Conn) {
 			continue
 		}
 		time.Sleep(time.Until(p.due))
-		if open = n.pass(r, from, to, len(p.bytes)); !open {
+		open = n.pass(r, from, to, len(p.bytes))
+		if !open {
 			continue
 		}
 		if _, err := dst.Write(p.bytes); err != nil {

@@ -32,7 +32,8 @@ func proxied(t *testing.T, n *Proxy, l net.Listener) (a, b net.Conn) {
 	if _, err := a.Write(hello); err != nil {
 		t.Fatal(err)
 	}
-	if b, err = l.Accept(); err != nil {
+	b, err = l.Accept()
+	if err != nil {
 		t.Fatal(err)
 	}
 	expectBytes(t, b, string(hello))

@@ -32,7 +32,8 @@ func Damages() []Damage {
 // Damage damages the files of a node that has ended, and returns the place of the damage. The error matches fs.ErrNotExist if the node has
 // too little data.
 func (n *Node) Damage(d Damage, rnd *rand.Rand) (where string, err error) {
-	if where, err = d.do(n, rnd); err != nil {
+	where, err = d.do(n, rnd)
+	if err != nil {
 		err = fmt.Errorf("%s in %s: %w", d.Name, n.ID, err)
 	}
 	return where, err
@@ -73,7 +74,8 @@ const sector = 512
 // pickSector chooses a random file and a sector in it. It spares the end of the log: damage there looks like the last write
 // before a crash, which was not acknowledged.
 func (n *Node) pickSector(rnd *rand.Rand) (e extent, at int64, err error) {
-	if e, err = n.pickFile(rnd); err != nil {
+	e, err = n.pickFile(rnd)
+	if err != nil {
 		return e, 0, err
 	}
 	sectors := len(e.data) * 3 / 4 / sector

@@ -32,7 +32,8 @@ func logName(cluster string, group int) string {
 // parseLogName is the reverse of logName.
 func parseLogName(name string) (cluster string, group int) {
 	cluster, number, _ := strings.Cut(name, "/")
-	if group, _ = strconv.Atoi(number); group <= 0 {
+	group, _ = strconv.Atoi(number)
+	if group <= 0 {
 		return name, 0
 	}
 	return cluster, group

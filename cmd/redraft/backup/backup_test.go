@@ -122,7 +122,8 @@ func TestDump(t *testing.T) {
 		d.Update(file)
 		d.Update(file) // as at the next start
 		must(t, os.Remove(file))
-		if wantContent(t, path, want); d.State() != state {
+		wantContent(t, path, want)
+		if d.State() != state {
 			t.Fatalf("the state is %s, want %s", d.State(), state)
 		}
 	}
@@ -208,7 +209,8 @@ func TestNoBackupOfAPart(t *testing.T) {
 	n, now := &testNode{id: "a", index: 5, part: errors.New("only a part")}, time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
 	s := newTestService(t, t.TempDir(), n)
 	s.backUpIfDue(now)
-	if wantIndexes(t, &s.backups); !errors.Is(s.Status().Backups.Err, n.part) {
+	wantIndexes(t, &s.backups)
+	if !errors.Is(s.Status().Backups.Err, n.part) {
 		t.Errorf("the status is %+v", s.Status())
 	}
 	s.archives[0].maintain(now, archive.Status{First: 1})
@@ -238,12 +240,14 @@ func TestSchedule(t *testing.T) {
 	at(29, 100)
 	at(30, 100, 130)
 	n.err = errors.New("no leader")
-	if at(90, 100, 130); !errors.Is(s.Status().Backups.Err, n.err) {
+	at(90, 100, 130)
+	if !errors.Is(s.Status().Backups.Err, n.err) {
 		t.Errorf("after a failure the status is %+v", s.Status())
 	}
 	n.err = nil
 	at(90, 100, 130) // too soon
-	if at(91, 130, 191); s.Status().Backups != (SeriesStatus{Newest: start.Add(91 * time.Minute)}) {
+	at(91, 130, 191)
+	if s.Status().Backups != (SeriesStatus{Newest: start.Add(91 * time.Minute)}) {
 		t.Errorf("the status is %+v", s.Status())
 	}
 	for name, content := range others {

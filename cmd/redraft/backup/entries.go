@@ -45,7 +45,8 @@ func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
 	if index < h.First || index > h.Last {
 		return e, false
 	}
-	if h.open(); h.err == nil {
+	h.open()
+	if h.err == nil {
 		e, h.err = h.log.Read(index)
 	}
 	return e, h.err == nil

@@ -191,7 +191,8 @@ func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name 
 	if err := verify(temporary.Name()); err != nil {
 		return Info{}, fmt.Errorf("checking what was written: %w", err)
 	}
-	if info, err = ReadInfo(temporary.Name()); err != nil {
+	info, err = ReadInfo(temporary.Name())
+	if err != nil {
 		return Info{}, err
 	}
 	info.Path = name(info)

@@ -71,7 +71,8 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	case err != nil:
 		return nil, err
 	}
-	if s.groups = append(s.groups, first); target.Group == 0 && first.slots == slots.All() && !target.isLatest() {
+	s.groups = append(s.groups, first)
+	if target.Group == 0 && first.slots == slots.All() && !target.isLatest() {
 		return s, nil
 	}
 	if target.Index != 0 {
@@ -146,7 +147,8 @@ func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.Kept
 			g.noteHandover(m.Ownership(), index)
 			r.Applied(target.Group, index, m.Clock())
 		}}
-	if g.Result, err = replay.run(ctx); err != nil {
+	g.Result, err = replay.run(ctx)
+	if err != nil {
 		return nil, err
 	}
 	g.ownership, g.slots = m.Ownership(), m.Ownership().Owned

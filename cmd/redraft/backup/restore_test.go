@@ -38,7 +38,8 @@ type counter struct {
 func (c *counter) Clock() int64 { return int64(c.index) * 1000 }
 
 func (c *counter) Apply(index, _ uint64, _ int64, _ uint64, _ [][]byte, _ []any) int {
-	if c.index++; index != c.index {
+	c.index++
+	if index != c.index {
 		panic("out of order")
 	}
 	return 0
@@ -51,7 +52,8 @@ func (c *counter) Restore(r io.Reader) error {
 	}
 	for rd := snapshot.NewReader(bytes.NewReader(b), snapshot.Limits{}); err == nil; {
 		var e snapshot.Entry
-		if e, err = rd.Next(); string(e.Key) == auxIndex {
+		e, err = rd.Next()
+		if string(e.Key) == auxIndex {
 			_, err = fmt.Sscan(string(e.Value), &c.index)
 			break
 		}

@@ -166,7 +166,8 @@ func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	var first *clustermap.Map
 	r, size, err := s.open(ctx, 0, func() error {
 		m := s.options.Map()
-		if first = cmp.Or(first, m); m.IsSpread() || m.Epoch != first.Epoch {
+		first = cmp.Or(first, m)
+		if m.IsSpread() || m.Epoch != first.Epoch {
 			return errSpread
 		}
 		return s.options.CheckNotLoading()

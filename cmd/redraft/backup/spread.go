@@ -62,7 +62,8 @@ func readHead(r io.Reader) (p *part, err error) {
 	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
 	p.in.AcceptModules(func(snapshot.ModuleID) bool { return true }) // their values are only copied
 	for {
-		if p.next, err = p.in.Next(); err != nil || p.next.Op != snapshot.OpAux {
+		p.next, err = p.in.Next()
+		if err != nil || p.next.Op != snapshot.OpAux {
 			return p, err
 		}
 		switch name := string(p.next.Key); {
@@ -221,7 +222,8 @@ func (s *Service) openParts(ctx context.Context, numbers []int) (parts, error) {
 	for i, number := range numbers {
 		running.Go(func() {
 			defer panics.Catch(s.options.Fatal, &errs[i])
-			if opened[i], errs[i] = s.openPart(ctx, number); errs[i] != nil {
+			opened[i], errs[i] = s.openPart(ctx, number)
+			if errs[i] != nil {
 				errs[i] = fmt.Errorf("group %d gives no snapshot: %v", number, errs[i])
 			}
 		})
@@ -302,7 +304,8 @@ func (p *part) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err
 		case e.Op == snapshot.OpAux && kept: // it belongs to the key before it
 			out.Aux(string(e.Key), e.Value)
 		case e.Op == snapshot.OpKey:
-			if kept = db != 0 && isRoot || db == 0 && p.used.Has(int(command.Slot(e.Key))); kept {
+			kept = db != 0 && isRoot || db == 0 && p.used.Has(int(command.Slot(e.Key)))
+			if kept {
 				err = p.in.CopyKey(e, out)
 			} else {
 				err = p.in.CopyKey(e, nil)

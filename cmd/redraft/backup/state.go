@@ -124,7 +124,8 @@ func (s *State) write(w io.Writer, fields ...[2]string) error {
 		}
 		p, err := readHead(file)
 		p.file, p.owned = file, g.slots
-		if all = append(all, p); err != nil {
+		all = append(all, p)
+		if err != nil {
 			return err
 		}
 	}

@@ -89,11 +89,13 @@ func TestStreamLimit(t *testing.T) {
 	var line string
 	var last io.Closer
 	for i := range maxStreams {
-		if line, last = open(); line != "event: message" {
+		line, last = open()
+		if line != "event: message" {
 			t.Fatalf("viewer %d got %q", i, line)
 		}
 	}
-	if line, _ = open(); line != "event: paused" {
+	line, _ = open()
+	if line != "event: paused" {
 		t.Fatalf("a viewer above the limit got %q", line)
 	}
 	_ = last.Close()

@@ -28,13 +28,15 @@ func fillSummary(p *page, conn *observe.Conn) (err error) {
 		conn.SkipHistory()
 	}
 	p.Charts = nil
-	if p.Sample, err = conn.Sample(); endsPage(err) {
+	p.Sample, err = conn.Sample()
+	if endsPage(err) {
 		return err
 	} else if err != nil {
 		p.Status = observe.Cell{Text: err.Error(), Tone: observe.Warning}
 		return nil
 	}
-	if p.Status = p.Sample.Status(); isOverview {
+	p.Status = p.Sample.Status()
+	if isOverview {
 		fillCharts(p)
 	}
 	return nil
@@ -43,7 +45,8 @@ func fillSummary(p *page, conn *observe.Conn) (err error) {
 func fillCharts(p *page) {
 	var history observe.History
 	history.Add(p.Sample)
-	if p.ChartNote = history.Note(); p.Minutes == 0 {
+	p.ChartNote = history.Note()
+	if p.Minutes == 0 {
 		p.Charts = history.Charts()
 	} else {
 		p.Charts = history.ChartsOfLast(time.Duration(p.Minutes) * time.Minute)
@@ -55,7 +58,8 @@ func fillView(p *page, conn *observe.Conn) (err error) {
 	if err = fillSummary(p, conn); err != nil {
 		return err
 	}
-	if p.Table, err = p.View.Load(conn, p.Query); err != nil {
+	p.Table, err = p.View.Load(conn, p.Query)
+	if err != nil {
 		p.Table.Note = err.Error()
 	}
 	if p.View.Live && endsPage(err) {

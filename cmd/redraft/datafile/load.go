@@ -56,7 +56,8 @@ func loadRDB(into *fsm.Loader, f file, p *progress) (end int64, err error) {
 	case head == gzipMagic:
 		return 0, errors.New("it is compressed with gzip: unpack it first")
 	}
-	if end, err = into.ReadRDB(p.reader(f, 0)); end < 0 || err == nil && isEndMark(f, end) {
+	end, err = into.ReadRDB(p.reader(f, 0))
+	if end < 0 || err == nil && isEndMark(f, end) {
 		end = f.size
 	}
 	return end, err

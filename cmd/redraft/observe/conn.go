@@ -210,7 +210,8 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 	if line == "" || depth > replyDepth {
 		return v, errProtocol
 	}
-	if c.budget -= valueCost + int64(len(line)); c.budget < 0 {
+	c.budget -= valueCost + int64(len(line))
+	if c.budget < 0 {
 		return v, errTooLarge
 	}
 	kind, text := line[0], line[1:]
@@ -240,7 +241,8 @@ func (c *Conn) read(keep int64, depth int) (v value, err error) {
 
 // readString reads a string of size bytes and the end of its line, and keeps the first bytes of it.
 func (c *Conn) readString(size, keep int64) (value, error) {
-	if c.budget -= keep; c.budget < 0 {
+	c.budget -= keep
+	if c.budget < 0 {
 		return value{}, errTooLarge
 	}
 	b := make([]byte, keep)

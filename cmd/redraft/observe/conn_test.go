@@ -91,7 +91,8 @@ func TestSearchEndsWithItsContext(t *testing.T) {
 		if !strings.HasPrefix(command, "SCAN") {
 			return ":100\r\n"
 		}
-		if scans++; scans == 3 {
+		scans++
+		if scans == 3 {
 			cancel()
 		}
 		return "*2\r\n" + bulk("17") + "*1\r\n" + bulk("key")

@@ -22,7 +22,8 @@ func TestGroups(t *testing.T) {
 	if got := s.Slots(); !slices.Equal(got, want) {
 		t.Errorf("the slots are %v, want %v", got, want)
 	}
-	if s.cluster.Mode = overview.Single; s.Groups().Title != "" {
+	s.cluster.Mode = overview.Single
+	if s.Groups().Title != "" {
 		t.Errorf("a cluster that is not spread has the table %v", s.Groups())
 	}
 }

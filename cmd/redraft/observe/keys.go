@@ -131,7 +131,8 @@ func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []
 			return nil, err
 		}
 		more, err := visit(reply.at(1).list)
-		if q.Cursor = reply.at(0).text; err != nil || q.Cursor == "0" {
+		q.Cursor = reply.at(0).text
+		if err != nil || q.Cursor == "0" {
 			return nil, err
 		}
 		if !more || time.Now().After(end) {

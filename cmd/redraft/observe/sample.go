@@ -37,7 +37,8 @@ func (c *Conn) Sample() (*Sample, error) {
 		c.past = parsePast(s.info, now)
 	}
 	s.past, c.starting = c.past, s.info["raft_joined"] == "0"
-	if s.cluster, err = overview.Parse(info.text); errors.Is(err, overview.ErrNoOverview) {
+	s.cluster, err = overview.Parse(info.text)
+	if errors.Is(err, overview.ErrNoOverview) {
 		s.cluster, err = c.earlierOverview()
 	}
 	if err != nil {

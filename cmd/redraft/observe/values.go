@@ -61,10 +61,12 @@ func readKey(c *Conn, q Query) (Table, error) {
 	}
 	average := k.memory.number() / max(1, k.length.number())
 	count := min(max(1, pageBytes/max(1, average)), pageRows)
-	if t.Rows, q.Cursor, err = kind.read(c, q.Key, q.Cursor, count, k.length.number()); q.Cursor != "" {
+	t.Rows, q.Cursor, err = kind.read(c, q.Key, q.Cursor, count, k.length.number())
+	if q.Cursor != "" {
 		t.Next = &q
 	}
-	if t.Type = k.kind.text; t.Type == "stream" {
+	t.Type = k.kind.text
+	if t.Type == "stream" {
 		t.Details = consumerGroups(c, q.Key)
 	}
 	return t, err
@@ -87,7 +89,8 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 	row := Row{Cells: []Cell{{formatCount(from), Faint}, plain(part.shown())}}
 	if from == 0 && length <= jsonBytes && beginsAsJSON(part.text) {
 		whole, _ := c.do(jsonBytes, "GETRANGE", key, "0", fmt.Sprint(jsonBytes)) // after an error, the page has the first part
-		if row.JSON = formatJSON(whole); row.JSON != nil {
+		row.JSON = formatJSON(whole)
+		if row.JSON != nil {
 			return []Row{row}, "", nil
 		}
 	}

@@ -126,7 +126,8 @@ func (m *model) sampleCommand() tea.Cmd {
 			w.moveOn()
 		}
 		s := sampled{addr: w.Addr, began: time.Now()}
-		if s.sample, s.err = w.sample(ctx); w.conn != nil && view.Live {
+		s.sample, s.err = w.sample(ctx)
+		if w.conn != nil && view.Live {
 			s.loaded = new(load(w.conn, view, observe.Query{}, request))
 		}
 		return s

@@ -72,7 +72,8 @@ func TestLateTableIsDropped(t *testing.T) {
 	m := startModel(t)
 	late := m.press("5")()
 	hit(m, '3')
-	if m.Update(late); m.table.Title != "Slow log" {
+	m.Update(late)
+	if m.table.Title != "Slow log" {
 		t.Errorf("the view of the slow log shows %q", m.table.Title)
 	}
 }

@@ -91,7 +91,8 @@ func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Adde
 	if err != nil {
 		return r, err
 	}
-	if r.RestoredLibraries, r.KeptLibraries, err = a.addLibraries(ctx, c.libraries); err != nil {
+	r.RestoredLibraries, r.KeptLibraries, err = a.addLibraries(ctx, c.libraries)
+	if err != nil {
 		return r, err
 	}
 	if err := a.addIndexes(ctx, c.indexes); err != nil {
@@ -185,10 +186,12 @@ func (s *serverSource) survey(ctx context.Context) (c contents, err error) {
 	if err := s.openSource(ctx); err != nil {
 		return c, err
 	}
-	if s.counts, c.keys, err = s.countSourceKeys(ctx); err != nil {
+	s.counts, c.keys, err = s.countSourceKeys(ctx)
+	if err != nil {
 		return c, err
 	}
-	if c.indexes, _, err = s.indexes(ctx); err != nil {
+	c.indexes, _, err = s.indexes(ctx)
+	if err != nil {
 		return c, err
 	}
 	c.libraries, _, err = s.libraries(ctx)

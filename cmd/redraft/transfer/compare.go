@@ -37,7 +37,8 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	defer s.close()
 	c := &comparer{sides: s, report: report}
 	var result Comparison
-	if result.Keys, err = s.scanBoth(ctx, c.visit, nil); err != nil {
+	result.Keys, err = s.scanBoth(ctx, c.visit, nil)
+	if err != nil {
 		return result, err
 	}
 	from, to, err := s.libraries(ctx)
@@ -74,7 +75,8 @@ func (s *sides) scanBoth(ctx context.Context, visit visitor, afterPage func(cont
 		return 0, err
 	}
 	keys := s.progress.end()
-	if c, _, err = s.countSourceKeys(ctx); err != nil { // afterPage may have copied keys of a database that was empty
+	c, _, err = s.countSourceKeys(ctx)
+	if err != nil { // afterPage may have copied keys of a database that was empty
 		return 0, err
 	}
 	counts, err := s.target.keyCounts(ctx)
@@ -106,7 +108,8 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 	var found []difference
 	for range maxReads {
 		var err error
-		if found, _, err = c.differences(ctx, p, keys); err != nil {
+		found, _, err = c.differences(ctx, p, keys)
+		if err != nil {
 			return err
 		}
 		found = slices.DeleteFunc(found, func(d difference) bool { return d.unreplicated })
@@ -156,7 +159,8 @@ func readKeyInfo(r *reader) keyInfo {
 func (s *sides) differences(ctx context.Context, p pair, keys []string) (found []difference, streams []string, err error) {
 	from := make([]keyInfo, len(keys))
 	if !p.empty {
-		if from, err = readEach(ctx, p.from, keys, readKeyInfo); err != nil {
+		from, err = readEach(ctx, p.from, keys, readKeyInfo)
+		if err != nil {
 			return nil, nil, err
 		}
 	}

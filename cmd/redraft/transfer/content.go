@@ -133,7 +133,8 @@ func (r *reader) scanValue(name string, page func(elements []any)) {
 	for cursor := "0"; ; {
 		reply := r.ask(name, r.key, cursor, "COUNT", pageElements)
 		page(asList(element(reply, 1)))
-		if cursor = asText(element(reply, 0)); cursor == "0" || cursor == "" {
+		cursor = asText(element(reply, 0))
+		if cursor == "0" || cursor == "" {
 			return
 		}
 	}
@@ -225,7 +226,8 @@ func nextID(id string) string {
 	if _, err := fmt.Sscanf(id, "%d-%d", &ms, &seq); err != nil || ms == math.MaxUint64 && seq == math.MaxUint64 {
 		return ""
 	}
-	if seq++; seq == 0 {
+	seq++
+	if seq == 0 {
 		ms++
 	}
 	return fmt.Sprintf("%d-%d", ms, seq)

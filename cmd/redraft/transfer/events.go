@@ -107,25 +107,30 @@ func (w *watcher) setting(ctx context.Context) (string, error) {
 // start switches events on if they are not, and subscribes. With trust, a setting that cannot be read counts as on. The caller calls
 // close, even after an error.
 func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error) {
-	switch w.original, err = w.setting(ctx); {
+	w.original, err = w.setting(ctx)
+	switch {
 	case err != nil && !trust:
 		return err
 	case err != nil:
 		w.trusted = true
 	case !hasAllEvents(w.original):
 		_, err := w.master.database(0).do(ctx, "CONFIG", "SET", eventsParameter, w.original+"EA")
-		if w.switched = !isReply(err); err != nil {
+		w.switched = !isReply(err)
+		if err != nil {
 			return err
 		}
 		p.say("%s: keyspace events are switched on; at the end %s is set to %q again", w.master.addr, eventsParameter, w.original)
-		if w.own, err = w.setting(ctx); err != nil { // the server has its own order of the letters
+		w.own, err = w.setting(ctx)
+		if err != nil { // the server has its own order of the letters
 			return err
 		}
 	}
-	if w.fingerprint, err = w.readFingerprint(ctx); err != nil {
+	w.fingerprint, err = w.readFingerprint(ctx)
+	if err != nil {
 		return err
 	}
-	if w.filterWrites, err = w.readFilterWrites(ctx); err != nil {
+	w.filterWrites, err = w.readFilterWrites(ctx)
+	if err != nil {
 		return err
 	}
 	return w.subscribe(ctx)

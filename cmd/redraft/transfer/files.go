@@ -53,7 +53,8 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]int64, c contents) error {
 	return f.Read(ctx, rdbkeys.Visitor{
 		Key: func(k rdbkeys.Key) error {
-			if s.progress.visited(1); s.selection.hasKey(k.DB, k.Name) {
+			s.progress.visited(1)
+			if s.selection.hasKey(k.DB, k.Name) {
 				counts[k.DB]++
 			}
 			return nil

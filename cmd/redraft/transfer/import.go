@@ -71,7 +71,8 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	if err != nil {
 		return Summary{}, err
 	}
-	if im.evicted, err = im.target.evictedKeys(ctx); err != nil {
+	im.evicted, err = im.target.evictedKeys(ctx)
+	if err != nil {
 		return Summary{}, err
 	}
 	defer im.stopWatching(ctx)

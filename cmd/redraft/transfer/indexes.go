@@ -29,7 +29,8 @@ func readIndexes(ctx context.Context, s *server) (indexSet, error) {
 		return nil, err
 	}
 	for _, name := range asTexts(names) {
-		if set[name], err = readIndex(ctx, s, name); err != nil {
+		set[name], err = readIndex(ctx, s, name)
+		if err != nil {
 			return nil, fmt.Errorf("search index %.64q: %w", name, err)
 		}
 	}
@@ -69,7 +70,8 @@ func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
 	if !s.selection.hasIndexes() {
 		return nil, nil, nil
 	}
-	if from, err = readIndexes(ctx, s.masters[0]); err == nil {
+	from, err = readIndexes(ctx, s.masters[0])
+	if err == nil {
 		to, err = readIndexes(ctx, s.target)
 	}
 	if hasCode(err, "NOPERM") {

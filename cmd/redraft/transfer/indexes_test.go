@@ -40,7 +40,8 @@ func TestNothingOfAnIndexIsLostSilently(t *testing.T) {
 		var out strings.Builder
 		s := &sides{masters: []*server{withIndex(t, c.field, c.synonyms)}, target: scripted(t, func(string) any { return nil }),
 			progress: &progress{out: &out}}
-		if s.SkipUnsupported = c.skip; c.copied {
+		s.SkipUnsupported = c.skip
+		if c.copied {
 			s.target = withIndex(t, c.field, nil)
 		}
 		err := (&importer{writer: writer{sides: s}, keptIndexes: indexSet{}}).copyIndexes(t.Context())

@@ -44,7 +44,8 @@ func TestHiddenTuningIsNoDifference(t *testing.T) {
 	if source.defines(tuned) {
 		t.Error("EF_RUNTIME is not compared")
 	}
-	if source.hidden = []string{"EF_RUNTIME"}; !source.defines(tuned) || source.defines(indexOf(strings.Fields(head+"M 4"))) {
+	source.hidden = []string{"EF_RUNTIME"}
+	if !source.defines(tuned) || source.defines(indexOf(strings.Fields(head+"M 4"))) {
 		t.Error("not only EF_RUNTIME is left out")
 	}
 }

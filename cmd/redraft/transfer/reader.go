@@ -25,11 +25,13 @@ type reader struct {
 // askAll sends commands one right after the other, and returns their replies.
 func (r *reader) askAll(commands ...command) []any {
 	values := make([]any, len(commands))
-	if r.stopped = r.stopped || r.failed != nil || !r.yield(commands); r.stopped {
+	r.stopped = r.stopped || r.failed != nil || !r.yield(commands)
+	if r.stopped {
 		return values
 	}
 	for i, result := range r.results {
-		if values[i] = result.value; result.err != nil && r.failed == nil {
+		values[i] = result.value
+		if result.err != nil && r.failed == nil {
 			r.failed = fmt.Errorf("%s: %w", commands[i][0], result.err)
 		}
 	}
@@ -107,7 +109,8 @@ func resumeAll(ctx context.Context, d database, running []coroutine) error {
 				commands, waiting = append(commands, asked...), append(waiting, c)
 			}
 		}
-		if running = waiting; len(running) == 0 {
+		running = waiting
+		if len(running) == 0 {
 			return nil
 		}
 		results, err := d.pipeline(ctx, commands)

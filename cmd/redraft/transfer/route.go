@@ -152,7 +152,8 @@ func (d database) tryWrites(ctx context.Context, writes []*keyWrite) (failed []*
 	}
 	for i, r := range d.send(ctx, commands) {
 		w := writes[i]
-		if w.result = r; r.err != nil && d.isRepeatable(r.err) {
+		w.result = r
+		if r.err != nil && d.isRepeatable(r.err) {
 			w.uncertain = w.uncertain || mayBeApplied(r.err)
 			failed = append(failed, w)
 		}

@@ -72,7 +72,8 @@ func openTarget(ctx context.Context, o Options) (*sides, error) {
 	logging.Disable() // the library would print what it also returns as errors
 	s := &sides{Options: o, progress: &progress{out: o.Log}}
 	var err error
-	if s.target, err = s.connect(ctx, o.Target, o.Target.Host); err != nil {
+	s.target, err = s.connect(ctx, o.Target, o.Target.Host)
+	if err != nil {
 		return nil, fmt.Errorf("connecting to redraft: %w", o.Target.advise(err))
 	}
 	if s.target.clusterID == "" {
@@ -141,7 +142,8 @@ func (s *sides) findMasters(ctx context.Context) error {
 	if err != nil || info["cluster_enabled"] != "1" || seed.clusterID != "" { // redraft counts as one server
 		return err
 	}
-	if s.owners, err = seed.readOwners(ctx); err != nil {
+	s.owners, err = seed.readOwners(ctx)
+	if err != nil {
 		return err
 	}
 	seed.close()
@@ -229,7 +231,8 @@ type sourceCounts map[*server]map[int]int64
 func (s *sides) countSourceKeys(ctx context.Context) (c sourceCounts, keys int64, err error) {
 	c = sourceCounts{}
 	for _, m := range s.masters {
-		if c[m], err = m.keyCounts(ctx); err != nil {
+		c[m], err = m.keyCounts(ctx)
+		if err != nil {
 			return nil, 0, err
 		}
 		s.selection.restrict(c[m])
@@ -331,7 +334,8 @@ func scan(ctx context.Context, d database, page func(keys []string) error, optio
 		if err != nil {
 			return err
 		}
-		if cursor = asText(element(reply, 0)); cursor == "" {
+		cursor = asText(element(reply, 0))
+		if cursor == "" {
 			return fmt.Errorf("%s: the reply to SCAN has no cursor", d.addr)
 		}
 		var keys []string

@@ -85,7 +85,8 @@ func TestKeySetIsLimited(t *testing.T) {
 	if s.takeOverflow() || !s.filling() {
 		t.Error("seven keys do not fit, or need not be taken")
 	}
-	if s.add(7, long); len(s.take()) != 7 || !s.takeOverflow() || s.takeOverflow() || s.filling() {
+	s.add(7, long)
+	if len(s.take()) != 7 || !s.takeOverflow() || s.takeOverflow() || s.filling() {
 		t.Error("the eighth key is kept, or its loss is not reported once")
 	}
 }

@@ -22,7 +22,8 @@ func newWorkers(ctx context.Context, limit int) (*workers, context.Context) {
 
 // start waits until the limit allows it, and then calls do in a goroutine. After an error it does nothing.
 func (w *workers) start(do func(context.Context) error) {
-	if w.limit <- struct{}{}; w.ctx.Err() != nil {
+	w.limit <- struct{}{}
+	if w.ctx.Err() != nil {
 		<-w.limit
 		return
 	}

@@ -55,7 +55,8 @@ func TestReroute(t *testing.T) {
 		{"a:1", io.EOF, "b:1"}, // another goroutine reports the same failure
 		{"b:1", errorReply("CLUSTERDOWN no leader"), "a:1"},
 	} {
-		if s.reroute(step.at, step.err); s.currentNode() != step.want {
+		s.reroute(step.at, step.err)
+		if s.currentNode() != step.want {
 			t.Errorf("after %v at %s: got %s, want %s", step.err, step.at, s.currentNode(), step.want)
 		}
 	}

@@ -99,7 +99,8 @@ func (g *generator) argument(a *Argument, paired bool) {
 	case g.count > 0:
 		n, g.count = g.count, 0
 	case keys, a.counted(), paired, a.Type == Block && a.Args[0].Type == Key:
-		if n = g.keys; !a.Optional {
+		n = g.keys
+		if !a.Optional {
 			n = max(n, 1) // only an optional list may be empty
 		}
 	default:

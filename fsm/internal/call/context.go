@@ -70,7 +70,8 @@ func (ctx *Context) Release() {
 	if cap(ctx.Scratch) > keep {
 		ctx.Scratch = nil
 	}
-	if clear(ctx.Parts); cap(ctx.Parts) > keepParts {
+	clear(ctx.Parts)
+	if cap(ctx.Parts) > keepParts {
 		ctx.Parts = nil
 	}
 }

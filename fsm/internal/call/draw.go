@@ -30,7 +30,8 @@ func DrawsFromList(ctx *Context, n, count int) bool {
 // ParseDraw parses the count of HRANDFIELD or ZRANDMEMBER, and the optional word after it (WITHVALUES or WITHSCORES). with is set
 // if the word was given. If the arguments are invalid, ParseDraw answers with an error.
 func ParseDraw(ctx *Context, word string) (count int64, with, ok bool) {
-	if count, ok = ctx.Integer(ctx.Args[2]); !ok {
+	count, ok = ctx.Integer(ctx.Args[2])
+	if !ok {
 		return 0, false, false
 	}
 	with = len(ctx.Args) == 4 && command.IsWord(ctx.Args[3], word)

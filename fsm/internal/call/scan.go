@@ -114,7 +114,8 @@ func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scann
 	}
 	var o ScanOptions
 	if there { // as in Redis, options are not checked for a key that does not exist
-		if o, ok = parseScan(ctx, ctx.Args[3:], false, namesOnly); !ok {
+		o, ok = parseScan(ctx, ctx.Args[3:], false, namesOnly)
+		if !ok {
 			return
 		}
 	}
@@ -122,7 +123,8 @@ func ScanPairs(ctx *Context, namesOnly string, open func(key []byte) (scan Scann
 	next := uint32(0)
 	if there && cursor <= math.MaxUint32 {
 		next = scan(uint32(cursor), o.Count, func(name value.Value, rest ...value.Value) {
-			if ctx.Visit(name); o.namesOnly {
+			ctx.Visit(name)
+			if o.namesOnly {
 				rest = nil
 			}
 			if o.Pattern == nil || Matches(ctx, o.Pattern, name.Bytes(ctx.Digits[:])) {

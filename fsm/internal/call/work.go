@@ -82,7 +82,8 @@ func (m *Meter) Within(limit int64, task func()) (ended bool) {
 	w.task = taskLimit{active: true, floor: m.Budget - limit}
 	w.askBelow = max(w.askBelow, w.task.floor)
 	defer func() {
-		if w.task = (taskLimit{}); w.supervisor == nil {
+		w.task = (taskLimit{})
+		if w.supervisor == nil {
 			w.askBelow = 0
 		}
 		if m.Stopped == overTaskLimit {
@@ -237,7 +238,8 @@ func (ctx *Context) SpendMatching(match func(limit int) (ok bool, tries int)) bo
 		// A match cannot be stopped. So it starts again with twice the limit, and the supervisor is asked in between.
 		for part := int64(askEvery); part < affordable/4; part *= 2 {
 			ok, tries := match(triesPerUnit * int(part))
-			if ctx.Spend(int64(tries / triesPerUnit)); tries <= triesPerUnit*int(part) {
+			ctx.Spend(int64(tries / triesPerUnit))
+			if tries <= triesPerUnit*int(part) {
 				return ok
 			}
 		}

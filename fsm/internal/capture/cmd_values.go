@@ -53,7 +53,8 @@ func (w *valueWriter) deleted(kind changefeed.Kind, db int, key []byte) {
 // whole writes the key at ref, with its deadline.
 func (w *valueWriter) whole(kind changefeed.Kind, number int, db *keyspace.Database, ref keyspace.Ref) {
 	key := db.Key(ref)
-	if w.begin(kind, number, key); ref.Type() != keyspace.TypeString {
+	w.begin(kind, number, key)
+	if ref.Type() != keyspace.TypeString {
 		w.command("DEL", key)
 	}
 	switch ref.Type() {
@@ -107,7 +108,8 @@ func (w *valueWriter) sortedSet(z value.ZSet) {
 
 func (w *valueWriter) hash(key []byte, h value.Hash) {
 	h.Each(func(field, v value.Value) bool { return w.element("HSET", field, v) })
-	if w.endElements("HSET"); h.Deadlines() == 0 {
+	w.endElements("HSET")
+	if h.Deadlines() == 0 {
 		return
 	}
 	var digits []byte

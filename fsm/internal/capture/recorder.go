@@ -47,7 +47,8 @@ func (r *Recorder) EndEntry(x *Extent, keep Retention) {
 		return
 	}
 	r.EndUnit()
-	if r.writer.Flush(); r.writer.End() > x.End {
+	r.writer.Flush()
+	if r.writer.End() > x.End {
 		x.grow(r.segment, r.writer.End(), r.state.Clock)
 	}
 	x.History = r.writer.History

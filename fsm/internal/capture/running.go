@@ -86,7 +86,8 @@ func (r *Recorder) BeginCommand(ctx *call.Context) {
 	if !c.single {
 		return
 	}
-	if c.key = ctx.Args[ctx.Spec.FirstKey()]; ctx.DB.Expires() > 0 {
+	c.key = ctx.Args[ctx.Spec.FirstKey()]
+	if ctx.DB.Expires() > 0 {
 		ref, _ := ctx.DB.Find(c.key)
 		c.deadline = ref.Deadline()
 		c.expiringFields = c.deadline != 0 && ctx.DB.FieldDeadlines(ref) > 0

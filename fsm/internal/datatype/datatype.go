@@ -68,8 +68,10 @@ func Put(ctx *call.Context, key []byte, v module.Value) {
 }
 
 func lookup[V module.Value](ctx *call.Context, key []byte) (ref keyspace.Ref, v V, found, ok bool) {
-	if ref, found, ok = ctx.LookupTyped(key, keyspace.TypeModule); found && ok {
-		if v, ok = At[V](ctx.DB, ref); !ok {
+	ref, found, ok = ctx.LookupTyped(key, keyspace.TypeModule)
+	if found && ok {
+		v, ok = At[V](ctx.DB, ref)
+		if !ok {
 			ctx.Out.Error(call.ErrWrongType)
 		}
 	}

@@ -129,7 +129,8 @@ func (t *Table) Append(producer string, records ...Record) {
 		if old := q.find(p, r.Message); old != nil {
 			q.remove(&p, old)
 		}
-		if q.push(&p, r); p.records > t.Retention().Records {
+		q.push(&p, r)
+		if p.records > t.Retention().Records {
 			q.remove(&p, q.oldest(p))
 		}
 	}
@@ -163,7 +164,8 @@ func (t *Table) Expire(now int64) (n int) {
 		for ; n < ExpireStep && p.records > 0 && t.deadline(q.oldest(p).ID.MS) <= now; n++ {
 			q.remove(&p, q.oldest(p))
 		}
-		if q.attach(p); q.byName.Len() == 0 {
+		q.attach(p)
+		if q.byName.Len() == 0 {
 			t.queues = nil
 		}
 	}

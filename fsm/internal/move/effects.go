@@ -92,7 +92,8 @@ type Cause struct {
 
 // End adds an effect for each key that has changed since Begin, or lets the key be sent anew.
 func (r *Recorder) End(c *Cause) {
-	if r.open = false; len(r.keys) == 0 {
+	r.open = false
+	if len(r.keys) == 0 {
 		return
 	}
 	slices.SortFunc(r.keys, bytes.Compare)

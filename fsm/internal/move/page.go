@@ -71,7 +71,8 @@ func (p *Page) addWhole(db *keyspace.Database, ref keyspace.Ref, key []byte) {
 	if p.batch == nil {
 		p.batch = keyspace.NewBatch()
 	}
-	if p.used += wholeCost(db, ref, key); ref.Found() {
+	p.used += wholeCost(db, ref, key)
+	if ref.Found() {
 		p.batch.Add(db, ref)
 	} else {
 		p.batch.AddDeleted(key)

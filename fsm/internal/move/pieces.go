@@ -40,12 +40,14 @@ func (r *reading) addPieces(p *Page, key string) {
 	for room := true; room && r.next != nil; room = p.room() > 0 {
 		c := r.next
 		p.record(c.kind, key, func() {
-			if p.numbers(uint64(r.summary.deadline)); !c.add(p) {
+			p.numbers(uint64(r.summary.deadline))
+			if !c.add(p) {
 				r.next = c.following()
 			}
 		})
 	}
-	if r.left = max(1, r.left-(before-p.room())); r.next == nil {
+	r.left = max(1, r.left-(before-p.room()))
+	if r.next == nil {
 		r.left = 0
 		p.end(key, r.summary)
 	}

@@ -69,14 +69,16 @@ func (q *Queue) dropEffects(t *task, n int) {
 		t.cost, q.backlog = t.cost-e.cost(), q.backlog-e.memory()
 	}
 	clear(t.effects[:n])
-	if t.effects = t.effects[n:]; len(t.effects) == 0 {
+	t.effects = t.effects[n:]
+	if len(t.effects) == 0 {
 		t.effects = nil
 	}
 }
 
 func (q *Queue) endCurrent() {
 	t := q.current
-	if q.dropEffects(t, len(t.effects)); t.pieces != nil {
+	q.dropEffects(t, len(t.effects))
+	if t.pieces != nil {
 		q.spent = append(q.spent, t.pieces.view)
 	}
 	q.current = nil
@@ -115,7 +117,8 @@ func (q *Queue) Fill(db *keyspace.Database, p *Page) {
 	if t := q.current; t != nil && t.pieces != nil && t.pieces.next == nil {
 		q.endCurrent()
 	}
-	if q.endRound(); !q.inRound && q.rounds > 0 { // the last task of a round may have ended since the last call
+	q.endRound()
+	if !q.inRound && q.rounds > 0 { // the last task of a round may have ended since the last call
 		q.left = len(q.order)
 	}
 	q.inRound = true
@@ -145,16 +148,19 @@ func (q *Queue) step(db *keyspace.Database, p *Page) (more bool) {
 	due := q.left > 0 || p.Empty()
 	switch {
 	case t.effects != nil:
-		if more = due || p.fits(t.cost); more {
+		more = due || p.fits(t.cost)
+		if more {
 			q.current = q.pop()
 		}
 	case q.needsPieces(db, ref, p):
-		if more = due && p.fits(1); more {
+		more = due && p.fits(1)
+		if more {
 			t.pieces, q.current = beginReading(db, ref), q.pop()
 			p.record(kindBegin, t.key, func() {})
 		}
 	default:
-		if more = p.fits(wholeCost(db, ref, key)); more {
+		more = p.fits(wholeCost(db, ref, key))
+		if more {
 			p.addWhole(db, ref, key)
 			q.pop()
 		}
@@ -170,7 +176,8 @@ func (q *Queue) continueCurrent(p *Page) (more bool) {
 		return false
 	}
 	n := p.addEffects(t.key, t.effects)
-	if q.dropEffects(t, n); t.effects == nil {
+	q.dropEffects(t, n)
+	if t.effects == nil {
 		q.endCurrent()
 	}
 	return n > 0
@@ -185,7 +192,8 @@ func (q *Queue) Rounds() int { return q.rounds }
 // Pending returns how many tasks wait, their cost, and the key of the most expensive one.
 func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKey string) {
 	if t := q.current; t != nil {
-		if tasks, cost, largestKey = 1, t.cost, t.key; t.pieces != nil {
+		tasks, cost, largestKey = 1, t.cost, t.key
+		if t.pieces != nil {
 			cost = t.pieces.left
 		}
 	}
@@ -197,7 +205,8 @@ func (q *Queue) Pending(db *keyspace.Database) (tasks int, cost int64, largestKe
 			ref, _ := db.Find(key)
 			n = wholeCost(db, ref, key)
 		}
-		if tasks, cost = tasks+1, cost+n; n > largest {
+		tasks, cost = tasks+1, cost+n
+		if n > largest {
 			largest, largestKey = n, t.key
 		}
 	}

@@ -54,7 +54,8 @@ func TestRoundsEndAlthoughAKeyIsAlwaysBusy(t *testing.T) {
 			p := NewPage(1000)
 			q.Fill(db, p)
 			_, _, _, _ = p.Close()
-			if change(); replaced {
+			change()
+			if replaced {
 				q.Resend([]byte("k"))
 			}
 		}
@@ -71,7 +72,8 @@ func TestLargeElementIsReadWithoutTheLock(t *testing.T) {
 	h.Set(key, make([]byte, 50_000), value.HashLimits{})
 	db.PutHash(key, h, 0)
 	q.Resend(key)
-	if q.Fill(db, p); len(p.records) > 1000 {
+	q.Fill(db, p)
+	if len(p.records) > 1000 {
 		t.Errorf("Fill has copied %d bytes", len(p.records))
 	}
 	db.PutRaw(key, nil, 0)
@@ -111,7 +113,8 @@ func TestSettingsHaveAllParameters(t *testing.T) {
 			case "AccessExpired", "NestedExpire": // no effect is recorded with the first, and no command with effects reads the second
 			case "ImportMode": // it changes only reads, and writes that record no effect
 			default:
-				if n--; f.Kind() == reflect.Struct {
+				n--
+				if f.Kind() == reflect.Struct {
 					fill(f)
 				} else {
 					f.SetInt(n)

@@ -34,7 +34,8 @@ func loadStream(r *record) bool {
 	if err != nil {
 		return false
 	}
-	if r.work += int64(slice.Len()); !r.ref.Found() {
+	r.work += int64(slice.Len())
+	if !r.ref.Found() {
 		r.db.PutStream(r.key, slice, r.deadline)
 		return true
 	}
@@ -49,7 +50,8 @@ func (r *record) changeStream(change func(*stream.Stream) bool) bool {
 	old := r.db.StreamAt(r.ref)
 	s := old.Writable(r.db.Memory())
 	ok := change(s)
-	if r.work += int64(s.Groups()); s != old { // both calls visit the groups
+	r.work += int64(s.Groups())
+	if s != old { // both calls visit the groups
 		r.db.PutStream(r.key, s, r.deadline)
 	} else {
 		r.db.Resized(r.ref)
@@ -99,7 +101,8 @@ func cutPending(s *stream.Stream, g *stream.Group) *cutter {
 		p.text(g.Name())
 		room := true
 		g.EachPending(nil, from, func(e stream.Pending) bool {
-			if from, more = e.ID, !room; room {
+			from, more = e.ID, !room
+			if room {
 				p.text(e.Consumer())
 				p.numbers(e.ID.MS, e.ID.Seq, uint64(e.DeliveryTime), e.DeliveryCount)
 				room = p.stored()
@@ -117,7 +120,8 @@ func loadPending(r *record) bool {
 		var c *stream.Consumer
 		return g != nil && r.each(func() bool {
 			if name := r.Bytes(); c == nil || c.Name() != string(name) {
-				if c = g.Consumer(name); c == nil {
+				c = g.Consumer(name)
+				if c == nil {
 					return false
 				}
 				c, _ = g.EnsureConsumer(m, name, c.SeenTime)

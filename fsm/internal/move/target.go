@@ -46,7 +46,8 @@ func (t *Target) Load(records []byte) (work int64, ok bool) {
 			t.Changed(r.key)
 		}
 		ok := t.load(&r) && r.Done()
-		if work += call.WorkFind + r.work; !ok {
+		work += call.WorkFind + r.work
+		if !ok {
 			return work, false
 		}
 	}
@@ -106,7 +107,8 @@ func (t *Target) loaderOf(k kind) (keyspace.Type, func(*record) bool) {
 // each calls load for each element that is left, until it returns false.
 func (r *record) each(load func() bool) bool {
 	for r.Len() > 0 {
-		if r.work += call.WorkStore; !load() {
+		r.work += call.WorkStore
+		if !load() {
 			return false
 		}
 	}

@@ -134,7 +134,8 @@ func (r *Recorder) Double(f float64) {
 
 // Bool implements reply.Sink.
 func (r *Recorder) Bool(b bool) {
-	if r.Out.Bool(b); b {
+	r.Out.Bool(b)
+	if b {
 		r.number(partBool, 1)
 	} else {
 		r.number(partBool, 0)
@@ -168,7 +169,8 @@ func Replay(encoded []byte, out reply.Sink) bool {
 	in := wire.NewReader(encoded)
 	for missing := 1; missing > 0; missing-- {
 		elements, ok := replayPart(&in, out)
-		if missing += elements; !ok {
+		missing += elements
+		if !ok {
 			return false
 		}
 	}

@@ -79,7 +79,8 @@ func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
 	s.index.Find(s.fragment(t), func(ref uint32) bool {
 		var r record
 		for rest := s.blocks[(ref-s.ref(0))&refMask]; len(rest) > 0; {
-			switch r, rest = cut(rest); {
+			r, rest = cut(rest)
+			switch {
 			case r.token().id() != t.id() || r.made() <= newest:
 			case *r.token() == *t:
 				encoded, use, newest = r.reply(), ForThis, r.made()

@@ -114,11 +114,13 @@ func FuzzLoad(f *testing.F) {
 		for rest := bytesOf(s.Freeze()); len(rest) > 0; {
 			var r record
 			var out reply.Recorder
-			if r, rest = cut(rest); len(r.reply()) > 0 && (!Replay(r.reply(), &out) || !out.Complete()) {
+			r, rest = cut(rest)
+			if len(r.reply()) > 0 && (!Replay(r.reply(), &out) || !out.Complete()) {
 				t.Fatalf("%q is no reply", r.reply())
 			}
 		}
-		if s.Expire(1<<63-1, len(records)); s.Len() != 0 || s.Bytes() != 0 {
+		s.Expire(1<<63-1, len(records))
+		if s.Len() != 0 || s.Bytes() != 0 {
 			t.Fatalf("%d records and %d bytes are left", s.Len(), s.Bytes())
 		}
 	})

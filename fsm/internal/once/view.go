@@ -28,11 +28,13 @@ func (v *View) take(dst []byte, size int, wanted func(record) bool) []byte {
 		rest := v.blocks[0]
 		for len(rest) > 0 && len(dst) < size {
 			var r record
-			if r, rest = cut(rest); wanted(r) {
+			r, rest = cut(rest)
+			if wanted(r) {
 				dst = append(dst, r...)
 			}
 		}
-		if v.blocks[0] = rest; len(rest) == 0 {
+		v.blocks[0] = rest
+		if len(rest) == 0 {
 			v.blocks[0], v.blocks = nil, v.blocks[1:]
 		}
 	}
@@ -78,7 +80,8 @@ func (o *Outbox) wants(r record) bool { return r.token().in(&o.slots) && r.made(
 // TakeBacklog removes about size bytes of the backlog, and returns them. It returns nil if the backlog is empty.
 func (o *Outbox) TakeBacklog(size int) []byte {
 	records := o.backlog.take(nil, max(1, size), o.wants)
-	if o.unsent = max(0, o.unsent-int64(len(records))); len(o.backlog.blocks) == 0 {
+	o.unsent = max(0, o.unsent-int64(len(records)))
+	if len(o.backlog.blocks) == 0 {
 		o.unsent = 0
 	}
 	return records

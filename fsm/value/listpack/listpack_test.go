@@ -325,7 +325,8 @@ func BenchmarkListpackFind(b *testing.B) {
 	}
 	i := 0
 	for b.Loop() {
-		if i++; i == 10 {
+		i++
+		if i == 10 {
 			i = 0
 		}
 		e, ok := lp.Find(fields[i], 1)

@@ -23,7 +23,8 @@ func AppendCompact(dst []byte, f float64) []byte {
 	if math.Signbit(f) {
 		dst = append(dst, '-')
 	}
-	switch f = math.Abs(f); {
+	f = math.Abs(f)
+	switch {
 	case f == 0:
 		return append(dst, '0')
 	case math.IsNaN(f):
@@ -56,10 +57,12 @@ func appendScaled(dst, digits []byte, power int) []byte {
 
 // appendScientific appends digits with a point after the first, and an exponent without leading zeros.
 func appendScientific(dst, digits []byte, exponent int) []byte {
-	if dst = append(dst, digits[0]); len(digits) > 1 {
+	dst = append(dst, digits[0])
+	if len(digits) > 1 {
 		dst = append(append(dst, '.'), digits[1:]...)
 	}
-	if dst = append(dst, 'e'); exponent >= 0 {
+	dst = append(dst, 'e')
+	if exponent >= 0 {
 		dst = append(dst, '+')
 	}
 	return strconv.AppendInt(dst, int64(exponent), 10)

@@ -77,7 +77,8 @@ func (x *Extras) appendRecords(dst []byte, size int) []byte {
 		r := x.records[0]
 		body = appendNumbers(wire.AppendBytes(body, r.Message), r.ID.MS, r.ID.Seq)
 	}
-	if dst = appendSection(dst, sectionRecords, x.producer, body); len(x.records) == 0 {
+	dst = appendSection(dst, sectionRecords, x.producer, body)
+	if len(x.records) == 0 {
 		x.producer, x.records = x.s.Producers.Next(successor(x.producer))
 	}
 	return dst
@@ -90,7 +91,8 @@ func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 		body = appendNumbers(wire.AppendBytes(body, x.consumer.Name()), uint64(x.consumer.ActiveTime()))
 		x.consumer = x.group.nextWithActiveTime(successor(x.consumer.Name()))
 	}
-	if dst = appendSection(dst, sectionActiveTimes, x.group.name, body); x.consumer == nil {
+	dst = appendSection(dst, sectionActiveTimes, x.group.name, body)
+	if x.consumer == nil {
 		x.group, x.consumer = x.s.nextWithActiveTime(successor(x.group.name))
 	}
 	return dst

@@ -189,7 +189,8 @@ func (g *Group) Consumer(name []byte) *Consumer {
 // EnsureConsumer returns a consumer for changes. It creates the consumer if necessary, and sets its SeenTime to
 // now.
 func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Consumer, created bool) {
-	if c = g.Consumer(name); c != nil {
+	c = g.Consumer(name)
+	if c != nil {
 		c = g.writableConsumer(m, c)
 	} else {
 		created = true

@@ -55,7 +55,8 @@ func ParseID(b []byte, missing uint64, auto *bool) (id ID, ok bool) {
 	}
 	b, _, _ = bytes.Cut(b, []byte{0})
 	ms, seq, both := bytes.Cut(b, []byte{'-'})
-	if id.MS, ok = parseUint(ms); !ok {
+	id.MS, ok = parseUint(ms)
+	if !ok {
 		return ID{}, false
 	}
 	switch {

@@ -10,7 +10,8 @@ func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
 	slice = New(new(value.Memory))
 	slice.LastID, slice.FirstID, slice.MaxDeletedID, slice.EntriesAdded = s.LastID, s.FirstID, s.MaxDeletedID, s.EntriesAdded
 	s.nodes.Ascend(&node{id: from}, func(n *node) bool {
-		if more = slice.Nodes() > 0 && slice.packedBytes >= int64(size); more {
+		more = slice.Nodes() > 0 && slice.packedBytes >= int64(size)
+		if more {
 			next = n.id
 			return false
 		}

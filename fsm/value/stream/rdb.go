@@ -140,7 +140,8 @@ func (b *builder) Owned(id ID) error {
 // Released gives a pending entry without a consumer to the consumer with the empty name, because here every pending entry has one.
 // XCLAIM and XAUTOCLAIM find it there.
 func (b *builder) Released(id ID) error {
-	if b.last = b.group.Consumer(nil); b.last == nil {
+	b.last = b.group.Consumer(nil)
+	if b.last == nil {
 		b.last, _ = b.group.EnsureConsumer(b.m, nil, 0)
 	}
 	return b.Owned(id)

@@ -11,7 +11,8 @@ import (
 func (s *Stream) EncodeKey(w *snapshot.Writer, key []byte) {
 	producers, _ := s.Producers.Len()
 	t := w.StreamKey(key, s.HasActiveTimes(), producers)
-	if s.encode(w, t); t < snapshot.TypeStreamListpacks4 {
+	s.encode(w, t)
+	if t < snapshot.TypeStreamListpacks4 {
 		return
 	}
 	w.Length(uint64(s.Producers.Retention().Seconds))

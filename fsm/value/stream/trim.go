@@ -52,7 +52,8 @@ func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, last ID, remove func(I
 		}
 		whole := s.trimsWhole(&h, &t)
 		n = s.writableNode(m, n)
-		if removed += s.trimInside(m, n, &t, remove); !whole {
+		removed += s.trimInside(m, n, &t, remove)
+		if !whole {
 			break
 		}
 		if n.counts().live == 0 {

@@ -185,7 +185,8 @@ func aclGenpass(_ session.Caller, args [][]byte, out reply.Sink) {
 	}
 	if len(args) == 3 {
 		var err error
-		if bits, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
+		bits, err = strconv.ParseInt(string(args[2]), 10, 64)
+		if err != nil {
 			out.Error(errs.NotInteger)
 			return
 		}
@@ -243,7 +244,8 @@ func (ac *ACL) aclLogCommand(_ session.Caller, args [][]byte, out reply.Sink) {
 		return
 	case len(args) == 3:
 		var err error
-		if count, err = strconv.ParseInt(string(args[2]), 10, 64); err != nil {
+		count, err = strconv.ParseInt(string(args[2]), 10, 64)
+		if err != nil {
 			out.Error(errs.NotInteger)
 			return
 		}
@@ -316,7 +318,8 @@ func stringsOf(args [][]byte) []string {
 
 // aclFile returns the path of the ACL file. If none is configured, it writes an error to out and returns an empty string.
 func aclFile(c *config.Config, out reply.Sink) (path string) {
-	if path = c.Get("aclfile"); path == "" {
+	path = c.Get("aclfile")
+	if path == "" {
 		out.Error("ERR This Redis instance is not configured to use an ACL file. " +
 			"You may want to specify users via the ACL SETUSER command " +
 			"and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store users in the Redis " +

@@ -150,11 +150,13 @@ func (jc jobCommands) importSlots(caller session.Caller, ranges [][]byte, out re
 	if text == "" {
 		text = jc.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) (steps []clustermap.Step, err error) {
 			if job == nil {
-				if job, err = newImport(jc.Leaders.Topology(), set, m.Moving()); err != nil {
+				job, err = newImport(jc.Leaders.Topology(), set, m.Moving())
+				if err != nil {
 					return nil, err
 				}
 			}
-			if steps, err = planSteps(m, set, jc.Node.ID); len(steps) == 0 && err == nil {
+			steps, err = planSteps(m, set, jc.Node.ID)
+			if len(steps) == 0 && err == nil {
 				jc.record(m, job)
 			}
 			return steps, err

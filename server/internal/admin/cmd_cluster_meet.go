@@ -28,7 +28,8 @@ func (cl *Cluster) clusterMeet(caller session.Caller, args [][]byte, out reply.S
 	var leave func()
 	if text == "" {
 		text = await(caller, 2*changeTimeout, func(ctx context.Context) (err error) {
-			if leave, err = cl.Meet(credentials.NewContext(ctx, caller.Login()), addr, clusterAddr); err != nil {
+			leave, err = cl.Meet(credentials.NewContext(ctx, caller.Login()), addr, clusterAddr)
+			if err != nil {
 				return errors.New("ERR cannot meet " + addr + ": " + errs.OneLine(err.Error()))
 			}
 			return nil
@@ -53,7 +54,8 @@ func parseMeet(args [][]byte, d *fsm.Dialect) (addr, clusterAddr, text string) {
 	}
 	bus := port + busPortOffset
 	if len(args) == 5 {
-		if bus, ok = fsm.ParseInt(args[4]); !ok {
+		bus, ok = fsm.ParseInt(args[4])
+		if !ok {
 			return "", "", fmt.Sprintf(d.Cluster.InvalidPort, "bus", quote(args[4]))
 		}
 	}

@@ -57,7 +57,8 @@ func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply
 		if g == nil {
 			return nil, err
 		}
-		if recorded = m.Role(cl.Node.ID).ReplicaOf == g.Number; !recorded {
+		recorded = m.Role(cl.Node.ID).ReplicaOf == g.Number
+		if !recorded {
 			return cl.replicateSteps(m, g)
 		}
 		replicas := 0
@@ -321,7 +322,8 @@ func (cl *Cluster) clusterBumpEpoch(caller session.Caller, _ [][]byte, out reply
 	var first *clustermap.Map
 	word := "BUMPED "
 	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
-		switch first = cmp.Or(first, m); {
+		first = cmp.Or(first, m)
+		switch {
 		case cl.isAlone():
 			word = "STILL "
 		case !m.IsSpread():

@@ -102,7 +102,8 @@ func (cl *Cluster) addSlots(caller session.Caller, set slots.Set) string {
 	text := cl.awaitGoal(caller, changeTimeout, func(m *clustermap.Map) ([]clustermap.Step, error) {
 		if !claimed {
 			steps, err := cl.claimSteps(m, set)
-			if claimed = len(steps) == 0 && err == nil; !claimed {
+			claimed = len(steps) == 0 && err == nil
+			if !claimed {
 				return steps, err
 			}
 		}
@@ -209,7 +210,8 @@ func (cl *Cluster) nodeNamed(name []byte) (topology.Node, bool) {
 func (cl *Cluster) clusterSetSlot(caller session.Caller, args [][]byte, out reply.Sink) {
 	set, text := parseSlotArgs(args[2:3], false)
 	args, limit, limitText := cutTimeout(args)
-	if text = cmp.Or(text, limitText); text != "" {
+	text = cmp.Or(text, limitText)
+	if text != "" {
 		out.Error(text)
 		return
 	}

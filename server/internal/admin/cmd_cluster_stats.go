@@ -109,7 +109,8 @@ func slotStats(node *core.Node, caller session.Caller, args [][]byte, out reply.
 func (q *slotQuery) parseRange(from, to []byte) (text string) {
 	first, firstText := integerIn(from, 0, slots.Count-1, errs.SlotRange)
 	last, lastText := integerIn(to, 0, slots.Count-1, errs.SlotRange)
-	if q.first, q.last = int(first), int(last); first > last {
+	q.first, q.last = int(first), int(last)
+	if first > last {
 		text = fmt.Sprintf(errs.SlotStatsRange, first, last)
 	}
 	return cmp.Or(firstText, lastText, text)
@@ -201,7 +202,8 @@ func (q *slotQuery) sizesIn(m *fsm.Machine) []slotSize {
 	sizes := make([]slotSize, q.last-q.first+1)
 	for slot := range m.Ownership().Owned.Intersect(slots.Range(q.first, q.last)).Slots() {
 		size := &sizes[slot-q.first]
-		if size.Keys = int64(m.CountKeysInSlot(uint16(slot))); q.memory && size.Keys > 0 {
+		size.Keys = int64(m.CountKeysInSlot(uint16(slot)))
+		if q.memory && size.Keys > 0 {
 			size.Bytes = m.BytesInSlot(uint16(slot))
 		}
 	}

@@ -201,14 +201,16 @@ const populateBatch = 256 // keys that one entry of DEBUG POPULATE stores
 func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.Sink) {
 	count, prefix, size := int64(0), "key", int64(0)
 	var ok bool
-	if count, ok = positive(args[2], out); !ok {
+	count, ok = positive(args[2], out)
+	if !ok {
 		return
 	}
 	if len(args) > 3 {
 		prefix = string(args[3])
 	}
 	if len(args) > 4 {
-		if size, ok = positive(args[4], out); !ok {
+		size, ok = positive(args[4], out)
+		if !ok {
 			return
 		}
 	}

@@ -55,7 +55,8 @@ func (dbg *Debug) awaitCopy(caller session.Caller, number int) (g *groups.Copy, 
 	if text := caller.AwaitCluster(); text != "" {
 		return nil, text
 	}
-	if g = dbg.Groups.Hosted(number); g == nil {
+	g = dbg.Groups.Hosted(number)
+	if g == nil {
 		return nil, "ERR " + groups.ErrNoCopy.Error()
 	}
 	defer caller.Client().Deadline.End()

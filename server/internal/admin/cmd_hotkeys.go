@@ -72,7 +72,8 @@ func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text st
 	if text != "" {
 		return nil, text
 	}
-	if args = args[2:]; len(args) < int(n) {
+	args = args[2:]
+	if len(args) < int(n) {
 		return nil, errs.HotMetricsMissing
 	}
 	for _, name := range args[:n] {
@@ -119,7 +120,8 @@ func parseHotSlots(chosen *slots.Set, allowed slots.Set, args [][]byte) (rest []
 	if text != "" {
 		return nil, text
 	}
-	if args = args[1:]; len(args) < int(n) {
+	args = args[1:]
+	if len(args) < int(n) {
 		return nil, errs.HotSlotsMissing
 	}
 	for _, arg := range args[:n] {
@@ -229,7 +231,8 @@ func writeSlotRanges(out reply.Sink, set slots.Set) {
 	out.Array(n)
 	for first, last := range set.Ranges() {
 		out.Array(min(2, last-first+1))
-		if out.Int(int64(first)); last > first {
+		out.Int(int64(first))
+		if last > first {
 			out.Int(int64(last))
 		}
 	}

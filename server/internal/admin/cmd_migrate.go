@@ -221,7 +221,8 @@ func (m *migration) dumpKeys(keys []*migratingKey, watch bool) (problem string) 
 	out := output.New(2, nil)
 	var calls []fsm.Call
 	for _, k := range keys {
-		if machine.Unwatch(&k.watcher); watch {
+		machine.Unwatch(&k.watcher)
+		if watch {
 			machine.Watch(&k.watcher, m.fromDB, [][]byte{k.key})
 		}
 		for _, name := range []string{"pttl", "dump"} {

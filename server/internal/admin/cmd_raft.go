@@ -122,7 +122,8 @@ func (rf *Raft) raftDigest(caller session.Caller, _ [][]byte, out reply.Sink) {
 	for i := 1; i < len(m.Groups); i++ {
 		number := m.Groups[i].Number
 		answer, _, err := rf.Groups.ProposeTo(caller.Client().Begin(), number, fsm.TakeDigest())
-		if caller.Client().Deadline.End(); err != nil {
+		caller.Client().Deadline.End()
+		if err != nil {
 			out.Error("ERR " + err.Error())
 			return
 		}

@@ -75,14 +75,16 @@ func (rf *Raft) tryReplan(caller session.Caller, plan func(m *clustermap.Map) ([
 		}
 		steps = placement.Request(m, steps...)
 		var answer []byte
-		if answer, text = caller.ProposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps})); text != "" {
+		answer, text = caller.ProposeItem(fsm.ChangeMap(clustermap.Change{IfEpoch: new(m.Epoch), Steps: steps}))
+		if text != "" {
 			return text
 		}
 		if answer[0] != '-' {
 			awaitCurrentMap(caller) // the change was made, even if this fails
 			return ""
 		}
-		if text = output.FirstLine(answer); text != "ERR "+clustermap.ErrEpoch.Error() {
+		text = output.FirstLine(answer)
+		if text != "ERR "+clustermap.ErrEpoch.Error() {
 			break
 		}
 	}
@@ -162,7 +164,8 @@ func (rf *Raft) raftMove(caller session.Caller, args [][]byte, out reply.Sink) {
 // findTarget returns a group that can take slots, or an error text. target is the group's number, or names its home node.
 func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Group, text string) {
 	if number, err := strconv.Atoi(target); err == nil {
-		if g = m.Group(number); g == nil {
+		g = m.Group(number)
+		if g == nil {
 			return nil, "ERR " + clustermap.ErrNoGroup.Error() + "; RAFT GROUPS lists them"
 		}
 	} else if id, text := rf.findNode(target); text != "" {
@@ -178,7 +181,8 @@ func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Grou
 
 // findNode is findMember, but it also returns an error text for an ID that no member has.
 func (rf *Raft) findNode(node string) (id, text string) {
-	if id, text = findMember(rf.Node, node); text != "" {
+	id, text = findMember(rf.Node, node)
+	if text != "" {
 		return "", text
 	}
 	var names []string
@@ -253,7 +257,8 @@ func (rf *Raft) raftGroups(caller session.Caller, _ [][]byte, out reply.Sink) {
 			status := c.Status(core.RootGroup)
 			g.Status = clustermap.Status{Term: status.Term, Leader: status.LeaderID, Bytes: rf.Node.Machine.Used()}
 			for _, n := range c.Members(core.RootGroup) {
-				if g.Members = append(g.Members, n.ID); n.Voter {
+				g.Members = append(g.Members, n.ID)
+				if n.Voter {
 					g.Status.Voters = append(g.Status.Voters, n.ID)
 				}
 			}

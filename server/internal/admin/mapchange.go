@@ -48,7 +48,8 @@ func (cl *Cluster) reach(ctx context.Context, g goal) error {
 		}
 		changed, m := cl.Groups.MapChanged(), cl.Node.ClusterMap()
 		steps, err := g(m)
-		if stale = len(steps) > 0; stale {
+		stale = len(steps) > 0
+		if stale {
 			err = cl.proposeSteps(m, steps)
 		}
 		if !errors.Is(err, errPending) {

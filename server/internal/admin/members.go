@@ -127,8 +127,10 @@ func (ms *Members) execute(ctx context.Context, request memberRequest) (answer m
 	if c == nil || !c.Leads(core.RootGroup) || c.Status(core.RootGroup).Term != request.term {
 		return memberAnswer{repeat: true}
 	}
-	if answer.id = request.node; request.verb != addMember {
-		if answer.id, answer.refusal = findMember(ms.Node, request.node); answer.refusal != "" {
+	answer.id = request.node
+	if request.verb != addMember {
+		answer.id, answer.refusal = findMember(ms.Node, request.node)
+		if answer.refusal != "" {
 			return answer
 		}
 	}

@@ -29,7 +29,8 @@ func TestMemoryIsTakenOnce(t *testing.T) {
 	if grown := resident(t) - before; grown > size+garbage {
 		t.Errorf("a buffer of %d MiB takes %d MiB", size>>20, grown>>20)
 	}
-	if Free(b); resident(t)-before > garbage {
+	Free(b)
+	if resident(t)-before > garbage {
 		t.Errorf("%d MiB are left after Free", (resident(t)-before)>>20)
 	}
 }

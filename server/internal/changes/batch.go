@@ -63,7 +63,8 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	if len(w.Buf) > maxKept { // a large collection comes as many changes, and append would leave several times its size as garbage
 		w.Buf = bigbuf.Grow(w.Buf, maxFields+len(change.Key)+len(change.Commands)+reader.Framing(change.Commands))
 	}
-	if b.count++; id.Copy {
+	b.count++
+	if id.Copy {
 		name = append(name, "copy-"...)
 	}
 	w.Array(fields)
@@ -73,7 +74,8 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 		b.encodedTime.Int(b.time)
 	}
 	w.WriteRaw(b.encodedTime.Buf)
-	if w.Int(int64(change.DB)); change.Kind.HasKey() {
+	w.Int(int64(change.DB))
+	if change.Kind.HasKey() {
 		w.Bulk(change.Key)
 	} else {
 		w.Null()

@@ -50,11 +50,13 @@ func parseOptions(args [][]byte, databases int) (o options, problem string) {
 		case command.IsWord(rest[0], "MATCH"):
 			o.filter.Pattern = append([]byte{}, rest[1]...) // not nil, even if it is empty
 		case command.IsWord(rest[0], "COUNT"):
-			if o.count = int(n); !isInt || n < 1 {
+			o.count = int(n)
+			if !isInt || n < 1 {
 				return o, errs.ChangesCount
 			}
 		case command.IsWord(rest[0], "DB"):
-			if o.filter.DB = int(n); !isInt || n < 0 || n >= int64(databases) {
+			o.filter.DB = int(n)
+			if !isInt || n < 0 || n >= int64(databases) {
 				return o, errs.DBIndex
 			}
 		case !command.IsWord(rest[0], "BLOCK"):
@@ -160,7 +162,8 @@ func (s *source) read(cursor *reader.Cursor, o options, confirm bool) (waits boo
 		if err := s.restrict(&r.Filter, s.caller.Client(), s.caller.Command().Spec, s.args); err != nil {
 			return false, err
 		}
-		if s.batch.status, waits, err = r.Read(); s.hasSameRights(access) {
+		s.batch.status, waits, err = r.Read()
+		if s.hasSameRights(access) {
 			*cursor = *r.Cursor
 			return waits, err
 		}
@@ -174,7 +177,8 @@ func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spe
 	case u == nil || u.Generation() != c.Rights.Generation:
 		return reader.Error(errs.Rights)
 	case !u.Unrestricted():
-		if f.Readable = new(u.ReadableWith(spec, args)); f.Readable.Denied() {
+		f.Readable = new(u.ReadableWith(spec, args))
+		if f.Readable.Denied() {
 			return reader.Error(s.node.Wording().Refusal(acl.DeniedCommand, u.Name(), spec.FullName()))
 		} else if f.DB != reader.AllDatabases && !f.Database(f.DB) {
 			return reader.Error(s.node.Wording().Refusal(acl.DeniedDatabase, u.Name(), spec.FullName()))

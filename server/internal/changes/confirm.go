@@ -25,7 +25,8 @@ func (s *Service) awaitAcknowledged(c *router.Client, g *groups.Copy) error {
 // position returns the position of a group behind all that was acknowledged, from this node's copy or from a member. It tries until ctx ends.
 func (s *Service) position(ctx context.Context, group int) (p changefeed.Position, err error) {
 	for !s.isDropped(group) {
-		if p, err = s.localPosition(ctx, group); err == errNoCopy {
+		p, err = s.localPosition(ctx, group)
+		if err == errNoCopy {
 			p, err = s.askMembers(ctx, askPosition, group, 0)
 		}
 		if err == nil {

@@ -142,7 +142,8 @@ func (s *Service) fetchFrames(ctx context.Context, group int, offset uint64) (fr
 		answer, failure := s.ask(ctx, id, askFrames, group, offset)
 		r := wire.NewReader(answer)
 		at := r.Uint64()
-		switch frames = changefeed.Intact(offset, r.Rest()); {
+		frames = changefeed.Intact(offset, r.Rest())
+		switch {
 		case len(frames) > 0:
 			return frames, offset, nil
 		case failure != nil || at <= offset:

@@ -83,7 +83,8 @@ func (s *source) Frames(group int, offset uint64) (frames []byte, err error) {
 	}
 	c, unreadable := s.caller.Client(), err != nil
 	defer c.Deadline.End()
-	if frames, _, err = s.fetchFrames(c.Begin(), group, offset); err != nil && (unreadable || s.mayStillGet(group, offset)) {
+	frames, _, err = s.fetchFrames(c.Begin(), group, offset)
+	if err != nil && (unreadable || s.mayStillGet(group, offset)) {
 		err = reader.ErrUnreachable
 	}
 	return frames, err

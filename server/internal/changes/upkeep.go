@@ -33,7 +33,8 @@ func (s *Service) Check() {
 		return
 	}
 	// Other writes are refused at the whole reserve. Deletes go on into it, so their changes may do that too.
-	if d.Reserved.Store(s.node.Cluster().Disk(core.RootGroup).Reserved * 3 / 4); s.node.Ready.Load() {
+	d.Reserved.Store(s.node.Cluster().Disk(core.RootGroup).Reserved * 3 / 4)
+	if s.node.Ready.Load() {
 		s.node.StartTask(&s.upkeep.trimming, func() { s.trim(stores) })
 		s.node.StartTask(&s.upkeep.filling, func() { s.fill(stores) })
 	}
@@ -67,7 +68,8 @@ func (s *Service) fill(stores map[int]*store.Store) {
 func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 	filled := false
 	for at := st.Wanted(h.Start); at < h.End && s.node.Ctx.Err() == nil; {
-		if at, _ = st.Gap(at); at >= h.End || s.isShortOfSpace() {
+		at, _ = st.Gap(at)
+		if at >= h.End || s.isShortOfSpace() {
 			break
 		}
 		frames, next, err := s.fetchFrames(s.node.Ctx, group, at)

@@ -60,11 +60,13 @@ func (s *Service) updateWatched(group int, w *watched, h changefeed.Head) (neede
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if h.End >= w.head.End && h != w.head {
-		if w.head = h; s.groups.Serving(group) == nil {
+		w.head = h
+		if s.groups.Serving(group) == nil {
 			s.signal()
 		}
 	}
-	if needed = time.Since(w.usedAt) < watchFor; !needed {
+	needed = time.Since(w.usedAt) < watchFor
+	if !needed {
 		delete(s.remote, group)
 	}
 	return needed

@@ -68,7 +68,8 @@ func TestEndBehindFullPump(t *testing.T) {
 		if !c.Received() || c.HasEnded() {
 			t.Error("all bytes of a client that has not authenticated were read, or none")
 		}
-		if c.RESP.SetAuthenticated(true); !c.HasEnded() {
+		c.RESP.SetAuthenticated(true)
+		if !c.HasEnded() {
 			t.Error("the end was not found")
 		}
 	})

@@ -69,7 +69,8 @@ func (e *Info) checkSpread() error {
 	case scope == command.ScopeAllKeys && !e.Writes():
 		joins = []command.Join{command.JoinSum, command.JoinKeys, command.JoinRandomKey, command.JoinByCursor, command.JoinByCommand}
 	case scope == command.ScopeAllKeys || scope == command.ScopeAllDatabases:
-		if joins = nil; e.Spec.Is(command.WholeDatabase) {
+		joins = nil
+		if e.Spec.Is(command.WholeDatabase) {
 			joins = []command.Join{command.JoinOK}
 		}
 	}
@@ -85,7 +86,8 @@ func (c *Table) Of(spec *command.Spec) *Info { return c.bySpec[spec] }
 // AddUnlisted sets Unlisted. These commands get the next indexes, in the order of Unlisted.All. It may be called once, before clients are
 // served.
 func (c *Table) AddUnlisted(specs []*command.Spec) (err error) {
-	if c.Unlisted, err = command.NewTable(specs...); err != nil {
+	c.Unlisted, err = command.NewTable(specs...)
+	if err != nil {
 		return err
 	}
 	for _, s := range c.Unlisted.All() {

@@ -44,7 +44,8 @@ type goroutines struct {
 func (g *goroutines) Go(f func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.running++; g.running == 1 {
+	g.running++
+	if g.running == 1 {
 		g.idle = make(chan struct{})
 	}
 	go func() {
@@ -57,7 +58,8 @@ func (g *goroutines) Go(f func()) {
 func (g *goroutines) ended() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.running--; g.running == 0 {
+	g.running--
+	if g.running == 0 {
 		close(g.idle)
 	}
 }

@@ -26,7 +26,8 @@ func TestGoWhileWaiting(t *testing.T) {
 		g.Wait()
 		runtime.Gosched()
 	}
-	if g.Wait(); ran.Load() != count+1 {
+	g.Wait()
+	if ran.Load() != count+1 {
 		t.Errorf("Wait has returned after %d goroutines", ran.Load())
 	}
 }

@@ -51,7 +51,8 @@ func (s *Store) Open(owner Owner, permitted func() bool, reply []byte, count int
 		idle: time.Duration(min(idleMS, maxIdle.Milliseconds())) * time.Millisecond}
 	first, id := c.cut(count), int64(0)
 	if c.left > 0 {
-		if id = s.add(c); id == 0 {
+		id = s.add(c)
+		if id == 0 {
 			out.Error(errs.CursorsFull)
 			return
 		}
@@ -102,7 +103,8 @@ func (s *Store) next(owner Owner, id int64, count, protocol int) (page result, n
 	case count > 0:
 		c.count = count
 	}
-	if page = c.cut(c.count); c.left == 0 {
+	page = c.cut(c.count)
+	if c.left == 0 {
 		s.remove(id)
 		return page, 0, ""
 	}

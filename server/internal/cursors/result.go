@@ -51,7 +51,8 @@ func (r *result) cut(count int) (page result) {
 
 // write writes the result as a page, with the cursor for the next one.
 func (r *result) write(out *output.Buffer, next int64) {
-	if out.Array(2); out.RESP3() {
+	out.Array(2)
+	if out.RESP3() {
 		out.WriteRaw(r.before)
 		out.Array(r.left)
 	} else {

@@ -23,7 +23,8 @@ func TestBlockedAfterRemoval(t *testing.T) {
 	g.Ctx, g.cancel = context.WithCancel(t.Context())
 	g.Use.Closed.Store(true)
 	g.cancel()
-	if g.AddBlocked(b); len(b.End) == 0 || <-b.End != EndLost {
+	g.AddBlocked(b)
+	if len(b.End) == 0 || <-b.End != EndLost {
 		t.Error("the command still waits")
 	}
 }

@@ -147,7 +147,8 @@ func (g *Copy) passOn(p fsm.Publication) {
 	if mapped == nil || p.Event && mode != nil && !mode.PlainPort || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
 		return
 	}
-	if p.From, p.Index = g.Number, g.Machine.Applying(); p.Index == 0 {
+	p.From, p.Index = g.Number, g.Machine.Applying()
+	if p.Index == 0 {
 		return // the event of a read, which belongs to this node
 	}
 	g.passing.add(fsm.PassOn(p))
@@ -186,7 +187,8 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 		n, size = n+1, size+len(q.items[n])
 	}
 	items, dropped = q.items[:n:n], q.dropped
-	if q.items, q.bytes, q.dropped = q.items[n:], q.bytes-size, 0; len(q.items) == 0 {
+	q.items, q.bytes, q.dropped = q.items[n:], q.bytes-size, 0
+	if len(q.items) == 0 {
 		q.items = nil
 	}
 	return items, dropped

@@ -166,7 +166,8 @@ func (p *Proposal) decode(answer []byte) (_ forward.Outcome, index uint64) {
 func (p *Proposal) answer(ctx context.Context) forward.Answer {
 	p.Start()
 	a := forward.Answer{Request: p.Frame.Request}
-	switch a.Outcome, a.Index = p.Wait(ctx); {
+	a.Outcome, a.Index = p.Wait(ctx)
+	switch {
 	case p.rejection != nil:
 		a.Replies = p.rejection.Replies
 	case a.Outcome != forward.Applied:

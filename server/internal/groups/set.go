@@ -99,7 +99,8 @@ func (s *Set) AddGroup(g *Copy) {
 	s.list.Store(&list)
 	s.signalMapChanged()
 	s.node.Go(func() {
-		if g.Eviction.Run(g.Ctx); s.node.Ctx.Err() == nil {
+		g.Eviction.Run(g.Ctx)
+		if s.node.Ctx.Err() == nil {
 			g.stats() // the tally keeps what the copy has counted
 		}
 	})

@@ -67,7 +67,8 @@ func (s *Set) openSnapshotAt(ctx context.Context, id string, number int) (io.Rea
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	file := &remoteSnapshot{close: func() error { stop(); return conn.Close() }}
 	var size int64
-	if file.Reader, size, err = relay.OpenSnapshot(conn, number); err != nil {
+	file.Reader, size, err = relay.OpenSnapshot(conn, number)
+	if err != nil {
 		_ = file.Close() // the first error is the cause
 		return nil, 0, err
 	}

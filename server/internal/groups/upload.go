@@ -53,7 +53,8 @@ func (u Uploads) Drop(id string) {
 func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (index uint64, err error) {
 	err = s.node.Machine.ProposeInParts("node-"+rand.Text(), item, s.node.ItemLimit(), func(item []byte) (err error) {
 		var answer []byte
-		if answer, index, err = s.ProposeTo(ctx, number, item); err == nil && bytes.HasPrefix(answer, []byte("-")) {
+		answer, index, err = s.ProposeTo(ctx, number, item)
+		if err == nil && bytes.HasPrefix(answer, []byte("-")) {
 			err = errors.New(output.FirstLine(answer))
 		}
 		return err

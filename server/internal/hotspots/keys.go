@@ -145,10 +145,12 @@ func (k *Keys) stopAt(end time.Time) {
 // selects adds a command to the totals, and reports whether it is to be ranked.
 func (m *measurement) selects(firstKey []byte, c Cost) bool {
 	r := &m.report
-	if r.All.add(c); r.Slots != nil && !r.Slots.Has(int(command.Slot(firstKey))) {
+	r.All.add(c)
+	if r.Slots != nil && !r.Slots.Has(int(command.Slot(firstKey))) {
 		return false
 	}
-	if r.Selected.add(c); rand.Int64N(r.Sample) != 0 {
+	r.Selected.add(c)
+	if rand.Int64N(r.Sample) != 0 {
 		return false
 	}
 	r.Sampled.add(c)

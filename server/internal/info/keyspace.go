@@ -42,7 +42,8 @@ func expiringHashes(v *view, n int) string {
 
 // countKeys sets view.keyspace.
 func (rep *Reporter) countKeys(caller session.Caller, v *view) {
-	if v.keyspace = v.machine.Databases; !rep.Node.ClusterMap().IsSpread() || !rep.Node.Ready.Load() {
+	v.keyspace = v.machine.Databases
+	if !rep.Node.ClusterMap().IsSpread() || !rep.Node.Ready.Load() {
 		return
 	}
 	caller.Client().Untimed(func() string {
@@ -61,7 +62,8 @@ func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats 
 	parts, copies := make([]fsm.DatabaseStats, len(counted)), make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
 	for i, mapped := range counted {
-		if copies[i] = rep.Groups.Serving(mapped.Number); copies[i] == nil {
+		copies[i] = rep.Groups.Serving(mapped.Number)
+		if copies[i] == nil {
 			asking.Go(panics.Guard(rep.Node.Fatal, func() { parts[i] = rep.countElsewhere(&mapped) }))
 		}
 	}
@@ -111,7 +113,8 @@ func (rep *Reporter) countElsewhere(g *clustermap.Group) fsm.DatabaseStats {
 			// Earlier versions send only three numbers.
 			_, err = fmt.Sscan(string(answer)+" 0", &db.Keys, &db.Expires, &db.AverageTTL, &db.ExpiringHashes)
 		}
-		if count.silent.Store(err != nil); err == nil {
+		count.silent.Store(err != nil)
+		if err == nil {
 			count.last.Store(&db)
 		}
 	}

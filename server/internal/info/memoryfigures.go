@@ -42,7 +42,8 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	m.allocated, m.active, m.mapped = at(0), at(0)+at(1), at(2)-at(3)
 	resident, total := systemMemory()
 	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
-	if m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage(); m.cgroupLimit > 0 {
+	m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage()
+	if m.cgroupLimit > 0 {
 		m.total = min(m.cgroupLimit, cmp.Or(total, m.cgroupLimit))
 	}
 	return m

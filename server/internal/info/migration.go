@@ -43,7 +43,8 @@ func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigure
 func migrationLines(v *view, line func(name, value string)) {
 	s := v.reporter.Node.Machine.Source()
 	f := v.reporter.migrationFigures(s, v.replication.leads)
-	if line("migration_stage", f.Stage); !f.Running {
+	line("migration_stage", f.Stage)
+	if !f.Running {
 		return
 	}
 	line("migration_source", s.Addr)

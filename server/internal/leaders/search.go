@@ -84,7 +84,8 @@ func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.T
 		result.id, result.term = poller.FindLeader(ctx, g.Number, v.ContactsOf(g))
 	}
 	if result.id == "" {
-		if result.missing = v.searches.of(g).missing; result.missing.IsZero() {
+		result.missing = v.searches.of(g).missing
+		if result.missing.IsZero() {
 			result.missing = now
 		}
 		result.inherited = v.searches.of(g).inherited || v.searches.rounds.Load() < inheritingRounds && v.isLostElsewhere(g.Number)

@@ -70,7 +70,8 @@ func (s *stream) addCommands(request *relay.Request) bool {
 		rest = after
 		if string(args[0]) == router.RelayedToken {
 			parsed, ok := fsm.ParseToken(args[len(args)-1])
-			if token = &parsed; !ok {
+			token = &parsed
+			if !ok {
 				return false
 			}
 			continue
@@ -118,7 +119,8 @@ func (s *stream) addQueued(h *relay.Header) {
 		return
 	}
 	s.result.Times = append(s.result.Times, 0)
-	if s.client.Out.WriteRaw(output.Queued()); s.client.Out.IsLarge() {
+	s.client.Out.WriteRaw(output.Queued())
+	if s.client.Out.IsLarge() {
 		s.Flush()
 	}
 }

@@ -124,7 +124,8 @@ func (s *stream) overLimit(n int64) bool {
 // Flush implements router.Conn.
 func (s *stream) Flush() {
 	out := s.client.Out
-	switch out.Encode(); {
+	out.Encode()
+	switch {
 	case s.killed.Load():
 	case out.Overflowed || s.Overflows(len(out.Buf)):
 		s.send(relay.AppendOverflow(nil))

@@ -15,7 +15,8 @@ func TestLargeRepliesAreHandedOver(t *testing.T) {
 	w.Bulk(bytes.Repeat([]byte("x"), bigbuf.Large))
 	reply, out := w.Buf, New(2, nil)
 	both := bytes.Repeat(reply, 2)
-	if out.WriteReply(both[:len(reply)]); &out.Buf[0] != &both[0] {
+	out.WriteReply(both[:len(reply)])
+	if &out.Buf[0] != &both[0] {
 		t.Error("the reply was copied")
 	}
 	out.Int(1)
@@ -46,7 +47,8 @@ func TestLongArrayIsNotCopiedAgain(t *testing.T) {
 	out.Array(elements)
 	for range elements {
 		before := out.Buf
-		if out.Bulk(element); cap(out.Buf) != cap(before) && len(before) > bigbuf.Small {
+		out.Bulk(element)
+		if cap(out.Buf) != cap(before) && len(before) > bigbuf.Small {
 			copied += len(before)
 		}
 	}

@@ -48,7 +48,8 @@ func (p *process) start(shared bool) *process {
 // run does the periodic work for some seconds.
 func (p *process) run(seconds int) {
 	for range 5 * seconds {
-		if time.Sleep(time.Second / 5); p.Check() {
+		time.Sleep(time.Second / 5)
+		if p.Check() {
 			p.Release()
 		}
 	}
@@ -108,7 +109,8 @@ func TestReserve(t *testing.T) {
 func TestOtherSettingsStay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := (&process{cgroupLimit: 1000, soft: 500 * mb}).start(false)
-		if p.run(5); p.soft != 500*mb {
+		p.run(5)
+		if p.soft != 500*mb {
 			t.Errorf("the soft limit is %d", p.soft)
 		}
 		p = (&process{cgroupLimit: 1000, data: 950, garbage: 500, soft: math.MaxInt64}).start(true)
@@ -152,7 +154,8 @@ func TestReleases(t *testing.T) {
 			}, 2, 40},
 		} {
 			p.releases = 0
-			if step.do(); p.releases != step.releases || p.garbage != step.garbage {
+			step.do()
+			if p.releases != step.releases || p.garbage != step.garbage {
 				t.Errorf("after %s: %d releases have left %d MB, want %d and %d", step.what, p.releases, p.garbage, step.releases, step.garbage)
 			}
 		}

@@ -33,7 +33,8 @@ func TestArrivals(t *testing.T) {
 		}
 		_, _ = io.WriteString(other, "abc")
 		_ = other.Close()
-		if synctest.Wait(); !slices.Equal(events, []bool{false, false, true}) || c.State() != (State{Unread: true, Ended: true}) {
+		synctest.Wait()
+		if !slices.Equal(events, []bool{false, false, true}) || c.State() != (State{Unread: true, Ended: true}) {
 			t.Errorf("the events are %v, and the state is %+v", events, c.State())
 		}
 		if got, err := io.ReadAll(c); string(got) != "abc" || err != nil {

@@ -79,7 +79,8 @@ func (c *Call) UseToken(by *commands.Info, name []byte, of *Rights) {
 		t.Add(c.Queue[i].Spec, c.Queue[i].DB, c.Queue[i].Args)
 	}
 	t.Add(c.Spec, c.DB, c.Args)
-	if c.SetToken(t); c.token != nil {
+	c.SetToken(t)
+	if c.token != nil {
 		c.token.recallBy = by
 	}
 }
@@ -128,7 +129,8 @@ func (c *Call) endedBeforeLog() bool {
 // recall replaces the refusal of a call if its token was used, or if that cannot be found out. No round of the client may be in progress.
 func (c *Call) recall(client *Client) {
 	by, slot := c.token.recallBy, c.token.Slot()
-	if c.token.recallBy = nil; slot == otherDatabases {
+	c.token.recallBy = nil
+	if slot == otherDatabases {
 		slot = command.NoSlot
 	}
 	container, sub, _ := strings.Cut(by.Name, "|")
@@ -162,7 +164,8 @@ func Recall(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		slot = command.NoSlot
 	}
 	ReadSlot(c, g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
-		if out.Array(1); !g.Machine.Recall(&t, out) {
+		out.Array(1)
+		if !g.Machine.Recall(&t, out) {
 			out.Reset()
 			out.Array(0)
 		}

@@ -156,7 +156,8 @@ func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 		case i > 0 && size > proposalBytes || call.state == answered:
 			return calls[:end]
 		case node.NeedsParts(call.size):
-			if t.startUpload(call, bare); call.state != waiting {
+			t.startUpload(call, bare)
+			if call.state != waiting {
 				return nil
 			}
 			return calls[:1]

@@ -90,7 +90,8 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 		reads[i].Enough = enough
 		if at, then := t.batch.request.rules.atRead, reads[i].Then; at != nil {
 			reads[i].Then = func(read *fsm.Call) {
-				if at(); then != nil {
+				at()
+				if then != nil {
 					then(read)
 				}
 			}

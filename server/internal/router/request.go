@@ -240,7 +240,8 @@ const shrinkAfter = 16
 
 // Clear empties a request that is not in flight.
 func (r *Request) Clear() {
-	if r.small++; len(r.calls) > cap(r.calls)/8 || cap(r.calls) <= readsAtOnce {
+	r.small++
+	if len(r.calls) > cap(r.calls)/8 || cap(r.calls) <= readsAtOnce {
 		r.small = 0
 	}
 	if r.small > shrinkAfter {

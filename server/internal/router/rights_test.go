@@ -46,7 +46,8 @@ func TestRenewRights(t *testing.T) {
 		}
 	}
 	a := Rights{User: "u", Generation: 2}
-	if a.Update(&fsm.Access{Users: before}); a.Rules != nil {
+	a.Update(&fsm.Access{Users: before})
+	if a.Rules != nil {
 		t.Error("a client of a deleted user got the rules of a new user with the same name")
 	}
 }

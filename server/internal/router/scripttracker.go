@@ -21,7 +21,8 @@ type scriptTracker struct {
 // read is fsm.Call.ScriptRead.
 func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	c := t.client
-	if c.pushes.insert(c.Out, c.Outbox); !onView {
+	c.pushes.insert(c.Out, c.Outbox)
+	if !onView {
 		c.node.Tracking.Remember(c.Tracks, spec, args)
 		return
 	}
@@ -44,7 +45,8 @@ func (t *scriptTracker) invalidate(key []byte) {
 		return
 	}
 	var keys [][]byte // nil stands for all
-	if t.invalidated += len(key); t.invalidated <= mostInvalidatedBytes {
+	t.invalidated += len(key)
+	if t.invalidated <= mostInvalidatedBytes {
 		t.covered[string(key)], keys = true, [][]byte{key}
 	}
 	t.client.node.Tracking.InvalidateKeys(t.client.Tracks, keys)

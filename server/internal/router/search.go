@@ -39,7 +39,8 @@ func joinByCommand(c *Client, call *Call, out *output.Buffer) {
 	}
 	merged := c.newOutput()
 	c.node.Machine.Merge(call.Spec, call.Args, parts, merged)
-	if out.Overflowed = merged.Overflowed; !out.Overflowed {
+	out.Overflowed = merged.Overflowed
+	if !out.Overflowed {
 		answerFromIndex(c, call, merged.Buf, out)
 	}
 }

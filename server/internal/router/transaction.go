@@ -122,7 +122,8 @@ func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 
 // vouch returns the watched keys for the item of a transaction. If one of them has changed, it answers the call.
 func (t *copyTarget) vouch(call *Call) (watched []byte, same bool) {
-	if watched, same = t.copy.Machine.Vouch(&t.client.watch.keys); !same {
+	watched, same = t.copy.Machine.Vouch(&t.client.watch.keys)
+	if !same {
 		call.answer(t.client.nullArray())
 	}
 	return watched, same

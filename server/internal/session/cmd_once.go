@@ -85,19 +85,23 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 
 // admitOnce is admit for RAFT ONCE, which is by. It returns the command within it. In a transaction it returns RAFT ONCE itself.
 func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
-	if text = checkOnce(s, by, sent); text != "" || s.multi.open {
+	text = checkOnce(s, by, sent)
+	if text != "" || s.multi.open {
 		return by, sent, token{}, text
 	}
-	if args = s.node.Renames().Translate(sent[by.Spec.Spread.Wraps:]); args == nil {
+	args = s.node.Renames().Translate(sent[by.Spec.Spread.Wraps:])
+	if args == nil {
 		return nil, nil, token{}, commandinfo.UnknownCommand(sent[by.Spec.Spread.Wraps:])
 	}
-	if e, text = s.finder.find(args); text != "" {
+	e, text = s.finder.find(args)
+	if text != "" {
 		if _, found := s.node.Commands.Specs.Lookup(sent[tokenAt:]); found == command.Found && text == commandinfo.UnknownCommand(args) {
 			text += errs.OnceOrderHint
 		}
 		return nil, nil, token{}, text
 	}
-	if text = arityGate(s, e, args); text == "" {
+	text = arityGate(s, e, args)
+	if text == "" {
 		text = router.TokenRefusal(e, s.db, args)
 	}
 	if text != "" {

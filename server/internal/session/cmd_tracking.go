@@ -46,7 +46,8 @@ func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64
 		switch option := strings.ToLower(string(args[i])); {
 		case option == "redirect" && more:
 			i++
-			if text = r.redirectTo(args[i], connected); text != "" {
+			text = r.redirectTo(args[i], connected)
+			if text != "" {
 				return r, text
 			}
 		case option == "prefix" && more:

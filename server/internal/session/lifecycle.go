@@ -134,7 +134,8 @@ func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
 	idle := false
 	s.turnLock.tryLocked(func() { // unless it executes commands
 		used, _ := s.conn.RESP.QueryBuffer() // of a command that has not arrived completely
-		if idle = used == 0 && !s.conn.Received(); idle {
+		idle = used == 0 && !s.conn.Received()
+		if idle {
 			s.life.ended.Store(true) // a command that arrives from now on is not executed
 		}
 	})

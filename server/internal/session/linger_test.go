@@ -17,19 +17,24 @@ func TestLinger(t *testing.T) {
 		var l linger
 		resumed := make(resumes)
 		answer := func(commands, arrived int) { l.answered(commands, arrived, time.Now().Add(-took)) }
-		if answer(100, 0); l.waits(10, resumed) {
+		answer(100, 0)
+		if l.waits(10, resumed) {
 			t.Error("a client that waits for the replies to each pipeline is delayed")
 		}
-		if answer(3, 3); l.waits(3, resumed) {
+		answer(3, 3)
+		if l.waits(3, resumed) {
 			t.Error("a connection with few commands is delayed")
 		}
-		if answer(30, 34); !l.waits(34, resumed) || !l.waits(63, resumed) || l.waits(64, resumed) {
+		answer(30, 34)
+		if !l.waits(34, resumed) || !l.waits(63, resumed) || l.waits(64, resumed) {
 			t.Error("a shared connection must wait for just the commands that were outstanding")
 		}
 		began := time.Now()
 		for range 1000 { // the commands no longer come back
-			if answer(30, 34); l.waits(34, resumed) {
-				if <-resumed; l.waits(34, resumed) {
+			answer(30, 34)
+			if l.waits(34, resumed) {
+				<-resumed
+				if l.waits(34, resumed) {
 					t.Fatal("the wait goes on after its time")
 				}
 			}

@@ -13,10 +13,12 @@ import (
 func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
 	early := !s.node.Ready.Load()
 	renames := s.node.Renames()
-	if args = renames.Translate(sent); args == nil {
+	args = renames.Translate(sent)
+	if args == nil {
 		return nil, nil, t, commandinfo.UnknownCommand(sent)
 	}
-	switch e, text = s.finder.find(args); {
+	e, text = s.finder.find(args)
+	switch {
 	case text != "":
 	case e.Spec.Spread.Wraps > 0:
 		e, args, t, text = admitOnce(s, e, args)

@@ -70,7 +70,8 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if remains = time.Until(p.until); remains <= 0 {
+	remains = time.Until(p.until)
+	if remains <= 0 {
 		p.endLocked()
 	}
 	if p.kind.Load() < int32(least) {
@@ -138,10 +139,12 @@ func parseTimeout(arg []byte) (ms int64, text string) {
 
 // Paused returns which commands CLIENT PAUSE suspends, "all", "write" or "none", and for how much longer.
 func (h *Host) Paused() (actions string, remains time.Duration) {
-	if _, remains = h.paused.remaining(pauseAll); remains > 0 {
+	_, remains = h.paused.remaining(pauseAll)
+	if remains > 0 {
 		return "all", remains
 	}
-	if _, remains = h.paused.remaining(pauseWrites); remains > 0 {
+	_, remains = h.paused.remaining(pauseWrites)
+	if remains > 0 {
 		return "write", remains
 	}
 	return "none", 0

@@ -52,7 +52,8 @@ func (s *session) execute(sent [][]byte) {
 		return
 	}
 	if s.waitPause(e, args) {
-		if s.batch.arrived = s.host.groups.Now(); !s.life.closing {
+		s.batch.arrived = s.host.groups.Now()
+		if !s.life.closing {
 			s.execute(sent)
 		}
 		return
@@ -112,7 +113,8 @@ func (s *session) runTimed(e *commands.Info, args [][]byte) {
 
 // executeSilently runs the command whose reply CLIENT REPLY SKIP suppresses.
 func (s *session) executeSilently(e *commands.Info, args [][]byte, t token) {
-	if s.replyMode.skip--; e.Route == commands.OnSession {
+	s.replyMode.skip--
+	if e.Route == commands.OnSession {
 		s.runHandler(e, args, true)
 		return
 	}

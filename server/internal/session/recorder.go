@@ -68,7 +68,8 @@ func (r *recorder) countCalls(calls []router.Call) {
 			call.Stats.Rejected.Add(1)
 		default:
 			count, sum, needsReplies = count+1, sum+call.Took, needsReplies || call.Queue != nil
-			if figures.AddDuration(call.Info, call.Took); call.Took >= threshold {
+			figures.AddDuration(call.Info, call.Took)
+			if call.Took >= threshold {
 				r.recordSlow(call.Info, call.Args, call.Took)
 			}
 		}

@@ -153,11 +153,13 @@ func (r *redirector) redirectionAfterMove(e *commands.Info, args [][]byte) strin
 // the node refuses the commands of a lost group at once. If it does not know where clients reach the leader, it accepts the commands.
 func (r *redirector) findDestination(number int) destination {
 	d := destination{group: number}
-	if d.here = r.node.Cluster().Leads(number); d.here {
+	d.here = r.node.Cluster().Leads(number)
+	if d.here {
 		return d
 	}
 	if r.groups.Serving(number) != nil {
-		if d.refusal = r.waiter.awaitLeader(number, r.node.Settings.RequestTimeout()); d.refusal != "" {
+		d.refusal = r.waiter.awaitLeader(number, r.node.Settings.RequestTimeout())
+		if d.refusal != "" {
 			return d
 		}
 	} else if g := r.node.ClusterMap().Group(number); g != nil && r.leaders.IsLost(g) {

@@ -43,7 +43,8 @@ func (s *session) addCall(call *router.Call) {
 	}
 	s.batch.mixed = mixes
 	s.recorder.monitored(call.Info, s.db, call.Args)
-	if s.batch.request.Add(*call); s.status.command.Load() != call.Info {
+	s.batch.request.Add(*call)
+	if s.status.command.Load() != call.Info {
 		s.status.command.Store(call.Info)
 	}
 	if call.Waits() || call.Route == commands.AsScript && s.node.Monitors.Count.Load() > 0 {

@@ -33,7 +33,8 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	}
 	v := u.CheckAt(place, e.Spec, args)
 	if v.Reason != acl.Allowed && s.auth.awaitNewerAccess() {
-		if u = s.auth.currentUser(); u == nil { // the session ends
+		u = s.auth.currentUser()
+		if u == nil { // the session ends
 			return errs.NoAuth
 		}
 		v = u.CheckAt(place, e.Spec, args)
@@ -61,7 +62,8 @@ func (s *session) authorizeQueued(q *queued) {
 		return
 	}
 	place := s.node.Place(q.db)
-	if q.verdict = u.CheckAt(place, q.Spec, q.args); q.verdict.Reason != acl.Allowed {
+	q.verdict = u.CheckAt(place, q.Spec, q.args)
+	if q.verdict.Reason != acl.Allowed {
 		q.refused = errs.DeniedQueued(q.verdict.Reason)
 	} else if option := q.Spec.DynamicKeysOption(q.args); option != "" && q.refused == "" && !u.CanReadAllKeysAt(place, q.Spec, q.args) {
 		q.refused = acl.DynamicKeysError(option)

@@ -44,7 +44,8 @@ type watchedBackups struct {
 func (b watchedBackups) Open(ctx context.Context) (_ io.ReadCloser, size int64, err error) {
 	d := &download{open: b.open}
 	b.open.Store(d, nil)
-	if d.backup, size, err = b.Backups.Open(ctx); err != nil {
+	d.backup, size, err = b.Backups.Open(ctx)
+	if err != nil {
 		b.open.Delete(d)
 		return nil, 0, err
 	}

@@ -30,7 +30,8 @@ func TestRounds(t *testing.T) {
 			})
 			time.Sleep(time.Millisecond)
 		}
-		if requests.Wait(); calls.Load() != 6 {
+		requests.Wait()
+		if calls.Load() != 6 {
 			t.Errorf("the requests of a second have caused %d rounds, want 6", calls.Load())
 		}
 	})
@@ -46,7 +47,8 @@ func TestRecordEscapes(t *testing.T) {
 func TestMoveTotal(t *testing.T) {
 	var moves moveTotal
 	for _, step := range []struct{ pending, total int64 }{{100, 100}, {40, 100}, {50, 110}, {0, 0}, {7, 7}} {
-		if moves.note(step.pending); moves.total.Load() != step.total {
+		moves.note(step.pending)
+		if moves.total.Load() != step.total {
 			t.Errorf("with %d slots left the total is %d, want %d", step.pending, moves.total.Load(), step.total)
 		}
 	}

@@ -98,7 +98,8 @@ func (c *Cluster) Addrs() []string {
 // that it fits the option Dialer of go-redis.
 func (c *Cluster) Dial(ctx context.Context, network, addr string) (conn net.Conn, err error) {
 	for _, m := range c.members {
-		if conn, err = new(net.Dialer).DialContext(ctx, "tcp", m.addr); err == nil {
+		conn, err = new(net.Dialer).DialContext(ctx, "tcp", m.addr)
+		if err == nil {
 			break
 		}
 	}

@@ -74,7 +74,8 @@ func (s *subscriptions) matching(channel []byte, budget *push.Budget) (n int) {
 	left, compared := budget.Left(push.CountShare), 0
 	for pattern, subscribers := range s.numbers[pubsub.Pattern] {
 		matches, steps := glob.MatchWithin([]byte(pattern), channel, left-compared)
-		if compared += steps + patternCost; compared > left {
+		compared += steps + patternCost
+		if compared > left {
 			break
 		}
 		if matches {

@@ -55,7 +55,8 @@ func (t *teller) change(x topic) {
 	if t.topics == nil {
 		return
 	}
-	if t.topics[x] = struct{}{}; len(t.topics) > t.most {
+	t.topics[x] = struct{}{}
+	if len(t.topics) > t.most {
 		t.forget()
 	}
 	signal(t.news)

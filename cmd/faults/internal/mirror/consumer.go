@@ -35,7 +35,8 @@ func (c *consumer) loadCursor() error {
 		return c.targetError(err)
 	}
 	var found bool
-	if c.cursor, found = node.Field(answers[2], "cursor").(string); !found {
+	c.cursor, found = node.Field(answers[2], "cursor").(string)
+	if !found {
 		c.cursor = c.m.Start
 		return nil
 	}
@@ -111,7 +112,8 @@ func (c *consumer) ask(timeout time.Duration, words []string) (answer any, err e
 		ctx, cancel := context.WithTimeout(c.life, timeout)
 		defer cancel()
 		c.addr = c.m.Nodes[c.m.Rand.IntN(len(c.m.Nodes))]
-		if c.source, err = c.m.Dial.Dial(ctx, c.addr); err != nil {
+		c.source, err = c.m.Dial.Dial(ctx, c.addr)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -125,7 +125,8 @@ func pipeline(conn *node.Client, commands ...[]string) ([]any, error) {
 	answers := make([]any, len(commands))
 	for i, words := range commands {
 		var err error
-		if answers[i], err = conn.Receive(); err != nil {
+		answers[i], err = conn.Receive()
+		if err != nil {
 			return nil, commandError(words, err)
 		}
 	}

@@ -60,7 +60,8 @@ func checkKey(writes []write, value any, tokens bool) (doubled int, err error) {
 	if text, ok := value.(string); ok {
 		size, _ = strconv.Atoi(text) // anything else has lost all writes
 	}
-	if doubled = size - len(writes); doubled < 0 || doubled > 0 && tokens {
+	doubled = size - len(writes)
+	if doubled < 0 || doubled > 0 && tokens {
 		return max(doubled, 0), fmt.Errorf("%s: %d writes were applied %d times", writes[0].key, len(writes), size)
 	}
 	ids := map[int64]string{}

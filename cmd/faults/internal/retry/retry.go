@@ -128,7 +128,8 @@ func (c *Client) attempt(w *write) (answer any, err error) {
 	if c.conn == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		defer cancel()
-		if c.conn, err = c.Dial.Dial(ctx, c.Nodes[c.Rand.IntN(len(c.Nodes))]); err != nil {
+		c.conn, err = c.Dial.Dial(ctx, c.Nodes[c.Rand.IntN(len(c.Nodes))])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -105,7 +105,8 @@ func (f *file) WriteAt(b []byte, offset int64) (written int, err error) {
 		if err := n.remember(f.real, offset, end); err != nil {
 			return err
 		}
-		if written, err = f.real.WriteAt(b, offset); err != nil {
+		written, err = f.real.WriteAt(b, offset)
+		if err != nil {
 			return err
 		}
 		d.resize(n, max(n.size, end))

@@ -74,10 +74,12 @@ func (w *world) newMachine(name string) (m *machine, err error) {
 	m.files = &node.Node{ID: name, Addr: addr, Dialer: w.dial, Dir: filepath.Join(m.root, "data"), Log: m.root + ".log"}
 	m.level = fsm.NewestLevel
 	m.settings = map[string]string{"node-id": name, "bind": host, "dir": m.files.Dir, "enable-debug-command": "yes"}
-	if m.disk, err = simdisk.Open(m.root, w.plan.Capacity); err != nil {
+	m.disk, err = simdisk.Open(m.root, w.plan.Capacity)
+	if err != nil {
 		return nil, err
 	}
-	if m.log, err = os.Create(m.files.Log); err != nil {
+	m.log, err = os.Create(m.files.Log)
+	if err != nil {
 		return nil, err
 	}
 	w.machines = append(w.machines, m)

@@ -65,7 +65,8 @@ func (w *world) start() (err error) {
 	}
 	machineOf(w.Nodes[0]).creates = true
 	if w.plan.Clocks == minorityClocks {
-		if w.wrongClocks, err = inject.SetWrongClocks(&w.Cluster, w.rand); err != nil {
+		w.wrongClocks, err = inject.SetWrongClocks(&w.Cluster, w.rand)
+		if err != nil {
 			return err
 		}
 	}

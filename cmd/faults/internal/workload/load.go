@@ -90,7 +90,8 @@ func New(c *testbed.Cluster, o Options) *Load {
 
 // Prepare prepares the workloads, and drops those for which the cluster is too old.
 func (l *Load) Prepare() (err error) {
-	if l.level, err = l.cluster.FeatureLevel(); err != nil {
+	l.level, err = l.cluster.FeatureLevel()
+	if err != nil {
 		return err
 	}
 	var prepared []Workload

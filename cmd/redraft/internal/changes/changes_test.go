@@ -77,7 +77,8 @@ func startNode(t *testing.T, info string, steps ...step) (addr string) {
 			answer := info
 			if got := fmt.Sprint(words); got != "[INFO overview]" {
 				s, ok := <-script
-				if answer = s.reply; ok && got != "[RAFT CHANGES "+s.request+"]" && got != "["+s.request+"]" {
+				answer = s.reply
+				if ok && got != "[RAFT CHANGES "+s.request+"]" && got != "["+s.request+"]" {
 					t.Errorf("got %s, want %s", got, s.request)
 				}
 			}

@@ -93,7 +93,8 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 				return o, fmt.Errorf("--%s must not be empty", name)
 			}
 		}
-		if o.filter, err = filterOf(*patterns, *databases); err != nil {
+		o.filter, err = filterOf(*patterns, *databases)
+		if err != nil {
 			return o, err
 		}
 		if len(*databases) > 0 {

@@ -34,7 +34,8 @@ func openCursorFile(path string) (*cursorFile, error) {
 		return nil, err
 	}
 	f := &cursorFile{path: path}
-	if f.lock, err = os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+	f.lock, err = os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
 		return nil, fmt.Errorf("locking the cursor file: %w", err)
 	}
 	switch err = syscall.Flock(int(f.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {

@@ -80,7 +80,8 @@ func (p *parser) line(kind byte) (text []byte) {
 	if p.err != nil {
 		return nil
 	}
-	if text, p.err = p.in.ReadSlice('\n'); p.err != nil {
+	text, p.err = p.in.ReadSlice('\n')
+	if p.err != nil {
 		return nil
 	}
 	first := text[0]
@@ -101,7 +102,8 @@ func (p *parser) number(kind byte) int64 {
 // bulk reads a bulk string, which is nil only if it is null. Memory grows with the bytes that arrive, not with the announced length.
 func (p *parser) bulk() []byte {
 	n := p.number('$')
-	if p.require(n >= -1); p.err != nil || n == -1 {
+	p.require(n >= -1)
+	if p.err != nil || n == -1 {
 		return nil
 	}
 	text := []byte{}

@@ -66,7 +66,8 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 			return b, s.o.server.Explain(err)
 		}
 		// One refused connection proves nothing: the node may not have the users yet, or its address may have a new owner.
-		if refusals++; !isRefusal(err) {
+		refusals++
+		if !isRefusal(err) {
 			refusals = 0
 		}
 		nodes, pause := s.contacts.rotate(), retryPause

@@ -148,7 +148,8 @@ func (l *Line) withoutUnknown(args []string, flags *pflag.FlagSet) []string {
 		}
 		if long, dashed := strings.CutPrefix(arg, "--"); dashed {
 			name, _, _ := strings.Cut(long, "=")
-			if dropping = flags.Lookup(name) == nil; dropping {
+			dropping = flags.Lookup(name) == nil
+			if dropping {
 				l.flags = append(l.flags, config.Flag{Name: name})
 			}
 		}

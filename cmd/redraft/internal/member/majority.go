@@ -38,7 +38,8 @@ func checkHostsWithout(c *overview.Cluster, ids ...string) error {
 	up := 0
 	for _, n := range c.Nodes {
 		if takesGroups(n) && !slices.Contains(ids, n.ID) {
-			if hosts = append(hosts, overview.Member{ID: n.ID, Up: n.Up}); n.Up {
+			hosts = append(hosts, overview.Member{ID: n.ID, Up: n.Up})
+			if n.Up {
 				up++
 			}
 		}

@@ -80,7 +80,8 @@ func (o *Operator) reachOne(ctx context.Context, g goal) error {
 		case refused.while(refuses) >= refusalPatience, !waits && !refuses:
 			return err
 		default:
-			if last = err; waits {
+			last = err
+			if waits {
 				o.progress.update(err.Error())
 			}
 		}

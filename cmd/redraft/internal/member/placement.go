@@ -23,7 +23,8 @@ func placed() goal {
 		}
 		err := unplaced(c)
 		lasted := quiet.while(err == nil && c.Epoch == epoch)
-		if epoch = c.Epoch; err == nil && lasted < quietTime {
+		epoch = c.Epoch
+		if err == nil && lasted < quietTime {
 			return waiting("checking that nothing else is to move")
 		}
 		return err

@@ -52,7 +52,8 @@ func (o *Operator) replaceInPlace(ctx context.Context, old overview.Node) (strin
 // awaitSuccessor waits until a member with a name has caught up. advice says how to start it.
 func (o *Operator) awaitSuccessor(ctx context.Context, name, advice string) (n overview.Node, err error) {
 	err = o.reach(ctx, func(c *overview.Cluster) (err error) {
-		switch n, err = find(c, name); {
+		n, err = find(c, name)
+		switch {
 		case errors.Is(err, errNoMember):
 			return waitFor("a new node at %s: %s", name, advice)
 		case err == nil && !hasCaughtUp(c, n.ID):

@@ -75,7 +75,8 @@ func (o *Operator) Transfer(ctx context.Context, name string) (string, error) {
 func (o *Operator) otherLeader(ctx context.Context) goal {
 	var first string
 	return func(c *overview.Cluster) error {
-		if first = cmp.Or(first, c.Groups[0].Leader); c.Groups[0].Leader != first {
+		first = cmp.Or(first, c.Groups[0].Leader)
+		if c.Groups[0].Leader != first {
 			return nil
 		}
 		return o.handOver(ctx, c)

@@ -29,7 +29,8 @@ func readEarlierFacts(conn *client.Conn) (*facts, error) {
 	f := &facts{cluster: record{"id": info["raft_cluster_id"], "mode": info["groups_mode"], "epoch": info["groups_epoch"]}}
 	if info["raft_node_id"] != "" { // otherwise it is starting
 		f.groups = records{{"group": "0", "slots": "0-16383", "leader": info["raft_leader_id"]}}
-		if f.nodes, err = readMembers(conn, info["raft_node_id"]); err != nil {
+		f.nodes, err = readMembers(conn, info["raft_node_id"])
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -22,7 +22,8 @@ func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) {
 	err := connect.use(ctx, addr, func(conn *client.Conn) error {
 		reply, err := conn.Do("INFO", "overview")
 		info, _ := reply.(string)
-		if f = parseFacts(info); err == nil && len(f.nodes) == 0 {
+		f = parseFacts(info)
+		if err == nil && len(f.nodes) == 0 {
 			f, err = readEarlierFacts(conn)
 		}
 		return err

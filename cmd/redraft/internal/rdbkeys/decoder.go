@@ -144,7 +144,8 @@ func (d *decoder) readKey(e snapshot.Entry) error {
 	foreign := e.Type.Kind() == snapshot.KindStream || e.Type == snapshot.TypeSetListpack
 	err := d.key.scratch.ReadKey(d.in, e, keyspace.ReadOptions{Limits: d.limits, Foreign: foreign, StreamExtras: true,
 		Modules: fsm.ModuleCodecs(fsm.NewestLevel)})
-	if d.waiting = err == nil; errors.Is(err, keyspace.ErrEmpty) {
+	d.waiting = err == nil
+	if errors.Is(err, keyspace.ErrEmpty) {
 		return nil // some releases of Redis have left such keys behind, and Redis leaves them out too
 	}
 	return err

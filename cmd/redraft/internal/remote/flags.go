@@ -145,7 +145,8 @@ func (f *Flags) parseURI() (transfer.Endpoint, error) {
 // parseAddress reads the value of the flag of AddAddress.
 func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
 	if strings.ContainsAny(f.addrText, "/@") {
-		if e, err = transfer.ParseURL(f.addrText); err != nil {
+		e, err = transfer.ParseURL(f.addrText)
+		if err != nil {
 			return e, fmt.Errorf("--%s: %w", f.addrFlag, err)
 		}
 	} else if e.Host, e.Port, err = net.SplitHostPort(f.addrText); err != nil {

@@ -184,7 +184,8 @@ func (d *download) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if d.piece, _ = answer.(string); d.piece == "" {
+		d.piece, _ = answer.(string)
+		if d.piece == "" {
 			return 0, io.EOF // a spread cluster announces more than it sends; backup.Write notices if the end is missing
 		}
 	}

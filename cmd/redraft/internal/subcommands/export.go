@@ -149,7 +149,8 @@ func (e *export) write(ctx context.Context, catalog *backup.Catalog, path string
 // rebuild returns the state that the flags name, and lines about it that continue "cluster ID".
 func (e *export) rebuild(ctx context.Context, r *rebuild) (state *backup.State, description string, err error) {
 	if e.flush == "" {
-		if state, err = r.to(ctx, e.point); err != nil {
+		state, err = r.to(ctx, e.point)
+		if err != nil {
 			return nil, "", err
 		}
 		return state, describeGroups(state.Groups()), nil

@@ -56,7 +56,8 @@ func (f *transferFlags) options() (transfer.Options, error) {
 // optionsWith returns the options for a source, which is zero for files.
 func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Options, err error) {
 	o.Source = source
-	if o.Target, err = f.target.Target(o.Source, targetPasswordVariable); err != nil {
+	o.Target, err = f.target.Target(o.Source, targetPasswordVariable)
+	if err != nil {
 		return o, err
 	}
 	o.Source.Password, o.Source.PasswordVariable = cmp.Or(o.Source.Password, f.env.Getenv(sourcePasswordVariable)), sourcePasswordVariable
@@ -253,7 +254,8 @@ func compareData(env *cli.Env, common *transferFlags, most int) error {
 	}
 	shown := 0
 	c, err := transfer.Compare(env.Context, o, func(difference string) {
-		if shown++; shown <= most {
+		shown++
+		if shown <= most {
 			env.Printf("%s\n", difference)
 		}
 	})

@@ -56,7 +56,8 @@ func (p *pinger) run(where *remote.Flags) (err error) {
 	if p.timeout <= 0 {
 		return errors.New("--timeout must be positive, such as 5s")
 	}
-	if p.server, err = where.Server(); err != nil {
+	p.server, err = where.Server()
+	if err != nil {
 		return err
 	}
 	if err := p.repeat(); err != nil {

@@ -95,7 +95,8 @@ func (p *pointInTime) run(ctx context.Context) error {
 		r.Skip = o.SkipEntries
 		defer r.close()
 		var path string
-		if path, groups, err = p.rebuild(ctx, r); err != nil {
+		path, groups, err = p.rebuild(ctx, r)
+		if err != nil {
 			return fmt.Errorf("no cluster was created: %v", err) // without %w, which would get advice about the data directory
 		}
 		runtime.GC() // the memory of the old state is free for the new one

@@ -52,7 +52,8 @@ func countTrue(conditions ...bool) (n int) {
 func (f *pointFlags) target() (t backup.Target, err error) {
 	switch {
 	case f.time != "":
-		if t.Time, err = time.Parse(time.RFC3339, f.time); err != nil || t.Time.Unix() <= 0 {
+		t.Time, err = time.Parse(time.RFC3339, f.time)
+		if err != nil || t.Time.Unix() <= 0 {
 			return t, fmt.Errorf("--to-time %q: want a time with its zone, such as 2026-12-17T10:00:00Z", f.time)
 		}
 	case f.hasIndex():
@@ -60,7 +61,8 @@ func (f *pointFlags) target() (t backup.Target, err error) {
 		if !ok {
 			group, index = "0", f.index
 		}
-		if t.Group, err = strconv.Atoi(group); err == nil {
+		t.Group, err = strconv.Atoi(group)
+		if err == nil {
 			t.Index, err = strconv.ParseUint(index, 10, 64)
 		}
 		if err != nil || t.Group < 0 || t.Index == 0 {

@@ -79,7 +79,8 @@ func (b *bitmap) pieces(from, to uint64) iter.Seq[[]byte] {
 				p = zeros
 			}
 			piece := p[at%pageSize:][:min(to-at, pageSize-at%pageSize)]
-			if at += uint64(len(piece)); !yield(piece) {
+			at += uint64(len(piece))
+			if !yield(piece) {
 				return
 			}
 		}

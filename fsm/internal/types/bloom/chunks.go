@@ -45,7 +45,8 @@ func parseHeader(b []byte) (f *filter, ok bool) {
 	f, b = &filter{options: options(head.Options), expansion: uint64(head.Expansion)}, b[n:]
 	for range head.Layers {
 		var h layerHeader
-		if n, err = binary.Decode(b, binary.LittleEndian, &h); err != nil {
+		n, err = binary.Decode(b, binary.LittleEndian, &h)
+		if err != nil {
 			return nil, false
 		}
 		f.layers = append(f.layers, layer{capacity: h.Capacity, items: h.Items, errorRate: h.ErrorRate, bitsPerItem: h.BitsPerItem,
@@ -62,7 +63,8 @@ func (f *filter) seek(iterator int64) (b *bitmap, offset uint64) {
 	}
 	offset = uint64(iterator - firstIterator)
 	for i := range f.layers {
-		if b = &f.layers[i].bitmap; offset < b.size {
+		b = &f.layers[i].bitmap
+		if offset < b.size {
 			return b, offset
 		}
 		offset -= b.size

@@ -74,7 +74,8 @@ func (in insertion) run(ctx *call.Context) {
 		ctx.Out.Error(errNotFound)
 		return
 	case !found:
-		if f, ok = newFilter(in.settings); !ok {
+		f, ok = newFilter(in.settings)
+		if !ok {
 			ctx.Out.Error(errCreate)
 			return
 		}

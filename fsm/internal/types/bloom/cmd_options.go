@@ -36,7 +36,8 @@ func (s *settings) setErrorRate(arg []byte) (problem string) {
 
 func (s *settings) setCapacity(arg []byte) (problem string) {
 	var ok bool
-	if s.capacity, ok = number.ParseInt(arg); !ok {
+	s.capacity, ok = number.ParseInt(arg)
+	if !ok {
 		return errCapacity
 	}
 	if s.capacity < 1 || s.capacity > maxCapacity {
@@ -47,7 +48,8 @@ func (s *settings) setCapacity(arg []byte) (problem string) {
 
 func (s *settings) setExpansion(arg []byte) (problem string) {
 	var ok bool
-	if s.expansion, ok = number.ParseInt(arg); !ok {
+	s.expansion, ok = number.ParseInt(arg)
+	if !ok {
 		return errExpansion
 	}
 	if s.expansion < 0 || s.expansion > maxExpansion {
@@ -63,7 +65,8 @@ func parseReserve(ctx *call.Context) (s settings, problem string) {
 		return s, call.ErrArity(ctx.Name())
 	}
 	ctx.Spend(int64(len(args[2]) / call.DigitsPerUnit))
-	if problem = cmp.Or(s.setErrorRate(args[2]), s.setCapacity(args[3])); problem != "" {
+	problem = cmp.Or(s.setErrorRate(args[2]), s.setCapacity(args[3]))
+	if problem != "" {
 		return s, problem
 	}
 	find := func(word string) int {
@@ -77,7 +80,8 @@ func parseReserve(ctx *call.Context) (s settings, problem string) {
 	if at == len(args)-1 {
 		return s, errNoExpansion
 	}
-	if problem = s.setExpansion(args[at+1]); problem != errExpansion && s.nonScaling && s.expansion != 0 {
+	problem = s.setExpansion(args[at+1])
+	if problem != errExpansion && s.nonScaling && s.expansion != 0 {
 		return s, errCannotExpand
 	}
 	return s, problem
@@ -108,7 +112,8 @@ func parseInsert(ctx *call.Context) (in insertion, problem string) {
 		}
 		if set != nil && len(args) > 1 {
 			args = args[1:]
-			if ctx.Spend(int64(len(args[0]) / call.DigitsPerUnit)); set(args[0]) != "" {
+			ctx.Spend(int64(len(args[0]) / call.DigitsPerUnit))
+			if set(args[0]) != "" {
 				return in, problem
 			}
 		}

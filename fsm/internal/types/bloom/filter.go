@@ -120,7 +120,8 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 	last, size := *f.last(), f.Bytes()
 	for room < missing && len(f.layers)+len(planned) < maxLayers && f.expansion <= maxItems/last.capacity {
 		next, ok := newLayer(last.capacity*f.expansion, last.errorRate/2, f.options)
-		if size += layerBytes + int64(next.bitmap.size); !ok || size > maxBytes {
+		size += layerBytes + int64(next.bitmap.size)
+		if !ok || size > maxBytes {
 			break
 		}
 		planned, last, room = append(planned, next), next, room+next.capacity

@@ -27,7 +27,8 @@ func loadPayload(b []byte) (f *filter, ok bool) {
 	if !ok || typ != snapshot.TypeModule2 {
 		return nil, false
 	}
-	if rd.AcceptModules(func(snapshot.ModuleID) bool { return true }); rd.CheckType(typ, nil) != nil {
+	rd.AcceptModules(func(snapshot.ModuleID) bool { return true })
+	if rd.CheckType(typ, nil) != nil {
 		return nil, false
 	}
 	err := rd.ReadModule(func(r *snapshot.ModuleReader) error {

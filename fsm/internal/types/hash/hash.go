@@ -286,7 +286,8 @@ func hincrbyCommand(ctx *call.Context) {
 	}
 	var n int64
 	if v, found := h.Get(field); found {
-		if n, ok = number.ParseInt(v.Bytes(ctx.Digits[:])); !ok {
+		n, ok = number.ParseInt(v.Bytes(ctx.Digits[:]))
+		if !ok {
 			ctx.Out.Error(errHashInteger)
 			return
 		}
@@ -315,7 +316,8 @@ func hincrbyfloatCommand(ctx *call.Context) {
 	}
 	old := number.NewLongDouble(0)
 	if v, found := h.Get(field); found {
-		if old, ok = number.ParseLongDouble(v.Bytes(ctx.Digits[:])); !ok {
+		old, ok = number.ParseLongDouble(v.Bytes(ctx.Digits[:]))
+		if !ok {
 			ctx.Out.Error(errHashFloat)
 			return
 		}

@@ -65,7 +65,8 @@ const (
 // fieldsOf parses the arguments of a command on a hash and named fields of it, and begins an answer of one part for each
 // field. If the arguments are invalid, it answers with an error.
 func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, list [][]byte, ok bool) {
-	if h, ref, ok = lookupHash(ctx, key); !ok {
+	h, ref, ok = lookupHash(ctx, key)
+	if !ok {
 		return h, ref, nil, false
 	}
 	list, problem := fieldList(ctx, ctx.Args[2:], errNumFields)

@@ -155,7 +155,8 @@ func conditionsHold(r *request, h *value.Hash, keyExists bool) bool {
 // setPairs sets the fields of HSETEX, and their deadlines. It reports whether FNX has met expired fields that must be announced. They are
 // overwritten and not deleted first, so that the key stays with its own deadline.
 func setPairs(ctx *call.Context, r *request, h *value.Hash) (expired bool) {
-	if prepareForFields(ctx, h, len(r.fields)/2); r.has(optTime) {
+	prepareForFields(ctx, h, len(r.fields)/2)
+	if r.has(optTime) {
 		prepareForDeadlines(ctx, h)
 	}
 	limits := ctx.Parameters.Limits.Hash

@@ -36,7 +36,8 @@ func openHash(ctx *call.Context, h *value.Hash, ref keyspace.Ref, found bool) {
 
 // lookupValues is lookupHash for a command that needs the values of some fields of its key. It deletes those that have expired.
 func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspace.Ref, ok bool) {
-	if h, ref, ok = lookupHash(ctx, ctx.Args[1]); h.Hides() {
+	h, ref, ok = lookupHash(ctx, ctx.Args[1])
+	if h.Hides() {
 		ref = expireNamed(ctx, &h, ref, fields)
 	}
 	return h, ref, ok
@@ -44,7 +45,8 @@ func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspac
 
 // lookupAll is lookupValues for all fields.
 func lookupAll(ctx *call.Context) (h value.Hash, ref keyspace.Ref, ok bool) {
-	switch h, ref, ok = lookupHash(ctx, ctx.Args[1]); {
+	h, ref, ok = lookupHash(ctx, ctx.Args[1])
+	switch {
 	case !expiresLazily(ctx, &h, ref):
 	case ctx.Writing:
 		n := h.Len() - h.LiveLen()

@@ -119,7 +119,8 @@ func (s syntax) known() option {
 
 // parseOption parses the option o at the front of args, and returns what follows it.
 func (r *request) parseOption(ctx *call.Context, s syntax, o option, args [][]byte) (rest [][]byte, problem string) {
-	if problem = r.conflict(s, o); problem != "" && !lenient(ctx) {
+	problem = r.conflict(s, o)
+	if problem != "" && !lenient(ctx) {
 		return nil, problem
 	}
 	r.given |= o
@@ -187,7 +188,8 @@ func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (p
 		allowed, badCount = s.known(), errNumFieldsExpire
 	}
 	if o := optionOf(args[0]); o&allowed != 0 {
-		if args, problem = r.parseOption(ctx, s, o, args); problem != "" {
+		args, problem = r.parseOption(ctx, s, o, args)
+		if problem != "" {
 			return problem
 		}
 	}
@@ -202,14 +204,16 @@ func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem str
 		if o&(optTime|optKeepTTL|optFNX|optFXX) == 0 {
 			return errUnknownArgument(args[0])
 		}
-		if args, problem = r.parseOption(ctx, ofHsetex, o, args); problem != "" {
+		args, problem = r.parseOption(ctx, ofHsetex, o, args)
+		if problem != "" {
 			return problem
 		}
 	}
 	if len(args) < 4 {
 		return call.ErrArity(ctx.Name())
 	}
-	if args, problem = r.parseCounted(ctx, ofHsetex, args[1:]); len(args) > 0 || problem == errTooFewFields {
+	args, problem = r.parseCounted(ctx, ofHsetex, args[1:])
+	if len(args) > 0 || problem == errTooFewFields {
 		return call.ErrArity(ctx.Name())
 	}
 	return problem

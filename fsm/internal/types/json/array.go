@@ -67,7 +67,8 @@ func arrinsertCommand(ctx *call.Context) error {
 func insert(ctx *call.Context, texts [][]byte, place func(length int) int, answer func(*call.Context, outcome) error) (err error) {
 	values, deepest := make([]document.Node, len(texts)), 0
 	for i, text := range texts {
-		if values[i], err = document.Parse(text, ctx); err != nil {
+		values[i], err = document.Parse(text, ctx)
+		if err != nil {
 			return err
 		}
 		deepest = max(deepest, values[i].Nesting())

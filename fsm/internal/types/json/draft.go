@@ -31,7 +31,8 @@ func open(ctx *call.Context, key []byte) (draft, error) {
 
 // openMatches looks up the command's key, which must exist, and the matches of a path in it.
 func openMatches(ctx *call.Context, path []byte) (d draft, matches []match, err error) {
-	if d, err = open(ctx, ctx.Args[1]); err != nil {
+	d, err = open(ctx, ctx.Args[1])
+	if err != nil {
 		return d, nil, err
 	}
 	if d.stored == nil {

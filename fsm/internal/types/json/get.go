@@ -69,7 +69,8 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 			paths = append(paths, args[0])
 			continue
 		}
-		if args = args[1:]; len(args) == 0 {
+		args = args[1:]
+		if len(args) == 0 {
 			return nil, errArity(ctx)
 		}
 		*option = args[0]

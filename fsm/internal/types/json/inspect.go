@@ -43,7 +43,8 @@ func typeCommand(ctx *call.Context) error {
 	legacy := jsonpath.IsLegacy(path)
 	var values []document.Node
 	if doc != nil {
-		if values, err = selectValues(ctx, new([1]document.Node), doc.Root(), path, legacy); err != nil && !legacy {
+		values, err = selectValues(ctx, new([1]document.Node), doc.Root(), path, legacy)
+		if err != nil && !legacy {
 			return err
 		}
 	}

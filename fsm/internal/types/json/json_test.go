@@ -105,7 +105,8 @@ func TestEvents(t *testing.T) {
 		{"JSON.FORGET a", " d:json.del:a"},
 	} {
 		got = ""
-		if m.ask(step[0]); got != step[1] {
+		m.ask(step[0])
+		if got != step[1] {
 			t.Errorf("%s: got%s, want%s", step[0], got, step[1])
 		}
 	}
@@ -178,7 +179,8 @@ func TestLimits(t *testing.T) {
 	trees := " '[" + strings.Repeat(wrapped+",", 30) + "0]'"
 	for _, line := range []string{`JSON.STRAPPEND d $.* '"` + long[:1000] + `"'`, "JSON.SET new $" + trees, "JSON.ARRAPPEND d deep" + trees} {
 		var out reply.Recorder
-		if m.apply([][]byte{fsm.Limited(items(line)[0], 500_000, "")}, &out); !strings.HasPrefix(out.String(), "-OOM") {
+		m.apply([][]byte{fsm.Limited(items(line)[0], 500_000, "")}, &out)
+		if !strings.HasPrefix(out.String(), "-OOM") {
 			t.Errorf("%.20s without room: got %.100s", line, out.String())
 		}
 	}

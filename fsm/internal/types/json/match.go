@@ -31,7 +31,8 @@ func (f *footprint) grow(ctx *call.Context, bytes int) {
 // selectValues returns the values that a path selects, or only the first. It uses room if the path is simple.
 func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node, path []byte, onlyFirst bool) ([]document.Node, error) {
 	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
-		if room[0], ok = root.At(at, ctx); !ok {
+		room[0], ok = root.At(at, ctx)
+		if !ok {
 			return nil, nil
 		}
 		return room[:], nil

@@ -74,7 +74,8 @@ func (a *assignment) parseOptions(ctx *call.Context) error {
 		case len(args) == 1:
 			return errArity(ctx)
 		case isFPHA(args[0]):
-			if a.floats, a.rounds = document.ParseFloatFormat(args[1]); !a.rounds {
+			a.floats, a.rounds = document.ParseFloatFormat(args[1])
+			if !a.rounds {
 				return errFloatFormat
 			}
 			args = args[1:]
@@ -93,7 +94,8 @@ func isFPHA(arg []byte) bool { return command.IsWord(arg, "FPHA") }
 
 // parseValue reads the command's value into ctx.Scratch, and rounds it as the options say.
 func (a *assignment) parseValue(ctx *call.Context, m module.Meter) (err error) {
-	if a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], m); err == nil && a.rounds {
+	a.value, err = document.ParseInto(&ctx.Scratch, ctx.Args[3], m)
+	if err == nil && a.rounds {
 		a.value, err = document.Editor{Meter: m}.Round(a.value, a.floats)
 	}
 	return err
@@ -226,13 +228,15 @@ func (b *batch) assign(ctx *call.Context, key, path, text []byte) (err error) {
 	d := b.byKey[string(key)]
 	if d == nil {
 		d = new(draft)
-		if *d, err = open(ctx, key); err != nil {
+		*d, err = open(ctx, key)
+		if err != nil {
 			return err
 		}
 		b.byKey[string(key)], b.drafts = d, append(b.drafts, d)
 	}
 	a, before := assignment{path: path}, d.changes
-	if a.value, err = document.Parse(text, ctx); err != nil {
+	a.value, err = document.Parse(text, ctx)
+	if err != nil {
 		return err
 	}
 	if err = a.apply(d); d.changes > before {

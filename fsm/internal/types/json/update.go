@@ -37,7 +37,8 @@ func (u update) run(ctx *call.Context, path []byte) error {
 			continue
 		}
 		o.accepted, o.lastMatched, o.lastChanged = true, max(o.lastMatched, m.number), m.number
-		if o.results[m.number], err = u.apply(&d, m, len(matches) == 1); err != nil {
+		o.results[m.number], err = u.apply(&d, m, len(matches) == 1)
+		if err != nil {
 			return err
 		}
 	}
@@ -54,7 +55,8 @@ func (u update) apply(d *draft, m match, only bool) (result, error) {
 	if err != nil || !r.valid {
 		return result{}, err
 	}
-	if d.ctx.Spend(workOfReply(d.ctx, r.value)); only && d.overwrite(m.at, changed, d.ctx.Name()) {
+	d.ctx.Spend(workOfReply(d.ctx, r.value))
+	if only && d.overwrite(m.at, changed, d.ctx.Name()) {
 		return r, nil
 	}
 	return r, d.set(m.at, changed)

@@ -112,8 +112,10 @@ func checkBetween(arg []byte, most int64, outside string) (problem string) {
 // would read it.
 func checkRestore(ctx *call.Context) (problem string) {
 	var o restoreOptions
-	if problem = o.parse(ctx.Args[4:]); problem == "" {
-		if problem = checkBetween(ctx.Args[2], -1, errTTL); problem == "" {
+	problem = o.parse(ctx.Args[4:])
+	if problem == "" {
+		problem = checkBetween(ctx.Args[2], -1, errTTL)
+		if problem == "" {
 			problem = readPayload(ctx, ctx.Args[3], nil)
 		}
 	}

@@ -159,7 +159,8 @@ func rename(ctx *call.Context, replace bool) bool {
 		return true
 	}
 	old, raw := ctx.OldValueOf(to), ctx.Parameters.RawByKey(ctx.DB, ref)
-	if ctx.DB.Rename(ref, to); raw {
+	ctx.DB.Rename(ref, to)
+	if raw {
 		keepRaw(ctx.DB, to)
 	}
 	if ctx.TakesAllSizes() {
@@ -188,7 +189,8 @@ func copyCommand(ctx *call.Context) {
 		case command.IsWord(ctx.Args[i], "DB") && i+1 < len(ctx.Args):
 			i++
 			var ok bool
-			if number, ok = databaseNumber(ctx, ctx.Args[i]); !ok {
+			number, ok = databaseNumber(ctx, ctx.Args[i])
+			if !ok {
 				return
 			}
 		default:
@@ -218,7 +220,8 @@ func copyCommand(ctx *call.Context) {
 	}
 	ref, _ = ctx.DB.Find(from)
 	raw := ctx.Parameters.RawByKey(ctx.DB, ref)
-	if other.PutCopy(to, ctx.DB, ref); raw {
+	other.PutCopy(to, ctx.DB, ref)
+	if raw {
 		keepRaw(other, to)
 	}
 	ctx.Result.Changes++

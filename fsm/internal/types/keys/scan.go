@@ -125,7 +125,8 @@ func keysCommand(ctx *call.Context) {
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
 		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
-			if last, size = append(last, key), size+len(key); len(last) == blockLen {
+			last, size = append(last, key), size+len(key)
+			if len(last) == blockLen {
 				full, last = append(full, last), make([][]byte, 0, blockLen)
 			}
 		}

@@ -60,10 +60,12 @@ func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok
 		case command.IsWord(word, "ALPHA"):
 			o.alpha, used = true, 1
 		case command.IsWord(word, "LIMIT") && more >= 2:
-			if o.offset, ok = ctx.Integer(args[1]); !ok {
+			o.offset, ok = ctx.Integer(args[1])
+			if !ok {
 				return o, false
 			}
-			if o.count, ok = ctx.Integer(args[2]); !ok {
+			o.count, ok = ctx.Integer(args[2])
+			if !ok {
 				return o, false
 			}
 			used = 3
@@ -330,7 +332,8 @@ type sortPattern struct {
 
 func parseSortPattern(b []byte) (p sortPattern) {
 	p.self = string(b) == "#"
-	if p.before, p.behind, p.star = bytes.Cut(b, []byte("*")); !p.star {
+	p.before, p.behind, p.star = bytes.Cut(b, []byte("*"))
+	if !p.star {
 		return p
 	}
 	if key, field, ok := bytes.Cut(p.behind, []byte("->")); ok && len(field) > 0 {

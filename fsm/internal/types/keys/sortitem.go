@@ -21,7 +21,8 @@ type sortItem struct {
 
 // sortScore parses a number like C's strtod, or as the dialect says. Nothing may follow the number. An empty string is 0.
 func sortScore(ctx *call.Context, text []byte) (score float64, ok bool) {
-	if text, _, _ = bytes.Cut(text, []byte{0}); len(text) == 0 {
+	text, _, _ = bytes.Cut(text, []byte{0})
+	if len(text) == 0 {
 		return 0, true
 	}
 	if ctx.Dialect().Keys.SortsDecimals {

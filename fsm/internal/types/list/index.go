@@ -39,7 +39,8 @@ func parseBounds(ctx *call.Context, start, stop []byte) (among func(n int) (from
 		if b < 0 {
 			b += int64(n)
 		}
-		if b = min(b, int64(n-1)); a > b {
+		b = min(b, int64(n-1))
+		if a > b {
 			return 0, 0
 		}
 		return int(a), int(b - a + 1)
@@ -295,7 +296,8 @@ func parsePositions(ctx *call.Context, args [][]byte) (p positions, ok bool) {
 		}
 		switch v := args[i+1]; {
 		case command.IsWord(args[i], "RANK"):
-			if p.rank, ok = parseDirected(ctx, v); ok && p.rank == 0 {
+			p.rank, ok = parseDirected(ctx, v)
+			if ok && p.rank == 0 {
 				ctx.Out.Error(errRank)
 				return p, false
 			}

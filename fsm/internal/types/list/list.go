@@ -163,7 +163,8 @@ func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 		return p, false
 	}
 	p.keys, p.count = args[1:n+1], 1
-	if p.front, ok = parseSide(ctx, args[n+1]); !ok {
+	p.front, ok = parseSide(ctx, args[n+1])
+	if !ok {
 		return p, false
 	}
 	switch options := args[n+2:]; {
@@ -173,7 +174,8 @@ func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 		ctx.Out.Error(call.ErrSyntax)
 		return p, false
 	default:
-		if p.count, ok = ctx.AtLeast(1, options[1], call.ErrCount); ok && len(options) > 2 {
+		p.count, ok = ctx.AtLeast(1, options[1], call.ErrCount)
+		if ok && len(options) > 2 {
 			ctx.Out.Error(call.ErrSyntax)
 			ok = false
 		}

@@ -59,7 +59,8 @@ func keysWhenBuilt(ctx *call.Context, x *catalog.Index) (keys []string) {
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
 		cursor = ctx.DB.ScanStored(cursor, func(ref keyspace.Ref) {
 			key := ctx.DB.Key(ref)
-			if ctx.Overspend(call.WorkKey + scratch.Update(ctx.DB, key)); scratch.Has(key) {
+			ctx.Overspend(call.WorkKey + scratch.Update(ctx.DB, key))
+			if scratch.Has(key) {
 				keys = append(keys, string(key))
 			}
 			if scratch.Len() == scratchKeys {
@@ -96,7 +97,8 @@ func deletePart(ctx *call.Context) {
 	for slot := range wanted.Intersect(host.Ownership().Writable()).Slots() {
 		deleteKeys(ctx, keysInSlot(ctx, x, slot))
 		host.UpdateIndexes()
-		if done.Add(slot); ctx.Budget < end {
+		done.Add(slot)
+		if ctx.Budget < end {
 			break
 		}
 	}

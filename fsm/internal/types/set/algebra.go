@@ -224,7 +224,8 @@ func sintercardCommand(ctx *call.Context) {
 			ctx.Out.Error(call.ErrSyntax)
 			return
 		}
-		if limit, ok = ctx.AtLeast(0, options[1], call.ErrLimit); !ok {
+		limit, ok = ctx.AtLeast(0, options[1], call.ErrLimit)
+		if !ok {
 			return
 		}
 	}

@@ -112,7 +112,8 @@ func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pair
 	key := ctx.Args[1]
 	inSteps := o.policy.looksAtGroups() || o.message.producer != "" || created && !s.Producers.IsZero()
 	if inSteps {
-		if sendAdded(ctx, key, s, pairs, false); created {
+		sendAdded(ctx, key, s, pairs, false)
+		if created {
 			sendRetention(ctx, key, s.Producers.Retention())
 		}
 	}
@@ -163,7 +164,8 @@ func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 // parseGivenID parses an id of XADD other than "*".
 func parseGivenID(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
 	o.given = true
-	if o.id, ok = parseIDOr(ctx, arg, 0, &o.auto); ok && o.message.producer != "" && !ctx.State.Foreign {
+	o.id, ok = parseIDOr(ctx, arg, 0, &o.auto)
+	if ok && o.message.producer != "" && !ctx.State.Foreign {
 		ctx.Out.Error(errProducerID)
 		return false
 	}
@@ -173,7 +175,8 @@ func parseGivenID(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
 // parseLimit parses the argument of LIMIT.
 func parseLimit(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
 	o.limited = true
-	if o.trim.Limit, ok = ctx.Integer(arg); ok && o.trim.Limit < 0 {
+	o.trim.Limit, ok = ctx.Integer(arg)
+	if ok && o.trim.Limit < 0 {
 		ctx.Out.Error(errTrimLimit)
 		return false
 	}
@@ -197,7 +200,8 @@ func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool
 		o.trim.Min, ok = parseID(ctx, ctx.Args[at])
 		return at, ok
 	}
-	if o.trim.Max, ok = ctx.Integer(ctx.Args[at]); ok && o.trim.Max < 0 {
+	o.trim.Max, ok = ctx.Integer(ctx.Args[at])
+	if ok && o.trim.Max < 0 {
 		ctx.Out.Error(errTrimLength)
 		return at, false
 	}

@@ -226,7 +226,8 @@ func xautoclaimCommand(ctx *call.Context) {
 			count--
 		}
 		count -= int64(len(c.claimed) - claimed)
-		if from, more = stream.NextID(p.ID); more {
+		from, more = stream.NextID(p.ID)
+		if more {
 			p, more = c.group.NextPending(from)
 		}
 	}
@@ -250,7 +251,8 @@ func parseAutoclaim(ctx *call.Context, c *claim) (count int64, ok bool) {
 		switch {
 		case command.IsWord(ctx.Args[i], "COUNT") && i+1 < len(ctx.Args):
 			i++
-			if count, ok = claimInteger(ctx, ctx.Args[i], errAutoclaimCount); !ok {
+			count, ok = claimInteger(ctx, ctx.Args[i], errAutoclaimCount)
+			if !ok {
 				return 0, false
 			}
 			if count < 1 || count > most {

@@ -24,7 +24,8 @@ func seeConsumer(ctx *call.Context, g *stream.Group, name []byte) (c *stream.Con
 		return g.EnsureConsumer(ctx.DB.Memory(), name, ctx.Now)
 	}
 	active := int64(stream.NeverActive)
-	if c = g.Consumer(name); c != nil {
+	c = g.Consumer(name)
+	if c != nil {
 		active = c.ActiveTime()
 	}
 	c, created = g.EnsureConsumer(ctx.DB.Memory(), name, ctx.Now)

@@ -80,7 +80,8 @@ func xackdelCommand(ctx *call.Context) {
 			ctx.Out.Int(entryMissing)
 			continue
 		}
-		if countChange(ctx); refs.release(ctx, d.stream, id) {
+		countChange(ctx)
+		if refs.release(ctx, d.stream, id) {
 			d.delete(ctx, id)
 			ctx.Out.Int(entryDeleted) // even if it was gone before
 		} else {
@@ -101,7 +102,8 @@ func (d *deletion) begin(ctx *call.Context, s *stream.Stream, args [][]byte) (ok
 			ctx.Out.Int(entryMissing)
 		}
 	default:
-		if d.ids, ok = parseIDs(ctx, words); ok {
+		d.ids, ok = parseIDs(ctx, words)
+		if ok {
 			d.stream = writableStream(ctx, ctx.Args[1], s)
 		}
 	}

@@ -73,7 +73,8 @@ func parseGroupOptions(ctx *call.Context, create bool) (o groupOptions, ok bool)
 			o.make = true
 		case command.IsWord(ctx.Args[i], "ENTRIESREAD") && i+1 < len(ctx.Args):
 			i++
-			if o.read, ok = ctx.Integer(ctx.Args[i]); !ok {
+			o.read, ok = ctx.Integer(ctx.Args[i])
+			if !ok {
 				return o, false
 			}
 			if ctx.State.Foreign && ctx.HasRedis8() { // the counter may have overflowed at the other server
@@ -134,7 +135,8 @@ func xgroupCreateCommand(ctx *call.Context) {
 	}
 	var id stream.ID
 	if string(ctx.Args[4]) != "$" {
-		if id, ok = parseID(ctx, ctx.Args[4]); !ok {
+		id, ok = parseID(ctx, ctx.Args[4])
+		if !ok {
 			return
 		}
 	} else if s != nil {
@@ -175,7 +177,8 @@ func xgroupSetidCommand(ctx *call.Context) {
 	}
 	id := s.LastID
 	if string(ctx.Args[4]) != "$" {
-		if id, ok = parseLooseID(ctx, ctx.Args[4], 0); !ok {
+		id, ok = parseLooseID(ctx, ctx.Args[4], 0)
+		if !ok {
 			return
 		}
 	}
@@ -269,7 +272,8 @@ func xpendingCommand(ctx *call.Context) {
 	var q pendingFilter
 	if len(ctx.Args) > 3 {
 		var ok bool
-		if q, ok = parsePending(ctx); !ok {
+		q, ok = parsePending(ctx)
+		if !ok {
 			return
 		}
 	}
@@ -298,7 +302,8 @@ func parsePending(ctx *call.Context) (q pendingFilter, ok bool) {
 	}
 	at := 3
 	if command.IsWord(ctx.Args[3], "IDLE") {
-		if q.idle, ok = ctx.Integer(ctx.Args[4]); !ok {
+		q.idle, ok = ctx.Integer(ctx.Args[4])
+		if !ok {
 			return q, false
 		}
 		if len(ctx.Args) < 8 {
@@ -307,13 +312,16 @@ func parsePending(ctx *call.Context) (q pendingFilter, ok bool) {
 		}
 		at += 2
 	}
-	if q.count, ok = ctx.Integer(ctx.Args[at+2]); !ok {
+	q.count, ok = ctx.Integer(ctx.Args[at+2])
+	if !ok {
 		return q, false
 	}
-	if q.from, ok = parseBound(ctx, ctx.Args[at], false); !ok {
+	q.from, ok = parseBound(ctx, ctx.Args[at], false)
+	if !ok {
 		return q, false
 	}
-	if q.to, ok = parseBound(ctx, ctx.Args[at+1], true); !ok {
+	q.to, ok = parseBound(ctx, ctx.Args[at+1], true)
+	if !ok {
 		return q, false
 	}
 	if at+3 < len(ctx.Args) {
@@ -356,7 +364,8 @@ func pendingSummary(ctx *call.Context, g *stream.Group) {
 func pendingList(ctx *call.Context, g *stream.Group, q *pendingFilter) {
 	var c *stream.Consumer
 	if q.consumer != nil {
-		if c = g.Consumer(q.consumer); c == nil {
+		c = g.Consumer(q.consumer)
+		if c == nil {
 			ctx.Out.Array(0)
 			return
 		}

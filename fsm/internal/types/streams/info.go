@@ -52,7 +52,8 @@ func xinfoConsumersCommand(ctx *call.Context) {
 
 // beginConsumer begins the map for a consumer. It has one more pair than given if withActive is set.
 func beginConsumer(ctx *call.Context, pairs int) (withActive bool) {
-	if withActive = ctx.Dialect().Streams.ActiveTimes; withActive {
+	withActive = ctx.Dialect().Streams.ActiveTimes
+	if withActive {
 		pairs++
 	}
 	ctx.Out.Map(pairs)
@@ -138,7 +139,8 @@ func xinfoStreamCommand(ctx *call.Context) {
 	const usual = 10
 	count := int64(usual)
 	if len(options) == 3 {
-		if count, ok = ctx.Integer(options[2]); !ok {
+		count, ok = ctx.Integer(options[2])
+		if !ok {
 			return
 		}
 		if count < 0 {

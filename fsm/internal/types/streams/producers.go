@@ -42,7 +42,8 @@ func (m *message) parse(ctx *call.Context, option string, args [][]byte) bool {
 	case len(args) > 1 && len(args[1]) == 0:
 		ctx.Out.Error(errEmptyOption(option, "idempotent"))
 	default:
-		if m.producer = bigcopy.String(args[0]); len(args) > 1 {
+		m.producer = bigcopy.String(args[0])
+		if len(args) > 1 {
 			m.name = bigcopy.String(args[1])
 		}
 		return true

@@ -87,7 +87,8 @@ func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
 	if s == nil {
 		return false
 	}
-	if spendEnd(ctx, s, true); q.group == nil {
+	spendEnd(ctx, s, true)
+	if q.group == nil {
 		return s.HasAfter(q.after[i])
 	}
 	return s.HasAfter(s.Group(q.group).LastID) || q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
@@ -148,7 +149,8 @@ func readReady(ctx *call.Context) {
 	i := slices.IndexFunc(q.keys, func(key []byte) bool { return bytes.Equal(key, ctx.Waiting.Ready) })
 	s := streamOfKey(ctx, ctx.Waiting.Ready)
 	gone := s == nil || s.Group(q.group) == nil
-	switch ctx.Waiting.Served = true; {
+	ctx.Waiting.Served = true
+	switch {
 	case ctx.Dialect().Streams.RerunsBlocked && (gone || len(q.keys) > 1 && q.hasEntries(ctx, i)):
 		q, ok = parseReader(ctx, true)
 		ctx.Waiting.Served = !ok || q.serveAll(ctx)

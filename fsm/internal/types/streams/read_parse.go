@@ -12,7 +12,8 @@ import (
 
 // parseReader parses the arguments of XREAD or XREADGROUP and resolves the ids, or answers with an error.
 func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
-	if q, ok = parseReaderArgs(ctx, group); !ok {
+	q, ok = parseReaderArgs(ctx, group)
+	if !ok {
 		return nil, false
 	}
 	ids := ctx.Args[len(ctx.Args)-len(q.keys):]
@@ -35,7 +36,8 @@ func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 		if command.IsWord(ctx.Args[at], "STREAMS") && at+1 < len(ctx.Args) {
 			break
 		}
-		if at, ok = parseReaderOption(ctx, q, at, group); !ok {
+		at, ok = parseReaderOption(ctx, q, at, group)
+		if !ok {
 			return nil, false
 		}
 	}
@@ -101,7 +103,8 @@ func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (
 
 // parseMinIdle parses the argument of CLAIM, or answers with an error.
 func parseMinIdle(ctx *call.Context, q *streamReader, arg []byte, group bool) (ok bool) {
-	switch q.minIdle, ok = number.ParseInt(arg); {
+	q.minIdle, ok = number.ParseInt(arg)
+	switch {
 	case !group:
 		ctx.Out.Error(ctx.Dialect().Streams.ErrReadClaim)
 	case !ok:

@@ -88,7 +88,8 @@ func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
 // asGroupChange sends XGROUP CREATE or SETID, and then what a replica would not derive from its options.
 func asGroupChange(ctx *call.Context) {
 	const withoutOptions = 5
-	if asIsSince70(ctx); len(ctx.Args) == withoutOptions {
+	asIsSince70(ctx)
+	if len(ctx.Args) == withoutOptions {
 		return
 	}
 	key, name := ctx.Args[2], ctx.Args[3]

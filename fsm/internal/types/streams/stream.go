@@ -79,7 +79,8 @@ func rangeOfStream(ctx *call.Context, start, end []byte, reverse bool) {
 			ctx.Out.Error(call.ErrSyntax)
 			return
 		}
-		if count, ok = ctx.Integer(ctx.Args[i+1]); !ok {
+		count, ok = ctx.Integer(ctx.Args[i+1])
+		if !ok {
 			return
 		}
 		count = max(count, 0)
@@ -173,7 +174,8 @@ type setID struct {
 
 func parseSetID(ctx *call.Context) (o setID, ok bool) {
 	o.added = -1
-	if o.id, ok = parseID(ctx, ctx.Args[2]); !ok {
+	o.id, ok = parseID(ctx, ctx.Args[2])
+	if !ok {
 		return o, false
 	}
 	for i := 3; i < len(ctx.Args); i += 2 {
@@ -182,12 +184,14 @@ func parseSetID(ctx *call.Context) (o setID, ok bool) {
 			ctx.Out.Error(call.ErrSyntax)
 			return o, false
 		case command.IsWord(ctx.Args[i], "ENTRIESADDED"):
-			if o.added, ok = ctx.Integer(ctx.Args[i+1]); ok && o.added < 0 {
+			o.added, ok = ctx.Integer(ctx.Args[i+1])
+			if ok && o.added < 0 {
 				ctx.Out.Error(errEntriesAdded)
 				return o, false
 			}
 		case command.IsWord(ctx.Args[i], "MAXDELETEDID"):
-			if o.deleted, ok = parseID(ctx, ctx.Args[i+1]); ok && o.id.Compare(o.deleted) < 0 {
+			o.deleted, ok = parseID(ctx, ctx.Args[i+1])
+			if ok && o.id.Compare(o.deleted) < 0 {
 				ctx.Out.Error(errMaxDeleted)
 				return o, false
 			}
@@ -348,10 +352,12 @@ func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool)
 	if len(arg) < 2 || arg[0] != '(' {
 		return parseLooseID(ctx, arg, missing)
 	}
-	if id, ok = parseIDOr(ctx, arg[1:], missing, nil); !ok {
+	id, ok = parseIDOr(ctx, arg[1:], missing, nil)
+	if !ok {
 		return id, false
 	}
-	if id, ok = step(id); !ok {
+	id, ok = step(id)
+	if !ok {
 		ctx.Out.Error(failure)
 	}
 	return id, ok
@@ -373,7 +379,8 @@ func parseIDs(ctx *call.Context, args [][]byte) ([]stream.ID, bool) {
 	ids := make([]stream.ID, len(args))
 	for i, arg := range args {
 		var ok bool
-		if ids[i], ok = parseID(ctx, arg); !ok {
+		ids[i], ok = parseID(ctx, arg)
+		if !ok {
 			return nil, false
 		}
 	}

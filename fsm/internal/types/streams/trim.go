@@ -63,7 +63,8 @@ func (t *trim) spendEach(ctx *call.Context, s *stream.Stream) {
 			reached = e.ID
 			return false
 		}
-		if ctx.Spend(2*call.WorkVisit + int64(e.Len())); !t.refs.spend(ctx, e.ID) {
+		ctx.Spend(2*call.WorkVisit + int64(e.Len()))
+		if !t.refs.spend(ctx, e.ID) {
 			left--
 		}
 		return true

@@ -60,7 +60,8 @@ func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 	overflow := value.Wrap
 	for args := ctx.Args[2:]; len(args) > 0; {
 		if command.IsWord(args[0], "OVERFLOW") && len(args) > 1 {
-			if overflow, ok = overflowOf(args[1]); !ok {
+			overflow, ok = overflowOf(args[1])
+			if !ok {
 				ctx.Out.Error(errOverflowType)
 				return nil, false, false
 			}
@@ -89,11 +90,13 @@ func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 
 // parseField parses the arguments of an operation, or answers with an error.
 func parseField(ctx *call.Context, op *fieldOp, args [][]byte) (ok bool) {
-	if op.field, ok = value.ParseBitField(args[0]); !ok {
+	op.field, ok = value.ParseBitField(args[0])
+	if !ok {
 		ctx.Out.Error(errBitfieldType)
 		return false
 	}
-	if op.offset, ok = bitOffset(ctx, args[1], op.field.Bits); ok && len(args) > 2 {
+	op.offset, ok = bitOffset(ctx, args[1], op.field.Bits)
+	if ok && len(args) > 2 {
 		op.n, ok = ctx.Integer(args[2])
 	}
 	return ok

@@ -26,7 +26,8 @@ func parseBitRange(args [][]byte) (r bitRange, p rangeProblems) {
 	}
 	r.start, p.start = integerAt(args, 0, 0)
 	r.end, p.end = integerAt(args, 1, -1)
-	switch r.unit = 8; {
+	r.unit = 8
+	switch {
 	case len(args) < 3 || command.IsWord(args[2], "BYTE"):
 	case command.IsWord(args[2], "BIT"):
 		r.unit = 1
@@ -56,7 +57,8 @@ func (r bitRange) bits(size int) (from, to uint64) {
 	if r.end < 0 {
 		r.end = max(0, total+r.end)
 	}
-	if r.end = min(r.end, total-1); r.start > r.end {
+	r.end = min(r.end, total-1)
+	if r.start > r.end {
 		return 0, 0
 	}
 	return uint64(r.start * r.unit), uint64((r.end + 1) * r.unit)

@@ -62,7 +62,8 @@ func increment(ctx *call.Context, by int64) {
 	var n, at int64
 	if found {
 		at = ref.Deadline()
-		if n, ok = ctx.DB.IntAt(ref); !ok {
+		n, ok = ctx.DB.IntAt(ref)
+		if !ok {
 			ctx.Out.Error(call.ErrNotInteger)
 			return
 		}
@@ -87,7 +88,8 @@ func incrbyfloatCommand(ctx *call.Context) {
 	old := number.NewLongDouble(0)
 	if found {
 		at = ref.Deadline()
-		if old, ok = number.ParseLongDouble(ctx.Text(ref).Flat); !ok { // a paged string is too long for a number
+		old, ok = number.ParseLongDouble(ctx.Text(ref).Flat)
+		if !ok { // a paged string is too long for a number
 			ctx.Out.Error(call.ErrNotFloat)
 			return
 		}

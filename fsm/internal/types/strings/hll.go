@@ -64,7 +64,8 @@ func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ 
 		return nil, ref, ok
 	}
 	s := ctx.Text(ref)
-	switch b = s.Range(0, sketchPrefix); {
+	b = s.Range(0, sketchPrefix)
+	switch {
 	case !hll.IsSketch(b):
 		ctx.Out.Error(errNoSketch)
 		return nil, ref, false
@@ -91,7 +92,8 @@ func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 
 // putSketch makes b the value of key, after a change of the bytes that ownSketch returned.
 func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
-	if becomesRaw(ctx, key, ref); ref.Found() {
+	becomesRaw(ctx, key, ref)
+	if ref.Found() {
 		if own, private := ctx.DB.MutableBytes(ref); private && sameBytes(own, b) {
 			ref.SetRaw()
 			return
@@ -122,7 +124,8 @@ func pfaddCommand(ctx *call.Context) {
 	for _, element := range ctx.Args[2:] {
 		var changed bool
 		var err error
-		if b, changed, err = hll.Add(b, element, ctx.Parameters.HLLSparse); err != nil {
+		b, changed, err = hll.Add(b, element, ctx.Parameters.HLLSparse)
+		if err != nil {
 			putSketch(ctx, key, ref, b)
 			ctx.Host.KeyChanged(ctx.DBNumber, key, call.Failed)
 			ctx.Out.Error(errSketch)
@@ -165,7 +168,8 @@ func pfcountCommand(ctx *call.Context) {
 	if !cached {
 		ctx.Spend(workSketch)
 		var err error
-		if n, err = hll.Count(b); err != nil {
+		n, err = hll.Count(b)
+		if err != nil {
 			ctx.Out.Error(errSketch)
 			return
 		}
@@ -224,7 +228,8 @@ func pfmergeCommand(ctx *call.Context) {
 	key := ctx.Args[1]
 	b, ref, _ := lookupSketch(ctx, key)
 	ctx.Spend(workSketch)
-	if b = ownSketch(ctx, b, ref); b == nil {
+	b = ownSketch(ctx, b, ref)
+	if b == nil {
 		b = hll.New()
 	}
 	if dense {
@@ -235,7 +240,8 @@ func pfmergeCommand(ctx *call.Context) {
 			continue
 		}
 		var err error
-		if b, _, err = hll.RaiseRegister(b, i, n, ctx.Parameters.HLLSparse); err != nil {
+		b, _, err = hll.RaiseRegister(b, i, n, ctx.Parameters.HLLSparse)
+		if err != nil {
 			break // the sketch ends within a run of registers; what was merged by then counts
 		}
 	}
@@ -274,7 +280,8 @@ func pfdebugCommand(ctx *call.Context) {
 	putSketch(ctx, key, ref, b)
 	switch word := ctx.Args[1]; {
 	case command.IsWord(word, "GETREG"):
-		if b, ok = makeDense(ctx, key, b); ok {
+		b, ok = makeDense(ctx, key, b)
+		if ok {
 			values := hll.RegisterValues(b)
 			ctx.Out.Array(len(values))
 			for _, n := range values {

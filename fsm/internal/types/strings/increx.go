@@ -157,7 +157,8 @@ func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], p
 		return otherwise
 	}
 	s = kind.defaults()
-	if s.by = parse("Increment", o.by, s.by); problem == "" && kind.infinite(s.by) {
+	s.by = parse("Increment", o.by, s.by)
+	if problem == "" && kind.infinite(s.by) {
 		problem = errInfiniteIncrement
 	}
 	s.lower, s.upper = parse("LBOUND", o.lower, s.lower), parse("UBOUND", o.upper, s.upper)

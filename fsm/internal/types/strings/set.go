@@ -24,7 +24,8 @@ func setCommand(ctx *call.Context) {
 		return
 	}
 	if compares {
-		if writes, ok = o.condition.holds(ctx, ref); !ok {
+		writes, ok = o.condition.holds(ctx, ref)
+		if !ok {
 			return
 		}
 	}

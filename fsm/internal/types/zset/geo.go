@@ -104,7 +104,8 @@ func geoaddCommand(ctx *call.Context) {
 
 // parsePoint parses a longitude and a latitude, or answers with an error.
 func parsePoint(ctx *call.Context, args [][]byte) (p geo.Point, ok bool) {
-	if p, ok = parsePlace(args); !ok {
+	p, ok = parsePlace(args)
+	if !ok {
 		ctx.Out.Error(call.ErrNotFloat)
 		return p, false
 	}
@@ -116,7 +117,8 @@ func parsePoint(ctx *call.Context, args [][]byte) (p geo.Point, ok bool) {
 }
 
 func parsePlace(args [][]byte) (p geo.Point, ok bool) {
-	if p.Longitude, ok = number.ParseFloat(args[0]); !ok {
+	p.Longitude, ok = number.ParseFloat(args[0])
+	if !ok {
 		return p, false
 	}
 	p.Latitude, ok = number.ParseFloat(args[1])
@@ -197,7 +199,8 @@ func geodistCommand(ctx *call.Context) {
 	case 4:
 	case 5:
 		var ok bool
-		if unit, ok = parseUnit(ctx, ctx.Args[4]); !ok {
+		unit, ok = parseUnit(ctx, ctx.Args[4])
+		if !ok {
 			return
 		}
 	default:

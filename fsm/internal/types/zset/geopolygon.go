@@ -25,7 +25,8 @@ func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok b
 	ctx.Spend(n * geoVisit)
 	vertices := make([]geo.Point, n)
 	for i := range vertices {
-		if vertices[i], ok = parsePoint(ctx, args[1+2*i:]); !ok {
+		vertices[i], ok = parsePoint(ctx, args[1+2*i:])
+		if !ok {
 			return 0, false
 		}
 	}

@@ -68,7 +68,8 @@ func georadius(ctx *call.Context, canStore bool) {
 		return
 	}
 	var ok bool
-	if q.Center, ok = parsePoint(ctx, ctx.Args[2:]); !ok {
+	q.Center, ok = parsePoint(ctx, ctx.Args[2:])
+	if !ok {
 		return
 	}
 	if geoRadius(ctx, &q, ctx.Args[4:]) && geoOptions(ctx, &q, ctx.Args[6:]) {
@@ -100,7 +101,8 @@ func geoSource(ctx *call.Context, q *geosearch) bool {
 
 // geoMember makes the place of a member the center of the search.
 func geoMember(ctx *call.Context, q *geosearch, member []byte) (ok bool) {
-	if q.Center, ok = memberPlace(&q.zset, member); !ok {
+	q.Center, ok = memberPlace(&q.zset, member)
+	if !ok {
 		ctx.Out.Error(errGeoMember)
 	}
 	return ok
@@ -108,7 +110,8 @@ func geoMember(ctx *call.Context, q *geosearch, member []byte) (ok bool) {
 
 // geoRadius parses a radius and its unit.
 func geoRadius(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
-	if q.Radius, ok = number.ParseFloat(args[0]); !ok {
+	q.Radius, ok = number.ParseFloat(args[0])
+	if !ok {
 		ctx.Out.Error(errRadius)
 		return false
 	}
@@ -122,11 +125,13 @@ func geoRadius(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
 
 // geoBox parses the width, the height and the unit of a box.
 func geoBox(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
-	if q.Width, ok = number.ParseFloat(args[0]); !ok {
+	q.Width, ok = number.ParseFloat(args[0])
+	if !ok {
 		ctx.Out.Error(errWidth)
 		return false
 	}
-	if q.Height, ok = number.ParseFloat(args[1]); !ok {
+	q.Height, ok = number.ParseFloat(args[1])
+	if !ok {
 		ctx.Out.Error(errHeight)
 		return false
 	}
@@ -144,7 +149,8 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 		n := q.flag(args)
 		if n == 0 {
 			var ok bool
-			if n, ok = geoOption(ctx, q, args); !ok {
+			n, ok = geoOption(ctx, q, args)
+			if !ok {
 				return false
 			}
 		}
@@ -199,7 +205,8 @@ func (q *geosearch) flag(args [][]byte) (words int) {
 func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
 	switch word := args[0]; {
 	case command.IsWord(word, "COUNT") && len(args) > 1:
-		if q.count, ok = ctx.Integer(args[1]); ok && q.count <= 0 {
+		q.count, ok = ctx.Integer(args[1])
+		if ok && q.count <= 0 {
 			ctx.Out.Error(errGeoCount)
 			ok = false
 		}
@@ -271,7 +278,8 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
 	compared, counts := 0, ctx.CountsAll()
 	partialSort(found, func(a, b *geoPoint) int {
-		if compared++; compared%geoCompares == 0 && counts {
+		compared++
+		if compared%geoCompares == 0 && counts {
 			ctx.Spend(1)
 		}
 		return nearer(a, b)

@@ -30,7 +30,8 @@ func TestPartialSort(t *testing.T) {
 		if !slices.Equal(s[first:last+1], want[first:last+1]) {
 			t.Fatalf("elements %d to %d: got %v, want %v", first, last, s[first:last+1], want[first:last+1])
 		}
-		if slices.Sort(s); !slices.Equal(s, want) {
+		slices.Sort(s)
+		if !slices.Equal(s, want) {
 			t.Fatal("the slice has other elements than before")
 		}
 	}

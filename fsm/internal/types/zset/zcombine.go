@@ -227,7 +227,8 @@ func (c *zcombination) weights(ctx *call.Context, args [][]byte) (words int, ok 
 	case c.name == "diff":
 	case len(args) > len(c.inputs) && command.IsWord(args[0], "WEIGHTS"):
 		for i := range c.inputs {
-			if c.inputs[i].weight, ok = number.ParseFloat(args[1+i]); !ok {
+			c.inputs[i].weight, ok = number.ParseFloat(args[1+i])
+			if !ok {
 				ctx.Out.Error(errWeight)
 				return 0, false
 			}

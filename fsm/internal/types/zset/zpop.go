@@ -144,7 +144,8 @@ func parseZmpop(ctx *call.Context, at int) (keys [][]byte, p zpop, ok bool) {
 		ctx.Out.Error(call.ErrSyntax)
 		return nil, p, false
 	}
-	switch rest = rest[1:]; {
+	rest = rest[1:]
+	switch {
 	case len(rest) == 0:
 		return keys, p, true
 	case len(rest) == 1 || !command.IsWord(rest[0], "COUNT"):

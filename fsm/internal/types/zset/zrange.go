@@ -163,7 +163,8 @@ func parseZrange(ctx *call.Context, q *zrange, args [][]byte, store bool) bool {
 	low, high := args[0], args[1]
 	var ok bool
 	if q.by == byRank {
-		if q.start, ok = ctx.Integer(low); ok {
+		q.start, ok = ctx.Integer(low)
+		if ok {
 			q.stop, ok = ctx.Integer(high)
 		}
 		return ok
@@ -183,10 +184,12 @@ func parseZrangeOptions(ctx *call.Context, q *zrange, args [][]byte, store bool)
 		case command.IsWord(arg, "WITHSCORES") && !store:
 			q.withScores = true
 		case command.IsWord(arg, "LIMIT") && i+2 < len(args):
-			if q.offset, ok = ctx.Integer(args[i+1]); !ok {
+			q.offset, ok = ctx.Integer(args[i+1])
+			if !ok {
 				return false
 			}
-			if q.count, ok = ctx.Integer(args[i+2]); !ok {
+			q.count, ok = ctx.Integer(args[i+2])
+			if !ok {
 				return false
 			}
 			q.limited = true

@@ -147,7 +147,8 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	for i := range n {
 		member, number := pair(i)
 		old, found := z.Score(member)
-		if score, ok = o.next(old, found, number); !ok {
+		score, ok = o.next(old, found, number)
+		if !ok {
 			continue
 		}
 		if math.IsNaN(score) {

@@ -63,7 +63,8 @@ func (l Literals) Restore(p *lua.FunctionProto) error {
 		value := l[line-firstLine].value
 		index, known := indexes[value]
 		if !known {
-			if index = len(p.Constants); index > maxConstants {
+			index = len(p.Constants)
+			if index > maxConstants {
 				return fmt.Errorf("function has more than %d constants at line %d", maxConstants, l.Line(line))
 			}
 			indexes[value], p.Constants = index, append(p.Constants, value)

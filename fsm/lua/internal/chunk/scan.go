@@ -31,7 +31,8 @@ func Check(source string, limits Limits) error {
 		if token.Type == parse.TFunction {
 			functions++
 		}
-		switch n.add(token.Type); {
+		n.add(token.Type)
+		switch {
 		case n.depth() > limits.Depth:
 			return fmt.Errorf("chunk has too many syntax levels: more than %d at line %d", limits.Depth, token.Pos.Line)
 		case tokens > limits.Tokens:
@@ -79,7 +80,8 @@ func (n *nesting) add(token int) {
 	case parse.TNot, '#', '^':
 		n.unary++
 	case '-', '+', '*', '/', '%':
-		if n.unary++; afterOperand {
+		n.unary++
+		if afterOperand {
 			n.unary = 0
 		}
 	case parse.T2Comma:

@@ -53,12 +53,14 @@ loop:
 			if !ok {
 				break loop
 			}
-			if pc++; holds == (a == 0) {
+			pc++
+			if holds == (a == 0) {
 				pc++
 			}
 			continue
 		case lua.OP_TEST:
-			if pc++; isTrue(regs[a]) == (inst>>9&0x1ff == 0) {
+			pc++
+			if isTrue(regs[a]) == (inst>>9&0x1ff == 0) {
 				pc++
 			}
 			continue
@@ -66,7 +68,8 @@ loop:
 			i, ok1 := regs[a].(lua.LNumber)
 			last, ok2 := regs[a+1].(lua.LNumber)
 			step, ok3 := regs[a+2].(lua.LNumber)
-			if i += step; ok1 && ok2 && ok3 && (step > 0 && i <= last || step <= 0 && i >= last) {
+			i += step
+			if ok1 && ok2 && ok3 && (step > 0 && i <= last || step <= 0 && i >= last) {
 				v = numbers.Value(i + 0)
 				regs[a] = v
 				a, pc = a+3, pc+int(inst&0x3ffff)-jumpBias
@@ -76,7 +79,8 @@ loop:
 			break
 		}
 		regs[a] = v
-		if a += f.LocalBase; a >= r.Top {
+		a += f.LocalBase
+		if a >= r.Top {
 			r.Top = a + 1
 		}
 		pc++
@@ -104,7 +108,8 @@ func isTrue(v lua.LValue) bool {
 func global(env *lua.LTable, key lua.LValue) lua.LValue {
 	name, _ := key.(lua.LString)
 	if mt, ok := env.Metatable.(*lua.LTable); ok && len(TableOf(env).keys) == 0 {
-		if env, ok = Field(mt, "__index").(*lua.LTable); !ok {
+		env, ok = Field(mt, "__index").(*lua.LTable)
+		if !ok {
 			return nil
 		}
 	}

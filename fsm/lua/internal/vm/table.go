@@ -60,7 +60,8 @@ func (r *Reusable) NewTable(values int) *lua.LTable {
 	if values > len(r.values) {
 		return NewTable(values, 0)
 	}
-	if r.table = (lua.LTable{Metatable: lua.LNil}); values > 0 {
+	r.table = (lua.LTable{Metatable: lua.LNil})
+	if values > 0 {
 		TableOf(&r.table).Array = r.values[:0:values]
 	}
 	return &r.table

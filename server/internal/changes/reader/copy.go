@@ -25,7 +25,8 @@ func (r *Reader) copyPages() error {
 		for c.place.DB < r.Databases && !r.Filter.Database(c.place.DB) {
 			c.place = changefeed.Place{DB: c.place.DB + 1}
 		}
-		if c.copying = c.place.DB < r.Databases; !c.copying || r.isFull() || pages == maxPages {
+		c.copying = c.place.DB < r.Databases
+		if !c.copying || r.isFull() || pages == maxPages {
 			return nil
 		}
 		if done, err := r.copyPage(); !done {

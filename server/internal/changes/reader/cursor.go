@@ -131,7 +131,8 @@ func (c *Cursor) Text(cluster string) []byte {
 			b = binary.AppendUvarint(b, n)
 		}
 	}
-	if numbers(clusterTag(cluster), uint64(c.lastGroup), uint64(c.next)); c.partial {
+	numbers(clusterTag(cluster), uint64(c.lastGroup), uint64(c.next))
+	if c.partial {
 		b[1] |= flagPartial
 	}
 	if c.copying {
@@ -203,11 +204,13 @@ func Begin(s Source, withCopy bool) (*Cursor, error) {
 	var taken []changefeed.Move
 	for i := range root.Map.Groups {
 		g, p := &progress{number: root.Map.Groups[i].Number}, root
-		if c.groups = append(c.groups, g); g.number != 0 {
+		c.groups = append(c.groups, g)
+		if g.number != 0 {
 			if root.Map.Groups[i].TakenAt == 0 {
 				continue
 			}
-			if p, err = s.Position(g.number); err == ErrDropped || err == nil && !p.On {
+			p, err = s.Position(g.number)
+			if err == ErrDropped || err == nil && !p.On {
 				return nil, ErrChanging
 			} else if err != nil {
 				return nil, err

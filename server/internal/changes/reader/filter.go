@@ -33,7 +33,8 @@ func (f *Filter) Key(db int, key []byte) (bool, error) {
 		return true, nil
 	}
 	matches, tries := glob.MatchWithin(f.Pattern, key, maxTries)
-	if f.tries += tries; tries > maxTries {
+	f.tries += tries
+	if tries > maxTries {
 		return false, ErrPattern
 	}
 	return matches, nil

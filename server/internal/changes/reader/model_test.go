@@ -108,7 +108,8 @@ func (w *world) continueMove(number int) {
 		to.taken, from.took = append(to.taken, changefeed.Move{Group: number, Attempt: from.given}), true
 		return
 	default:
-		if from.leaving.owner, from.moved = from.target, from.given; to.stage == added {
+		from.leaving.owner, from.moved = from.target, from.given
+		if to.stage == added {
 			to.stage = opened
 			w.groups[0].mark(changefeed.Opened, from.target, 0)
 		}
@@ -121,7 +122,8 @@ func (w *world) disturb() error {
 	if w.calm || w.rnd.IntN(4) > 0 {
 		return nil
 	}
-	if w.step(); w.rnd.IntN(10) == 0 {
+	w.step()
+	if w.rnd.IntN(10) == 0 {
 		return ErrUnreachable
 	}
 	return nil
@@ -198,7 +200,8 @@ func (c *counter) emit(id ID, r *changefeed.Record) {
 	if known && (id.Copy || r.Time != last+1) || !known && c.withCopy != id.Copy || c.open != nil && *c.open != id {
 		c.t.Fatalf("after %v and within %v, the consumer gets %v: %+v", c.values, c.open, id, r)
 	}
-	if c.values[string(r.Key)], c.open = r.Time, nil; r.Time%3 != 0 {
+	c.values[string(r.Key)], c.open = r.Time, nil
+	if r.Time%3 != 0 {
 		c.open = &id
 	}
 }

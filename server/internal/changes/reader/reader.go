@@ -84,7 +84,8 @@ type headResult struct {
 // An error is returned only if that costs the consumer no progress. Otherwise the next reply meets it.
 func (r *Reader) Read() (s Status, waits bool, err error) {
 	c, current := r.Cursor, false
-	if current, err = r.readGroups(); current && c.copying {
+	current, err = r.readGroups()
+	if current && c.copying {
 		err = r.copyPages()
 	}
 	if err != nil && r.emitted == 0 && (r.read == 0 || isFinal(err)) {
@@ -128,7 +129,8 @@ func (r *Reader) readGroups() (current bool, failure error) {
 			if isFinal(err) {
 				c.next = g.number
 			}
-			if current = current && done; c.partial || !done && r.isFull() || isFinal(err) {
+			current = current && done
+			if c.partial || !done && r.isFull() || isFinal(err) {
 				return false, cmp.Or(err, failure)
 			}
 		}
@@ -141,7 +143,8 @@ func (r *Reader) readGroups() (current bool, failure error) {
 func (r *Reader) head(group int) (changefeed.Head, error) {
 	h, known := r.heads[group]
 	if !known {
-		if h.Head, h.err = r.Source.Head(group, r.Confirm); r.heads == nil {
+		h.Head, h.err = r.Source.Head(group, r.Confirm)
+		if r.heads == nil {
 			r.heads = map[int]headResult{}
 		}
 		r.heads[group] = h

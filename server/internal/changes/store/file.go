@@ -105,7 +105,8 @@ func (f *file) intactUpTo(end uint64) (uint64, error) {
 	buf := make([]byte, tailBytes)
 	for at := f.start; ; {
 		frames, err := f.read(at, end, buf)
-		if at += uint64(len(frames)); len(frames) == 0 || err != nil {
+		at += uint64(len(frames))
+		if len(frames) == 0 || err != nil {
 			return at, err
 		}
 	}

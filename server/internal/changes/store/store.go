@@ -98,7 +98,8 @@ func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
 func (s *Store) flush() {
 	s.dropOtherHistory()
 	err := s.put(s.segment, s.tailAt, s.tail)
-	if s.warn(err); err == nil {
+	s.warn(err)
+	if err == nil {
 		s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
 	}
 }
@@ -199,7 +200,8 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 
 // cut discards what a file has from an offset on. The frames before it are intact. The caller holds mu.
 func (s *Store) cut(f *file, end uint64) {
-	if f.checked = true; end < f.end && slices.Contains(s.files, f) {
+	f.checked = true
+	if end < f.end && slices.Contains(s.files, f) {
 		s.warn(errors.Join(&fs.PathError{Op: "read", Path: f.path, Err: errDamaged}, s.disk.Truncate(f.path, int64(end-f.start))))
 		f.end = end
 		s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
@@ -301,11 +303,13 @@ func (s *Store) gap(offset uint64) (from, to uint64, unchecked *file) {
 		case s.tailAt <= from && from < s.tailEnd():
 			from, unchecked = s.tailEnd(), nil
 		case i > 0 && from < s.files[i-1].end:
-			if from, unchecked = s.files[i-1].end, nil; !s.files[i-1].checked {
+			from, unchecked = s.files[i-1].end, nil
+			if !s.files[i-1].checked {
 				unchecked = s.files[i-1]
 			}
 		default:
-			if to = ^uint64(0); i < len(s.files) {
+			to = ^uint64(0)
+			if i < len(s.files) {
 				to = s.files[i].start
 			}
 			if from < s.tailAt && len(s.tail) > 0 {
@@ -354,12 +358,14 @@ func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 	if s.tailEnd() <= offset {
 		s.tailAt, s.tail = s.tailEnd(), nil
 	}
-	if trimmed = len(s.files) > 0 && s.files[0].end <= offset; trimmed {
+	trimmed = len(s.files) > 0 && s.files[0].end <= offset
+	if trimmed {
 		if held, err := os.Open(s.files[0].path); err == nil { // so the system frees its blocks after the lock is released
 			defer func() { _ = held.Close() }()
 		}
 		s.warn(s.files[0].remove())
-		if s.files = s.files[1:]; len(s.files) == 0 {
+		s.files = s.files[1:]
+		if len(s.files) == 0 {
 			_ = s.disk.Remove(s.dir) // it may have files of others
 		}
 	}

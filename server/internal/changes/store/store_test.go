@@ -64,7 +64,8 @@ func readAll(t *testing.T, s *Store, feed []byte) (filled int) {
 				t.Fatalf("offset %d is missing, and the first gap is at %d", at, from)
 			}
 			frames = changefeed.Intact(at, feed[at:min(len(feed), int(at)+changefeed.MaxFrame)])
-			if filled += len(frames); !s.Fill(at, frames) || filled > 10*len(feed) {
+			filled += len(frames)
+			if !s.Fill(at, frames) || filled > 10*len(feed) {
 				t.Fatalf("cannot fill the gap at %d", at)
 			}
 			continue
@@ -95,7 +96,8 @@ func TestRandomHistories(t *testing.T) {
 		}
 		s.takeUnsynced()
 		readAll(t, s, feed)
-		if s = openQuietly(dir); readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
+		s = openQuietly(dir)
+		if readAll(t, s, feed) > 0 || s.Lacks(0, uint64(len(feed))) > 0 {
 			t.Fatalf("seed %d: a store that was complete has gaps after a restart", seed)
 		}
 	}
@@ -125,7 +127,8 @@ func TestFailedWriteIsRepeated(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Append(0, offsets[5], feed[offsets[5]:])
-	if s.Sync(); readAll(t, openQuietly(dir), feed) > 0 {
+	s.Sync()
+	if readAll(t, openQuietly(dir), feed) > 0 {
 		t.Error("the files lack a part")
 	}
 }

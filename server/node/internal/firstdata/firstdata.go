@@ -240,7 +240,8 @@ const skipsLogged = 20
 func (f *Loader) moduleData() func(module string) {
 	skipped := 0
 	return func(module string) {
-		if skipped++; skipped <= skipsLogged {
+		skipped++
+		if skipped <= skipsLogged {
 			f.log.Warn("left out a module's data outside of keys", "module", module)
 		}
 	}
@@ -253,7 +254,8 @@ func (f *Loader) unsupported() func(reason error) error {
 		if !f.options.SkipUnsupported {
 			return fmt.Errorf("%w; --restore-skip-unsupported leaves such things out, and counts them", reason)
 		}
-		if skipped++; skipped <= skipsLogged {
+		skipped++
+		if skipped <= skipsLogged {
 			f.log.Warn("something in the file is left out", "reason", reason)
 		}
 		return nil

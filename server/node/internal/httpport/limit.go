@@ -28,7 +28,8 @@ func (l *connectionLimit) track(conn net.Conn, state http.ConnState) {
 	if state == http.StateClosed || state == http.StateHijacked {
 		return
 	}
-	if l.open = append(l.open, conn); len(l.open) > l.limit {
+	l.open = append(l.open, conn)
+	if len(l.open) > l.limit {
 		closeNow(l.open[0])
 		l.open = slices.Delete(l.open, 0, 1)
 	}

@@ -128,7 +128,8 @@ func change(c *observe.Conn, t Target, version string, plan func(old Value) ([]c
 func transact(c *observe.Conn, commands []command) (err error) {
 	var last observe.Reply
 	for _, words := range slices.Concat([]command{{"MULTI"}}, commands, []command{{"EXEC"}}) {
-		if last, err = c.Do(0, words...); err != nil {
+		last, err = c.Do(0, words...)
+		if err != nil {
 			return err
 		}
 	}

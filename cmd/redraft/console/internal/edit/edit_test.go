@@ -50,7 +50,8 @@ func TestWriteBeforeExec(t *testing.T) {
 		_, _ = ours.Do(0, "HSET", "k", "f", "old")
 		old, _ := Read(ours, target)
 		err := change(ours, target, old.Version, func(Value) (_ []command, err error) {
-			if c.writes--; c.writes >= 0 {
+			c.writes--
+			if c.writes >= 0 {
 				_, err = theirs.Do(0, "HSET", "k", c.field, "theirs")
 			}
 			return []command{{"HSET", "k", "f", "ours"}}, err

@@ -36,7 +36,8 @@ func LineOf(value string) Draft {
 
 // Value returns the bytes that a draft stands for. Browsers send each end of a line as CRLF; it stands for LF.
 func (d Draft) Value() (value string, err error) {
-	if value = strings.ReplaceAll(d.Text, "\r\n", "\n"); d.Escaped {
+	value = strings.ReplaceAll(d.Text, "\r\n", "\n")
+	if d.Escaped {
 		value, err = unescape(value)
 	}
 	if len(value) > MaxBytes {

@@ -137,7 +137,8 @@ func judge(t *harness.T, name string, p pool, parts, outages []period) {
 		case e.err != "" && down && e.likeRedis():
 			excused++
 		case e.err != "":
-			if unexcused++; unexcused <= 5 {
+			unexcused++
+			if unexcused <= 5 {
 				t.Errorf("%s at node%d, from %v to %v: %s", name, e.node+1, e.from, e.to, e.err)
 			}
 		case at >= 0 && down:

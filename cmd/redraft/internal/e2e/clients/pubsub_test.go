@@ -129,7 +129,8 @@ func publishUntil(stop <-chan struct{}, p *harness.Node, name string, acked *ato
 		}
 		var err error
 		if c == nil {
-			if c, err = p.Connect(); err != nil {
+			c, err = p.Connect()
+			if err != nil {
 				continue
 			}
 			defer c.Close()
@@ -199,7 +200,8 @@ func subscribe(t *harness.T, p *harness.Node, protocol int, words ...string) *su
 		defer close(s.done)
 		for {
 			w.Out.Reset()
-			if s.err = w.Read(); s.err != nil {
+			s.err = w.Read()
+			if s.err != nil {
 				return
 			}
 			lines := strings.Split(strings.TrimSpace(w.Out.String()), "\n")

@@ -49,7 +49,8 @@ func awaitInstances(t *harness.T, sentinel *harness.Node, subcommand string, wan
 		for _, instance := range list {
 			got = append(got, fmt.Sprint(client.Field(instance, "port"), " ", client.Field(instance, "flags")))
 		}
-		if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+		slices.Sort(got)
+		if err != nil || !slices.Equal(got, want) {
 			return fmt.Errorf("it lists %q, %v", got, err)
 		}
 		return nil

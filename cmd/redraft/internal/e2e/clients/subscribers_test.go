@@ -34,7 +34,8 @@ func newCounts(t *harness.T) *counts {
 func (c *counts) change(w *harness.Wire, command, channel string) {
 	c.t.Helper()
 	began := time.Now()
-	if change(c.t, w, command, channel); time.Since(began) > 800*time.Millisecond {
+	change(c.t, w, command, channel)
+	if time.Since(began) > 800*time.Millisecond {
 		c.t.Logf("%s took %v", command, time.Since(began))
 		awaitCounting(c.t, c.nodes)
 	}

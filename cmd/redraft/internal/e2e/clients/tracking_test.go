@@ -51,7 +51,8 @@ func testTracking(t *harness.T) {
 	harness.Leader(t, []*harness.Node{follower, third})
 	before := cache.pushes
 	redistest.Eventually(t, "invalidations under the new leader", func() error {
-		if cache.read("counter"); cache.pushes < before+3 {
+		cache.read("counter")
+		if cache.pushes < before+3 {
 			return errors.New("too few invalidations")
 		}
 		return nil

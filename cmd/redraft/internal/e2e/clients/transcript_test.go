@@ -208,7 +208,8 @@ func testTranscriptsCluster(t *harness.T) {
 	}
 	c := &conversation{protocol: 2, talk: t.DialWire(follower.Addr, 2), without: without}
 	c.before = func(int) {
-		if asked++; asked%12 != 0 {
+		asked++
+		if asked%12 != 0 {
 			return
 		}
 		redistest.Eventually(c.talk.T, "a transfer of leadership", func() error { return transferLeadership(nodes, ids, others) })

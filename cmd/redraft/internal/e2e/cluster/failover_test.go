@@ -60,7 +60,8 @@ func (a *applications) run(nodes []*harness.Node, id int) {
 	for key := fmt.Sprint("application:", id); !a.end.Load(); {
 		if c == nil {
 			var err error
-			if c, err = nodes[id%len(nodes)].Connect(); err != nil {
+			c, err = nodes[id%len(nodes)].Connect()
+			if err != nil {
 				time.Sleep(time.Millisecond) // the node is not running
 				continue
 			}
@@ -198,7 +199,8 @@ func (w *workers) work(node int) {
 	for !w.end.Load() {
 		if c == nil {
 			var err error
-			if c, err = w.nodes[node%len(w.nodes)].Connect(); err != nil {
+			c, err = w.nodes[node%len(w.nodes)].Connect()
+			if err != nil {
 				node++
 				time.Sleep(time.Millisecond)
 				continue

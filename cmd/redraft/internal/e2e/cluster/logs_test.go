@@ -116,7 +116,8 @@ func checkHistory(t *harness.T, p *harness.Node) {
 			shown = append(shown, m[1]+": "+m[2])
 		}
 		slices.Sort(logged) // two goroutines may log at the same time
-		if slices.Sort(shown); len(logged) == 0 || !slices.Equal(logged, shown) {
+		slices.Sort(shown)
+		if len(logged) == 0 || !slices.Equal(logged, shown) {
 			return fmt.Errorf("the log has %q, and INFO has %q", logged, shown)
 		}
 		return nil

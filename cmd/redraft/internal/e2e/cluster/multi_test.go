@@ -168,7 +168,8 @@ func (q *queue) work(nodes []*harness.Node, i int) {
 		c, err := nodes[i%len(nodes)].Connect()
 		for err == nil {
 			var answer any
-			if answer, err = c.Do("BLPOP", "queue", "0"); err == nil {
+			answer, err = c.Do("BLPOP", "queue", "0")
+			if err == nil {
 				pair, _ := answer.([]any)
 				element := fmt.Sprint(pair[1])
 				if element == "stop" {
@@ -184,7 +185,8 @@ func (q *queue) work(nodes []*harness.Node, i int) {
 		}
 		c.Close()
 		if !harness.CertainlyNotApplied(err) && !strings.HasPrefix(err.Error(), "UNBLOCKED") {
-			if unknown++; unknown == 1 { // a worker can lose at most one reply with the leader
+			unknown++
+			if unknown == 1 { // a worker can lose at most one reply with the leader
 				q.lost()
 			}
 			time.Sleep(10 * time.Millisecond)

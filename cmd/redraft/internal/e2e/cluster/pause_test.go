@@ -65,7 +65,8 @@ func testNoStaleReadAfterPause(t *harness.T) {
 			if err == nil && strings.HasPrefix(reply, "$") {
 				reply, err = r.ReadString('\n')
 			}
-			if reply = strings.TrimSpace(reply); err != nil || reply != changed {
+			reply = strings.TrimSpace(reply)
+			if err != nil || reply != changed {
 				t.Errorf("round %d: a read after the pause returned %q, %v, want %q", round, reply, err, changed)
 			}
 		}

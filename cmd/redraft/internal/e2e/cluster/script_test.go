@@ -112,7 +112,8 @@ func (p *persistent) ask(words ...string) any {
 		}
 		if err == nil {
 			var answer any
-			if answer, err = p.conn.Do(words...); err == nil {
+			answer, err = p.conn.Do(words...)
+			if err == nil {
 				return answer
 			}
 			p.lost = p.lost || !harness.CertainlyNotApplied(err)

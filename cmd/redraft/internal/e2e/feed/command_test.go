@@ -43,7 +43,8 @@ func testUnitsAndFilters(t *harness.T) {
 	harness.NewPipeline(t, p, "{tag}").Run("MULTI", "OK", "SET a 1", "QUEUED", "SET b 2", "QUEUED", "EXEC", "[OK OK]", "SELECT 1", "OK", "SET c 3", "OK")
 	all.expect(p, "[SET a 1] [SET b 2] behind", "COUNT", "1")
 	ids := all.ids
-	if all.expect(p, "[SET c 3] current", "COUNT", "1"); ids[0] != ids[1] || ids[0] == all.ids[0] {
+	all.expect(p, "[SET c 3] current", "COUNT", "1")
+	if ids[0] != ids[1] || ids[0] == all.ids[0] {
 		t.Errorf("the transaction has the IDs %v, and the next command %v", ids, all.ids)
 	}
 	matching.expect(p, "[SET a 1] current")
@@ -94,14 +95,16 @@ func testBlock(t *harness.T) {
 	nodes := t.StartCluster(3, feedOn()...)
 	p := nodes[2]
 	c, began := newConsumer(p, "NOW", "MATCH", "a"), time.Now()
-	if c.expect(p, "current", "BLOCK", "2500"); time.Since(began).Round(100*time.Millisecond) != 2500*time.Millisecond {
+	c.expect(p, "current", "BLOCK", "2500")
+	if time.Since(began).Round(100*time.Millisecond) != 2500*time.Millisecond {
 		t.Errorf("BLOCK 2500 has taken %v", time.Since(began))
 	}
 	conn, id := connect(p, "CLIENT", "ID")
 	expect := block(p, conn, c)
 	nodes[0].MustAll("SET b 1", "SET a 1")
 	began = time.Now()
-	if expect("[SET a 1]"); time.Since(began) > 2*time.Millisecond {
+	expect("[SET a 1]")
+	if time.Since(began) > 2*time.Millisecond {
 		t.Errorf("the change has taken %v", time.Since(began))
 	}
 	expect = block(p, conn, c)
@@ -125,7 +128,8 @@ func testUsers(t *harness.T) {
 		t.Fatal(err)
 	}
 	c := newConsumer(p, "NOW")
-	if c.apply(answer); len(c.data) != 1 || c.data["0 a"] != "1" {
+	c.apply(answer)
+	if len(c.data) != 1 || c.data["0 a"] != "1" {
 		t.Errorf("the copy has %v", c.data)
 	}
 	for _, step := range [][]string{
@@ -147,11 +151,13 @@ func testLargeTransaction(t *harness.T) {
 	nodes := t.StartCluster(2, harness.AvoidElections(feedOn()...)...)
 	c := newConsumer(nodes[0], "NOW")
 	nodes[0].Must("EVAL", "for i = 1, 20 do redis.call('set', i, string.rep('x', 2^20)) end", "0")
-	if c.read(nodes[0], "COUNT", "1"); c.status != "partial" {
+	c.read(nodes[0], "COUNT", "1")
+	if c.status != "partial" {
 		t.Fatalf("%d changes have the status %s", len(c.ids), c.status)
 	}
 	first := c.ids[0]
-	if c.read(nodes[1], "COUNT", "1"); c.status != "current" || c.ids[0] != first {
+	c.read(nodes[1], "COUNT", "1")
+	if c.status != "current" || c.ids[0] != first {
 		t.Fatalf("the rest has the status %s and the IDs %v, want %s", c.status, c.ids, first)
 	}
 	c.verify(nodes...)

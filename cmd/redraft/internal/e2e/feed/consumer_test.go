@@ -63,7 +63,8 @@ func (c *consumer) apply(answer any) {
 		c.ids = append(c.ids, fields[0].(string))
 		for _, command := range fields[5].([]any) {
 			words := command.([]any)
-			switch c.seen = append(c.seen, fmt.Sprintf("%.20s", words)); words[0] {
+			c.seen = append(c.seen, fmt.Sprintf("%.20s", words))
+			switch words[0] {
 			case "SET":
 				c.data[key] = words[2].(string)
 			case "APPEND":
@@ -80,7 +81,8 @@ func (c *consumer) apply(answer any) {
 // expect reads one reply, and compares its commands and its status.
 func (c *consumer) expect(p *harness.Node, want string, more ...string) {
 	c.t.Helper()
-	if c.read(p, more...); strings.Join(append(c.seen, c.status), " ") != want {
+	c.read(p, more...)
+	if strings.Join(append(c.seen, c.status), " ") != want {
 		c.t.Fatalf("%s returns %v and %s, want %s", p.Name, c.seen, c.status, want)
 	}
 }

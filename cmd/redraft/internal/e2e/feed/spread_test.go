@@ -54,7 +54,8 @@ func testSpreadBlockAndFlush(t *harness.T) {
 		expect := block(p, conn, c)
 		p.Must("SET", key, strconv.Itoa(i))
 		began := time.Now()
-		if expect(fmt.Sprintf("[SET %s %d]", key, i)); time.Since(began) > 2*time.Millisecond {
+		expect(fmt.Sprintf("[SET %s %d]", key, i))
+		if time.Since(began) > 2*time.Millisecond {
 			t.Errorf("the change of another node's group has taken %v", time.Since(began))
 		}
 	}
@@ -85,7 +86,8 @@ func testGroupIsDown(t *harness.T) {
 	}
 	p.Must("SET", tag+"wanted", "v")
 	for began := time.Now(); len(c.data) == 0; {
-		if c.read(p); time.Since(began) > 100*time.Millisecond || c.status != "behind" {
+		c.read(p)
+		if time.Since(began) > 100*time.Millisecond || c.status != "behind" {
 			t.Fatalf("after %v the status is %s", time.Since(began), c.status)
 		}
 	}

@@ -131,7 +131,8 @@ func (p *Node) Expect(keys, want []string) {
 	missing := 0
 	for i, v := range values {
 		if v != want[i] {
-			if missing++; missing < 4 {
+			missing++
+			if missing < 4 {
 				p.T.Errorf("%s: %s is %v, want %s", p.Name, keys[i], v, want[i])
 			}
 		}

@@ -85,7 +85,8 @@ func ExpectConsolePage(t *T, url string, status int, want ...string) (page strin
 		}
 		defer func() { _ = response.Body.Close() }()
 		body, err := io.ReadAll(response.Body)
-		if page = html.UnescapeString(string(body)); err != nil || response.StatusCode != status {
+		page = html.UnescapeString(string(body))
+		if err != nil || response.StatusCode != status {
 			return fmt.Errorf("got status %d, %v, want %d:\n%s", response.StatusCode, err, status, page)
 		}
 		return ContainsEach(page, want...)

@@ -98,7 +98,8 @@ func MemberIDs(p *Node) (ids []string, voters int, err error) {
 	members, _ := answer.([]any)
 	for _, m := range members {
 		id, _ := client.Field(m, "id").(string)
-		if ids = append(ids, id); client.Field(m, "voter") == int64(1) {
+		ids = append(ids, id)
+		if client.Field(m, "voter") == int64(1) {
 			voters++
 		}
 	}

@@ -124,7 +124,8 @@ func (w *Wire) readLong(kind byte, n int64) error {
 		if _, err := io.ReadFull(w.in, b); err != nil {
 			return err
 		}
-		if b = b[:n]; kind == '=' {
+		b = b[:n]
+		if kind == '=' {
 			w.Out.Verbatim(string(b[:3]), string(b[4:]))
 		} else {
 			w.Out.Bulk(b)

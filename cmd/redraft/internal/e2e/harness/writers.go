@@ -46,7 +46,8 @@ func (w *Writers) write(id int) {
 	for seq, node := 0, id; !w.end.Load(); Pace() {
 		if c == nil {
 			var err error
-			if c, err = w.nodes[node%len(w.nodes)].Connect(); err != nil {
+			c, err = w.nodes[node%len(w.nodes)].Connect()
+			if err != nil {
 				node++
 				time.Sleep(5 * time.Millisecond) // this node is not running
 				continue

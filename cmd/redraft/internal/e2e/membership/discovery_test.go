@@ -49,7 +49,8 @@ func testBootstrapExpect(t *harness.T) {
 		if err := errors.Join(err, swap()); err != nil {
 			t.Fatal(err)
 		}
-		if harness.AsInProduction(p).Start(); i == 0 {
+		harness.AsInProduction(p).Start()
+		if i == 0 {
 			harness.ExpectNoWriteAlone(p, nodes[0])
 		}
 		p.Ready().Expect([]string{"key"}, []string{"value"})

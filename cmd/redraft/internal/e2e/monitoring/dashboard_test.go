@@ -63,7 +63,8 @@ func testMetricNames(t *harness.T) {
 // awaitReports returns the text of a leader's /metrics when a follower has reported its status.
 func awaitReports(p *harness.Node) (text string) {
 	redistest.Eventually(p.T, "a report of a follower", func() error {
-		if text = p.ScrapeText(); !strings.Contains(text, "redraft_raft_follower_lag_entries{") {
+		text = p.ScrapeText()
+		if !strings.Contains(text, "redraft_raft_follower_lag_entries{") {
 			return errors.New("it has not happened yet")
 		}
 		return nil
@@ -110,7 +111,8 @@ func testDashboard(t *harness.T) {
 		if at := p.GridPos; at.X != x || at.Y != y || x+at.W > columns {
 			t.Fatalf("the panel %q is at %+v, but the next free place is at %d, %d", p.Title, at, x, y)
 		}
-		if x += p.GridPos.W; x == columns {
+		x += p.GridPos.W
+		if x == columns {
 			x, y = 0, y+p.GridPos.H
 		}
 		if p.Type != "row" && len(p.Targets) == 0 {

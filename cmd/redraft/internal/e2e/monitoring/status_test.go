@@ -26,7 +26,8 @@ func overviewAt(p *harness.Node) overview.Cluster {
 func awaitOverview(p *harness.Node, headline string) (c overview.Cluster) {
 	p.T.Helper()
 	redistest.Eventually(p.T, "the headline "+headline, func() error {
-		if c = overviewAt(p); !strings.HasPrefix(c.Headline, headline) {
+		c = overviewAt(p)
+		if !strings.HasPrefix(c.Headline, headline) {
 			return fmt.Errorf("got %+v", c)
 		}
 		return nil
@@ -68,7 +69,8 @@ func testOverviewOfFailures(t *harness.T) {
 		t.Fatal(err)
 	}
 	time.Sleep(100 * time.Millisecond)
-	if talk("PING", "PONG"); time.Since(began) > 150*time.Millisecond {
+	talk("PING", "PONG")
+	if time.Since(began) > 150*time.Millisecond {
 		t.Errorf("PING has waited until %v", time.Since(began))
 	}
 	info, err := viewer.Receive()

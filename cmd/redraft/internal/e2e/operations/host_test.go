@@ -115,7 +115,8 @@ func hasInOrder(output string, texts []string) error {
 	rest := output
 	for _, text := range texts {
 		var found bool
-		if _, rest, found = strings.Cut(rest, text); !found {
+		_, rest, found = strings.Cut(rest, text)
+		if !found {
 			return fmt.Errorf("%q is missing in this output, or comes too early:\n%s", text, output)
 		}
 	}

@@ -104,7 +104,8 @@ func (w *onceWriter) start(t *harness.T, line []string) {
 	w.cmd = t.Command(line[0], slices.Concat(line[1:], []string{w.mode, w.nodeFor("").Port(), w.name})...)
 	w.cmd.Stdout, w.cmd.Stderr = &w.output, os.Stderr
 	var err error
-	if w.input, err = w.cmd.StdinPipe(); err == nil {
+	w.input, err = w.cmd.StdinPipe()
+	if err == nil {
 		err = w.cmd.Start()
 	}
 	if err != nil {

@@ -130,7 +130,8 @@ func testRecoverPage(t *harness.T) {
 	if status != 0 || !strings.Contains(out, id) || !strings.Contains(out, " "+last+" ") || !strings.Contains(out, "--force-new-cluster "+id) {
 		t.Errorf("status %d, %s%s\nwant the index %s of the other node, and what to do", status, out, errs, last)
 	}
-	if out, errs, status = run(1, best); status != 0 || strings.Contains(out, "is cluster "+id) {
+	out, errs, status = run(1, best)
+	if status != 0 || strings.Contains(out, "is cluster "+id) {
 		t.Fatalf("status %d, %s%s", status, out, errs)
 	}
 	if !strings.Contains(out, "put --join back") {

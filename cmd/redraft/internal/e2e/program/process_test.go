@@ -224,7 +224,8 @@ func testMaxclientsFitsOpenFiles(t *harness.T) {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		if _, last = c.Do("PING"); last == nil {
+		_, last = c.Do("PING")
+		if last == nil {
 			clients = append(clients, c)
 		}
 	}
@@ -235,7 +236,8 @@ func testMaxclientsFitsOpenFiles(t *harness.T) {
 	clusterPort := p.Args[slices.Index(p.Args, "--raft-port")+1]
 	strangers := make([]net.Conn, 200)
 	for i := range strangers {
-		if strangers[i], err = net.Dial("tcp", net.JoinHostPort("127.0.0.1", clusterPort)); err != nil {
+		strangers[i], err = net.Dial("tcp", net.JoinHostPort("127.0.0.1", clusterPort))
+		if err != nil {
 			t.Fatal(err)
 		}
 		defer strangers[i].Close()

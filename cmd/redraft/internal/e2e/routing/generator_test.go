@@ -27,7 +27,8 @@ func randomPipeline(seed uint64) []string {
 	g.add("RESET", "FLUSHALL", "SCRIPT LOAD "+pushScript, "CLIENT REPLY SKIP", g.oneOf("HELLO 2", "HELLO 3"))
 	unusual := g.IntN(40) // percent; few of these make long runs of plain commands
 	for length := 20 + g.IntN(300); len(g.lines) < length; {
-		if g.tag = g.oneOf(g.tags...); g.IntN(100) < unusual {
+		g.tag = g.oneOf(g.tags...)
+		if g.IntN(100) < unusual {
 			g.addUnusual()
 		} else {
 			g.add(g.command())

@@ -251,7 +251,8 @@ func testOnceLikeOthers(t *harness.T) {
 	c.Send("CLIENT REPLY SKIP", "RAFT ONCE a INCR n")
 	c.Run("GET n", "1", "CLIENT PAUSE 500 WRITE", "OK")
 	began := time.Now()
-	if c.Run("RAFT ONCE b INCR n", "2"); time.Since(began) < 400*time.Millisecond {
+	c.Run("RAFT ONCE b INCR n", "2")
+	if time.Since(began) < 400*time.Millisecond {
 		t.Error("the write has not waited for the end of the pause")
 	}
 	t.DialWire(p.Addr, 3).Expect("RAFT ONCE z ZINCRBY z 1.5 m", ",1.5")

@@ -31,7 +31,8 @@ func monitor(p place) {
 		for strings.Contains(got, " lua] ") { // whether the commands of a script are shown depends on the place
 			got = m.Reply()
 		}
-		if _, got, _ = strings.Cut(strings.ReplaceAll(got, `"`, ""), "] "); got != strings.ReplaceAll(want, "_", " ") {
+		_, got, _ = strings.Cut(strings.ReplaceAll(got, `"`, ""), "] ")
+		if got != strings.ReplaceAll(want, "_", " ") {
 			p.t.Fatalf("the monitor shows %q, want %q", got, want)
 		}
 	}
@@ -64,7 +65,8 @@ func counters(p place) {
 		for _, match := range counted.FindAllStringSubmatch(fmt.Sprint(n.Must("INFO", "commandstats", "errorstats")), -1) {
 			got = append(got, strings.TrimSpace(strings.Join(match[1:], " ")))
 		}
-		if slices.Sort(got); n == p.node {
+		slices.Sort(got)
+		if n == p.node {
 			want = []string{"WRONGTYPE 1", "get 3 0", "llen 1 1", "set 3 0"}
 		}
 		if !slices.Equal(got, want) {
@@ -92,7 +94,8 @@ func slowReader(p place) {
 	for i := range 10 {
 		letArrive()
 		began, count := time.Now(), strconv.Itoa(i+1)
-		if other.Run("INCR @n", count, "GET @n", count, "SET @k v", "OK"); time.Since(began) > 100*time.Millisecond {
+		other.Run("INCR @n", count, "GET @n", count, "SET @k v", "OK")
+		if time.Since(began) > 100*time.Millisecond {
 			p.t.Fatalf("another client has waited for %v", time.Since(began))
 		}
 	}

@@ -62,7 +62,8 @@ func recordSamples(t *testing.T) (samples []sample) {
 	t.Logf("-pipelines.seed %d -pipelines.count %d", first, *pipelines)
 	for i := range uint64(*pipelines) {
 		s := sample{seed: first + i, commands: harness.Encode(randomPipeline(first + i)...)}
-		if s.want, err = exchange(conn, s.commands, len(s.commands)); err != nil {
+		s.want, err = exchange(conn, s.commands, len(s.commands))
+		if err != nil {
 			t.Fatalf("seed %d: redis-server: %v", s.seed, err)
 		}
 		samples = append(samples, s)

@@ -204,7 +204,8 @@ func (r round) verify(want allowed) {
 	c := harness.NewPipeline(r.t, r.root, r.tag)
 	c.Run("GET @kept", "v")
 	for _, one := range r.requests {
-		if c.Tag = one.conn.Tag; one.waits() {
+		c.Tag = one.conn.Tag
+		if one.waits() {
 			c.Run("RPUSH @l a z", "2")
 			one.receive()
 		}

@@ -69,7 +69,8 @@ func scanCount(p *harness.Node) (n int) {
 	for cursor := "0"; ; {
 		page := p.Must("SCAN", cursor, "COUNT", "1000").([]any)
 		n += len(harness.SortedTexts(page[1]))
-		if cursor = fmt.Sprint(page[0]); cursor == "0" {
+		cursor = fmt.Sprint(page[0])
+		if cursor == "0" {
 			return n
 		}
 	}

@@ -331,7 +331,8 @@ func (r relayCase) memberStops(t *harness.T) {
 	c.Run("INCR @counter", "1")
 	r.home.Signal(syscall.SIGTERM)
 	for i, after := 2, 0; after < 20; i++ {
-		if c.Run("INCR @counter", strconv.Itoa(i)); len(r.Running()) < len(r.Nodes) {
+		c.Run("INCR @counter", strconv.Itoa(i))
+		if len(r.Running()) < len(r.Nodes) {
 			after++
 		}
 	}

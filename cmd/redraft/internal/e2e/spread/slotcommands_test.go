@@ -21,7 +21,8 @@ func follow(c *harness.SpreadCluster, p *harness.Node, line string) any {
 			return answer
 		}
 		words := strings.Fields(err.Error())
-		if p = c.Node(words[len(words)-1]); p == nil {
+		p = c.Node(words[len(words)-1])
+		if p == nil {
 			c.T.Fatalf("%s: %v", line, err)
 		}
 	}
@@ -33,11 +34,13 @@ func expectClusterScan(c *harness.SpreadCluster, options string, want []string, 
 	var got []string
 	for cursor, more := "0", true; more; more = cursor != "0" {
 		page := follow(c, c.Nodes[1], "CLUSTERSCAN "+cursor+" "+options).([]any)
-		if cursor, got = page[0].(string), append(got, harness.SortedTexts(page[1])...); between != nil {
+		cursor, got = page[0].(string), append(got, harness.SortedTexts(page[1])...)
+		if between != nil {
 			between()
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		c.T.Errorf("CLUSTERSCAN with %q returns %q, want %q", options, got, want)
 	}
 }
@@ -67,7 +70,8 @@ func testKeysBySlot(t *harness.T) {
 		follow(c, c.Nodes[0], fill)
 		pages := 0
 		expectClusterScan(c, "COUNT 3", slices.Concat(tagged, others), func() {
-			if pages++; pages == 3 {
+			pages++
+			if pages == 3 {
 				change()
 			}
 		})

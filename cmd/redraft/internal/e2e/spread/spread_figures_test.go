@@ -64,7 +64,8 @@ func testSpreadFigures(t *harness.T) {
 	}
 	awaitKeyspace(p, "keys=202,expires=1,")
 	c.Gather()
-	if expectInfo(p, "keyspace_misses", "1", "expired_keys", "1"); p.Must("INFO", "groups") != "" {
+	expectInfo(p, "keyspace_misses", "1", "expired_keys", "1")
+	if p.Must("INFO", "groups") != "" {
 		t.Error("a cluster that is not spread has the section groups")
 	}
 	c.Spread()

@@ -41,7 +41,8 @@ func testSpreadKeyspace(t *harness.T) {
 	}
 	c.Admin("RAFT", "SPREAD")
 	for i := 0; i < 4 || len(c.Groups()) < 5 || !c.Groups()[0].Slots.IsEmpty(); i++ { // while the slots move
-		if check(c.Nodes[i%4]); i > 10000 {
+		check(c.Nodes[i%4])
+		if i > 10000 {
 			t.Fatalf("the cluster is not spread: %v", c.Groups())
 		}
 	}
@@ -93,7 +94,8 @@ func scanKeys(p *harness.Node) (keys []string) {
 	for cursor := "0"; ; {
 		page := p.Must("SCAN", cursor, "COUNT", "100").([]any)
 		keys = append(keys, harness.SortedTexts(page[1])...)
-		if cursor = page[0].(string); cursor == "0" {
+		cursor = page[0].(string)
+		if cursor == "0" {
 			slices.Sort(keys)
 			return keys
 		}

@@ -48,7 +48,8 @@ func testSalvageGroup(t *harness.T) {
 
 	var emptied slots.Set
 	for slot := range group.Slots.Slots() {
-		if emptied.Add(slot); emptied.Len() == 500 {
+		emptied.Add(slot)
+		if emptied.Len() == 500 {
 			break
 		}
 	}

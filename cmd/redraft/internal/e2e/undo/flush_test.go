@@ -64,7 +64,8 @@ func undoFlushAll(t *harness.T, c *harness.SpreadCluster) {
 	c.Verify(p, old)
 	c.EachKey(p, fresh, func(key, value string) ([]string, any) { return []string{"GET", "new" + key}, value })
 	p.Expect([]string{"changed", "last"}, []string{"new", "1"})
-	if pipe.Send("SELECT 3", "EXISTS other"); !strings.Contains(pipe.Reply()+pipe.Reply(), "1") {
+	pipe.Send("SELECT 3", "EXISTS other")
+	if !strings.Contains(pipe.Reply()+pipe.Reply(), "1") {
 		t.Error("the key of database 3 is missing")
 	}
 }

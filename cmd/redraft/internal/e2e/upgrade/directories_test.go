@@ -87,7 +87,8 @@ func TestOldDirectories(t *testing.T) {
 	archives, err := filepath.Glob(filepath.Join(directories, "*.tar.bz2"))
 	want := 0
 	for _, level := range versionLevels {
-		if want += 4; level >= 5 { // 2 stores with 2 or 4 contents
+		want += 4
+		if level >= 5 { // 2 stores with 2 or 4 contents
 			want += 4
 		}
 	}
@@ -184,7 +185,8 @@ func answerTo(p *harness.Node, words []string) (string, error) {
 			return "", err
 		}
 		parts := answer.([]any)
-		if words[2], changes = parts[0].(string), append(changes, parts[1].([]any)...); harness.AsText(parts[2]) == "current" {
+		words[2], changes = parts[0].(string), append(changes, parts[1].([]any)...)
+		if harness.AsText(parts[2]) == "current" {
 			return harness.AsText(changes), nil
 		}
 	}

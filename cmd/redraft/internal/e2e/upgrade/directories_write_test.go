@@ -141,7 +141,8 @@ func (w *directoryWriter) write(store string) {
 
 func (w *directoryWriter) connect() {
 	var err error
-	if w.c, err = w.node.Connect(); err != nil {
+	w.c, err = w.node.Connect()
+	if err != nil {
 		w.t.Fatal(err)
 	}
 	_ = w.c.SetDeadline(time.Now().Add(5 * time.Minute))

@@ -52,7 +52,8 @@ func testSafeToStopInUpgrade(t *harness.T) {
 	c := &harness.SpreadCluster{T: t}
 	for _, name := range []string{"node1", "node2", "node3"} {
 		p := t.NewNode(name, harness.AvoidElections()...)
-		if p.Bin = old; len(c.Nodes) > 0 {
+		p.Bin = old
+		if len(c.Nodes) > 0 {
 			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
 		}
 		c.Nodes = append(c.Nodes, p.Start().Ready())

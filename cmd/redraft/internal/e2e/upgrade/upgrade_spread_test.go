@@ -22,7 +22,8 @@ func upgradeSpread(t *harness.T, level int, old string) {
 	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
 	for i := range 4 {
 		p := t.NewNode(fmt.Sprint("node", i+1), c.Args...)
-		if p.Bin = old; i > 0 {
+		p.Bin = old
+		if i > 0 {
 			p.Args = append(p.Args, "--join", c.Nodes[0].Addr)
 		}
 		c.Nodes = append(c.Nodes, p.Start().Ready())
@@ -93,7 +94,8 @@ func relayDuringElection(c *harness.SpreadCluster, origin *harness.Node) {
 	var got string
 	redistest.Eventually(c.T, "the end of the election", func() error {
 		conn.Send("INCR @")
-		if got = conn.Reply(); got == "CLUSTERDOWN" { // the write was not applied
+		got = conn.Reply()
+		if got == "CLUSTERDOWN" { // the write was not applied
 			return errors.New(got)
 		}
 		return nil

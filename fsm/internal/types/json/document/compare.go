@@ -34,7 +34,8 @@ func equal(a, b Node, sameKinds bool, m Meter) bool {
 		order, ok := Compare(a, b, m)
 		return ok && order == 0 && (!sameKinds || a.Kind() == b.Kind())
 	}
-	if m.Spend(a.WorkLen() + b.WorkLen()); a.Len() != b.Len() {
+	m.Spend(a.WorkLen() + b.WorkLen())
+	if a.Len() != b.Len() {
 		return false
 	}
 	var s Step

@@ -64,7 +64,8 @@ func (n Node) find(s Step) (_ entry, found bool) {
 
 // position returns where the child for a step is stored, or would be.
 func (n Node) position(s Step) int {
-	switch s, _ = n.resolve(s); n.layout() {
+	s, _ = n.resolve(s)
+	switch n.layout() {
 	case members:
 		r := n.run()
 		return r.seek(members, s.Name)
@@ -152,7 +153,8 @@ func (n Node) spliced(s splice, m Meter) Node {
 		return b.result()
 	}
 	m.Spend(workPages)
-	if n.tree = n.tree.spliced(n.layout(), s); n.isLarge() {
+	n.tree = n.tree.spliced(n.layout(), s)
+	if n.isLarge() {
 		return n
 	}
 	m.Spend(maxPacked)

@@ -50,7 +50,8 @@ func TestMemory(t *testing.T) {
 			runtime.GC() // pools take two cycles
 			before := heap().HeapAlloc
 			for i := range docs {
-				if docs[i] = New(mustParse(t, text)); how == "thinned" {
+				docs[i] = New(mustParse(t, text))
+				if how == "thinned" {
 					docs[i].SetRoot(thinned(docs[i].Root()))
 				}
 			}
@@ -73,7 +74,8 @@ func TestCostOfChange(t *testing.T) {
 		for _, v := range []Node{NewInt(12345), NewInt(1)} {
 			var work module.Tally
 			before := heap().TotalAlloc
-			if d = d.Fork(nil).(*Document); !d.Overwrite(at, v, &work) {
+			d = d.Fork(nil).(*Document)
+			if !d.Overwrite(at, v, &work) {
 				d.SetRoot(Editor{&work}.Set(d.Root(), at, v))
 			}
 			if bytes := heap().TotalAlloc - before; bytes > 16<<10 || work > 500 {

@@ -112,7 +112,8 @@ func (b *builder) rounded(n Node, ff FloatFormat) (fits bool) {
 		if n.Kind() == Object {
 			b.run = b.appendField(e.name)
 		}
-		if typed = typed && e.value.IsNumber(); typed {
+		typed = typed && e.value.IsNumber()
+		if typed {
 			b.meter.Spend(e.value.WorkDecoding())
 			fits = b.checkedFloat(ff.shortest(ff.nearest(e.value.Float()), b.meter)) == nil
 		} else {

@@ -23,7 +23,8 @@ func (m *model) isContainer() bool { return m.text == "[" || m.text == "{" }
 func (m *model) String() string    { return string(m.append(nil)) }
 
 func (m *model) append(b []byte) []byte {
-	if b = append(b, m.text...); !m.isContainer() {
+	b = append(b, m.text...)
+	if !m.isContainer() {
 		return b
 	}
 	for i, child := range m.children {
@@ -117,7 +118,8 @@ func TestAgainstModel(t *testing.T) {
 			for round := range 40 {
 				text := m.String()
 				twin := New(mustParse(t, text))
-				if checkNode(t, d.Root()); textOf(d.Root()) != text || d.Bytes() != twin.Bytes() {
+				checkNode(t, d.Root())
+				if textOf(d.Root()) != text || d.Bytes() != twin.Bytes() {
 					t.Fatalf("round %d: the document differs from the model", round)
 				}
 				if round%3 == 0 {
@@ -129,7 +131,8 @@ func TestAgainstModel(t *testing.T) {
 					var work, twinWork module.Tally
 					change := randomChange(t, r, m, round < 15)
 					change(d, Editor{&work})
-					if change(twin, Editor{&twinWork}); work != twinWork {
+					change(twin, Editor{&twinWork})
+					if work != twinWork {
 						t.Fatalf("round %d: %d units, but %d for the twin", round, work, twinWork)
 					}
 				}

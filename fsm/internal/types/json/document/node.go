@@ -206,7 +206,8 @@ func (n Node) Child(s Step) (child Node, found bool) {
 func (n Node) At(at Location, m Meter) (_ Node, found bool) {
 	for _, s := range at {
 		m.Spend(n.WorkChild(s))
-		if n, found = n.Child(s); !found {
+		n, found = n.Child(s)
+		if !found {
 			return Node{}, false
 		}
 	}

@@ -28,7 +28,8 @@ func ParseInto(scratch *[]byte, text []byte, m Meter) (Node, error) {
 	if err := p.value(0); err != nil {
 		return Node{}, err
 	}
-	if p.skipSpace(); p.at < len(text) {
+	p.skipSpace()
+	if p.at < len(text) {
 		return Node{}, p.unexpected(errTrailing, "")
 	}
 	*scratch = p.data
@@ -108,7 +109,8 @@ func (p *parser) word(word string, tag byte) error {
 }
 
 func (p *parser) container(tag byte, nesting int) error {
-	if p.at++; nesting > MaxNesting {
+	p.at++
+	if nesting > MaxNesting {
 		return p.fail(errNesting)
 	}
 	errNoComma, errEnd := errNoCommaInArray, errEndInArray
@@ -117,14 +119,16 @@ func (p *parser) container(tag byte, nesting int) error {
 	}
 	at := p.begin(tag)
 	for first := true; ; first = false {
-		if p.skipSpace(); p.accept(closing(tag)) {
+		p.skipSpace()
+		if p.accept(closing(tag)) {
 			p.end(at)
 			return nil
 		}
 		if p.at == len(p.text) || !first && !p.accept(',') {
 			return p.unexpected(errNoComma, errEnd)
 		}
-		if p.skipSpace(); p.accept(closing(tag)) {
+		p.skipSpace()
+		if p.accept(closing(tag)) {
 			return p.fail(errTrailingComma)
 		}
 		if tag == tagObject {
@@ -152,7 +156,8 @@ func (p *parser) name() error {
 	if err := p.string(); err != nil {
 		return err
 	}
-	if p.skipSpace(); !p.accept(':') {
+	p.skipSpace()
+	if !p.accept(':') {
 		return p.unexpected(errNoColon, errEndInObject)
 	}
 	return nil
@@ -174,7 +179,8 @@ func (p *parser) string() error {
 		if err != nil {
 			return err
 		}
-		if p.data = utf8.AppendRune(p.data, r); r < utf8.RuneSelf && needsEscape(byte(r)) {
+		p.data = utf8.AppendRune(p.data, r)
+		if r < utf8.RuneSelf && needsEscape(byte(r)) {
 			p.since(at).data[0] = tagEscaped
 		}
 	}
@@ -206,7 +212,8 @@ func (p *parser) escape() (rune, error) {
 }
 
 func (p *parser) hex() (rune, error) {
-	if p.at += 4; p.at > len(p.text) {
+	p.at += 4
+	if p.at > len(p.text) {
 		p.at = len(p.text)
 		return 0, p.fail(errEndInString)
 	}
@@ -277,7 +284,8 @@ func (p *parser) decimal(digits []byte) error {
 		return p.fail(errNumberRange)
 	}
 	const longestUsual = len("-0.000012345678901234567") + 1
-	if p.meter.Spend(2 * workFloat); len(digits) > longestUsual || isTiny(f) && bytes.ContainsAny(digits, "123456789") {
+	p.meter.Spend(2 * workFloat)
+	if len(digits) > longestUsual || isTiny(f) && bytes.ContainsAny(digits, "123456789") {
 		p.meter.Spend(workSlowFloat)
 	}
 	p.float(f)

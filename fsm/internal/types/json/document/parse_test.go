@@ -111,7 +111,8 @@ func FuzzParse(f *testing.F) {
 		checkRoundTrip(t, n)
 		p := Printer{Style: Style{[]byte("\t"), []byte("\n"), []byte(" ")}, Meter: new(module.Tally), Limit: 1 << 30}
 		var indented bytes.Buffer
-		if p.Value(n); json.Indent(&indented, n.AppendJSON(nil), "", "\t") != nil || !bytes.Equal(p.Text, indented.Bytes()) {
+		p.Value(n)
+		if json.Indent(&indented, n.AppendJSON(nil), "", "\t") != nil || !bytes.Equal(p.Text, indented.Bytes()) {
 			t.Fatalf("got %s, want %s", p.Text, &indented)
 		}
 	})
@@ -119,7 +120,8 @@ func FuzzParse(f *testing.F) {
 
 func TestPrinterLimit(t *testing.T) {
 	p := Printer{Style: Style{Indent: make([]byte, 1000)}, Meter: new(module.Tally), Limit: 10_000}
-	if p.Value(mustParse(t, strings.Repeat("[", 100)+strings.Repeat("]", 100))); !p.Overflowed() || len(p.Text) > 2*p.Limit {
+	p.Value(mustParse(t, strings.Repeat("[", 100)+strings.Repeat("]", 100)))
+	if !p.Overflowed() || len(p.Text) > 2*p.Limit {
 		t.Errorf("printed %d bytes", len(p.Text))
 	}
 }

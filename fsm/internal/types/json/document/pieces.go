@@ -82,7 +82,8 @@ func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) 
 // write adds a child whole, or enters it.
 func (c *cutter) write(w *pieceWriter, child entry, room int64) {
 	v := child.value
-	if room -= int64(v.Size()); v.tree == nil || room > 0 && v.workOfLoading() <= room {
+	room -= int64(v.Size())
+	if v.tree == nil || room > 0 && v.workOfLoading() <= room {
 		w.add(child.name, v)
 		return
 	}
@@ -169,7 +170,8 @@ func (r *pieceReader) location(container Node) (_ Location, ok bool) {
 func (r *pieceReader) add(container Node, nesting int) (_ Node, ok bool) {
 	at, ok := r.location(container)
 	v, err := ParseInto(&r.scratch, r.Bytes(), r.ed.Meter)
-	if r.ed.Meter.Spend(v.Work()); !ok || err != nil || nesting+v.Nesting() > MaxNesting {
+	r.ed.Meter.Spend(v.Work())
+	if !ok || err != nil || nesting+v.Nesting() > MaxNesting {
 		return Node{}, false
 	}
 	if container.Kind() == Array {
@@ -185,7 +187,8 @@ func (r *pieceReader) enter(container Node, nesting int) (_ Node, ok bool) {
 	if !ok || !child.IsContainer() {
 		return Node{}, false
 	}
-	if child, ok = r.fill(child, nesting+1); !ok {
+	child, ok = r.fill(child, nesting+1)
+	if !ok {
 		return Node{}, false
 	}
 	return r.ed.Set(container, at, child), true

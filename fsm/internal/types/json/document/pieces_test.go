@@ -35,7 +35,8 @@ func checkPieces(t *testing.T, d *Document, room int64) {
 		twin = New(mustParse(t, textOf(got.(*Document).root)))
 	}
 	root := got.(*Document).root
-	if checkNode(t, root); textOf(root) != textOf(d.root) || got.Len() != d.Len() || got.Bytes() != d.Bytes() {
+	checkNode(t, root)
+	if textOf(root) != textOf(d.root) || got.Len() != d.Len() || got.Bytes() != d.Bytes() {
 		t.Fatalf("%.80s has become %.80s", textOf(d.root), textOf(root))
 	}
 }

@@ -119,7 +119,8 @@ func quotedLen(s []byte) int {
 // appendFloat appends the shortest digits that give f again, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
 func appendFloat(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
-		if dst = strconv.AppendFloat(dst, f, 'f', -1, 64); f == math.Trunc(f) {
+		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
+		if f == math.Trunc(f) {
 			dst = append(dst, ".0"...)
 		}
 		return dst
@@ -209,7 +210,8 @@ func (p *Printer) Next(name []byte) {
 		p.write(',')
 	}
 	p.empty = false
-	if p.newLine(); name != nil {
+	p.newLine()
+	if name != nil {
 		p.Meter.Spend(int64(len(name) / writtenPerUnit))
 		if p.keeps(len(name)) {
 			p.Text = appendQuoted(p.Text, name)
@@ -223,7 +225,8 @@ func (p *Printer) Next(name []byte) {
 
 // Close ends an array or an object with its bracket.
 func (p *Printer) Close(bracket byte) {
-	if p.level--; !p.empty {
+	p.level--
+	if !p.empty {
 		p.newLine()
 	}
 	p.write(bracket)

@@ -58,7 +58,8 @@ func skipUvarint(data []byte, offset int) int {
 
 func (r *run) field() (n Node) {
 	from, to := fieldAt(r.data, 0)
-	if n.packed, r.data = r.data[from:to], r.data[to:]; from == to {
+	n.packed, r.data = r.data[from:to], r.data[to:]
+	if from == to {
 		n, r.large = r.large[0], r.large[1:]
 	}
 	return n
@@ -81,11 +82,13 @@ func (r *run) skip(l layout, n int) (skipped int) {
 	data, from, to, large := r.data, 0, 0, 0
 	for ; skipped < n && to < len(data); skipped++ {
 		if l != elements {
-			if from, to = fieldAt(data, to); from == to {
+			from, to = fieldAt(data, to)
+			if from == to {
 				large++
 			}
 		}
-		if from, to = fieldAt(data, to); from == to {
+		from, to = fieldAt(data, to)
+		if from == to {
 			large++
 		}
 		if l == sortedMembers {
@@ -110,7 +113,8 @@ func (r *run) seek(l layout, name []byte) (skipped int) {
 		} else if sameName(data[from+1:to], name) {
 			break
 		}
-		if from, offset = fieldAt(data, to); from == offset {
+		from, offset = fieldAt(data, to)
+		if from == offset {
 			large++
 		}
 		if l == sortedMembers {

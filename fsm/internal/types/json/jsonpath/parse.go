@@ -48,7 +48,8 @@ func (p *parser) segments() (all []segment) {
 		case !dotted:
 			return all
 		default:
-			if s.selector = p.shorthand(); s.selector == nil {
+			s.selector = p.shorthand()
+			if s.selector == nil {
 				p.expected(wantName)
 			}
 		}
@@ -107,7 +108,8 @@ func (p *parser) slice(from int) selector {
 }
 
 func (p *parser) filter() (f filter) {
-	if p.nesting++; p.nesting > maxNesting {
+	p.nesting++
+	if p.nesting > maxNesting {
 		p.fail(errNesting)
 	}
 	for more := true; more; more = p.accept("||") {
@@ -135,7 +137,8 @@ func (p *parser) condition() condition {
 		c := &comparison{left: left, operator: op, right: p.term()}
 		if op == "=~" && c.right.constant.Kind() == document.String {
 			var unsupported string
-			if c.pattern, unsupported = compile(c.right.constant.Text(), p.meter); unsupported != "" {
+			c.pattern, unsupported = compile(c.right.constant.Text(), p.meter)
+			if unsupported != "" {
 				p.fail(unsupported)
 			}
 		}

@@ -81,7 +81,8 @@ func Parse(text []byte, m module.Meter) (*Path, error) {
 	}
 	p := parser{scanner: scanner{text: append([]byte(prefix), text...), at: 1}, meter: m}
 	path := &Path{p.segments()}
-	if p.skipSpace(); p.at < len(p.text) {
+	p.skipSpace()
+	if p.at < len(p.text) {
 		p.expected(wantSegment)
 	}
 	if p.err != nil {

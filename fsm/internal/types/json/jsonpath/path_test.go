@@ -72,7 +72,8 @@ type budget struct {
 }
 
 func (b *budget) Spend(units int64) {
-	if b.left -= units; b.left < 0 {
+	b.left -= units
+	if b.left < 0 {
 		b.t.Skip("too much work")
 	}
 }

@@ -29,7 +29,8 @@ func compile(text []byte, m module.Meter) (_ *pattern, unsupported string) {
 	if size > maxPatternSize {
 		return nil, errPatternSize
 	}
-	if unsupported = unsupportedIn(text); unsupported != "" {
+	unsupported = unsupportedIn(text)
+	if unsupported != "" {
 		return nil, unsupported
 	}
 	m.Spend(workCompiling * size)
@@ -49,7 +50,8 @@ func (p *pattern) matches(text []byte, m module.Meter) bool {
 func patternSize(text []byte) int64 {
 	size := int64(2)
 	for i, c := range text {
-		if size++; c != '{' || i == 0 {
+		size++
+		if c != '{' || i == 0 {
 			continue
 		}
 		s := scanner{text: text, at: i + 1}

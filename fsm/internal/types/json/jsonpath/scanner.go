@@ -68,13 +68,15 @@ func (s *scanner) quoted() []byte {
 	for from, i := s.at+1, s.at+1; i < len(s.text); i++ {
 		switch s.text[i] {
 		case quote:
-			if s.at = i + 1; unescaped == nil {
+			s.at = i + 1
+			if unescaped == nil {
 				return s.text[from:i]
 			}
 			return append(unescaped, s.text[from:i]...)
 		case '\\':
 			unescaped = append(unescaped, s.text[from:i]...)
-			if i++; i == len(s.text) || s.text[i] != quote && s.text[i] != '\\' {
+			i++
+			if i == len(s.text) || s.text[i] != quote && s.text[i] != '\\' {
 				return nil
 			}
 			from = i
@@ -118,7 +120,8 @@ func (s *scanner) number() []byte {
 
 // step reads a string or an integer.
 func (s *scanner) step() (step document.Step, ok bool) {
-	if step.Name = s.quoted(); step.Name != nil {
+	step.Name = s.quoted()
+	if step.Name != nil {
 		return step, utf8.Valid(step.Name)
 	}
 	step.Index, ok = s.integer()
@@ -128,7 +131,8 @@ func (s *scanner) step() (step document.Step, ok bool) {
 // simpleStep reads .name, ["name"] or [index], without a space before it.
 func (s *scanner) simpleStep() (step document.Step, ok bool) {
 	first := s.peek()
-	if s.at++; first == '.' {
+	s.at++
+	if first == '.' {
 		step.Name = s.name()
 		return step, step.Name != nil
 	}

@@ -43,7 +43,8 @@ type union []document.Step
 
 func (u union) apply(w *walker, container document.Node, rest []segment) bool {
 	for _, s := range u {
-		if w.meter.Spend(container.WorkChild(s)); s.Index < 0 {
+		w.meter.Spend(container.WorkChild(s))
+		if s.Index < 0 {
 			s.Index = clamp(s.Index, container.Len())
 		}
 		if child, found := container.Child(s); found && !w.enter(s, child, rest) {

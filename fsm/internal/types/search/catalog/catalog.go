@@ -115,7 +115,8 @@ func (c *Catalog) Alter(x *Index, def *schema.Definition, rescan bool) {
 
 func (c *Catalog) revise(x *Index, rescan bool) {
 	c.revision++
-	if x.altered = c.revision; rescan {
+	x.altered = c.revision
+	if rescan {
 		x.scanned, x.scan = c.revision, scan{running: true}
 	}
 }

@@ -115,7 +115,8 @@ func (c *Catalog) Adopt(next Catalog) {
 func (c *Catalog) SaveContents(emit func(piece []byte)) {
 	var b []byte
 	for i, x := range c.indexes {
-		if b = appendNumbers(b[:0], uint64(i)); x.Building() {
+		b = appendNumbers(b[:0], uint64(i))
+		if x.Building() {
 			b = appendNumbers(b, x.scan.cursor, x.scan.visited)
 		}
 		emit(b)
@@ -150,7 +151,8 @@ func (x *Index) load(db *keyspace.Database, pieces [][]byte) error {
 		return errFormat
 	}
 	r := wire.NewReader(pieces[0])
-	if x.scan = (scan{}); r.Len() > 0 {
+	x.scan = (scan{})
+	if r.Len() > 0 {
 		x.scan = scan{true, r.Uvarint(), r.Uvarint()}
 	}
 	if !r.Done() {

@@ -121,11 +121,13 @@ func (c *Catalog) Estimate(key []byte) (work int64) {
 	const perField, perGraph = 100, 20_000
 	for _, x := range c.indexes {
 		def := x.Definition()
-		if work += int64(len(def.Prefixes)); !def.Covers(key) {
+		work += int64(len(def.Prefixes))
+		if !def.Covers(key) {
 			continue
 		}
 		for i := range def.Fields {
-			if work += perField; def.Fields[i].Kind == schema.Vector && def.Fields[i].Vector.Algorithm != vector.Flat {
+			work += perField
+			if def.Fields[i].Kind == schema.Vector && def.Fields[i].Vector.Algorithm != vector.Flat {
 				work += perGraph
 			}
 		}

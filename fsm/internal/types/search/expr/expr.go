@@ -78,7 +78,8 @@ func (ev *evaluation) eval(n node) (Value, error) {
 
 // count counts n bytes that are about to be read or made.
 func (ev *evaluation) count(n int) error {
-	if ev.bytes += n; ev.bytes > maxBytes {
+	ev.bytes += n
+	if ev.bytes > maxBytes {
 		return errTooManyBytes
 	}
 	ev.meter.Spend(int64(n / bytesPerUnit))

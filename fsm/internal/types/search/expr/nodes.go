@@ -71,7 +71,8 @@ func (n arithmetic) eval(ev *evaluation) (Value, error) {
 			return v, err
 		}
 		var ok bool
-		if operands[i], ok = v.Float(); !ok {
+		operands[i], ok = v.Float()
+		if !ok {
 			return v, errNotNumeric
 		}
 	}
@@ -129,7 +130,8 @@ func (n invocation) eval(ev *evaluation) (Value, error) {
 	args := make([]Value, len(n.args))
 	for i, arg := range n.args {
 		var err error
-		if args[i], err = ev.eval(arg); err != nil {
+		args[i], err = ev.eval(arg)
+		if err != nil {
 			return Value{}, err
 		}
 		if !n.function.accepts(i, args[i]) {

@@ -75,7 +75,8 @@ func (p *parser) advance() token {
 	p.meter.Spend(workToken)
 	t := p.next
 	p.next = scan(p.text, t.offset+len(t.text))
-	if p.tokens++; p.tokens > maxTokens {
+	p.tokens++
+	if p.tokens > maxTokens {
 		p.fail(errTooComplex)
 	}
 	return t
@@ -97,7 +98,8 @@ func (p *parser) expect(text string) {
 
 // expression parses operands that are joined by operators of at least the given precedence.
 func (p *parser) expression(least int) node {
-	if p.depth++; p.depth > maxDepth {
+	p.depth++
+	if p.depth > maxDepth {
 		return p.fail(errTooComplex)
 	}
 	left := p.operand()

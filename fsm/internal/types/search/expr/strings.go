@@ -70,7 +70,8 @@ func contains(ev *evaluation, args []Value) (Value, error) {
 	}
 	count, n := 0, 0
 	for i := range len(s) {
-		if n = extend(n, s[i]); n == len(pattern) {
+		n = extend(n, s[i])
+		if n == len(pattern) {
 			count++
 		}
 	}

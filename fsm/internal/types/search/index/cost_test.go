@@ -53,7 +53,8 @@ func TestBytes(t *testing.T) {
 		f.build(keys)
 		after, _ := memory()
 		ratio := float64(f.Bytes()) / float64(after-before)
-		if t.Logf("%s: %d bytes a document, %.2f of the heap", fields, f.Bytes()/int64(len(keys)), ratio); ratio < 0.8 || ratio > 1.25 {
+		t.Logf("%s: %d bytes a document, %.2f of the heap", fields, f.Bytes()/int64(len(keys)), ratio)
+		if ratio < 0.8 || ratio > 1.25 {
 			t.Fail()
 		}
 		runtime.KeepAlive(keys)
@@ -81,7 +82,8 @@ func TestGrowth(t *testing.T) {
 	}
 	n := testsize.Of(400, 20_000)
 	a, b := measure(n), measure(10*n)
-	if t.Logf("%+v and %+v", a, b); b.build > 12*a.build || b.bytes > 12*a.bytes || b.copied > 3*a.copied || b.search > 2*a.search {
+	t.Logf("%+v and %+v", a, b)
+	if b.build > 12*a.build || b.bytes > 12*a.bytes || b.copied > 3*a.copied || b.search > 2*a.search {
 		t.Fail()
 	}
 }

@@ -126,7 +126,8 @@ func TestFailures(t *testing.T) {
 		if s := f.Stats(f.context()); s.Documents != 0 || s.Failures != 1 || s.LastErrorKey != "a" || !strings.Contains(s.LastError, want) {
 			t.Errorf("%s: got %+v", want, s)
 		}
-		if f.set("a"); f.Bytes() != empty {
+		f.set("a")
+		if f.Bytes() != empty {
 			t.Errorf("%s: %d bytes are left", want, f.Bytes()-empty)
 		}
 	}

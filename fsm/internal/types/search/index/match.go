@@ -83,7 +83,8 @@ func (s *search) intersect(m *match, within *roaring.Bitmap) {
 			}
 		}
 	}
-	if m.docs = within; m.Proximity.Restricts() && !s.def.NoOffsets {
+	m.docs = within
+	if m.Proximity.Restricts() && !s.def.NoOffsets {
 		m.docs = s.filter(within, func(id uint32, rec *record) bool { return candidate{s.view, id, rec}.isClose(m) })
 	}
 }
@@ -121,7 +122,8 @@ func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 		for _, p := range m.Patterns {
 			s.expand(m, table, p, docs)
 		}
-		if docs = s.unexpired(s.restrict(docs, within), f); m.docs.IsEmpty() {
+		docs = s.unexpired(s.restrict(docs, within), f)
+		if m.docs.IsEmpty() {
 			m.docs = docs
 		} else {
 			s.add(m.docs, docs)
@@ -149,7 +151,8 @@ func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *ro
 		if !p.Match(b.Term, s.meter) {
 			continue
 		}
-		if b.AddTo(docs, s.meter); m.Op == query.Words {
+		b.AddTo(docs, s.meter)
+		if m.Op == query.Words {
 			m.words = append(m.words, b.Term)
 		}
 	}
@@ -181,10 +184,12 @@ func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.B
 	for _, ends := range in.ends {
 		s.meter.Spend(posting.WorkSeek)
 		for b := range table.Between(ends[0], ends[1]) {
-			if seen++; within != nil && seen > candidates {
+			seen++
+			if within != nil && seen > candidates {
 				return s.testCandidates(f, in, within)
 			}
-			if s.meter.Spend(in.work); in.contains(b.Term) {
+			s.meter.Spend(in.work)
+			if in.contains(b.Term) {
 				b.AddTo(docs, s.meter)
 			}
 		}
@@ -196,7 +201,8 @@ func (s *search) testCandidates(f *schema.Field, in intervals, candidates *roari
 	return s.filter(candidates, func(_ uint32, rec *record) bool {
 		terms := rec.cell(f.Position).terms
 		for i := range terms.Len() {
-			if s.meter.Spend(call.WorkVisit + in.work); in.contains(terms.Term(i)) {
+			s.meter.Spend(call.WorkVisit + in.work)
+			if in.contains(terms.Term(i)) {
 				return true
 			}
 		}

@@ -33,7 +33,8 @@ func (d fields) distance() int { return int(d["v"][0]*d["v"][0] + d["v"][1]*d["v
 func (d fields) json() string {
 	object := map[string]any{}
 	for name, v := range d {
-		switch object[name] = v; name {
+		object[name] = v
+		switch name {
 		case "g":
 			object[name] = strings.Split(v, ",")
 		case "n":
@@ -154,7 +155,8 @@ func (m *model) write() {
 		k.content["t"] = old
 	}
 	deadlines := map[string]int64{k.expiring: k.deadline}
-	switch m.stored[string(key)] = k; {
+	m.stored[string(key)] = k
+	switch {
 	case m.IntN(5) == 0:
 		m.db.PutString(key, nil, 0)
 		delete(m.stored, string(key))

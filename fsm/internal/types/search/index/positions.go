@@ -113,7 +113,8 @@ func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bo
 			if len(lists[i]) == 0 {
 				return width, ok
 			}
-			if last = max(last, lists[i][0]); lists[i][0] < lists[lowest][0] {
+			last = max(last, lists[i][0])
+			if lists[i][0] < lists[lowest][0] {
 				lowest = i
 			}
 		}

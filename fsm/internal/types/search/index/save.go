@@ -109,7 +109,8 @@ func (l *loader) load(pieces [][]byte) error {
 		if err != nil {
 			return fmt.Errorf("field %q: %w", l.def.Fields[i].Name, err)
 		}
-		if l.columns[i].vectors = loaded; loaded.Len() != len(f.byID) {
+		l.columns[i].vectors = loaded
+		if loaded.Len() != len(f.byID) {
 			return errDamaged
 		}
 	}

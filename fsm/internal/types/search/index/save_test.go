@@ -69,7 +69,8 @@ func FuzzLoad(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		x := halfBuilt(t)
 		var err error
-		if x.Index, err = Load(x.def, x.db, bytes.Split(data, separator)); err != nil {
+		x.Index, err = Load(x.def, x.db, bytes.Split(data, separator))
+		if err != nil {
 			return
 		}
 		x.observe("*=>[KNN 5 @v $origin]", BM25Std)

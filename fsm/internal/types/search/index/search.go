@@ -124,7 +124,8 @@ func (s *search) find(q *query.Query, within *roaring.Bitmap) (root *match, docs
 
 func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitmap) vector.Query {
 	q := similarity.Query
-	if q.Filter = within; len(s.expiredFields) > 0 {
+	q.Filter = within
+	if len(s.expiredFields) > 0 {
 		q.Filter = s.unexpired(s.all(within), similarity.Field)
 	}
 	q.Compare = func(a, b uint32) int { return expr.CompareKeys(s.record(a).key, s.record(b).key) }

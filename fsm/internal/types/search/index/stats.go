@@ -38,7 +38,8 @@ func (x *Index) Stats(ctx *call.Context) Stats {
 	}
 	s.Documents = int64(v.visible(all).GetCardinality())
 	x.failures.reasons.Scan(func(key, _ string) bool {
-		if ctx.Spend(workFind(key)); v.hidden.Has(int(command.Slot([]byte(key)))) {
+		ctx.Spend(workFind(key))
+		if v.hidden.Has(int(command.Slot([]byte(key)))) {
 			s.Failures--
 		}
 		return true
@@ -88,12 +89,14 @@ func (x *Index) TagValues(ctx *call.Context, field string) ([]string, error) {
 	v := x.view(ctx)
 	var tags []string
 	for b := range x.columns[f.Position].terms.From("") {
-		if ctx.Spend(workFind(b.Term)); len(tags) > 0 && tags[len(tags)-1] == b.Term {
+		ctx.Spend(workFind(b.Term))
+		if len(tags) > 0 && tags[len(tags)-1] == b.Term {
 			continue
 		}
 		if !v.complete() {
 			docs := roaring.New()
-			if b.AddTo(docs, ctx); v.visible(v.unexpired(docs, f)).IsEmpty() {
+			b.AddTo(docs, ctx)
+			if v.visible(v.unexpired(docs, f)).IsEmpty() {
 				continue
 			}
 		}

@@ -47,7 +47,8 @@ func (r *reader) cell(f *schema.Field, v values, language text.Language, old cel
 		c = r.textCell(f, v.strings, language)
 		c.digest = &d
 	}
-	switch c.state = present; {
+	c.state = present
+	switch {
 	case f.Kind == schema.Numeric:
 		c.first = posting.FloatTerm(v.numbers[0])
 	case f.Unnormalized:
@@ -90,7 +91,8 @@ func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 		add(posting.FloatTerm(x))
 	}
 	for _, s := range v.strings {
-		if r.work += int64(len(s)); f.Kind == schema.Geo {
+		r.work += int64(len(s))
+		if f.Kind == schema.Geo {
 			add(posting.UintTerm(pointBits(parsePoint(s, &r.quota.paths))))
 		} else {
 			splitTags(f, s, add)
@@ -103,7 +105,8 @@ func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 func splitTags(f *schema.Field, s string, add func(tag string)) {
 	for more := true; more; {
 		tag := s
-		if more = false; f.Separator != 0 {
+		more = false
+		if f.Separator != 0 {
 			tag, s, more = strings.Cut(s, string([]byte{f.Separator}))
 			tag = strings.Trim(tag, text.Spaces)
 		}

@@ -30,7 +30,8 @@ func (r *reader) values(f *schema.Field) (v values) {
 		return v
 	}
 	var b []byte
-	if b, v.found = r.hashField(f.Identifier); !v.found {
+	b, v.found = r.hashField(f.Identifier)
+	if !v.found {
 		return v
 	}
 	switch f.Kind {

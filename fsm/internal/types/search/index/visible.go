@@ -56,7 +56,8 @@ func (v *view) expireFields(ctx *call.Context, id uint32, ref keyspace.Ref) {
 	rec.cells = slices.Clone(rec.cells)
 	for i := range rec.cells {
 		name := v.def.Fields[i].Identifier
-		if ctx.Spend(ctx.WorkFinding(len(name) + len(hash.Small()))); !hash.Hidden([]byte(name)) {
+		ctx.Spend(ctx.WorkFinding(len(name) + len(hash.Small())))
+		if !hash.Hidden([]byte(name)) {
 			continue
 		}
 		if v.expiredFields[i] == nil {
@@ -148,7 +149,8 @@ func (v *view) addBlocks(to *roaring.Bitmap, blocks iter.Seq[posting.Block]) {
 func (v *view) filter(docs *roaring.Bitmap, keep func(id uint32, rec *record) bool) *roaring.Bitmap {
 	kept := roaring.New()
 	for id := range roaring.Values(docs) {
-		if v.meter.Spend(call.WorkVisit); keep(id, v.record(id)) {
+		v.meter.Spend(call.WorkVisit)
+		if keep(id, v.record(id)) {
 			kept.Add(id)
 		}
 	}

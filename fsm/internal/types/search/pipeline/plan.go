@@ -144,7 +144,8 @@ func (p *Plan) use(name string, origin Origin) int {
 func (p *Plan) Property(name string) int { return p.use(name, Implied) }
 
 func (p *Plan) push(s stage) {
-	if p.stages = append(p.stages, s); len(p.stages) > maxStages {
+	p.stages = append(p.stages, s)
+	if len(p.stages) > maxStages {
 		p.fail(errTooComplex)
 	}
 }

@@ -155,7 +155,8 @@ func distinct(values []expr.Value, b *Budget) (first []expr.Value) {
 	seen := map[string]bool{}
 	var identity []byte
 	for _, v := range values {
-		if identity = appendIdentity(identity[:0], v); !seen[string(identity)] {
+		identity = appendIdentity(identity[:0], v)
+		if !seen[string(identity)] {
 			seen[string(identity)], first = true, append(first, v)
 		}
 	}
@@ -218,7 +219,8 @@ func (p *Plan) firstValue(args []string) reducer {
 	return func(members []*Row, b *Budget) (expr.Value, error) {
 		best := members[0]
 		for _, r := range members[1:] {
-			if b.Spend(1 + int64(r.Values[key.Column].Size()/bytesPerUnit)); key.compare(*r, *best) < 0 {
+			b.Spend(1 + int64(r.Values[key.Column].Size()/bytesPerUnit))
+			if key.compare(*r, *best) < 0 {
 				best = r
 			}
 		}

@@ -33,7 +33,8 @@ func (p *Plan) Run(rows []Row, b *Budget) (Table, error) {
 func runStages(stages []stage, t Table, b *Budget) (_ Table, err error) {
 	b.Sort(t.Rows)
 	for _, s := range stages {
-		if t, err = s.run(t, b); err != nil {
+		t, err = s.run(t, b)
+		if err != nil {
 			break
 		}
 	}

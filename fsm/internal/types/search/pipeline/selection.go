@@ -48,7 +48,8 @@ func (s *Selection) Add(r Row) error {
 		return nil
 	}
 	r.Values = slices.Clone(r.Values)
-	if s.table.Rows = append(s.table.Rows, r); len(s.table.Rows)/2 >= s.needed {
+	s.table.Rows = append(s.table.Rows, r)
+	if len(s.table.Rows)/2 >= s.needed {
 		s.trim()
 	}
 	return nil

@@ -88,7 +88,8 @@ func (b *Block) remove(doc uint32, generation uint64) {
 		return
 	}
 	docs := b.writable(generation)
-	if docs.Remove(doc); b.Len() == maxFew {
+	docs.Remove(doc)
+	if b.Len() == maxFew {
 		b.many, b.count = nil, 0
 		for _, left := range docs.ToArray() {
 			b.add(left, generation)

@@ -67,7 +67,8 @@ func (l List) at(i int) (term, rest string) {
 
 func cutVarint(s string) (n int, rest string) {
 	for i := 0; ; i++ {
-		if n |= int(s[i]&0x7f) << (7 * i); s[i] < 0x80 {
+		n |= int(s[i]&0x7f) << (7 * i)
+		if s[i] < 0x80 {
 			return n, s[i+1:]
 		}
 	}

@@ -61,7 +61,8 @@ func (t *Table) Add(term string, doc uint32) {
 		b = emptyBlock(strings.Clone(term), doc)
 	}
 	old, bytes := b, b.bytes()
-	if b.add(doc, t.generation); b != old {
+	b.add(doc, t.generation)
+	if b != old {
 		t.blocks.Set(b)
 	}
 	t.size.Postings++
@@ -72,8 +73,10 @@ func (t *Table) Add(term string, doc uint32) {
 func (t *Table) Remove(term string, doc uint32) {
 	b, _ := t.blocks.Get(emptyBlock(term, doc))
 	old, bytes := b, b.bytes()
-	if b.remove(doc, t.generation); b.Len() == 0 {
-		if t.blocks.Delete(b); !t.Has(term) {
+	b.remove(doc, t.generation)
+	if b.Len() == 0 {
+		t.blocks.Delete(b)
+		if !t.Has(term) {
 			t.size.Terms--
 		}
 	} else if b != old {

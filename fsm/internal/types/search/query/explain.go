@@ -130,7 +130,8 @@ func explainTerms(n *Node) (lines []string) {
 }
 
 func explainBound(b Bound) (number, operator string) {
-	if number = fmt.Sprintf("%f", b.Value); math.IsInf(b.Value, 0) {
+	number = fmt.Sprintf("%f", b.Value)
+	if math.IsInf(b.Value, 0) {
 		number = strings.TrimPrefix(text.Lower(number), "+")
 	}
 	if b.Exclusive {

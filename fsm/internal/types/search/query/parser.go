@@ -46,7 +46,8 @@ func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Qu
 	q := &Query{def: def, language: def.Language}
 	if o.Language != "" {
 		var ok bool
-		if q.language, ok = text.ParseLanguage(o.Language); text.LacksLanguage(o.Language) {
+		q.language, ok = text.ParseLanguage(o.Language)
+		if text.LacksLanguage(o.Language) {
 			return nil, schema.ErrUnsupported.With("LANGUAGE " + o.Language)
 		} else if !ok {
 			return nil, errLanguage
@@ -196,7 +197,8 @@ func newNode(op Op, children ...*Node) *Node {
 
 // combine returns the intersection or union of those children that are not nil.
 func (p *parser) combine(op Op, children []*Node) *Node {
-	switch children = slices.DeleteFunc(children, func(n *Node) bool { return n == nil }); len(children) {
+	children = slices.DeleteFunc(children, func(n *Node) bool { return n == nil })
+	switch len(children) {
 	case 0:
 		return nil
 	case 1:
@@ -206,7 +208,8 @@ func (p *parser) combine(op Op, children []*Node) *Node {
 	if op != And {
 		return n
 	}
-	if n.Proximity.InOrder = p.options.InOrder; p.options.Slop != nil {
+	n.Proximity.InOrder = p.options.InOrder
+	if p.options.Slop != nil {
 		n.Proximity.Slop = max(*p.options.Slop, AnySlop)
 	}
 	// For the slop, "(a b) c" is the same as "a b c".

@@ -60,14 +60,16 @@ func (s *tokens) advance() token {
 
 func (s *tokens) countToken() {
 	s.meter.Spend(workToken)
-	if s.count++; s.count > MaxTokens {
+	s.count++
+	if s.count > MaxTokens {
 		s.fail(errLimit.With(MaxTokens, "words and operators"))
 	}
 }
 
 // countBytes reports whether the query may have n more bytes.
 func (s *tokens) countBytes(n int) bool {
-	if s.bytes += n; s.bytes > MaxBytes {
+	s.bytes += n
+	if s.bytes > MaxBytes {
 		s.fail(errLimit.With(MaxBytes, "bytes"))
 		return false
 	}

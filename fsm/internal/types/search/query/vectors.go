@@ -61,7 +61,8 @@ func (p *parser) similarity(name token) *Similarity {
 		p.fail(errVector.With(errBlobSize.With(len(blob), size)))
 	}
 	var err error
-	if s.Query.Vector, err = s.Field.Vector.FromBlob(blob); err != nil {
+	s.Query.Vector, err = s.Field.Vector.FromBlob(blob)
+	if err != nil {
 		p.fail(errVector.With(err))
 	}
 	return s
@@ -74,7 +75,8 @@ func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	algorithm := s.Field.Vector.Algorithm
 	graph, vamana := algorithm != vector.Flat, algorithm == vector.Vamana
 	_, _, efRuntime := algorithm.OptionNames()
-	switch name = text.Keyword(name); {
+	name = text.Keyword(name)
+	switch {
 	case name == "YIELD_DISTANCE_AS":
 		p.yieldDistance(s, value)
 		return

@@ -38,7 +38,8 @@ func (p *parser) narrow(names []string) {
 			continue
 		}
 		inner.bytes += len(f.Name)
-		if inner.fields = append(inner.fields, f); !f.NoStem {
+		inner.fields = append(inner.fields, f)
+		if !f.NoStem {
 			inner.stemmed = append(inner.stemmed, f)
 		}
 	}
@@ -127,7 +128,8 @@ func (p *parser) phrase() *Node {
 		return p.termNode("")
 	default:
 		for w := range text.Words(t.text) {
-			if p.countToken(); p.err != nil {
+			p.countToken()
+			if p.err != nil {
 				return nil
 			}
 			words = append(words, p.termNode(w.Term))

@@ -116,7 +116,8 @@ func (r *retrieval) parseFormula(keyword string, a *arguments) {
 	if a.skims {
 		source = []byte("NULL")
 	}
-	if a.fail(r.budget.Reserve(len(source) * treeBytes)); a.err != nil {
+	a.fail(r.budget.Reserve(len(source) * treeBytes))
+	if a.err != nil {
 		return
 	}
 	switch e, err := expr.Parse(string(source), r.budget); {
@@ -133,7 +134,8 @@ func (r *retrieval) parseGroup(a *arguments) {
 	properties := a.names("GROUPBY")
 	for i, property := range properties {
 		var ok bool
-		if properties[i], ok = strings.CutPrefix(property, "@"); !ok {
+		properties[i], ok = strings.CutPrefix(property, "@")
+		if !ok {
 			a.fail(errGroupProperty.With(property, property))
 			return
 		}

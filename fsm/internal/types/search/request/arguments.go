@@ -133,7 +133,8 @@ func (a *arguments) counted(option string) [][]byte { return a.several(option, a
 // names is counted for short arguments.
 func (a *arguments) names(option string) (names []string) {
 	for _, arg := range a.counted(option) {
-		if names = append(names, a.short(arg)); a.err != nil {
+		names = append(names, a.short(arg))
+		if a.err != nil {
 			return nil
 		}
 	}

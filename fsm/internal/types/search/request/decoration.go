@@ -27,8 +27,10 @@ func (s *fieldSet) parse(option string, a *arguments) {
 	if s.given {
 		a.fail(schema.ErrUnsupported.With("a second " + option))
 	}
-	if s.given = true; a.accept("FIELDS") {
-		if s.names = a.names(option); len(s.names) > schema.MaxFields {
+	s.given = true
+	if a.accept("FIELDS") {
+		s.names = a.names(option)
+		if len(s.names) > schema.MaxFields {
 			a.fail(errBounds.With(option))
 			return
 		}
@@ -45,7 +47,8 @@ func (d *decoration) given() bool { return d.marked.given || d.shortened.given }
 
 func (d *decoration) parseHighlight(a *arguments) {
 	d.marked.parse("HIGHLIGHT", a)
-	if d.tags = (highlight.Tags{Open: "<b>", Close: "</b>"}); a.accept("TAGS") {
+	d.tags = (highlight.Tags{Open: "<b>", Close: "</b>"})
+	if a.accept("TAGS") {
 		d.tags = highlight.Tags{Open: a.next("TAGS"), Close: a.next("TAGS")}
 	}
 }

@@ -69,7 +69,8 @@ func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
 		}
 		return q, err
 	}
-	if text, err = plain(h.text); err == nil && h.vector.filter != nil {
+	text, err = plain(h.text)
+	if err == nil && h.vector.filter != nil {
 		_, err = plain(h.vector.filter)
 	}
 	if err != nil {
@@ -78,7 +79,8 @@ func (h *hybrid) queries(t Target) (text, similar *query.Query, err error) {
 	if f, ok := t.Index.Definition().Field(h.vector.field); !ok || f.Kind != schema.Vector {
 		return nil, nil, errNotVector.With(h.vector.field)
 	}
-	if similar, err = h.parseQuery(h.vector.query(), t); err == nil && len(similar.Distances()) != 1 {
+	similar, err = h.parseQuery(h.vector.query(), t)
+	if err == nil && len(similar.Distances()) != 1 {
 		err = errHybridVector
 	}
 	return text, similar, err
@@ -139,7 +141,8 @@ func (u *union) addBest(q *query.Query, o index.SearchOptions, r ranking) error 
 	best := pipeline.Best(r.size, l.budget, pipeline.SortKey{Descending: r.key.Descending})
 	values := make([]expr.Value, 2)
 	for i, hit := range hits {
-		if values[0], values[1] = expr.Number(hit.Score), expr.Number(float64(i)); !o.Scores {
+		values[0], values[1] = expr.Number(hit.Score), expr.Number(float64(i))
+		if !o.Scores {
 			values[0] = expr.Number(hit.Distances[0])
 		}
 		candidate := pipeline.Row{Key: hit.Key, Values: values}

@@ -95,7 +95,8 @@ func (h *hybrid) parseVector(a *arguments) {
 		a.within("KNN", h.parseVectorOption)
 	} else if a.accept("RANGE") {
 		v.k, v.radius = 0, -1
-		if a.within("RANGE", h.parseVectorOption); v.radius < 0 {
+		a.within("RANGE", h.parseVectorOption)
+		if v.radius < 0 {
 			a.fail(errExpected.With("RADIUS"))
 		}
 	}
@@ -124,7 +125,8 @@ func (h *hybrid) parseVectorOption(a *arguments) {
 
 func (h *hybrid) parseCombine(a *arguments) {
 	f := &h.fusion
-	if f.linear = a.accept("LINEAR"); !f.linear {
+	f.linear = a.accept("LINEAR")
+	if !f.linear {
 		a.expect("RRF")
 	}
 	a.within("COMBINE", func(a *arguments) {

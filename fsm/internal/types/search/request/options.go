@@ -44,7 +44,8 @@ func (r *retrieval) parseQueryOption(keyword string, a *arguments) {
 	case "INFIELDS":
 		r.syntax.InFields = a.names(keyword)
 	case "DIALECT":
-		if r.syntax.Dialect = a.rows(keyword); r.syntax.Dialect < 1 || r.syntax.Dialect > 4 {
+		r.syntax.Dialect = a.rows(keyword)
+		if r.syntax.Dialect < 1 || r.syntax.Dialect > 4 {
 			a.fail(errDialect)
 		}
 	case "INKEYS":
@@ -81,7 +82,8 @@ func (r *retrieval) parseParams(a *arguments) {
 }
 
 func parseLimit(a *arguments) (offset, count int) {
-	if offset, count = a.rows("LIMIT"), a.rows("LIMIT"); count == 0 && offset > 0 {
+	offset, count = a.rows("LIMIT"), a.rows("LIMIT")
+	if count == 0 && offset > 0 {
 		a.fail(errLimitOffset)
 	}
 	return offset, count

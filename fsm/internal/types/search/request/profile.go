@@ -29,7 +29,8 @@ func parseProfile(a *arguments) *profile {
 		a.fail(errExpected.With("SEARCH or AGGREGATE"))
 	}
 	a.accept("LIMITED") // it leaves out details that are never reported
-	if a.expect("QUERY"); searches {
+	a.expect("QUERY")
+	if searches {
 		s := parseSearch(a)
 		return &profile{inner: s, retrieval: &s.retrieval, write: s.write}
 	}

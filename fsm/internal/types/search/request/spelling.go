@@ -44,7 +44,8 @@ func newCheckedWord(term string) *checkedWord {
 
 func (w *checkedWord) suggest(term string, documents uint64, b *pipeline.Budget) error {
 	n, ok := w.counts[term]
-	if w.counts[term] = n + documents; ok {
+	w.counts[term] = n + documents
+	if ok {
 		return nil
 	}
 	w.suggestions = append(w.suggestions, term)
@@ -107,12 +108,14 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 	s.words = append(s.words, w)
 	exact := s.queryFor(query.Node{Op: query.Words, Fields: fields, Terms: []string{term}})
 	hits, err := t.Index.Search(ctx, exact, index.SearchOptions{})
-	if w.known = len(hits) > 0; w.known || err != nil {
+	w.known = len(hits) > 0
+	if w.known || err != nil {
 		return err
 	}
 	pattern := text.Pattern{Form: text.Fuzzy, Text: term, Edits: s.edits}
 	similar := s.queryFor(query.Node{Op: query.Words, Fields: fields, Patterns: []text.Pattern{pattern}})
-	if hits, err = t.Index.Search(ctx, similar, index.SearchOptions{}); err != nil {
+	hits, err = t.Index.Search(ctx, similar, index.SearchOptions{})
+	if err != nil {
 		return err
 	}
 	stored := storedKey{ctx: ctx, budget: s.search.budget}
@@ -144,7 +147,8 @@ func (s *spelling) appendPart(dst []byte) []byte {
 
 func (s *spelling) readPart(r *wire.Reader) error {
 	documents, n := r.Uvarint(), r.Uvarint()
-	if s.documents += documents; documents > math.MaxUint32 || n > query.MaxTokens {
+	s.documents += documents
+	if documents > math.MaxUint32 || n > query.MaxTokens {
 		return pipeline.ErrDamaged
 	}
 	for i := range int(n) {
@@ -153,7 +157,8 @@ func (s *spelling) readPart(r *wire.Reader) error {
 			s.words = append(s.words, newCheckedWord(term))
 		}
 		w := s.words[i]
-		if w.known = w.known || known == 1; r.Failed() || known > 1 || term != w.term {
+		w.known = w.known || known == 1
+		if r.Failed() || known > 1 || term != w.term {
 			return pipeline.ErrDamaged
 		}
 		suggestions, err := readList[string](r, s.search.budget)

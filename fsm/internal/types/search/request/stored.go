@@ -39,7 +39,8 @@ func (s *storedKey) open() {
 	s.budget.Spend(call.WorkKey + s.ctx.WorkFinding(len(s.key)))
 	ref, found := s.ctx.DB.Find([]byte(s.key))
 	s.opened, s.isHash = true, found && ref.Type() == keyspace.TypeHash
-	if s.json, _ = datatype.At[*document.Document](s.ctx.DB, ref); s.isHash {
+	s.json, _ = datatype.At[*document.Document](s.ctx.DB, ref)
+	if s.isHash {
 		s.hash = s.ctx.DB.HashAt(ref)
 		s.hash.HideExpired(s.ctx.FieldExpiryTime())
 	}
@@ -47,7 +48,8 @@ func (s *storedKey) open() {
 
 // fits counts bytes that are about to be allocated, and reports whether there is room for them.
 func (s *storedKey) fits(bytes int) bool {
-	if s.made += bytes; s.err == nil {
+	s.made += bytes
+	if s.err == nil {
 		s.err = s.budget.Room(s.made)
 	}
 	if s.err == nil {
@@ -58,7 +60,8 @@ func (s *storedKey) fits(bytes int) bool {
 
 // store puts a value that was read into its row.
 func (s *storedKey) store(slot *expr.Value, v expr.Value) error {
-	if s.made = 0; s.err != nil {
+	s.made = 0
+	if s.err != nil {
 		return s.err
 	}
 	return s.budget.Set(slot, v)
@@ -73,7 +76,8 @@ func (s *storedKey) text(v value.Value) expr.Value {
 
 // field looks up a field of a hash.
 func (s *storedKey) field(name string) (v value.Value, ok bool) {
-	if s.open(); !s.isHash {
+	s.open()
+	if !s.isHash {
 		return v, false
 	}
 	s.budget.Spend(s.ctx.WorkFinding(len(name) + len(s.hash.Small())))
@@ -91,7 +95,8 @@ func (s *storedKey) hasExpired(source schema.Source) bool {
 
 // eachField visits the fields of a hash.
 func (s *storedKey) eachField(visit func(name, v expr.Value)) {
-	if s.open(); s.isHash {
+	s.open()
+	if s.isHash {
 		s.budget.Spend(int64(s.hash.Len()) * 2 * call.WorkVisit)
 		s.hash.Each(func(name, v value.Value) bool {
 			visit(s.text(name), s.text(v))
@@ -102,7 +107,8 @@ func (s *storedKey) eachField(visit func(name, v expr.Value)) {
 
 // eachNode visits the nodes of a JSON document that the path of a source selects.
 func (s *storedKey) eachNode(source schema.Source, visit func(document.Node)) {
-	if s.open(); s.json != nil && source.Path != nil {
+	s.open()
+	if s.json != nil && source.Path != nil {
 		source.Path.Select(s.json.Root(), s.budget, visit)
 	}
 }
@@ -143,7 +149,8 @@ func (s *storedKey) eachText(source schema.Source, visit func(string)) {
 		visit(s.text(field).Text())
 	}
 	s.eachNode(source, func(n document.Node) {
-		if s.budget.Spend(n.Work()); n.Kind() != document.Array {
+		s.budget.Spend(n.Work())
+		if n.Kind() != document.Array {
 			visit(s.text(value.Text(n.Text())).Text())
 			return
 		}

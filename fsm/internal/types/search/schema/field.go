@@ -27,7 +27,8 @@ func (d *Definition) parseFields(a *arguments) {
 
 func (d *Definition) parseField(a *arguments) Field {
 	f := Field{Source: Source{Identifier: a.next("SCHEMA")}, Position: len(d.Fields)}
-	if f.Name = f.Identifier; a.accept("AS") {
+	f.Name = f.Identifier
+	if a.accept("AS") {
 		f.Name = a.next("AS")
 	}
 	switch {
@@ -36,7 +37,8 @@ func (d *Definition) parseField(a *arguments) Field {
 	case a.accept("TEXT"):
 		f.Kind, f.Weight = Text, 1
 	case a.accept("TAG"):
-		if f.Kind = Tag; !d.OnJSON {
+		f.Kind = Tag
+		if !d.OnJSON {
 			f.Separator = ','
 		}
 	case a.accept("NUMERIC"):

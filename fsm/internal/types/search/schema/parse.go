@@ -48,7 +48,8 @@ func (d *Definition) parseOption(a *arguments) {
 		a.fail(errNoSchema)
 	case a.acceptFlag(d.flags()), d.parseProperty(a):
 	case a.accept("ON"):
-		if d.OnJSON = a.accept("JSON"); !d.OnJSON && !a.accept("HASH") {
+		d.OnJSON = a.accept("JSON")
+		if !d.OnJSON && !a.accept("HASH") {
 			a.fail(errRuleType.With(a.next("ON")))
 		}
 	case a.accept("PREFIX"):
@@ -59,7 +60,8 @@ func (d *Definition) parseOption(a *arguments) {
 		d.Language = parseLanguage(a)
 	case a.accept("SCORE"):
 		var ok bool
-		if d.Score, ok = text.ParseNumber(a.next("SCORE")); !ok || d.Score < 0 || d.Score > 1 {
+		d.Score, ok = text.ParseNumber(a.next("SCORE"))
+		if !ok || d.Score < 0 || d.Score > 1 {
 			a.fail(errScore)
 		}
 	case a.accept("STOPWORDS"):
@@ -101,7 +103,8 @@ func parseLanguage(a *arguments) text.Language {
 
 // complete reads the fields, and returns the finished definition.
 func (d *Definition) complete(a *arguments) (*Definition, error) {
-	if d.parseFields(a); a.err != nil {
+	d.parseFields(a)
+	if a.err != nil {
 		return nil, a.err
 	}
 	if err := quota.Run(d.compile); err != nil {
@@ -115,7 +118,8 @@ func (d *Definition) compile() {
 	work := &quota.Quota{Limit: MaxWork, Exceeded: errMaxWork}
 	var err error
 	if d.Filter != "" {
-		if d.Condition, err = expr.Parse(d.Filter, work); err != nil {
+		d.Condition, err = expr.Parse(d.Filter, work)
+		if err != nil {
 			quota.Fail(errFilter.With(err))
 		}
 	}
@@ -125,7 +129,8 @@ func (d *Definition) compile() {
 	}
 	for _, p := range sources {
 		if s := p.source; d.OnJSON && s.Identifier != "" {
-			if s.Path, err = jsonpath.Parse([]byte(s.Identifier), work); err != nil {
+			s.Path, err = jsonpath.Parse([]byte(s.Identifier), work)
+			if err != nil {
 				quota.Fail(errPath.With(s.Identifier, p.name, d.Name))
 			}
 		}

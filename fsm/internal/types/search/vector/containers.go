@@ -72,7 +72,8 @@ func (s *idSet) add(id uint32) bool {
 		}
 	}
 	s.slots[i] = id + 1
-	if s.count++; 2*s.count > len(s.slots) {
+	s.count++
+	if 2*s.count > len(s.slots) {
 		s.grow()
 	}
 	return true

@@ -189,7 +189,8 @@ func (e *editor) offer(from, to uint32, layer int) {
 	if !e.canLink(from, to, layer) || full && e.walk.exhausted() || !e.admit(from, to, layer) {
 		return
 	}
-	if e.link(from, to, layer, true); full {
+	e.link(from, to, layer, true)
+	if full {
 		e.prune(from, layer)
 	}
 }

@@ -35,7 +35,8 @@ func must[T any](v T, err error) T {
 }
 
 func (f *fixture) set(doc uint32, vectors ...Vector) int64 {
-	if f.model[doc] = vectors; len(vectors) == 0 {
+	f.model[doc] = vectors
+	if len(vectors) == 0 {
 		delete(f.model, doc)
 	}
 	return f.Set(doc, vectors, 1)
@@ -147,7 +148,8 @@ func TestModel(t *testing.T) {
 			for doc := range uint32(span) {
 				f.set(doc)
 			}
-			if f.checkSearches(t, must(f.load(saved(f.Index)...)), f.query(span)); f.Bytes() != 0 {
+			f.checkSearches(t, must(f.load(saved(f.Index)...)), f.query(span))
+			if f.Bytes() != 0 {
 				t.Errorf("the empty index has %d bytes", f.Bytes())
 			}
 		})
@@ -222,7 +224,8 @@ func TestScanSpendsFirst(t *testing.T) {
 	f := newFixture(Options{Dim: 64})
 	f.fill(1000)
 	var calls spendings
-	if f.Nearest(Query{Vector: f.random()}, 10, &calls); calls[0] < 1000*f.space.work {
+	f.Nearest(Query{Vector: f.random()}, 10, &calls)
+	if calls[0] < 1000*f.space.work {
 		t.Errorf("Spend was called with %v, want all distances in the first call", calls)
 	}
 }

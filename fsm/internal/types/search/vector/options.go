@@ -129,7 +129,8 @@ func (o Options) WithDefaults() Options {
 // Check returns an error for a client, without an error code, if an option is out of range.
 func (o Options) Check() error {
 	m, efConstruction, efRuntime := o.Algorithm.OptionNames()
-	switch o = o.WithDefaults(); {
+	o = o.WithDefaults()
+	switch {
 	case (o.Algorithm == Vamana || o.Compressed) && o.Element != Float32 && o.Element != Float16:
 		return errVamanaElement
 	case o.Dim < 1 || o.Dim > MaxDim:

@@ -76,7 +76,8 @@ func testRecall(t *testing.T, algorithm Algorithm, m int) {
 			f := newFixture(Options{Algorithm: algorithm, Dim: 32, Metric: s.metric, M: m, EFConstruction: testsize.Of(40, 200)})
 			check := func(when string) {
 				recall := f.recall(s, testsize.Of(40, 50))
-				if t.Logf("%s: recall %.3f", when, recall); recall < 0.9 {
+				t.Logf("%s: recall %.3f", when, recall)
+				if recall < 0.9 {
 					t.Error("want at least 0.9")
 				}
 			}
@@ -89,7 +90,8 @@ func testRecall(t *testing.T, algorithm Algorithm, m int) {
 			for doc := n / 5; doc < n; doc++ {
 				f.set(uint32(doc))
 			}
-			if check("after deleting"); f.graph.nodes.Len() > n {
+			check("after deleting")
+			if f.graph.nodes.Len() > n {
 				t.Errorf("%d ids are in use for %d documents", f.graph.nodes.Len(), n)
 			}
 		})

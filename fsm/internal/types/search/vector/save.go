@@ -63,7 +63,8 @@ func Load(o Options, pieces [][]byte, vectorsOf func(doc uint32) []Vector) (*Ind
 	for doc := range r.count() {
 		var vectors []Vector
 		if count := r.Uvarint(); count > 0 {
-			if vectors = distinct(vectorsOf(doc)); uint64(len(vectors)) != count {
+			vectors = distinct(vectorsOf(doc))
+			if uint64(len(vectors)) != count {
 				return nil, errVectors
 			}
 		}

@@ -35,7 +35,8 @@ const alwaysExact = 1000
 
 // Nearest returns the k nearest documents, the nearest first. It returns fewer only if the filter allows fewer.
 func (x *Index) Nearest(q Query, k int, m module.Meter) []Neighbor {
-	if k = min(k, x.length); k <= 0 {
+	k = min(k, x.length)
+	if k <= 0 {
 		return nil
 	}
 	// A walk finds nodes, and several may belong to one document. So it may have to be repeated with more candidates.
@@ -110,7 +111,8 @@ func (x *Index) scan(q Query, k int, radius float64, m module.Meter) []Neighbor 
 		if len(following) == 0 {
 			continue
 		}
-		if paid -= int64(len(following)); paid < 0 { // these documents have more vectors than the average
+		paid -= int64(len(following))
+		if paid < 0 { // these documents have more vectors than the average
 			m.Spend(-paid * x.space.work)
 			paid = 0
 		}
@@ -160,7 +162,8 @@ type ranking struct {
 
 func (r *ranking) add(n Neighbor) {
 	if n.Distance <= r.radius {
-		if r.neighbors = append(r.neighbors, n); len(r.neighbors) >= 2*r.k {
+		r.neighbors = append(r.neighbors, n)
+		if len(r.neighbors) >= 2*r.k {
 			r.trim()
 		}
 	}

@@ -35,7 +35,8 @@ func (o Options) FromNumbers(numbers []float64) (Vector, error) {
 	blob := make([]byte, 0, o.BlobSize())
 	for i, x := range numbers {
 		var ok bool
-		if blob, ok = kernel.Format(o.Element).Append(blob, x); !ok {
+		blob, ok = kernel.Format(o.Element).Append(blob, x)
+		if !ok {
 			return Vector{}, errElement(i)
 		}
 	}

@@ -69,10 +69,12 @@ func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 			if c.distance >= limit && len(w.best) == ef {
 				continue
 			}
-			if w.open.push(c); layer == 0 && !w.allows(c.id) {
+			w.open.push(c)
+			if layer == 0 && !w.allows(c.id) {
 				continue
 			}
-			if w.best.push(c.negated()); len(w.best) > ef {
+			w.best.push(c.negated())
+			if len(w.best) > ef {
 				w.best.pop()
 			}
 			if len(w.best) == ef {
@@ -147,7 +149,8 @@ func (w *walk) allows(id uint32) bool {
 		return true
 	}
 	for doc := range w.graph.owners(id) {
-		if w.spend(workOwner); w.filter.Contains(doc) {
+		w.spend(workOwner)
+		if w.filter.Contains(doc) {
 			return true
 		}
 	}

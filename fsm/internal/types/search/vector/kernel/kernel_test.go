@@ -22,7 +22,8 @@ func sample(r *rand.PCG, f Format, n int) (string, []float64) {
 			x = math.Floor(x) + 128
 		}
 		blob, _ = f.Append(blob, x)
-		if values[i] = x; f != Float64 {
+		values[i] = x
+		if f != Float64 {
 			values[i] = float64(element(f, blob[i*f.Size():]))
 		}
 	}
