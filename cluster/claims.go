@@ -122,7 +122,8 @@ func (c *claims) facts(member raft.Server) fence.Case {
 	facts := fence.Case{Current: g.address(member), Applied: g.progress.index(), HasLeader: c.hadLeaderRecently()}
 	facts.Last.Index, facts.Last.Term = g.lastEntry()
 	if !isPlaceholder(member) {
-		facts.Listed, facts.Committed = string(member.Address), g.members.isCommitted(member)
+		facts.Listed = string(member.Address)
+		facts.Committed = g.members.isCommitted(member)
 	}
 	c.noteClaim(g.node.id, g.claimant.claim())
 	c.mu.Lock()

@@ -95,11 +95,24 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 // groupOptions returns the options of a data group: those of the node, without what concerns only group 0.
 func (n *Node) groupOptions(group *GroupOptions) *Options {
 	o := n.options
-	o.Machine, o.DataBytes, o.NeedsSpace, o.InitialItems = group.Machine, group.DataBytes, group.NeedsSpace, group.InitialItems
+	o.Machine = group.Machine
+	o.DataBytes = group.DataBytes
+	o.NeedsSpace = group.NeedsSpace
+	o.InitialItems = group.InitialItems
 	o.NodeID = n.id // the group may still have this id as a member; see join.Client.IDGiven
-	o.Join, o.Discovery, o.Admit, o.WantsVote, o.Replica = nil, nil, nil, nil, false
-	o.NodeItem, o.ForgetItem, o.LevelItem = nil, nil, nil
-	o.Archive, o.OnSnapshot, o.OnLoad, o.OnReceive, o.SavedKeys = nil, nil, nil, nil, nil
+	o.Join = nil
+	o.Discovery = nil
+	o.Admit = nil
+	o.WantsVote = nil
+	o.Replica = false
+	o.NodeItem = nil
+	o.ForgetItem = nil
+	o.LevelItem = nil
+	o.Archive = nil
+	o.OnSnapshot = nil
+	o.OnLoad = nil
+	o.OnReceive = nil
+	o.SavedKeys = nil
 	o.setDefaultFuncs()
 	o.setDefaultReports()
 	return &o
@@ -131,7 +144,9 @@ func (b *groupBase) enter(ctx context.Context, create bool) error {
 func (b *groupBase) create() error {
 	err := b.dir.Save(func(id *datadir.Identity) {
 		b.node.becomeFirstMember(id)
-		id.ClusterID, id.Bootstrapping, id.Joining = b.node.ClusterID(), true, false
+		id.ClusterID = b.node.ClusterID()
+		id.Bootstrapping = true
+		id.Joining = false
 	})
 	if err == nil {
 		b.log.Info(b.options.ClientAddr+" (this node) has created "+event.Subject(b.number), event.Membership.Attr())

@@ -48,7 +48,8 @@ func (n *Node) ownReport() ([]byte, error) {
 	if id := n.dir.Identity(); id.ClusterID != "" {
 		r.Member, r.Starting = true, len(n.groups()) == 0
 	} else if r.State = id.Founding; n.options.Discovery != nil {
-		r.Expect, r.Clock = n.options.Discovery.Expect, n.options.WallClock().UnixMilli()
+		r.Expect = n.options.Discovery.Expect
+		r.Clock = n.options.WallClock().UnixMilli()
 		if seen := n.seen.Load(); seen != nil {
 			r.Seen = *seen
 		}
@@ -88,7 +89,8 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 	defer cancel()
 	addrs, err := n.options.Discovery.Addresses(ctx)
 	addrs = slices.DeleteFunc(slices.Sorted(slices.Values(addrs)), func(addr string) bool { return addr == n.addr })
-	answers, arrived := make([]founding.Answer, len(addrs)), make(chan int, len(addrs))
+	answers := make([]founding.Answer, len(addrs))
+	arrived := make(chan int, len(addrs))
 	for i, addr := range addrs {
 		answers[i] = founding.Answer{Addr: addr, Err: errNoAnswer}
 		requests.Go(panics.Guard(n.fatal, func() {
@@ -203,7 +205,8 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	if err != nil || n.options.Discovery == nil || n.dir.Identity().Founding.Token == "" {
 		return err
 	}
-	expect, isFounder := n.options.Discovery.Expect, n.dir.Identity().Founding.Promise != founding.Promise{}
+	expect := n.options.Discovery.Expect
+	isFounder := n.dir.Identity().Founding.Promise != founding.Promise{}
 	waiting := n.newRoundWaiter("this node serves no clients yet")
 	for {
 		self, _ := g.members.find(n.id)

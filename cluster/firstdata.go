@@ -94,7 +94,9 @@ func (n *Node) createFromData(ctx context.Context, data *FirstData) error {
 	}
 	err := n.dir.Save(func(id *datadir.Identity) {
 		n.becomeFirstMember(id)
-		id.Origin, id.Loading, id.Joining = &data.Origin, nil, false
+		id.Origin = &data.Origin
+		id.Loading = nil
+		id.Joining = false
 		id.Unused = true
 	})
 	if err != nil {

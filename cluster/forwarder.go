@@ -147,7 +147,9 @@ func (f *forwarder) end(ctx context.Context) {
 		ctx.Done() // see Submission.Wait
 		f.request.End()
 	}
-	f.group, f.frame, f.request = nil, nil, proposal.Request{}
+	f.group = nil
+	f.frame = nil
+	f.request = proposal.Request{}
 	if cap(f.body) > keptBodyBytes {
 		f.body = nil
 	}

@@ -63,7 +63,9 @@ func TestWritingIsLogged(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		lines, goOn := &lineCounter{wanted: "writing a snapshot"}, make(chan struct{})
 		o := testOptions(t)
-		o.Log, o.Machine, o.SavedKeys = lines.logger(), heldMachine{newTestMachine(), goOn}, func() (int64, int64) { return 1, 4 }
+		o.Log = lines.logger()
+		o.Machine = heldMachine{newTestMachine(), goOn}
+		o.SavedKeys = func() (int64, int64) { return 1, 4 }
 		n, err := Open(testContext(t), o)
 		if err != nil {
 			t.Fatal(err)

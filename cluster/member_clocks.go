@@ -58,7 +58,8 @@ type clockAnswer struct {
 }
 
 func (r *clockRound) add(a clockAnswer) {
-	r.members, r.readings = append(r.members, a.member), append(r.readings, a.reading)
+	r.members = append(r.members, a.member)
+	r.readings = append(r.readings, a.reading)
 	r.logTime = max(r.logTime, a.logTime)
 	if a.agreed.Known() {
 		r.remembered = append(r.remembered, a.agreed)
@@ -193,7 +194,8 @@ func (c *memberClocks) storeAheadUntil(r clockRound) {
 	if log == 0 || clock == 0 {
 		return
 	}
-	until, stored := clocks.NewAheadUntil(log, clock), clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
+	until := clocks.NewAheadUntil(log, clock)
+	stored := clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
 	c.mu.Lock()
 	if c.steps.SteppedBack() {
 		until = min(until, stored)

@@ -114,7 +114,8 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 		response.Verdict, response.Incumbent = fence.Duplicate, original.addr
 	}
 	if err != nil {
-		response.Refused, response.Permanent = err.Error(), errors.As(err, new(unfitSettings))
+		response.Refused = err.Error()
+		response.Permanent = errors.As(err, new(unfitSettings))
 		for _, permanent := range []error{errMemberID, errMemberAddr, errMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
@@ -247,7 +248,9 @@ func (g memberRequests) confirmMajority(ctx context.Context, item []byte, respon
 	if term == 0 || g.raft.CurrentTerm() != term {
 		return errLeaderChanged
 	}
-	response.Term, response.Index, response.Candidate = term, index, g.node.addr
+	response.Term = term
+	response.Index = index
+	response.Candidate = g.node.addr
 	return nil
 }
 

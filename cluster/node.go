@@ -242,7 +242,9 @@ func (n *Node) portOptions() link.Options {
 func (n *Node) bind() error {
 	o := n.portOptions()
 	o.ClusterID, o.ExpectedID = n.ClusterID, n.expectedID
-	o.Handle, o.HandleSession, o.AdmitSession = n.handleCall, n.options.HandleSession, n.admitsSession
+	o.Handle = n.handleCall
+	o.HandleSession = n.options.HandleSession
+	o.AdmitSession = n.admitsSession
 	o.Priority = func(kind byte) bool {
 		return kind != callForward && kind != callRequest && kind != callMember && kind != callAskSlow
 	}

@@ -54,7 +54,9 @@ func newPeers(g *group) *peers {
 // request asks another member for its status, and records the answer.
 func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, error) {
 	g := p.group
-	requestedAt, proposed, applied := time.Now(), g.space.admission.ProposedBytes(), g.progress.index()
+	requestedAt := time.Now()
+	proposed := g.space.admission.ProposedBytes()
+	applied := g.progress.index()
 	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load(), applied))
 	var s nodeStatus
 	if err == nil {

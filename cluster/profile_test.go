@@ -12,7 +12,9 @@ import (
 
 // slowTimeouts sets longer timeouts than the default ones.
 func slowTimeouts(o *Options) {
-	o.HeartbeatTimeout, o.ElectionTimeout, o.LeaseTimeout = 4*heartbeatDefault, 4*heartbeatDefault, 3*heartbeatDefault
+	o.HeartbeatTimeout = 4 * heartbeatDefault
+	o.ElectionTimeout = 4 * heartbeatDefault
+	o.LeaseTimeout = 3 * heartbeatDefault
 }
 
 // TestStartupDelayAfterLongerLeases: a node restarts with shorter timeouts. It may have granted a longer lease before, so it must

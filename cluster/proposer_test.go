@@ -37,7 +37,9 @@ func TestRemainderIsProposedAgain(t *testing.T) {
 				var want []string
 				for i := range count {
 					item := fmt.Sprintf("s%d=%d", s, i)
-					items, local, want = append(items, []byte(item)), append(local, sink), append(want, item)
+					items = append(items, []byte(item))
+					local = append(local, sink)
+					want = append(want, item)
 				}
 				index, err := leader.Propose(testContext(t), 0, items, local)
 				if err != nil {

@@ -65,8 +65,12 @@ func (n *Node) forceNewCluster() error {
 		return fmt.Errorf("creating a new cluster from what can be read in %s: %w", from, err)
 	}
 	err = n.dir.Save(func(id *datadir.Identity) {
-		id.ClusterID, id.Loss, id.Members = datadir.RandomID(), nil, nil
-		id.Joining, id.Unused, id.ClusterAddr = false, true, n.addr
+		id.ClusterID = datadir.RandomID()
+		id.Loss = nil
+		id.Members = nil
+		id.Joining = false
+		id.Unused = true
+		id.ClusterAddr = n.addr
 		id.Confirmed, id.Removed = datadir.Position{}, false // they are about the old cluster
 		id.Place = datadir.Place{}
 		id.MarkNewStores()

@@ -151,8 +151,10 @@ func (s *snapshotter) due() bool {
 		return true
 	}
 	g, o := s.group, s.group.options
-	entries, bytes := g.applier.sinceSnapshot.entries.Load(), g.applier.sinceSnapshot.bytes.Load()
-	replay, pays := time.Duration(g.applier.sinceSnapshot.nanos.Load()), g.space.snapshotPays()
+	entries := g.applier.sinceSnapshot.entries.Load()
+	bytes := g.applier.sinceSnapshot.bytes.Load()
+	replay := time.Duration(g.applier.sinceSnapshot.nanos.Load())
+	pays := g.space.snapshotPays()
 	if entries < o.SnapshotEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {
 		return false
 	}
@@ -177,7 +179,9 @@ func (s *snapshotter) takeUnless(ctx context.Context, cancelled *atomic.Bool) er
 		if err != nil && cancelled.Load() {
 			return
 		}
-		h.tried, h.failed, h.took = true, err != nil, time.Since(began)
+		h.tried = true
+		h.failed = err != nil
+		h.took = time.Since(began)
 		h.failures++
 		if err == nil {
 			s.requested.Store(false)

@@ -164,7 +164,9 @@ func (n *Node) AskForEntry(number int, index uint64) {
 // fillSnapshotStatus sets the fields about snapshots.
 func (g *group) fillSnapshotStatus(s *Status) {
 	last := g.snapshots.Newest()
-	s.Snapshot, s.SnapshotBytes, s.SnapshotAt = last.Index, last.Size, last.Completed
+	s.Snapshot = last.Index
+	s.SnapshotBytes = last.Size
+	s.SnapshotAt = last.Completed
 	s.SnapshotTook = -1
 	g.snapshotter.updateHistory(func(h *snapshotHistory) {
 		if h.running > 0 {
@@ -203,7 +205,9 @@ func (g *group) fillPeerStatus(s *Status) {
 		p.Down = p.Silent || g.peers.failure(p.ID) != nil && !g.peers.follows(server.ID)
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
-			p.Client, p.Last, p.Applied = last.clientAddr, last.lastIndex, last.applied
+			p.Client = last.clientAddr
+			p.Last = last.lastIndex
+			p.Applied = last.applied
 			p.SentinelPort, p.Replica = int(last.sentinelPort), last.isReplica
 			p.Ahead = last.aheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {

@@ -192,7 +192,9 @@ func (n *Node) surveyOwn(id datadir.Identity, s *Survivor) (reached uint64, err 
 	}
 	s.Intact = s.Problem == ""
 	err = n.examine(from, func(_ string, left *storage.Salvaged) error {
-		s.LastTerm, s.Last, reached = left.Term, left.Last, left.Reached
+		s.LastTerm = left.Term
+		s.Last = left.Last
+		reached = left.Reached
 		s.members = newestMembers(from, left)
 		if s.Intact {
 			reached = left.Last // any further entries were never committed, and a received snapshot has replaced them
@@ -252,7 +254,8 @@ func (n *Node) survey(ctx context.Context, s *Survivor) {
 	}
 	s.Intact, s.members = true, response.Members
 	if response.LastIndex == nil {
-		s.Problem, s.Undecided = "runs an older version, which does not say how much it has", true
+		s.Problem = "runs an older version, which does not say how much it has"
+		s.Undecided = true
 		return
 	}
 	s.LastTerm, s.Last = response.LastTerm, *response.LastIndex

@@ -272,7 +272,10 @@ func TestBlockingAcrossTerms(t *testing.T) {
 	for _, membership := range []bool{false, true} {
 		l := newLog(t)
 		l.apply(nil, SetLevel(call.LevelFailover))
-		a, b, gone, c := l.client(1), l.client(2), l.client(3), l.client(4)
+		a := l.client(1)
+		b := l.client(2)
+		gone := l.client(3)
+		c := l.client(4)
 		a.origin.Node, c.origin.Node, gone.origin.Incarnation = "n2", "n2", 6
 		told := 0
 		l.m.OnAway(func() { told++ })
@@ -333,7 +336,11 @@ func TestBlockingWithoutNode(t *testing.T) {
 func TestBlockingAcrossASnapshot(t *testing.T) {
 	t.Parallel()
 	l := newLog(t)
-	a, b, c, d, e := l.client(1), l.client(2), l.client(3), l.client(4), l.client(5)
+	a := l.client(1)
+	b := l.client(2)
+	c := l.client(3)
+	d := l.client(4)
+	e := l.client(5)
 	a.ask("BLPOP", "list", "0")
 	early := l.image()
 	b.ask("BLMOVE", "list", "other", "LEFT", "LEFT", "9")

@@ -122,7 +122,9 @@ func unwrapGrowth(item []byte) ([]byte, growth) {
 		return item, growth{}
 	}
 	r := wire.NewReader(rest)
-	limit, refusal, inner := r.Bytes(), r.Bytes(), r.Bytes()
+	limit := r.Bytes()
+	refusal := r.Bytes()
+	inner := r.Bytes()
 	if !r.Done() || len(limit) != 8 && len(limit) != 16 {
 		return item, growth{} // Apply reports that it cannot run it
 	}

@@ -16,7 +16,8 @@ func (m *Machine) ScanLengths(number int, cursor uint64, visit func(typ string, 
 	if number >= len(m.state.Databases) {
 		return 0
 	}
-	db, digits := m.state.Databases[number], make([]byte, 0, len("-9223372036854775808"))
+	db := m.state.Databases[number]
+	digits := make([]byte, 0, len("-9223372036854775808"))
 	return db.Scan(cursor, slotPage, func(ref keyspace.Ref) {
 		switch typ := ref.Type(); typ {
 		case keyspace.TypeString:

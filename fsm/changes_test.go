@@ -91,7 +91,9 @@ func listenToKey(t *testing.T, create string) (l partsLog, informed func() []str
 	replica := newStreamLog(t, Setting{ParamPolicy, "allkeys-lru"})
 	l = partsLog{replica.testLog}
 	l.ask(strings.Fields(create)...)
-	tracker, watcher, position := &recordingTracker{changed: map[string]bool{}}, new(watch.Watcher), replica.at
+	tracker := &recordingTracker{changed: map[string]bool{}}
+	watcher := new(watch.Watcher)
+	position := replica.at
 	l.m.Track(tracker)
 	l.m.Watch(watcher, 0, [][]byte{[]byte("k")})
 	watched, _ := l.m.Vouch(watcher)

@@ -66,11 +66,13 @@ func (ctx *commandContext) flush(name string, from, to int) {
 	if slices.ContainsFunc(st.Databases[from:to], func(db *keyspace.Database) bool { return db.Len() > 0 }) {
 		ctx.spendAwaited()
 	}
-	done, keeps := wanted.Intersect(st.ownership.Owned), from == 0 && st.keysIn(st.ownership.Owned.Minus(wanted)) > 0
+	done := wanted.Intersect(st.ownership.Owned)
+	keeps := from == 0 && st.keysIn(st.ownership.Owned.Minus(wanted)) > 0
 	if named && from == 0 && !st.Guarded && len(st.indexes.All()) > 0 { // FLUSHDB would delete the indexes of replicas
 		keeps = true
 	}
-	note, before := Flush{Command: name, Part: from == 0 && (st.Guarded || named)}, st.keys()
+	note := Flush{Command: name, Part: from == 0 && (st.Guarded || named)}
+	before := st.keys()
 	if keeps {
 		done, from = ctx.flushSlots(wanted), 1
 	} else if from == 0 && st.Guarded {

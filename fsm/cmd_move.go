@@ -204,7 +204,11 @@ func digestPage(digest uint64, page [][]byte) uint64 {
 
 func moveKeysCommand(ctx *commandContext) {
 	head, page := wire.NewReader(ctx.Args[1]), ctx.Args[2:]
-	source, number, sequence, before, after := head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint(), head.Uvarint()
+	source := head.Uvarint()
+	number := head.Uvarint()
+	sequence := head.Uvarint()
+	before := head.Uvarint()
+	after := head.Uvarint()
 	answer := ownership.Invalid
 	switch {
 	case len(page) > 2 && ctx.state.Level < ctx.Spec.Level: // the level has reached the source first
@@ -223,7 +227,10 @@ func moveKeysCommand(ctx *commandContext) {
 
 // loadPage stores the tokens and the whole keys of a page, and then applies its records. It returns false if something is damaged.
 func (ctx *commandContext) loadPage(page [][]byte, arriving *slots.Set) bool {
-	st, file, access, hasRecords := ctx.state, page[0], page[1], len(page) > 2
+	st := ctx.state
+	file := page[0]
+	access := page[1]
+	hasRecords := len(page) > 2
 	if tokens := optionalArg(page, 3); tokens != nil {
 		ctx.Overspend(int64(len(tokens)))
 		if st.tokens.Load(tokens, arriving) != nil {

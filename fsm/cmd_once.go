@@ -56,7 +56,9 @@ func ParseToken(b []byte) (_ Token, ok bool) {
 
 // Add adds a command in the database db. EVAL counts as EVALSHA of the same script, because libraries switch between the two.
 func (t *Token) Add(spec *command.Spec, db int, args [][]byte) {
-	token, name, rest := (*once.Token)(t), spec.FullName(), args[1:]
+	token := (*once.Token)(t)
+	name := spec.FullName()
+	rest := args[1:]
 	switch {
 	case spec.Script == command.BySource:
 		name, rest = "script "+lua.Digest(args[1]), args[2:]

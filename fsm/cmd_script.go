@@ -23,7 +23,8 @@ func scriptCommands() []*command.Spec {
 		most  = "Depends on the script that is executed."
 	)
 	const source, digest = "script numkeys [key [key ...]] [arg [arg ...]]", "sha1 numkeys [key [key ...]] [arg [arg ...]]"
-	keys, keysRead := command.KeyNum(2, command.RW|command.Access|command.Update), command.KeyNum(2, command.RO|command.Access)
+	keys := command.KeyNum(2, command.RW|command.Access|command.Update)
+	keysRead := command.KeyNum(2, command.RO|command.Access)
 	return []*command.Spec{
 		{Name: "eval", Usage: source, Group: "scripting", Since: "2.6.0", Complexity: most,
 			Summary: "Run a Lua script", Flags: write, Keys: keys, Handler: handler(evalCommand), Script: command.BySource},
@@ -130,8 +131,14 @@ func scriptCommand(ctx *commandContext) {
 	if h.Author != nil {
 		m.author = h.Author
 	}
-	ctx.user, ctx.partial, ctx.tracked, ctx.Access.Imports = user, h.Partial, h.Tracked, h.Imports
-	ctx.Spec, ctx.Args, ctx.DBNumber, ctx.DB = spec, args, h.DB, ctx.state.Databases[h.DB]
+	ctx.user = user
+	ctx.partial = h.Partial
+	ctx.tracked = h.Tracked
+	ctx.Access.Imports = h.Imports
+	ctx.Spec = spec
+	ctx.Args = args
+	ctx.DBNumber = h.DB
+	ctx.DB = ctx.state.Databases[h.DB]
 	spec.Handler.(call.Handler)(&ctx.Context)
 	if h.Tracked && ctx.reads && m.tracker != nil && m.author != nil {
 		m.tracker.Read(m.author, spec, args)

@@ -42,7 +42,9 @@ func sourceCommands() []*command.Spec {
 		{Name: nameSourceStop, Usage: "generation offset reason", Summary: "Stop the migration", Handler: stepHandler(sourceStopCommand)},
 	}
 	for _, spec := range list {
-		spec.Group, spec.Level, spec.Flags = "server", call.LevelMigration, command.Write|command.Internal
+		spec.Group = "server"
+		spec.Level = call.LevelMigration
+		spec.Flags = command.Write | command.Internal
 	}
 	return list
 }
@@ -124,7 +126,9 @@ func followCommand(ctx *commandContext) {
 	case same && st.source.Stopped == "":
 		ctx.Out.Status("OK Already connected to specified master")
 	case same:
-		st.source.Generation, st.source.ID, st.source.Stopped = st.index, "", ""
+		st.source.Generation = st.index
+		st.source.ID = ""
+		st.source.Stopped = ""
 		ctx.Out.Status("OK")
 	case st.keys() > 0:
 		ctx.Out.Error(errFollowKeys)
@@ -253,11 +257,18 @@ func (m *Machine) checkSourceApply(args [][]byte) error {
 }
 
 func sourceStreamCommand(ctx *commandContext, s *Source, a *stepArguments) bool {
-	next, begin, db, skipped := a.generation(), a.count(), a.db(ctx.state), a.count()
+	next := a.generation()
+	begin := a.count()
+	db := a.db(ctx.state)
+	skipped := a.count()
 	if a.failed || s.Stage == SourceWaiting {
 		return false
 	}
-	s.Stage, s.SourcePosition, s.ID, s.DB, s.Skipped = SourceStreaming, SourcePosition{next, begin}, string(a.rest[0]), db, skipped
+	s.Stage = SourceStreaming
+	s.SourcePosition = SourcePosition{next, begin}
+	s.ID = string(a.rest[0])
+	s.DB = db
+	s.Skipped = skipped
 	return true
 }
 

@@ -52,7 +52,9 @@ func checker(check func(ctx *commandContext) (problem string)) call.Checker {
 
 // setState sets the state on which commands run.
 func (ctx *commandContext) setState(st *state) {
-	ctx.state, ctx.State, ctx.Parameters = st, &st.State, &st.parameters.data
+	ctx.state = st
+	ctx.State = &st.State
+	ctx.Parameters = &st.parameters.data
 }
 
 // begin prepares the context for a command.
@@ -60,13 +62,23 @@ func (ctx *commandContext) begin(st *state, c *Call, seed uint64) {
 	if ctx.state != st {
 		ctx.setState(st)
 	}
-	ctx.Spec, ctx.DBNumber, ctx.Args, ctx.Out = c.Spec, c.DB, c.Args, c.Out
+	ctx.Spec = c.Spec
+	ctx.DBNumber = c.DB
+	ctx.Args = c.Args
+	ctx.Out = c.Out
 	ctx.DB = st.Databases[c.DB]
 	ctx.Now, ctx.Elapsed = st.Clock, 0
 	ctx.Random, ctx.Access.Random = random.Source(seed), random.Source(^seed)
-	ctx.Access.Time, ctx.Access.NoTouch, ctx.Access.Imports = st.accessTime, false, c.Imports
-	ctx.Result.Changes, ctx.Result.Unfinished, ctx.Scripted = 0, false, false
-	ctx.user, ctx.interrupted, ctx.tracked, ctx.abandoned = c.User, c.Interrupted, false, false
+	ctx.Access.Time = st.accessTime
+	ctx.Access.NoTouch = false
+	ctx.Access.Imports = c.Imports
+	ctx.Result.Changes = 0
+	ctx.Result.Unfinished = false
+	ctx.Scripted = false
+	ctx.user = c.User
+	ctx.interrupted = c.Interrupted
+	ctx.tracked = false
+	ctx.abandoned = false
 	ctx.reads, ctx.partial = c.Spec.IsRead(), c.Partial
 }
 

@@ -87,7 +87,10 @@ func TestDeterminism(t *testing.T) {
 		if !bytes.Equal(feedA.frames, feedB.frames) {
 			t.Fatalf("entry %d: one machine has the changes\n%s\nthe other\n%s", a.index, feedA.text(), feedB.text())
 		}
-		streamA.data, streamB.data, feedA.frames, feedB.frames = nil, nil, nil, nil
+		streamA.data = nil
+		streamB.data = nil
+		feedA.frames = nil
+		feedB.frames = nil
 		compareSizes(t, a, b)
 		if rnd.IntN(100) == 0 {
 			b.restart()

@@ -101,7 +101,8 @@ func (f ChangeFeed) PageBySize(from changefeed.Place, count int, wants changefee
 	m, now := f.machine, int64(0)
 	locked(m.mu.RLocker(), func() {
 		if st := m.state; hasPlace(st, from) {
-			p, now = changefeed.Page{Group: m.group, Offset: st.feed.End, Next: changefeed.Place{DB: nextUsedDatabase(st, from.DB)}}, st.Clock
+			p = changefeed.Page{Group: m.group, Offset: st.feed.End, Next: changefeed.Place{DB: nextUsedDatabase(st, from.DB)}}
+			now = st.Clock
 			locked(&m.freezing, func() { view, db = st.Databases[from.DB].FreezeReadable() })
 		}
 	})

@@ -49,7 +49,10 @@ func TestLongStringViews(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	rnd, db, key, want := rand.New(rand.NewPCG(seed, 1)), keyspace.New(1), []byte("k"), make([]byte, value.LongString+5)
+	rnd := rand.New(rand.NewPCG(seed, 1))
+	db := keyspace.New(1)
+	key := []byte("k")
+	want := make([]byte, value.LongString+5)
 	compare := func(db *keyspace.Database, want []byte) {
 		if ref, _ := db.Find(key); !bytes.Equal(db.StringAt(ref, nil), want) {
 			t.Fatal("the string differs")

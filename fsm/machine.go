@@ -231,10 +231,13 @@ func (m *Machine) Apply(index, term uint64, stamp int64, seed uint64, items [][]
 	if m.state.sweeping {
 		m.sweep()
 	}
-	m.worked, m.watchers.Budget = m.state.updateIndexes(roomWithoutLimit), watchesPerEntry
+	m.worked = m.state.updateIndexes(roomWithoutLimit)
+	m.watchers.Budget = watchesPerEntry
 	m.tails.budget = m.state.readWork()
 	m.serveReady()
-	m.timing.stale, m.flushed, m.replies = true, flushNote{}, 0
+	m.timing.stale = true
+	m.flushed = flushNote{}
+	m.replies = 0
 	applied = len(items)
 	for i, item := range items {
 		overBudget := m.pipeline.next()
@@ -336,7 +339,9 @@ func (m *Machine) apply(ctx *commandContext, item []byte, seed uint64, out reply
 // wait if origin is not nil.
 func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, origin *logitem.Origin) {
 	inner := ctx.machine.inner
-	inner.Waiting.Origin, inner.Waiting.Ready, inner.Budget = origin, nil, ctx.Budget
+	inner.Waiting.Origin = origin
+	inner.Waiting.Ready = nil
+	inner.Budget = ctx.Budget
 	ctx.machine.apply(inner, item, seed, out)
 	ctx.Budget = inner.Budget
 }
@@ -344,7 +349,9 @@ func (ctx *commandContext) applyInner(item []byte, seed uint64, out reply.Sink, 
 // applyReady runs a waiting blocking command again, but lets it look at only one of its keys. It reports whether the command was
 // answered.
 func (m *Machine) applyReady(item []byte, out reply.Sink, key []byte) bool {
-	m.inner.Waiting.Origin, m.inner.Waiting.Ready, m.inner.Waiting.Served = nil, key, false
+	m.inner.Waiting.Origin = nil
+	m.inner.Waiting.Ready = key
+	m.inner.Waiting.Served = false
 	ended := m.apply(m.inner, item, itemSeed(m.state.Seed, int(m.state.index)), out)
 	endSentItem(m)
 	return m.inner.Waiting.Served || !ended

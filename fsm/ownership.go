@@ -51,7 +51,9 @@ func (m *Machine) publishOwnership() {
 
 // setOwnership replaces the ownership. Nobody may change o afterwards.
 func (st *state) setOwnership(o *Ownership) {
-	st.ownership, st.Guarded, st.sweeping = o, !o.Whole(), !o.Leftover.IsEmpty()
+	st.ownership = o
+	st.Guarded = !o.Whole()
+	st.sweeping = !o.Leftover.IsEmpty()
 	st.restrict()
 }
 

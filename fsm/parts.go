@@ -105,7 +105,8 @@ func (m *Machine) wantsBallast(first upload.Part) bool {
 }
 
 func runPartsCommand(ctx *commandContext) {
-	whole, watched := ctx.state.uploads.Finish(string(ctx.Args[1])), watchedByUpload(ctx.Args)
+	whole := ctx.state.uploads.Finish(string(ctx.Args[1]))
+	watched := watchedByUpload(ctx.Args)
 	switch {
 	case whole.Data == nil && ctx.state.Level >= call.LevelProduction:
 		ctx.Out.Error(incompleteUpload(string(ctx.Args[1])))

@@ -45,11 +45,16 @@ func MayTravel(spec *command.Spec) bool {
 func (ctx *commandContext) handleTravelling(size int) (ended bool) {
 	m, p := ctx.machine, &ctx.machine.pipeline
 	whole, allowed := ctx.Budget, min(ctx.Budget, travelWork-p.readWork)
-	ctx.Budget, ctx.retries, ctx.Result.Hits, ctx.Result.Misses = allowed, true, 0, 0
+	ctx.Budget = allowed
+	ctx.retries = true
+	ctx.Result.Hits = 0
+	ctx.Result.Misses = 0
 	ended = ctx.handleAndReplicate(m.state.handlerOf(ctx.Spec), size)
 	spent := allowed - ctx.Budget
 	p.readWork, p.stopped = p.readWork+spent, ctx.again
-	ctx.Budget, ctx.retries, ctx.again = whole-spent, false, false
+	ctx.Budget = whole - spent
+	ctx.retries = false
+	ctx.again = false
 	if p.stopped {
 		refuseSlot(ctx.Out)
 	} else if ctx.Out != reply.Discard {

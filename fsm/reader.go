@@ -115,7 +115,9 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 	}
 	ctx, timing := r.ctx, &r.ctx.machine.timing
 	ctx.begin(ctx.state, c, seed)
-	ctx.Writing, ctx.Elapsed, ctx.Access.Nested = false, elapsed, r.together
+	ctx.Writing = false
+	ctx.Elapsed = elapsed
+	ctx.Access.Nested = r.together
 	ctx.Access.Time, ctx.Access.NoTouch = stamp, c.NoTouch
 	hits, misses := ctx.Result.Hits, ctx.Result.Misses
 	if !timing.measures(c.Spec) {
@@ -126,7 +128,9 @@ func (r *reader) run(c *Call, elapsed int64, stamp keyspace.Access, seed uint64)
 		c.Took = timing.now() - from
 	}
 	if ctx.again || r.unloaded {
-		ctx.again, ctx.Result.Hits, ctx.Result.Misses = false, hits, misses
+		ctx.again = false
+		ctx.Result.Hits = hits
+		ctx.Result.Misses = misses
 		return false
 	}
 	c.Unfinished, c.Abandoned = ctx.Result.Unfinished, ctx.abandoned

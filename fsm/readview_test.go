@@ -100,7 +100,9 @@ func TestLongReadLetsAllPass(t *testing.T) {
 			l.limitWork(5000)
 			long, get := l.callOf(&out, words...), l.callOf(&out, "GET", "k")
 			scripted := l.callOf(&out, append([]string{"EVALSHA", string(ScriptDigest([]byte(script))), "0"}, words...)...)
-			calls, tracked, changed := [][]Call{{long}, {scripted}, {get, long, scripted, get}}[form], 0, false
+			calls := [][]Call{{long}, {scripted}, {get, long, scripted, get}}[form]
+			tracked := 0
+			changed := false
 			for i := range calls {
 				calls[i].Then = func(c *Call) {
 					if c.Reads && !changed {

@@ -50,7 +50,10 @@ func (u *unsent) clear() {
 		*u = unsent{}
 	}
 	clear(u.keys)
-	u.keys, u.names, u.flushed, u.functions = u.keys[:0], u.names[:0], u.flushed[:0], false
+	u.keys = u.keys[:0]
+	u.names = u.names[:0]
+	u.flushed = u.flushed[:0]
+	u.functions = false
 }
 
 // handleAndReplicate is handle for a command that may write. Afterwards it sends the command to the replicas. If the command was aborted,

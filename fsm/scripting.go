@@ -62,7 +62,10 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 	}
 	h := ctx.script
 	defer h.reset()
-	h.table, h.db, h.readOnly, h.shortage = ctx.machine.callable, ctx.DBNumber, readOnly || flags.NoWrites, short
+	h.table = ctx.machine.callable
+	h.db = ctx.DBNumber
+	h.readOnly = readOnly || flags.NoWrites
+	h.shortage = short
 	if hooks := ctx.machine.scripts; ctx.Writing && hooks.Began != nil {
 		hooks.Began(function, ctx.Args)
 		defer hooks.Ended()
@@ -79,7 +82,8 @@ func (ctx *commandContext) runLua(function, readOnly bool, flags lua.Flags, numk
 	if ctx.bounded() {
 		ctx.Budget -= engine.StepsUsed() // may be a little more than was left
 	}
-	ctx.abandoned, ctx.again = outcome == lua.Abandoned && !h.inner.again, h.inner.again
+	ctx.abandoned = outcome == lua.Abandoned && !h.inner.again
+	ctx.again = h.inner.again
 }
 
 // scriptLimits returns the limits of a script. As in Redis, a script that only reads may run until it is killed, because only
@@ -214,9 +218,15 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 	ctx := h.inner
 	ctx.caller = h.ctx
 	ctx.begin(h.ctx.state, &Call{Spec: spec, DB: h.db, Args: args, Out: out, Imports: h.ctx.Access.Imports}, h.ctx.Random.Uint64())
-	ctx.Writing, ctx.Elapsed, ctx.user = h.ctx.Writing, h.ctx.Elapsed, h.ctx.user
-	ctx.Scripted, ctx.Access.Time, ctx.Access.NoTouch = true, h.ctx.Access.Time, h.ctx.Access.NoTouch
-	ctx.Budget, ctx.retries, ctx.again = h.callWork(out), h.ctx.retries, false
+	ctx.Writing = h.ctx.Writing
+	ctx.Elapsed = h.ctx.Elapsed
+	ctx.user = h.ctx.user
+	ctx.Scripted = true
+	ctx.Access.Time = h.ctx.Access.Time
+	ctx.Access.NoTouch = h.ctx.Access.NoTouch
+	ctx.Budget = h.callWork(out)
+	ctx.retries = h.ctx.retries
+	ctx.again = false
 	before := ctx.Budget
 	if do, ok := spec.Handler.(call.Handler); ok {
 		ctx.handleAndReplicate(do, 0)
@@ -233,7 +243,8 @@ func (h *scripting) execute(spec *command.Spec, args [][]byte, out lua.CommandRe
 		h.ctx.trackCall(spec, args)
 	}
 	h.ctx.Result.Changes += ctx.Result.Changes
-	h.ctx.Result.Hits, h.ctx.Result.Misses = h.ctx.Result.Hits+ctx.Result.Hits, h.ctx.Result.Misses+ctx.Result.Misses
+	h.ctx.Result.Hits = h.ctx.Result.Hits + ctx.Result.Hits
+	h.ctx.Result.Misses = h.ctx.Result.Misses + ctx.Result.Misses
 	ctx.Result.Hits, ctx.Result.Misses = 0, 0
 }
 
@@ -277,12 +288,16 @@ func (m *Machine) HintScript(spec *command.Spec, args [][]byte) (h ScriptHint) {
 		defer m.mu.RUnlock()
 		h.Name = string(args[1]) // this node may not know it yet
 		if s := m.state.scripts.Find(args[1]); s != nil {
-			h.ReadsOnly, h.Declared, h.NoCluster = s.Flags.NoWrites, s.Flags.Declared, s.Flags.NoCluster
+			h.ReadsOnly = s.Flags.NoWrites
+			h.Declared = s.Flags.Declared
+			h.NoCluster = s.Flags.NoCluster
 		}
 	case command.ByFunction:
 		h = ScriptHint{Name: string(args[1]), Declared: true}
 		if f, ok := m.functions.Load().Find(args[1]); ok {
-			h.Name, h.ReadsOnly, h.NoCluster = f.Library.SHA+" "+f.Name, f.Flags.NoWrites, f.Flags.NoCluster
+			h.Name = f.Library.SHA + " " + f.Name
+			h.ReadsOnly = f.Flags.NoWrites
+			h.NoCluster = f.Flags.NoCluster
 		}
 	}
 	h.ReadsOnly = h.ReadsOnly || spec.IsRead()

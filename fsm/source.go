@@ -163,8 +163,15 @@ func (s *Source) encode() string {
 
 func (st *state) readSource(text string) error {
 	r := wire.NewReader([]byte(text))
-	stage, generation, offset, db, total, skipped := r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Uvarint()
-	addr, id, stopped := r.Bytes(), r.Bytes(), r.Bytes()
+	stage := r.Uvarint()
+	generation := r.Uvarint()
+	offset := r.Uvarint()
+	db := r.Uvarint()
+	total := r.Uvarint()
+	skipped := r.Uvarint()
+	addr := r.Bytes()
+	id := r.Bytes()
+	stopped := r.Bytes()
 	if !r.Done() || stage > uint64(SourceStreaming) || db >= uint64(len(st.Databases)) || max(offset, total, skipped) > math.MaxInt64 {
 		return errors.New("it is not the state of a migration")
 	}

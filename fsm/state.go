@@ -156,7 +156,9 @@ func (st *state) freeze() *view {
 			v.keys += int64(db.Stored())
 		}
 	}
-	v.aux, v.uploads, v.recent = st.aux(), st.uploads.Freeze(), st.recent.Clone()
+	v.aux = st.aux()
+	v.uploads = st.uploads.Freeze()
+	v.recent = st.recent.Clone()
 	return v
 }
 

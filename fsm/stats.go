@@ -60,7 +60,8 @@ func (m *Machine) Stats() Stats {
 		LazyFreed: m.lazyFreed, Changes: m.changes.Load(), ExpiredActive: m.activeExpired.Load(), Memory: st.memory(),
 		Scripts: loadedScripts + evaluatedScripts, ScriptBytes: st.scripts.Bytes(), EvictedScripts: m.evictedScripts,
 		Loaded: m.loaded.Load(), ExpireCapped: m.capped.Load(), ExpireNanos: m.expireNanos.Load(), PayloadChecks: m.payloadChecks.Load()}
-	s.ExpiredFields, s.ExpiredFieldsActive = m.expiredFields.active+m.expiredFields.byCommands, m.expiredFields.active
+	s.ExpiredFields = m.expiredFields.active + m.expiredFields.byCommands
+	s.ExpiredFieldsActive = m.expiredFields.active
 	if v := m.frozen; v != nil {
 		s.KeysToSave, s.KeysSaved = v.keys, m.keysSaved.Load()
 	}

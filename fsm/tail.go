@@ -113,7 +113,9 @@ func (m *Machine) follow(t *Tail, elapsed int64, seed uint64, large bool) (again
 	ctx := m.readers.Get().(*commandContext)
 	defer m.readers.Put(ctx)
 	ctx.begin(m.state, &t.Call, seed)
-	ctx.Writing, ctx.Elapsed, ctx.tail = false, elapsed, t
+	ctx.Writing = false
+	ctx.Elapsed = elapsed
+	ctx.tail = t
 	ctx.Budget, ctx.retries = readAtOnce, !large
 	if large {
 		ctx.Budget = m.state.readWork()
@@ -201,7 +203,9 @@ func (m *Machine) serveTail(t *Tail, i int) bool {
 	defer m.readers.Put(ctx)
 	ctx.begin(m.state, &t.Call, 0)
 	ctx.Args = nil // they were parsed, and their work was counted, before
-	ctx.Writing, ctx.Budget, ctx.retries = false, m.tails.budget, false
+	ctx.Writing = false
+	ctx.Budget = m.tails.budget
+	ctx.retries = false
 	defer func() {
 		m.tails.budget = ctx.Budget
 		ctx.end()

@@ -94,7 +94,9 @@ func TestLargeMessages(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n, mb := start(t, "client-output-buffer-limit", "pubsub 3mb 0 0"), strings.Repeat("x", 1<<20)
 		setEntryBudget(n.srv, 3*len(mb)/push.BytesEncoded)
-		c, other, receivers := n.dial(), n.dial(), []*client{n.dial(), n.dial(), n.dial()}
+		c := n.dial()
+		other := n.dial()
+		receivers := []*client{n.dial(), n.dial(), n.dial()}
 		other.expect("subscribe other", "[subscribe other :1]")
 		for _, r := range receivers {
 			r.expect("subscribe c", "[subscribe c :1]")

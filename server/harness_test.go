@@ -109,7 +109,10 @@ func (n *node) follower(settings ...string) *node {
 func startServer(t testing.TB, o Options, open func(srv *Server, dir string) *testCluster) *node {
 	t.Helper()
 	dir := storagetest.MemoryDir(t)
-	o.Machine, o.Network, o.Version, o.RunID = fsm.New(), networkOf(t), "1.2.3", strings.Repeat("a", 40)
+	o.Machine = fsm.New()
+	o.Network = networkOf(t)
+	o.Version = "1.2.3"
+	o.RunID = strings.Repeat("a", 40)
 	if o.systemRoot == nil {
 		o.systemRoot = fstest.MapFS{} // without a cgroup
 	}

@@ -229,7 +229,9 @@ func TestInfoOfSnapshots(t *testing.T) {
 		check(map[string]string{"rdb_last_bgsave_time_sec": "-1", "rdb_bgsave_in_progress": "0", "rdb_current_bgsave_time_sec": "-1",
 			"rdb_last_bgsave_status": "ok", "rdb_saves": "0", "raft_log_bytes": "4711", "aof_current_size": "4711"})
 		n.cluster.changeStatus(func(s *Status) {
-			s.SnapshotTook, s.Snapshots, s.LastSnapshot = 3*time.Second, 2, time.Unix(1700000000, 0)
+			s.SnapshotTook = 3 * time.Second
+			s.Snapshots = 2
+			s.LastSnapshot = time.Unix(1700000000, 0)
 			s.SnapshotBegan, s.SnapshotFailed = time.Now().Add(-7*time.Second), true
 			s.SnapshotBytes, s.SinceEntries, s.SinceBytes = 12, 34, 56
 		})

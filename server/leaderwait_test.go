@@ -33,7 +33,9 @@ type outage struct {
 func interrupt(n *node) *outage {
 	o := &outage{testCluster: n.cluster, hanging: make(chan struct{}, 1), changed: make(chan struct{})}
 	o.set(func(f *faults) {
-		f.beforeRead, f.beforePropose, f.beforeForward = o.beforeRead, o.beforePropose, o.beforeForward
+		f.beforeRead = o.beforeRead
+		f.beforePropose = o.beforePropose
+		f.beforeForward = o.beforeForward
 	})
 	setCluster(n.srv, o)
 	return o

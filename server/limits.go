@@ -28,7 +28,8 @@ func (l *clientLimits) connOptions() resp.Options {
 // it.
 func (l *clientLimits) update() {
 	next := resp.DefaultLimits()
-	next.MaxBulk, next.MaxQuery = l.node.Machine.ProtoMaxBulk(), l.node.Config.Int("client-query-buffer-limit")
+	next.MaxBulk = l.node.Machine.ProtoMaxBulk()
+	next.MaxQuery = l.node.Config.Int("client-query-buffer-limit")
 	if old := l.input.Load(); old == nil || *old != next {
 		l.input.Store(&next)
 	}

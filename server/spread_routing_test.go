@@ -48,7 +48,9 @@ func TestEachMoveHasItsOwnTimeLimit(t *testing.T) {
 		c := startThreeGroups(t)
 		c.client.expect("RPUSH foo a", ":1")
 		c.client.expect("CONFIG SET request-timeout 100", "+OK")
-		slot, owner, until := int(command.Slot([]byte("foo"))), 2, time.Now().Add(200*time.Millisecond)
+		slot := int(command.Slot([]byte("foo")))
+		owner := 2
+		until := time.Now().Add(200 * time.Millisecond)
 		c.onRequest(func() {
 			if time.Now().Before(until) {
 				c.move(slots.Range(slot, slot), owner, 3-owner)

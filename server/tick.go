@@ -68,7 +68,8 @@ func (s *Server) doPeriodicWork(now time.Time, state *tickState) (busy bool) {
 		g.Eviction.Check(now)
 		g.Capacity.Check(now)
 		g.Indexes.Check()
-		moreToFree, hasRemoteWaiters := g.Tidy(now.Add(tickEvery/4)), g.LookAfterWaiters()
+		moreToFree := g.Tidy(now.Add(tickEvery / 4))
+		hasRemoteWaiters := g.LookAfterWaiters()
 		busy = busy || moreToFree || hasRemoteWaiters
 	}
 	if s.node.Memory.Check() {

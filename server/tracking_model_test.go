@@ -126,7 +126,10 @@ type trackingStep struct {
 }
 
 func (m *trackingCache) start(t *testing.T, w *trackingWriter, rnd *rand.Rand) {
-	m.t, m.w, m.rnd, m.kept = t, w, rnd, map[string]string{}
+	m.t = t
+	m.w = w
+	m.rnd = rnd
+	m.kept = map[string]string{}
 	m.c = m.at.dial()
 	m.c.do("HELLO 3")
 	track := m.track

@@ -488,7 +488,10 @@ func TestTrackingExpensive(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n := start(t)
 		setEntryBudget(n.srv, 20_000)
-		c, b, own, other := n.tracker(""), n.tracker("bcast prefix k"), n.tracker("bcast noloop prefix k"), n.dial()
+		c := n.tracker("")
+		b := n.tracker("bcast prefix k")
+		own := n.tracker("bcast noloop prefix k")
+		other := n.dial()
 		const many = `eval "for i=1,%d do redis.call('set','k'..i,'v') end" 0`
 		for range 5 { // each of these is a separate entry
 			other.do(fmt.Sprintf(many, 10))

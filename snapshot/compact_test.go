@@ -104,7 +104,9 @@ func TestDamagedHashes(t *testing.T) {
 		copy(b[at:], to)
 		return b
 	}
-	lp, zl, zm := listpackOf("ab", 5000, "c", "d"), ziplistOf("ab", 5000, "c", "d"), zipmapOf("a", "b", "c", "d")
+	lp := listpackOf("ab", 5000, "c", "d")
+	zl := ziplistOf("ab", 5000, "c", "d")
+	zm := zipmapOf("a", "b", "c", "d")
 	tests := map[Type]map[string][]byte{
 		TypeHashListpack: {
 			"nothing": {}, "one byte": {0xff}, "header alone": lp[:6], "no end": damage(lp, -1, 0),

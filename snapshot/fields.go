@@ -106,7 +106,9 @@ func (r *Reader) packedFields(visit FieldVisitor) error {
 	var digits [2][maxDigits]byte
 	for !p.end() {
 		r.countElement()
-		field, value, deadline := p.next(), p.next(), p.integer()
+		field := p.next()
+		value := p.next()
+		deadline := p.integer()
 		if p.bad || deadline < 0 || deadline > latestRedisDeadline {
 			return r.corrupt("a deadline of a field that is out of range")
 		}

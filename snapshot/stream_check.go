@@ -32,7 +32,9 @@ func (c *streamCheck) node(key StreamID, lp []byte) error {
 	}
 	c.any, c.key = true, key
 	p := listpackCursor{lp: lp, at: listpackHeader}
-	live, deleted, names := p.integer(), p.integer(), p.integer()
+	live := p.integer()
+	deleted := p.integer()
+	names := p.integer()
 	p.skip(names)
 	if p.integer() != 0 || p.bad {
 		return streamError("a node without a head")

@@ -124,7 +124,9 @@ func TestFormat(t *testing.T) {
 }
 
 func TestWriterCompletesFiles(t *testing.T) {
-	dir, l, now := filepath.Join(t.TempDir(), "new"), &testLog{first: 1, last: 5}, time.Now()
+	dir := filepath.Join(t.TempDir(), "new")
+	l := &testLog{first: 1, last: 5}
+	now := time.Now()
 	w := newTestWriter(dir, "a", l)
 	w.step(now, false)
 	wantFiles(t, dir, "1-")

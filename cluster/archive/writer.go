@@ -250,7 +250,9 @@ func (w *Writer) resume(oldest uint64) error {
 	if next == 0 {
 		first, next = oldest, oldest
 	}
-	w.first, w.next, w.past.found = first, next, next-1
+	w.first = first
+	w.next = next
+	w.past.found = next - 1
 	return nil
 }
 

@@ -77,7 +77,9 @@ func TestRefusals(t *testing.T) {
 func TestDamagedIdentityIsNamed(t *testing.T) {
 	var said bytes.Buffer
 	o := testOptions(t)
-	o.NodeID, o.CanRejoin, o.Log = "n1", true, slog.New(slog.NewTextHandler(&said, nil))
+	o.NodeID = "n1"
+	o.CanRejoin = true
+	o.Log = slog.New(slog.NewTextHandler(&said, nil))
 	path := filepath.Join(o.Path, identityFile)
 	if err := os.WriteFile(path, []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)

@@ -190,7 +190,9 @@ func (c *connector) dial(attempt *dialAttempt) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.current, c.lastErr, c.dialing = attempt.conn, err, nil
+	c.current = attempt.conn
+	c.lastErr = err
+	c.dialing = nil
 	if err == nil {
 		c.backoff = 0
 	} else {

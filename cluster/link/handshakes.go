@@ -140,7 +140,8 @@ type sourceHeap []*source
 func (h sourceHeap) Len() int { return len(h) }
 
 func (h sourceHeap) Less(i, j int) bool {
-	x, y := h[i].handshakes.Len()-h[i].allowance, h[j].handshakes.Len()-h[j].allowance
+	x := h[i].handshakes.Len() - h[i].allowance
+	y := h[j].handshakes.Len() - h[j].allowance
 	if x != y {
 		return x > y
 	}

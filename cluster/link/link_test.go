@@ -194,7 +194,9 @@ func TestSizes(t *testing.T) {
 func TestMaxInFlight(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		limits := testTimeouts()
-		limits.handshake, limits.ping, limits.idle = time.Second, 500*time.Millisecond, 500*time.Millisecond
+		limits.handshake = time.Second
+		limits.ping = 500 * time.Millisecond
+		limits.idle = 500 * time.Millisecond
 		configure := func(o *Options) {
 			o.timeouts = limits
 			o.Priority = func(kind byte) bool { return kind == 9 }

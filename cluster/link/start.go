@@ -16,7 +16,8 @@ func (l *Link) Start(to string, kind byte, group int, body []byte, done func(ans
 		return Started{}, false
 	}
 	call := l.calls.Get().(*pendingCall)
-	call.request, call.onDone = frame{kind: kind, group: uint16(group), body: body}, done
+	call.request = frame{kind: kind, group: uint16(group), body: body}
+	call.onDone = done
 	if conn.enqueue(call) != nil {
 		l.recycle(call)
 		return Started{}, false

@@ -70,7 +70,9 @@ func TestTLS(t *testing.T) {
 			var log testLog
 			client := startLink(t, "client", func(o *Options) { o.TLS, o.Secret = c.dialer, []byte(c.secret) })
 			server := startLink(t, "server", func(o *Options) {
-				o.TLS, o.Secret, o.Log = c.server, []byte("s"), slog.New(slog.NewTextHandler(&log, nil))
+				o.TLS = c.server
+				o.Secret = []byte("s")
+				o.Log = slog.New(slog.NewTextHandler(&log, nil))
 			})
 			body := bytes.Repeat([]byte("redraft "), 100_000)
 			answer, err := client.Call(testContext(t), server.Addr(), 0, 0, body)

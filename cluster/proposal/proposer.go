@@ -136,7 +136,10 @@ func (p *Proposer) Requests() *Requests { return &p.requests }
 // enqueue adds a proposal to the last batch in the queue, or to a new one. It returns the batch and the index of the
 // proposal's first item in it.
 func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
-	l, r, items, size := w.leadership, w.request, w.items, w.size
+	l := w.leadership
+	r := w.request
+	items := w.items
+	size := w.size
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {

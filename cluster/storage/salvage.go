@@ -89,7 +89,9 @@ func (s *Salvaged) findLastEntry() {
 			s.Why = fmt.Sprintf("entry %d: %v", i, err)
 			return
 		}
-		s.first, s.last, s.Term = s.Snapshot+1, i, max(s.Term, e.Term)
+		s.first = s.Snapshot + 1
+		s.last = i
+		s.Term = max(s.Term, e.Term)
 	}
 }
 

@@ -26,7 +26,9 @@ func (s failingStreams) Dial(raft.ServerAddress, time.Duration) (net.Conn, error
 func TestHeartbeatToStartingNode(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		leader, _ := startRafts(t)
-		errStarting, errEnded, attempts := errors.New("starting"), errors.New("ended"), 0
+		errStarting := errors.New("starting")
+		errEnded := errors.New("ended")
+		attempts := 0
 		try := func() error {
 			attempts++
 			if attempts <= 3 {

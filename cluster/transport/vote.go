@@ -51,7 +51,8 @@ func (t *Transport) lacksConfirmed(request any) bool {
 	case *raft.RequestPreVoteRequest:
 		term, index = request.LastLogTerm, request.LastLogIndex
 	}
-	confirmedTerm, confirmedIndex := t.options.ConfirmedTerm, t.options.ConfirmedIndex
+	confirmedTerm := t.options.ConfirmedTerm
+	confirmedIndex := t.options.ConfirmedIndex
 	if t.options.Confirmed != nil {
 		confirmedTerm, confirmedIndex = t.options.Confirmed()
 	}

@@ -64,9 +64,13 @@ func measureConsumed(o *options, w workload, c *cluster) (feedSample, error) {
 
 // printConsumed says whether the consumer has kept up, over all rounds.
 func printConsumed(rounds []feedSample) {
-	received, writes, longest := 0, 0, time.Duration(0)
+	received := 0
+	writes := 0
+	longest := time.Duration(0)
 	for _, s := range rounds {
-		received, writes, longest = received+s.changes, writes+s.total, max(longest, s.lag)
+		received = received + s.changes
+		writes = writes + s.total
+		longest = max(longest, s.lag)
 	}
 	fmt.Printf("    the consumer got %d changes for %d writes, and was current %.1f ms after the last reply (at most %.1f ms)\n",
 		received, writes, median(len(rounds), func(i int) float64 { return rounds[i].lag.Seconds() * 1000 }), longest.Seconds()*1000)

@@ -72,7 +72,10 @@ func nodeMemory(o *options, names []string) error {
 		for _, n := range c.nodes {
 			all, errResident := resident(n)
 			data, errData := dataBytes(n)
-			sum, most, residents, err = sum+data, max(most, data), residents+all, errors.Join(err, errResident, errData)
+			sum = sum + data
+			most = max(most, data)
+			residents = residents + all
+			err = errors.Join(err, errResident, errData)
 		}
 		c.stop()
 		if err != nil {

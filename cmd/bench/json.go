@@ -91,7 +91,9 @@ func pathRequests(documents, records int) map[string][][]byte {
 		requests[command] = append(requests[command], load.AppendRequest(nil, command, args...))
 	}
 	for i := range 300_000 {
-		key, field, value := load.Key(rand.IntN(documents)), fmt.Sprint("user", rand.IntN(records)), fmt.Sprintf("name %0*d", 8+i%8, i)
+		key := load.Key(rand.IntN(documents))
+		field := fmt.Sprint("user", rand.IntN(records))
+		value := fmt.Sprintf("name %0*d", 8+i%8, i)
 		add("HGET", "hash"+key, field)
 		add("HSET", "hash"+key, field, value)
 		add("JSON.GET", key, "$."+field+".name")

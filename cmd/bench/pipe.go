@@ -21,7 +21,9 @@ func measurePipe(o *options, w workload, c *cluster) (sample, error) {
 	host, port, _ := net.SplitHostPort(c.nodes[0].Addr)
 	cmd := exec.Command("redis-cli", "-h", host, "-p", port, "--pipe")
 	cmd.Stdin = bytes.NewReader(input)
-	used, usedFirst, began := c.cpuTime(), cpuTimeOf(c.nodes[0]), time.Now()
+	used := c.cpuTime()
+	usedFirst := cpuTimeOf(c.nodes[0])
+	began := time.Now()
 	if out, err := cmd.CombinedOutput(); err != nil { // also after an error reply
 		return sample{}, fmt.Errorf("redis-cli --pipe: %w: %.200s", err, out)
 	}

@@ -28,13 +28,16 @@ type largeStep struct {
 // largeCases returns lists of steps. Each list runs on a new cluster. All sizes are in proportion to keys.
 func largeCases(keys int) [][]largeStep {
 	scaled := func(full int64) int { return int(full * int64(keys) / fullKeys) }
-	length, sets, members := scaled(512<<20), scaled(200_000), scaled(3_000_000)
+	length := scaled(512 << 20)
+	sets := scaled(200_000)
+	members := scaled(3_000_000)
 	pair := func(i int) []string { return []string{load.Key(i), fmt.Sprintf("%064d", i)} }
 	single := func(i int) []string { return []string{load.Key(i)} }
 	command := func(name string, args ...string) func(string) error {
 		return exchange(load.AppendRequest(nil, name, args...), 1)
 	}
-	multi, kilobyte := load.AppendRequest[string](nil, "MULTI"), strings.Repeat("v", 1000)
+	multi := load.AppendRequest[string](nil, "MULTI")
+	kilobyte := strings.Repeat("v", 1000)
 	for i := range sets {
 		multi = load.AppendRequest(multi, "SET", load.Key(i), kilobyte)
 	}
@@ -146,7 +149,8 @@ func (c *cluster) measureLarge(step largeStep) (string, error) {
 		return "", err
 	}
 	before, term := c.peakMB(), c.term()
-	stopGet, stopSet := probe(first.Addr, "GET", "probe"), probe(first.Addr, "SET", "probe", "1")
+	stopGet := probe(first.Addr, "GET", "probe")
+	stopSet := probe(first.Addr, "SET", "probe", "1")
 	began := time.Now()
 	err := step.run(addr)
 	took := time.Since(began)

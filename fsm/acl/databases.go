@@ -87,7 +87,8 @@ func (d *databases) String() string {
 	var text []byte
 	separator := someDatabases
 	for _, n := range d.numbers {
-		text, separator = strconv.AppendInt(append(text, separator...), int64(n), 10), ","
+		text = strconv.AppendInt(append(text, separator...), int64(n), 10)
+		separator = ","
 	}
 	return string(text)
 }

@@ -236,7 +236,10 @@ func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 			}
 		}
 		if on > off && (!ok || off < leastOff || off == leastOff && on > mostOn) {
-			best, leastOff, mostOn, ok = c, off, on, true
+			best = c
+			leastOff = off
+			mostOn = on
+			ok = true
 		}
 	}
 	return best, ok

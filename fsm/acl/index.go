@@ -52,7 +52,9 @@ func (s *selector) channelIndex() *index {
 func (s *selector) commandIndex() *index {
 	x := s.getIndex()
 	if x.rulePositions == nil {
-		x.rulePositions, x.below, x.lastCategory = make(map[string]int, len(s.commands)), map[string][]int{}, 0
+		x.rulePositions = make(map[string]int, len(s.commands))
+		x.below = map[string][]int{}
+		x.lastCategory = 0
 		for i := 1; i < len(s.commands); i++ {
 			x.add(s.commands[i], i)
 		}

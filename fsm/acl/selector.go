@@ -40,7 +40,10 @@ func newSelector(channels bool) selector {
 
 func (s *selector) clone() selector {
 	c := *s
-	c.keys, c.channels, c.commands, c.index = slices.Clone(s.keys), slices.Clone(s.channels), slices.Clone(s.commands), nil
+	c.keys = slices.Clone(s.keys)
+	c.channels = slices.Clone(s.channels)
+	c.commands = slices.Clone(s.commands)
+	c.index = nil
 	return c
 }
 
@@ -48,9 +51,13 @@ func (s *selector) clone() selector {
 func (s *selector) apply(word string) error {
 	switch word {
 	case "allkeys", "~*", "resetkeys":
-		s.allKeys, s.keys, s.getIndex().keyPositions = word != "resetkeys", nil, nil
+		s.allKeys = word != "resetkeys"
+		s.keys = nil
+		s.getIndex().keyPositions = nil
 	case "allchannels", "&*", "resetchannels":
-		s.allChannels, s.channels, s.getIndex().channelSet = word != "resetchannels", nil, nil
+		s.allChannels = word != "resetchannels"
+		s.channels = nil
+		s.getIndex().channelSet = nil
 	case "allcommands":
 		s.addCommand(rule{allow: true, name: all})
 	case "nocommands":

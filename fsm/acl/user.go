@@ -160,11 +160,17 @@ func (u *User) apply(word string, channels bool) error {
 	case "sanitize-payload":
 		u.sanitize = sanitizeAlways
 	case "nopass", "resetpass":
-		u.nopass, u.passwords, u.passwordPositions = word == "nopass", nil, nil
+		u.nopass = word == "nopass"
+		u.passwords = nil
+		u.passwordPositions = nil
 	case "clearselectors":
 		u.selectors = u.selectors[:1]
 	case "reset":
-		u.enabled, u.nopass, u.passwords, u.passwordPositions, u.sanitize = false, false, nil, nil, sanitizeAlways
+		u.enabled = false
+		u.nopass = false
+		u.passwords = nil
+		u.passwordPositions = nil
+		u.sanitize = sanitizeAlways
 		u.selectors = []selector{newSelector(channels)}
 	default:
 		if word[0] == '#' || word[0] == '!' {

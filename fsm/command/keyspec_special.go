@@ -118,7 +118,8 @@ func SortKeys() []KeySpec {
 // STORE and STOREDIST. Each of these words may also be the name of the other's destination. options is the index
 // of the first argument that may be an option: 6 or 5.
 func GeoRadiusKeys(options int) []KeySpec {
-	store, dist := KeyAfter("STORE", options, OW|Update), KeyAfter("STOREDIST", options, OW|Update)
+	store := KeyAfter("STORE", options, OW|Update)
+	dist := KeyAfter("STOREDIST", options, OW|Update)
 	for _, spec := range [][]KeySpec{store, dist} {
 		keyword := spec[0].Begin.Keyword
 		spec[0].locate = func(args [][]byte) (int, int, bool) {

@@ -70,7 +70,8 @@ func angle(y, x pair) pair {
 	ratio := y.hi / x.hi
 	about := float64(math.Round(32*ratio*(0.785+float64(0.273*(1-ratio)))) / 32)
 	if about != 0 {
-		sine, cosine := sinePlusQuarters(pair{hi: about}, 0), sinePlusQuarters(pair{hi: about}, 1)
+		sine := sinePlusQuarters(pair{hi: about}, 0)
+		cosine := sinePlusQuarters(pair{hi: about}, 1)
 		y, x = y.times(cosine).minus(x.times(sine)), x.times(cosine).plus(y.times(sine))
 	}
 	t := y.over(x)

@@ -115,7 +115,10 @@ func TestRangesCover(t *testing.T) {
 	for range 3000 {
 		s := Shape{Center: Point{r.Float64()*200 - 100, r.Float64()*100 - 50}, Unit: []float64{1, 1000, 0.3048}[r.IntN(3)]}
 		size := math.Pow(10, r.Float64()*6.2) / s.Unit
-		s.Radius, s.Box, s.Width, s.Height = size, r.IntN(2) == 0, size*(0.5+r.Float64()), size*(0.5+r.Float64())
+		s.Radius = size
+		s.Box = r.IntN(2) == 0
+		s.Width = size * (0.5 + r.Float64())
+		s.Height = size * (0.5 + r.Float64())
 		ranges := s.Ranges()
 		if len(ranges) == 0 || len(ranges) > 9 {
 			t.Fatalf("got %d ranges, want 1 to 9", len(ranges))

@@ -156,7 +156,9 @@ func inRange(a, b, c byte, fold bool) bool {
 		low, high = high, low
 	}
 	if fold {
-		low, high, c = int8(lower(byte(low))), int8(lower(byte(high))), lower(c)
+		low = int8(lower(byte(low)))
+		high = int8(lower(byte(high)))
+		c = lower(c)
 	}
 	return low <= int8(c) && int8(c) <= high
 }

@@ -10,7 +10,10 @@ import (
 func (db *Database) Check() error {
 	var errs []error
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	keys, expires, objects, expiringHashes := 0, 0, 0, 0
+	keys := 0
+	expires := 0
+	objects := 0
+	expiringHashes := 0
 	bytes := int64(0)
 	db.eachStored(func(ref Ref) {
 		keys++

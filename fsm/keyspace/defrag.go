@@ -61,7 +61,9 @@ func (db *Database) Compact(limit int) (more bool) {
 // nextSlot moves the cursor to the next hash slot.
 func (db *Database) nextSlot() {
 	c := &db.defrag
-	c.position, c.inside, c.slotsLeft = position{slot: (c.slot + 1) % slotCount}, 0, max(0, c.slotsLeft-1)
+	c.position = position{slot: (c.slot + 1) % slotCount}
+	c.inside = 0
+	c.slotsLeft = max(0, c.slotsLeft-1)
 }
 
 // defragSlot continues in the cursor's slot and returns how many cells it has looked at.

@@ -43,7 +43,9 @@ func (db *Database) Freeze() *View {
 func (db *Database) FreezeVisible() *View {
 	v := db.Freeze()
 	if db.part != nil {
-		v.omitted, v.keys, v.expires = db.part.hidden, db.Len(), db.Expires()
+		v.omitted = db.part.hidden
+		v.keys = db.Len()
+		v.expires = db.Expires()
 	}
 	return v
 }

@@ -154,7 +154,9 @@ func readHeader(r *wire.Reader) (h Header, args uint64) {
 		o := ReadOrigin(r)
 		h.Author = &o
 	}
-	h.Tracked, h.Partial, h.Imports = first&flagTracked != 0, first&flagPartial != 0, first&flagImports != 0
+	h.Tracked = first&flagTracked != 0
+	h.Partial = first&flagPartial != 0
+	h.Imports = first&flagImports != 0
 	h.Travels = first&flagTravels != 0
 	if first&flagFollowing != 0 {
 		following := r.Uvarint()

@@ -278,7 +278,9 @@ func (s *commandReply) RESP3() bool { return s.protocol == 3 }
 // commandArguments returns the arguments of redis.call as those of a command. Numbers are converted with all
 // digits.
 func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
-	values, size, numbers := vm.StateOf(L).Arguments(), 0, 0
+	values := vm.StateOf(L).Arguments()
+	size := 0
+	numbers := 0
 	for _, v := range values {
 		if s, ok := v.(lua.LString); ok {
 			size += len(s)

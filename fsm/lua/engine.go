@@ -180,11 +180,17 @@ func (e *Engine) begin(host Host, limits Limits) {
 		e.useEdition(limits.Edition)
 	}
 	e.host, e.limits = host, limits
-	e.steps, e.memory, e.libraryStepsUsed = limits.Steps, limits.Memory, 0
+	e.steps = limits.Steps
+	e.memory = limits.Memory
+	e.libraryStepsUsed = 0
 	e.checkpoint = max(0, e.steps-checkInterval)
 	e.halted, e.panicked, e.protocol = running, nil, 2
-	e.heldBytes, e.temporaryBytes, e.newTables = 0, 0, nil
-	e.addresses, e.addressed, e.ownError = nil, nil, nil
+	e.heldBytes = 0
+	e.temporaryBytes = 0
+	e.newTables = nil
+	e.addresses = nil
+	e.addressed = nil
+	e.ownError = nil
 	e.errorPlace, e.usedServer = codePlace{}, false
 	e.json.defaults()
 }
@@ -266,7 +272,11 @@ func (e *Engine) end() {
 	e.journal.Undo()
 	e.room.keys, e.room.args = vm.Reusable{}, vm.Reusable{}
 	e.main.SetTop(0)
-	e.host, e.addresses, e.addressed, e.panicked, e.ownError = noHost{}, nil, nil, nil, nil
+	e.host = noHost{}
+	e.addresses = nil
+	e.addressed = nil
+	e.panicked = nil
+	e.ownError = nil
 }
 
 // arrayOf returns a table with strings.
@@ -302,5 +312,8 @@ func (e *Engine) CompileSteps() int64 { return e.compileSteps }
 
 // ResetSteps sets StepsUsed and CompileSteps to 0.
 func (e *Engine) ResetSteps() {
-	e.libraryStepsUsed, e.limits.Steps, e.steps, e.compileSteps = 0, 0, 0, 0
+	e.libraryStepsUsed = 0
+	e.limits.Steps = 0
+	e.steps = 0
+	e.compileSteps = 0
 }

@@ -37,7 +37,9 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 // execute executes an instruction if gopher-lua must not, and reports whether it did. gopher-lua knows neither small tables nor the
 // journal, its powers are not portable, and it copies long strings at once.
 func (t *thread) execute(f *vm.Frame, inst uint32) bool {
-	e, L, a := t.engine, t.L, f.LocalBase+int(operandA(inst))
+	e := t.engine
+	L := t.L
+	a := f.LocalBase + int(operandA(inst))
 	switch inst >> 26 {
 	case opGetTable, opGetTableKS, opSelf:
 		object := t.register(f, operandB(inst))
@@ -83,7 +85,8 @@ func (t *thread) prepareList(f *vm.Frame, inst uint32) {
 
 // concat executes the operator .. if all operands are strings, and reports whether it did.
 func (t *thread) concat(f *vm.Frame, inst uint32) bool {
-	values, size := t.inside.Registry.Array[f.LocalBase:][operandB(inst):operandC(inst)+1], 0
+	values := t.inside.Registry.Array[f.LocalBase:][operandB(inst) : operandC(inst)+1]
+	size := 0
 	for _, v := range values {
 		s, ok := v.(lua.LString)
 		if !ok {

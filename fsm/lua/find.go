@@ -97,7 +97,9 @@ func stringGMatch(e *Engine, L *lua.LState) int {
 }
 
 func stringGSub(e *Engine, L *lua.LState) int {
-	s, pattern, with := checkString(L, 1), checkString(L, 2), L.Get(3)
+	s := checkString(L, 1)
+	pattern := checkString(L, 2)
+	with := L.Get(3)
 	switch with.(type) {
 	case lua.LString, lua.LNumber, *lua.LTable, *lua.LFunction:
 	default:

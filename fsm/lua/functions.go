@@ -23,7 +23,9 @@ import (
 // time that Redis allows. They are not configurable, so that a library that was loaded once can always be loaded
 // again. The other fields do not change.
 func (l Limits) loading() Limits {
-	l.Steps, l.Spent, l.Memory = StepsPerSecond/2, 0, 64<<20
+	l.Steps = StepsPerSecond / 2
+	l.Spent = 0
+	l.Memory = 64 << 20
 	if l.Large {
 		l.Memory = 256 << 20
 	}
@@ -146,7 +148,8 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 	keys, args := e.beginCall(&c)
 	e.libraryStepsUsed, e.journal.Shared = in.steps, in.shared
 	e.reset(in.registers)
-	threadOf(e.main).countedRegisters, e.runningCode = in.countedRegisters, l.code.forLimits(c.Limits)
+	threadOf(e.main).countedRegisters = in.countedRegisters
+	e.runningCode = l.code.forLimits(c.Limits)
 	callback := in.callbacks[name]
 	if callback == nil {
 		out.Error("ERR " + errNoFunctions)
@@ -166,10 +169,14 @@ func (e *Engine) register(l *Library, limits Limits, log func(level int, text st
 	e.reset(initialRegistry)
 	e.begin(loadingHost{log: log}, limits)
 	defer e.main.SetTop(0)
-	e.registering, e.registered, e.registeredNames = true, nil, map[string]struct{}{}
+	e.registering = true
+	e.registered = nil
+	e.registeredNames = map[string]struct{}{}
 	e.setLibraryGlobals(e.loadingGlobals)
 	defer func() {
-		e.registering, e.registered, e.registeredNames = false, nil, nil
+		e.registering = false
+		e.registered = nil
+		e.registeredNames = nil
 		e.setLibraryGlobals(e.globals)
 	}()
 	e.runningCode = l.code.forLimits(limits)

@@ -121,7 +121,8 @@ func mathRandom(e *Engine, L *lua.LState) int {
 		}
 		L.Push(lua.LNumber(math.Floor(r*float64(upper)) + 1))
 	case 2:
-		lower, upper := int32(clib.ToInt64(checkNumber(L, 1))), int32(clib.ToInt64(checkNumber(L, 2)))
+		lower := int32(clib.ToInt64(checkNumber(L, 1)))
+		upper := int32(clib.ToInt64(checkNumber(L, 2)))
 		if lower > upper {
 			badArgument(L, 2, "interval is empty")
 		}

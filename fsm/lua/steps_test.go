@@ -48,7 +48,10 @@ func TestStepsOfLevelSeven(t *testing.T) {
 // levelSeven returns ample limits with the rules of feature level 7.
 func levelSeven() Limits {
 	l := ample()
-	l.CountAll, l.CountRest, l.Portable, l.Lenient = true, true, true, true
+	l.CountAll = true
+	l.CountRest = true
+	l.Portable = true
+	l.Lenient = true
 	return l
 }
 

@@ -47,7 +47,8 @@ func stringLen(_ *Engine, L *lua.LState) int {
 
 func stringSub(e *Engine, L *lua.LState) int {
 	s := checkString(L, 1)
-	from, to := max(position(checkInt(L, 2), len(s)), 1), min(position(optInt(L, 3, -1), len(s)), len(s))
+	from := max(position(checkInt(L, 2), len(s)), 1)
+	to := min(position(optInt(L, 3, -1), len(s)), len(s))
 	if from > to {
 		return e.push(L, "")
 	}

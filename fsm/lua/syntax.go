@@ -211,7 +211,9 @@ func (w *syntaxWalk) expression(list ...*ast.Expr) {
 // countNode counts what only Limits.Large needs to know of an expression.
 func (w *syntaxWalk) countNode(e *ast.Expr) {
 	operators := w.operators
-	w.nodes, w.lookups, w.operators = w.nodes+1, w.lookups+lookupsPerStep*operators, 0
+	w.nodes = w.nodes + 1
+	w.lookups = w.lookups + lookupsPerStep*operators
+	w.operators = 0
 	switch node := (*e).(type) {
 	case *ast.NumberExpr, *ast.StringExpr:
 		w.literals = append(w.literals, e)

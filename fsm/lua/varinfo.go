@@ -131,7 +131,9 @@ func (e *Engine) variableSetBy(L *lua.LState, fn *lua.LFunction, pc int, inst ui
 		}
 	case lua.OP_GETUPVAL:
 		if at := int(operandB(inst)); at < len(fn.Proto.DbgUpvalues) {
-			kind, name, ok = "upvalue", fn.Proto.DbgUpvalues[at], true
+			kind = "upvalue"
+			name = fn.Proto.DbgUpvalues[at]
+			ok = true
 		}
 	case lua.OP_MOVE:
 		if from := operandB(inst); from < operandA(inst) {

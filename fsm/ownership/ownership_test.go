@@ -70,7 +70,9 @@ func TestTargetDecidesOnce(t *testing.T) {
 
 func TestSeal(t *testing.T) {
 	t.Parallel()
-	s, in, out := New(1), Attempt{0, 1, 1, slots.Range(0, 9)}, Attempt{1, 2, 1, slots.Range(0, 9)}
+	s := New(1)
+	in := Attempt{0, 1, 1, slots.Range(0, 9)}
+	out := Attempt{1, 2, 1, slots.Range(0, 9)}
 	expect(t, New(0).Seal(), Invalid)
 	s.Arrive(in)
 	s.Take(in, Receipt{}, 0, 8)
@@ -106,7 +108,9 @@ func TestStatus(t *testing.T) {
 
 func TestEncoding(t *testing.T) {
 	t.Parallel()
-	s, in, out := New(1), Attempt{0, 1, 3, slots.Range(0, 9)}, Attempt{1, 2, 4, slots.Range(5, 5)}
+	s := New(1)
+	in := Attempt{0, 1, 3, slots.Range(0, 9)}
+	out := Attempt{1, 2, 4, slots.Range(5, 5)}
 	s.Arrive(in)
 	s.Take(in, Receipt{}, 0, 8)
 	s.Leave(out)

@@ -21,7 +21,9 @@ func (s *State) Leave(a Attempt) Answer {
 	case !a.Slots.Minus(s.Owned).IsEmpty():
 		return Refused
 	}
-	s.Outgoing, s.Stage, s.LastAttempt = a, Leaving, a.Number
+	s.Outgoing = a
+	s.Stage = Leaving
+	s.LastAttempt = a.Number
 	return OK
 }
 
@@ -148,7 +150,9 @@ func (s *State) Receive(source int, number, sequence, before, after uint64) (ans
 func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
 	last, problem := s.incoming(a)
 	if problem == OK && last != nil && last.Outcome == Pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
-		last.Outcome, last.Index, s.Owned = Taken, index, s.Owned.Union(a.Slots)
+		last.Outcome = Taken
+		last.Index = index
+		s.Owned = s.Owned.Union(a.Slots)
 	}
 	return s.CancelArrival(a)
 }

@@ -155,7 +155,8 @@ func SplitString(t testing.TB, value []byte) (s, rest []byte) {
 	case 1:
 		n, rest = int(value[0]&0x3F)<<8|int(value[1]), value[2:]
 	case 2:
-		n, rest = int(value[1])<<24|int(value[2])<<16|int(value[3])<<8|int(value[4]), value[5:]
+		n = int(value[1])<<24 | int(value[2])<<16 | int(value[3])<<8 | int(value[4])
+		rest = value[5:]
 	default:
 		t.Fatalf("string begins with %x", value[0])
 	}

@@ -18,7 +18,9 @@ func TestTree(t *testing.T) {
 	var now *tree[string]
 	rnd, model := rand.New(rand.NewPCG(1, 2)), map[string]bool{}
 	for i := range 3000 {
-		before, want, key := now, slices.Sorted(maps.Keys(model)), strconv.Itoa(rnd.IntN(200))
+		before := now
+		want := slices.Sorted(maps.Keys(model))
+		key := strconv.Itoa(rnd.IntN(200))
 		if rnd.IntN(2) == 0 {
 			now, model[key] = now.with(key, key), true
 		} else {

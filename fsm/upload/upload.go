@@ -90,7 +90,8 @@ func (s *Set) Add(p Part, now, limit int64) error {
 		if err := s.admit(p, limit); err != nil {
 			return err
 		}
-		i, s.uploads = len(s.uploads), append(s.uploads, &upload{id: p.ID, size: p.Size, ballast: newBallast(p)})
+		i = len(s.uploads)
+		s.uploads = append(s.uploads, &upload{id: p.ID, size: p.Size, ballast: newBallast(p)})
 	}
 	u := s.uploads[i]
 	switch end := p.Offset + int64(len(p.Data)); {

@@ -330,7 +330,9 @@ func TestDictDefragment(t *testing.T) {
 func TestDictNoAllocation(t *testing.T) {
 	m := NewMemory(arena.New(), testSeed)
 	d := filledDict(&m, 1000)
-	field, a, b := []byte("field 500"), []byte("one value"), bytes.Repeat([]byte("another value"), 10)
+	field := []byte("field 500")
+	a := []byte("one value")
+	b := bytes.Repeat([]byte("another value"), 10)
 	if n := testing.AllocsPerRun(100, func() {
 		d.Set(&m, field, a)
 		d.Set(&m, field, b)

@@ -114,7 +114,9 @@ func TestExpiringHashModel(t *testing.T) {
 	for range testsize.Of(30, 60) {
 		limits := HashLimits{Entries: r.IntN(40), Value: 10 + r.IntN(30)}
 		m := NewMemory(arena.New(), testSeed)
-		h, model, now := keepExpiring(&m, NewHash(&m)), map[string]expiringField{}, int64(1000)
+		h := keepExpiring(&m, NewHash(&m))
+		model := map[string]expiringField{}
+		now := int64(1000)
 		for range 20 {
 			if r.IntN(3) == 0 && !m.Frozen {
 				m.Freeze()

@@ -51,7 +51,9 @@ func (m *Memory) Pin() *Pin {
 	}
 	m.Epoch++
 	p := &Pin{epoch: m.Epoch}
-	m.pins, m.privateFrom, m.Frozen = append(m.pins, p), p.epoch, true
+	m.pins = append(m.pins, p)
+	m.privateFrom = p.epoch
+	m.Frozen = true
 	return p
 }
 

@@ -35,7 +35,8 @@ func (s *Set) Reserve(members [][]byte) (converted bool) {
 	if !s.packLimits.Listpack || s.dict != nil {
 		return false
 	}
-	asIntset, asListpack := len(members) <= s.limit, s.packLimits.allow(len(members), 0)
+	asIntset := len(members) <= s.limit
+	asListpack := s.packLimits.allow(len(members), 0)
 	empty := s.Len() == 0
 	if empty && asIntset {
 		_, asIntset = Text(members[0]).ParseInt()

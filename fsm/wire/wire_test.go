@@ -16,7 +16,10 @@ func TestReader(t *testing.T) {
 	b = append(b, "rest"...)
 	for n := range len(b) + 1 {
 		r := NewReader(b[:n])
-		number, word, single, fixed := r.Uvarint(), string(r.Bytes()), r.Byte(), r.Uint64()
+		number := r.Uvarint()
+		word := string(r.Bytes())
+		single := r.Byte()
+		fixed := r.Uint64()
 		if whole := n >= len(b)-len("rest"); r.Failed() == whole {
 			t.Fatalf("first %d bytes: Failed returned %v", n, r.Failed())
 		}

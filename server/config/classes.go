@@ -121,9 +121,11 @@ func (r Report) classifyEmptySave() {
 	switch {
 	case save == nil || save.Class != InForce || save.value != "":
 	case appendonly == nil:
-		save.Class, save.Note = NoEffect, "the node still writes its log and snapshots to dir; add `appendonly yes` to confirm that"
+		save.Class = NoEffect
+		save.Note = "the node still writes its log and snapshots to dir; add `appendonly yes` to confirm that"
 	case appendonly.Class == Refused:
-		save.Class, save.Note = Refused, "together with `appendonly no` ("+appendonly.Source+"); it can stay if that becomes `appendonly yes`"
+		save.Class = Refused
+		save.Note = "together with `appendonly no` (" + appendonly.Source + "); it can stay if that becomes `appendonly yes`"
 	}
 }
 

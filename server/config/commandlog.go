@@ -26,7 +26,8 @@ func trafficParameters() []*parameter.Spec {
 
 // checkSlotStats returns the canonical form of cluster-slot-stats-enabled.
 func checkSlotStats(value string) (string, error) {
-	words, kinds := strings.Split(strings.ToLower(value), " "), []string{"cpu", "net", "mem"}
+	words := strings.Split(strings.ToLower(value), " ")
+	kinds := []string{"cpu", "net", "mem"}
 	if slices.ContainsFunc(words, func(w string) bool { return w != "yes" && w != "no" && !slices.Contains(kinds, w) }) {
 		return "", errors.New("argument(s) must be one of the following: no, yes, cpu, net, mem")
 	}

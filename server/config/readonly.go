@@ -26,6 +26,8 @@ func (c *Config) translateReadOnly(ch *Change) {
 		return
 	}
 	if writes, ok := map[string]string{"yes": "readonly", "no": "forward"}[strings.ToLower(ch.Value)]; ok {
-		ch.Parameter, ch.Value, ch.old = c.byName["replica-writes"], writes, c.Get("replica-writes")
+		ch.Parameter = c.byName["replica-writes"]
+		ch.Value = writes
+		ch.old = c.Get("replica-writes")
 	}
 }

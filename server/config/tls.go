@@ -104,7 +104,8 @@ func (c *Config) TLS() (*TLS, error) {
 		t.HTTP = own.ServerConfig(identity.AuthNone)
 	}
 	if cluster {
-		t.Nodes, t.Connector = own.ServerConfig(identity.AuthRequired), own.ClientConfig("")
+		t.Nodes = own.ServerConfig(identity.AuthRequired)
+		t.Connector = own.ClientConfig("")
 		t.Nodes.SessionTicketsDisabled = true
 	}
 	return t, nil

@@ -136,7 +136,10 @@ func (h *host) lost(g *clustermap.Group) bool {
 
 // votersGone reports whether an open group has no leader, and at least half of its voters are not members of the cluster.
 func (h *host) votersGone(number int) bool {
-	v, root, voters, gone := h.View(number), h.View(0), 0, 0
+	v := h.View(number)
+	root := h.View(0)
+	voters := 0
+	gone := 0
 	for _, m := range v.Members {
 		if m.Voter {
 			voters++

@@ -130,11 +130,16 @@ func (p *promotion) isRecent() bool { return p != nil && time.Since(p.at) < newM
 
 // noteElection is called in each round of a leader, before its report.
 func (hc *hostedCopy) noteElection(g *clustermap.Group) {
-	m, e, term := hc.Map(), &hc.election, hc.View(hc.number).Term
+	m := hc.Map()
+	e := &hc.election
+	term := hc.View(hc.number).Term
 	if term == e.term {
 		return
 	}
-	e.term, e.at, e.pass, e.declined = term, time.Now(), false, false
+	e.term = term
+	e.at = time.Now()
+	e.pass = false
+	e.declined = false
 	wanted := e.claimedIn != 0 && term == e.claimedIn+1 || hc.asked(m, g) || m.Role(g.Status.Leader).Draining ||
 		hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
 	switch p, last := hc.promotion.Load(), g.Status.Leader; {

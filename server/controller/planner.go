@@ -45,7 +45,8 @@ func (c *Controller) plan(ctx context.Context) error {
 	p.waits.note(c.Log, c.waits(m, v), now)
 	sizesKnown := now.Sub(p.sawMove) > bytesInterval+2*longestPause // the groups have had time to report after the last move
 	members := nodes(m, v)
-	afterFailure, forSuccessor := p.retries.lasts(&m.Failure, now), p.successor.lasts(m, members, now)
+	afterFailure := p.retries.lasts(&m.Failure, now)
+	forSuccessor := p.successor.lasts(m, members, now)
 	o := placement.Options{AutoBalance: c.Root.AutoBalance() && sizesKnown, PauseMoves: afterFailure || forSuccessor}
 	d := o.Plan(m, members)
 	var err error

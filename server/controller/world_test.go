@@ -332,7 +332,9 @@ func (n *worldNode) propose(ctx context.Context, group int, items ...[]byte) (re
 			replies = []byte(strings.Repeat("-OOM\r\n", len(items)))
 			return nil
 		}
-		replies, index, leader = g.apply(items...), g.index, n.w.node(g.leader).controller
+		replies = g.apply(items...)
+		index = g.index
+		leader = n.w.node(g.leader).controller
 		n.w.checkFeeds()
 		return nil
 	})

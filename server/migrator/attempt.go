@@ -54,7 +54,9 @@ func (a *attempt) run(ctx context.Context) error {
 	if !from.Following() {
 		return errSuperseded
 	}
-	a.addr, a.at, a.next = from.Addr, from.SourcePosition, from.Generation
+	a.addr = from.Addr
+	a.at = from.SourcePosition
+	a.next = from.Generation
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer a.helpers.Wait()
 	defer cancel(nil)

@@ -31,7 +31,9 @@ func newBatch(items [][]byte, end int64, db int) batch {
 // add appends the batch that follows b.
 func (b *batch) add(next batch) {
 	b.items = append(b.items, next.items...)
-	b.bytes, b.end, b.db = b.bytes+next.bytes, next.end, next.db
+	b.bytes = b.bytes + next.bytes
+	b.end = next.end
+	b.db = next.db
 }
 
 // stream applies the stream until that fails. Another goroutine reads while this one waits for a proposal. The commands that arrive
@@ -60,7 +62,8 @@ func (a *attempt) readStream(ctx context.Context, r *commandReader, db int, q *q
 	commands := fsm.ForeignStream{DB: db}
 	for {
 		if !commands.InMulti() {
-			r.start, r.limit = r.offset, r.offset+min(a.c.Machine.MaxUpload(), offsetLimit/2)
+			r.start = r.offset
+			r.limit = r.offset + min(a.c.Machine.MaxUpload(), offsetLimit/2)
 		}
 		args, err := r.next()
 		if err != nil {

@@ -247,7 +247,9 @@ func (a *attempt) next() ([]byte, error) {
 func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 	began := time.Now()
 	err := a.expectOK(ctx, step, a.To, items...)
-	a.answered, a.sentBytes, a.sendTime = time.Now(), a.sentBytes+int64(size(items)), a.sendTime+time.Since(began)
+	a.answered = time.Now()
+	a.sentBytes = a.sentBytes + int64(size(items))
+	a.sendTime = a.sendTime + time.Since(began)
 	if text := replyError(""); errors.As(err, &text) && !repeatable(text) && size(items) > a.c.MaxItem() {
 		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), text)}
 	}

@@ -110,7 +110,10 @@ func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
 	if m.counted != a.Number {
 		m.counted = a.Number
 		m.progress.update(func(p *Progress) {
-			p.Succeeded, p.SlotsMoved, p.KeysMoved, p.Problem = p.Succeeded+1, p.SlotsMoved+int64(a.Slots.Len()), p.KeysMoved+keys, ""
+			p.Succeeded = p.Succeeded + 1
+			p.SlotsMoved = p.SlotsMoved + int64(a.Slots.Len())
+			p.KeysMoved = p.KeysMoved + keys
+			p.Problem = ""
 		})
 		m.report.moved(a, keys, m.c.Map().Moving().Intersect(o.Owned).Len())
 	}

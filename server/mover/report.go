@@ -63,7 +63,9 @@ func (r *report) moved(a fsm.Attempt, keys int64, left int) {
 	if !slices.Contains(r.targets, a.To) {
 		r.targets = append(r.targets, a.To)
 	}
-	r.slots, r.keys, r.lastAt = r.slots+a.Slots.Len(), r.keys+keys, time.Now()
+	r.slots = r.slots + a.Slots.Len()
+	r.keys = r.keys + keys
+	r.lastAt = time.Now()
 	r.meter.Extrapolate(uint64(r.slots), uint64(r.slots+left))
 	if r.warned {
 		r.log.Info("slots move again")
@@ -108,5 +110,8 @@ func (r *report) end() {
 		r.log.Info("slots have moved to other groups", "to", r.targets, "slots", r.slots, "keys", r.keys, "sent", meter.Size(sum.Done),
 			"took", sum.Elapsed.Round(time.Millisecond))
 	}
-	r.meter, r.targets, r.slots, r.keys = nil, nil, 0, 0
+	r.meter = nil
+	r.targets = nil
+	r.slots = 0
+	r.keys = 0
 }

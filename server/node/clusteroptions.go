@@ -93,7 +93,8 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.ChooseFirstData = firstdata.NewLoader(o, in.machine, in.server, in.log).Choose
 	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
 	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))
-	c.JoinSettings, c.CheckJoinSettings = joinSettings(o.Config), in.checkJoinSettings
+	c.JoinSettings = joinSettings(o.Config)
+	c.CheckJoinSettings = in.checkJoinSettings
 	c.Fatal = in.end
 	c.OnWait = in.wait.Set
 	c.Stopping = func() bool { return in.ctx.Err() != nil }

@@ -87,7 +87,10 @@ func (p *planner) balanceBytes(groups []*clustermap.Group) {
 			has, other := from.Slots.Len(), to.Slots.Len()
 			n := min(int(int64(has)*gap/3/from.Status.Bytes), has-low, high-other)
 			if n >= minByteMove && n > has-other {
-				source, target, amount, widest = from, to, n, gap
+				source = from
+				target = to
+				amount = n
+				widest = gap
 			}
 		}
 	}

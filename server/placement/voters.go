@@ -9,7 +9,8 @@ func (p *planner) possibleVoters() []Node {
 
 // planVoters promotes or demotes one node of group 0. A voter is exchanged for a better one in two calls: the first demotes it.
 func (p *planner) planVoters() (promote, demote []string) {
-	voters, others := ids(filter(p.nodes, func(n Node) bool { return n.Voter })), ids(p.possibleVoters())
+	voters := ids(filter(p.nodes, func(n Node) bool { return n.Voter }))
+	others := ids(p.possibleVoters())
 	filled := func(voters []string) []string {
 		if id := cheapest(others, func(id string) []int { return p.votersCost(with(voters, id)) }); id != "" {
 			return with(voters, id)

@@ -146,14 +146,19 @@ func (o *Outbox) takeFirst() (b []byte) {
 		return b
 	}
 	b, o.earlier[0] = o.earlier[0], nil
-	o.earlier, o.before, o.fenced = o.earlier[1:], 0, false
+	o.earlier = o.earlier[1:]
+	o.before = 0
+	o.fenced = false
 	o.size.Add(-int64(len(b)))
 	return b
 }
 
 // discard empties the outbox and frees its memory. The mutex is locked.
 func (o *Outbox) discard() {
-	o.earlier, o.pending, o.before, o.fenced = nil, nil, 0, false
+	o.earlier = nil
+	o.pending = nil
+	o.before = 0
+	o.fenced = false
 	o.size.Store(0)
 }
 

@@ -34,8 +34,16 @@ func twoGroups() topology.Map {
 	node := func(digit string, port int) topology.Node {
 		return topology.Node{ID: name(digit), Host: "::1", Port: port, PeerPort: port + 10000, Voter: true, Applied: 9, Age: time.Second}
 	}
-	a, b, c, d, e := node("a", 1), node("b", 2), node("c", 3), node("d", 4), node("e", 5)
-	a.Age, c.Down, d.Down, e.Voter, e.Applied = 0, true, true, false, 0
+	a := node("a", 1)
+	b := node("b", 2)
+	c := node("c", 3)
+	d := node("d", 4)
+	e := node("e", 5)
+	a.Age = 0
+	c.Down = true
+	d.Down = true
+	e.Voter = false
+	e.Applied = 0
 	return topology.Map{Self: a.ID, Groups: []topology.Group{
 		{Slots: []topology.Range{{First: 0, Last: 0}, {First: 101, Last: 16383}}, Term: 3, Leader: b.ID, Nodes: []topology.Node{a, b, c}},
 		{Slots: []topology.Range{{First: 1, Last: 100}}, Term: 7, Leader: d.ID, Electing: true, Nodes: []topology.Node{d, e}},

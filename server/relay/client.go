@@ -156,7 +156,9 @@ func (c *Client) Untrack() {
 			t.Close()
 		}
 	}
-	c.invalidate, c.broadcast, c.tracked = nil, false, nil
+	c.invalidate = nil
+	c.broadcast = false
+	c.tracked = nil
 }
 
 // Subscribe makes a member report the changes in a group, unless one does already. h has the client's prefixes.

@@ -128,7 +128,9 @@ func parseRequest(body []byte) (q Request, err error) {
 	}
 	q.Protocol = int(r.Uvarint())
 	q.Level = consistency.Level{Kind: consistency.Kind(r.Uvarint()), MaxAge: time.Duration(r.Uvarint()) * time.Millisecond}
-	q.WroteAt, q.Generation, q.ACLIndex = r.Uvarint(), r.Uvarint(), r.Uvarint()
+	q.WroteAt = r.Uvarint()
+	q.Generation = r.Uvarint()
+	q.ACLIndex = r.Uvarint()
 	q.User, q.Addr = string(r.Bytes()), string(r.Bytes())
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		q.Prefixes = append(q.Prefixes, string(r.Bytes()))
@@ -203,7 +205,9 @@ func parseResult(bulk []byte) (result Result, err error) {
 	result.WroteAt, result.Applied = r.Uvarint(), r.Uvarint()
 	flags := r.Uvarint()
 	result.Dropped, result.Delayed = flags&1 != 0, flags&2 != 0
-	result.Local, result.Replicas, result.RepeatWith = int64(r.Uvarint()), int64(r.Uvarint()), r.Bytes()
+	result.Local = int64(r.Uvarint())
+	result.Replicas = int64(r.Uvarint())
+	result.RepeatWith = r.Bytes()
 	for r.Len() > 0 {
 		result.Times = append(result.Times, int64(r.Uvarint()))
 	}

@@ -118,7 +118,9 @@ func (h *Hub) nextExport(now time.Time) (content Content, wait time.Duration, fo
 			return r.request.Content, 0, true
 		}
 		if !found {
-			content, wait, found = r.request.Content, left, true
+			content = r.request.Content
+			wait = left
+			found = true
 		}
 	}
 	return content, wait, found
@@ -198,7 +200,10 @@ func (h *Hub) begin(e *export, s Snapshot) {
 			r.cursor.moveTo(s.Position.Offset)
 		}
 	}
-	e.taken, e.position, e.db, h.writing = true, s.Position, s.DB, e
+	e.taken = true
+	e.position = s.Position
+	e.db = s.DB
+	h.writing = e
 	close(e.frozen)
 }
 

@@ -138,7 +138,9 @@ func TestRestart(t *testing.T) {
 		n := startNode(t, defaults())
 		frozen, release := n.holdExports()
 		n.add("abc")
-		online, syncing, backup := n.attach(psync("named-a", 3)), n.attach(psync("?", -2)), n.attach(Request{OnlySnapshot: true})
+		online := n.attach(psync("named-a", 3))
+		syncing := n.attach(psync("?", -2))
+		backup := n.attach(Request{OnlySnapshot: true})
 		<-frozen
 		n.hub.Append(9, Position{"a", 3}, nil)
 		online.expectConnected(true, "at the same position")

@@ -216,7 +216,8 @@ func (r *Replica) sendExport(e *export) error {
 	}
 	m := meter.New(e.size, meter.Bytes)
 	defer m.Log(r.hub.log.With("replica", r.addr()), "sending a snapshot to a replica")()
-	file, buf := m.Reader(io.NewSectionReader(e.file, 0, e.size)), make([]byte, fileChunk)
+	file := m.Reader(io.NewSectionReader(e.file, 0, e.size))
+	buf := make([]byte, fileChunk)
 	for left := e.size; left > 0; left -= fileChunk {
 		chunk := buf[:min(left, fileChunk)]
 		if _, err := io.ReadFull(file, chunk); err != nil {

@@ -147,7 +147,9 @@ func (f *framer) readBulk(b []byte, limits *Limits, authenticated bool) event {
 	f.pos = cr + 2
 	f.end = f.pos + int(n) + 2
 	if f.first {
-		f.name, f.nameEnd, f.first = f.pos, f.pos+int(n), false
+		f.name = f.pos
+		f.nameEnd = f.pos + int(n)
+		f.first = false
 	}
 	return foundCommand
 }

@@ -50,7 +50,9 @@ func (c *Conn) overflow(what string) {
 	f.excess = fmt.Sprintf("%d bytes of %s, and client-query-buffer-limit is %d", c.unread(), what, c.options.Limits.Load().MaxQuery)
 	kept := f.start + min(c.unread(), maxErrorQuery)
 	bigbuf.Free(c.buf[kept:])
-	c.buf, f.line, c.overflowed = c.buf[:kept], f.start, true
+	c.buf = c.buf[:kept]
+	f.line = f.start
+	c.overflowed = true
 }
 
 // ExceededLimit reports whether the client was sent an error that names a limit. It is probably still sending then. If the connection is

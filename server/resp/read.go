@@ -171,7 +171,8 @@ func (c *Conn) makeRoom(size int) {
 		if !c.lent {
 			bigbuf.Free(c.buf[:c.framer.start])
 		}
-		c.buf, c.lent = bigbuf.Move(bigcopy.Reserve(size), c.buf[c.framer.start:]), false
+		c.buf = bigbuf.Move(bigcopy.Reserve(size), c.buf[c.framer.start:])
+		c.lent = false
 	} else {
 		c.buf = append(c.buf[:0], c.buf[c.framer.start:]...)
 	}

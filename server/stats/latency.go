@@ -137,7 +137,9 @@ func (s *Series) Summary(now time.Time) (u Summary) {
 	}
 	u.Min, u.Max = s.Samples[0].Millis, s.Samples[0].Millis
 	for _, x := range s.Samples {
-		u.Min, u.Max, u.Mean = min(u.Min, x.Millis), max(u.Max, x.Millis), u.Mean+x.Millis
+		u.Min = min(u.Min, x.Millis)
+		u.Max = max(u.Max, x.Millis)
+		u.Mean = u.Mean + x.Millis
 	}
 	u.Mean /= int64(u.Samples)
 	for _, x := range s.Samples {

@@ -40,7 +40,8 @@ func (t *Throughput) Sample(now time.Time, totals Totals) {
 func (t *Throughput) Rates() (r Rates) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	first, last := t.samples[t.next], t.samples[(t.next+throughputSamples-1)%throughputSamples]
+	first := t.samples[t.next]
+	last := t.samples[(t.next+throughputSamples-1)%throughputSamples]
 	if first.time.IsZero() {
 		first = t.samples[0]
 	}

@@ -25,7 +25,9 @@ const epochSteps = 2 * clustermap.MaxGroups
 func Shards(m *clustermap.Map, root Group, leaderOf func(*clustermap.Group) (id string, electing bool)) []Group {
 	b := builder{m: m, root: root, leaders: map[int]string{}, slots: map[string]slots.Set{}, electing: map[string]bool{}}
 	for i := range m.Groups {
-		g, id, electing := &m.Groups[i], root.Leader, root.Electing
+		g := &m.Groups[i]
+		id := root.Leader
+		electing := root.Electing
 		if g.Number != 0 {
 			id, electing = leaderOf(g)
 		}

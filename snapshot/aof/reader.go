@@ -69,7 +69,9 @@ func (r *Reader) Complete() int64 { return r.complete }
 //
 // As in Redis, an EXEC without a MULTI has no effect, and neither has a second MULTI.
 func (r *Reader) Next() ([]Command, error) {
-	r.commands, r.args, r.data = r.commands[:0], r.args[:0], r.data[:0]
+	r.commands = r.commands[:0]
+	r.args = r.args[:0]
+	r.data = r.data[:0]
 	for inMulti := false; ; {
 		c, err := r.command()
 		switch {

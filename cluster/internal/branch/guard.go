@@ -172,7 +172,8 @@ func (g *Guard) checkAuthor(theirs author) error {
 
 // checkMark applies rule 3.
 func (g *Guard) checkMark(message *raft.AppendEntriesRequest) error {
-	theirs, previous := decodeMark(message.Leader), position{index: message.PrevLogEntry, term: message.PrevLogTerm}
+	theirs := decodeMark(message.Leader)
+	previous := position{index: message.PrevLogEntry, term: message.PrevLogTerm}
 	if theirs.index == 0 || !g.has(previous) {
 		return nil
 	}

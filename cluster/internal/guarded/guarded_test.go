@@ -31,7 +31,9 @@ func TestMissingEntry(t *testing.T) {
 func TestPanicsBecomeErrors(t *testing.T) {
 	var reported []error
 	fatal := func(err error) { reported = append(reported, err) }
-	log, stable, snapshots := &Log{Fatal: fatal, Failed: func() bool { return false }}, &Stable{Fatal: fatal}, Snapshots{Fatal: fatal}
+	log := &Log{Fatal: fatal, Failed: func() bool { return false }}
+	stable := &Stable{Fatal: fatal}
+	snapshots := Snapshots{Fatal: fatal}
 	_, _, opening := snapshots.Open("")
 	returned := []error{
 		opening, errorOf(snapshots.List()), errorOf(snapshots.Create(1, 1, 1, raft.Configuration{}, 1, nil)),

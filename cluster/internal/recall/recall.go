@@ -85,7 +85,9 @@ type hint struct{ node, addr, member string }
 func Listen(o Options) (*Watch, error) {
 	w := &Watch{options: o, opened: make(chan struct{}), asking: map[hint]chan struct{}{}, claimed: make(chan struct{})}
 	w.ctx, w.cancel = context.WithCancel(context.Background())
-	o.Link.ClusterID, o.Link.Handle, o.Link.OnHello = nil, w.handleCall, w.noteHello
+	o.Link.ClusterID = nil
+	o.Link.Handle = w.handleCall
+	o.Link.OnHello = w.noteHello
 	var err error
 	w.link, err = link.Listen(o.Link)
 	if err != nil {

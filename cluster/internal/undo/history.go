@@ -113,7 +113,8 @@ func (p *Publisher) Publish(a Applied, current time.Time) {
 			p.written = &h
 		}
 	}
-	path, current := filepath.Join(p.Dir, AppliedFile), cmp.Or(current, p.written.Current)
+	path := filepath.Join(p.Dir, AppliedFile)
+	current = cmp.Or(current, p.written.Current)
 	var err error
 	switch {
 	case a.Last < max(1, p.written.Last):

@@ -57,7 +57,9 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 	if err := s.disk.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
 		return err
 	}
-	s.applied, s.flushes, s.newest = applied, s.flushes+len(flushes), last.Time
+	s.applied = applied
+	s.flushes = s.flushes + len(flushes)
+	s.newest = last.Time
 	return nil
 }
 

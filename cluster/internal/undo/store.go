@@ -74,7 +74,9 @@ func Open(o Options) *Store {
 			o.Log.Warn("unfinished or damaged files for undo are removed", "dir", one.dir, "error", errors.Join(err, one.remove()))
 			continue
 		}
-		one.applied, one.flushes, one.newest = h.Applied, len(h.Flushes), h.Flushes[len(h.Flushes)-1].Time
+		one.applied = h.Applied
+		one.flushes = len(h.Flushes)
+		one.newest = h.Flushes[len(h.Flushes)-1].Time
 		s.sets = append(s.sets, one)
 	}
 	s.update()

@@ -93,7 +93,9 @@ func (r *reader) readMeta() (root, free uint64, err error) {
 		}
 		r.pageSize = size
 		if tx := binary.LittleEndian.Uint64(meta[48:]); i == 0 || tx > r.tx {
-			r.tx, root, free = tx, binary.LittleEndian.Uint64(meta[16:]), binary.LittleEndian.Uint64(meta[32:])
+			r.tx = tx
+			root = binary.LittleEndian.Uint64(meta[16:])
+			free = binary.LittleEndian.Uint64(meta[32:])
 			r.pages = binary.LittleEndian.Uint64(meta[40:])
 		}
 	}
@@ -146,7 +148,8 @@ func (r *reader) walk(bucket string, number uint64, depth int) error {
 // elements visits the keys in the content of a page. The page of a small bucket is not one of the file's: it is in the
 // bucket's value.
 func (r *reader) elements(bucket string, page []byte, depth int) error {
-	kind, count := binary.LittleEndian.Uint16(page[8:]), int(binary.LittleEndian.Uint16(page[10:]))
+	kind := binary.LittleEndian.Uint16(page[8:])
+	count := int(binary.LittleEndian.Uint16(page[10:]))
 	if kind != branchPage && kind != leafPage || pageHeader+count*elementSize > len(page) || depth > maxDepth {
 		return damage.Errorf("no page of a tree: kind %d, %d elements", kind, count)
 	}
@@ -155,9 +158,11 @@ func (r *reader) elements(bucket string, page []byte, depth int) error {
 		element := page[pageHeader+i*elementSize:]
 		var position, keySize, valueSize uint64
 		if kind == branchPage {
-			position, keySize = uint64(binary.LittleEndian.Uint32(element)), uint64(binary.LittleEndian.Uint32(element[4:]))
+			position = uint64(binary.LittleEndian.Uint32(element))
+			keySize = uint64(binary.LittleEndian.Uint32(element[4:]))
 		} else {
-			position, keySize = uint64(binary.LittleEndian.Uint32(element[4:])), uint64(binary.LittleEndian.Uint32(element[8:]))
+			position = uint64(binary.LittleEndian.Uint32(element[4:]))
+			keySize = uint64(binary.LittleEndian.Uint32(element[8:]))
 			valueSize = uint64(binary.LittleEndian.Uint32(element[12:]))
 		}
 		if position < elementSize || position+keySize+valueSize > uint64(len(element)) {

@@ -100,7 +100,8 @@ func LinkNewestOn(disk fileutil.Disk, from, to string) (index, term uint64, err 
 		if verify(from, s, nil) != nil {
 			continue
 		}
-		source, target := filepath.Join(from, Dir, s.name), filepath.Join(to, Dir, s.name)
+		source := filepath.Join(from, Dir, s.name)
+		target := filepath.Join(to, Dir, s.name)
 		if err := disk.MkdirAll(target, 0o700); err != nil {
 			return 0, 0, err
 		}

@@ -296,7 +296,9 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 	good := 0
 	switch {
 	case c.failed && isWait:
-		c.open, c.answered, c.failed = c.open-c.answered, 0, false
+		c.open = c.open - c.answered
+		c.answered = 0
+		c.failed = false
 	case !a.endsCommand:
 	case c.failed:
 		c.open, c.failed = c.open-1, false

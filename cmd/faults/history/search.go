@@ -71,7 +71,8 @@ func readsOf(key string, searches []*Event) []*Event {
 		_, rest, _ := strings.Cut(e.Answer, " "+key+"=")
 		version, _, _ := strings.Cut(rest, " ")
 		read := *e
-		read.Words, read.Answer = slices.Concat([]string{e.Verb(), key}, e.Words[2:]), orNil(version)
+		read.Words = slices.Concat([]string{e.Verb(), key}, e.Words[2:])
+		read.Answer = orNil(version)
 		reads = append(reads, &read)
 	}
 	return reads

@@ -302,7 +302,9 @@ func (n *Proxy) finish(r *relay) {
 func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 	for {
 		n.mu.Lock()
-		l, changed, gone := n.links[[2]string{from, to}], n.changed, r.gone || n.over
+		l := n.links[[2]string{from, to}]
+		changed := n.changed
+		gone := r.gone || n.over
 		n.mu.Unlock()
 		switch {
 		case gone:

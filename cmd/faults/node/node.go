@@ -61,7 +61,10 @@ func (n *Node) Start() error {
 		return err
 	}
 	done := make(chan struct{})
-	n.cmd, n.done, n.frozen, n.killed = cmd, done, false, false
+	n.cmd = cmd
+	n.done = done
+	n.frozen = false
+	n.killed = false
 	go func() {
 		n.err = cmd.Wait()
 		close(done)

@@ -56,7 +56,8 @@ type groupArchive struct {
 func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *groupArchive {
 	n, log := *s.node.Load(), s.options.Log
 	if group != 0 {
-		dir, log = filepath.Join(dir, groupDirPrefix+strconv.Itoa(group)), log.With("group", group)
+		dir = filepath.Join(dir, groupDirPrefix+strconv.Itoa(group))
+		log = log.With("group", group)
 	}
 	a := &groupArchive{service: s, group: group, applied: applied, done: make(chan struct{})}
 	a.ctx, a.cancel = context.WithCancel(s.ctx)

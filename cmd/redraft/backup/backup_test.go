@@ -218,7 +218,9 @@ func TestNoBackupOfAPart(t *testing.T) {
 }
 
 func TestSchedule(t *testing.T) {
-	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
+	dir := t.TempDir()
+	n := &testNode{id: "a"}
+	start := time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
 	others := map[string][]byte{
 		"backup-20200101T000000Z-1-a-b.rdb": testBackup(t, "c1", 1), // of another node
 		"backup-20200101T000000Z-2-a.rdb":   testBackup(t, "c2", 2), // of another cluster
@@ -259,7 +261,9 @@ func TestSchedule(t *testing.T) {
 }
 
 func TestBases(t *testing.T) {
-	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
+	dir := t.TempDir()
+	n := &testNode{id: "a"}
+	start := time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
 	at := func(hours time.Duration, first, last uint64, want ...uint64) {
 		t.Helper()
@@ -285,7 +289,9 @@ func TestBases(t *testing.T) {
 
 // TestPruneBeforeFirstWrite: a node that starts with a full disk has archived nothing yet, and only pruning makes room.
 func TestPruneBeforeFirstWrite(t *testing.T) {
-	dir, n, start := t.TempDir(), &testNode{id: "a"}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
+	dir := t.TempDir()
+	n := &testNode{id: "a"}
+	start := time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
 	for n.index = 1; n.index <= 2; n.index++ {
 		must(t, s.archives[0].bases.write(start, s.archives[0].openBase))
@@ -296,7 +302,9 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 
 // TestBaseAfterLostArchive: an archive that begins again, because its files are gone, needs a base at once.
 func TestBaseAfterLostArchive(t *testing.T) {
-	dir, n, start := t.TempDir(), &testNode{id: "a", index: 10}, time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
+	dir := t.TempDir()
+	n := &testNode{id: "a", index: 10}
+	start := time.Date(2026, 12, 17, 10, 0, 0, 0, time.UTC)
 	s := newTestService(t, dir, n)
 	s.archives[0].maintain(start, archive.Status{First: 5, Last: 10})
 	must(t, os.RemoveAll(dir))

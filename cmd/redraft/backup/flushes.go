@@ -86,7 +86,8 @@ func (s *flushStep) continues(f *Flush) bool {
 }
 
 func (f *Flush) add(s *flushStep) {
-	f.steps, f.Entries = append(f.steps, s), append(f.Entries, EntryName(s.group, s.Index))
+	f.steps = append(f.steps, s)
+	f.Entries = append(f.Entries, EntryName(s.group, s.Index))
 	f.Keys, f.slots = f.Keys+s.Keys, f.slots.Union(s.Slots)
 }
 

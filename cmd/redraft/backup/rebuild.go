@@ -104,7 +104,8 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 // adds the slots that have arrived in between.
 func (r *Rebuild) Before(ctx context.Context, f *Flush) (*State, error) {
 	s := r.newState()
-	s.needsSlots, s.needsRoot = f.steps[0].Part, slices.ContainsFunc(f.steps, (*flushStep).isInRoot)
+	s.needsSlots = f.steps[0].Part
+	s.needsRoot = slices.ContainsFunc(f.steps, (*flushStep).isInRoot)
 	var flushed slots.Set // later steps have lost the keys of these slots
 	for _, step := range f.steps {
 		if s.group(step.group) == nil || !step.Slots.Intersect(s.missing()).IsEmpty() {

@@ -92,7 +92,9 @@ func restore(t *testing.T, target Target, id string, paths ...string) string {
 
 func TestReplay(t *testing.T) {
 	root := t.TempDir()
-	a, b, c := filepath.Join(root, "a"), filepath.Join(root, "b"), filepath.Join(root, "c")
+	a := filepath.Join(root, "a")
+	b := filepath.Join(root, "b")
+	c := filepath.Join(root, "c")
 	writeArchive(t, a, "c1", 1, 10, 5)
 	writeArchive(t, b, "c1", 16, 30, 20, 25)
 	writeArchive(t, c, "c1", 8, 17)

@@ -67,7 +67,12 @@ type series struct {
 }
 
 func (r *series) init(s *Service, kind, dir string, n Node) {
-	r.service, r.ctx, r.kind, r.dir, r.cluster, r.node = s, s.ctx, kind, dir, n.ClusterID(), url.PathEscape(n.ID())
+	r.service = s
+	r.ctx = s.ctx
+	r.kind = kind
+	r.dir = dir
+	r.cluster = n.ClusterID()
+	r.node = url.PathEscape(n.ID())
 }
 
 func (r *series) status() SeriesStatus {

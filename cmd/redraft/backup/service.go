@@ -241,7 +241,8 @@ func (s *Service) Status() Status {
 	defer s.mu.Unlock()
 	status := Status{Backups: s.backups.status()}
 	for _, group := range slices.Sorted(maps.Keys(s.archives)) {
-		entries, bases := s.archives[group].writer.Status(), s.archives[group].bases.status()
+		entries := s.archives[group].writer.Status()
+		bases := s.archives[group].bases.status()
 		if group == 0 {
 			status.Archive, status.Bases = entries, bases
 			continue

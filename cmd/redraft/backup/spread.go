@@ -251,7 +251,9 @@ func (s *Service) openPart(ctx context.Context, number int) (*part, error) {
 // write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts. Without group
 // 0, the first part takes its place. more are further fields.
 func (all parts) write(w io.Writer, cluster string, more ...[2]string) error {
-	root, clock, groups := cmp.Or(all.root(), all[0]), int64(0), map[int]bool{}
+	root := cmp.Or(all.root(), all[0])
+	clock := int64(0)
+	groups := map[int]bool{}
 	for _, p := range all {
 		clock, groups[p.group] = max(clock, p.clock), true
 	}

@@ -104,7 +104,8 @@ func (p *page) finishChange(conn *observe.Conn, err error, done string) {
 }
 
 func (p *page) reject(err error) {
-	p.httpStatus, p.Change.Problem = http.StatusConflict, explain(err, prompt.Changes)
+	p.httpStatus = http.StatusConflict
+	p.Change.Problem = explain(err, prompt.Changes)
 	if rejection, ok := errors.AsType[edit.Rejection](err); ok {
 		p.Change.Problem = string(rejection)
 	}

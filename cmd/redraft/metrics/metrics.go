@@ -131,11 +131,14 @@ func (m *Metrics) sample() *sample {
 	s := &sample{version: m.version, ready: m.server.CheckReady(context.Background()) == nil}
 	s.machine, s.stale = m.machine.get(machineWait)
 	s.safe = <-safe
-	s.Figures, s.migration = m.server.Figures(s.machine), server.MigrationOf(m.server)
+	s.Figures = m.server.Figures(s.machine)
+	s.migration = server.MigrationOf(m.server)
 	s.certificates = server.CertificateExpiry(m.server)
 	s.certificateInvalid, s.reloadFailing = server.CertificateProblems(m.server)
 	if node := m.node.Load(); node != nil {
-		s.attached, s.raft, s.disk = true, node.Status(group), node.Disk(group)
+		s.attached = true
+		s.raft = node.Status(group)
+		s.disk = node.Disk(group)
 	}
 	return s
 }

@@ -30,7 +30,9 @@ func (h *History) Charts() []Chart { return h.ChartsOfLast(h.newest().length().R
 // ChartsOfLast is like Charts, but the charts cover a given time, from two minutes to Window.
 func (h *History) ChartsOfLast(span time.Duration) []Chart {
 	p := h.newest()
-	t, decimal, commits := timeAxis{min(max(span, 2*time.Minute), Window), p.step}, linear(10, 10, 1, 2, 5), p.sum("commits")
+	t := timeAxis{min(max(span, 2*time.Minute), Window), p.step}
+	decimal := linear(10, 10, 1, 2, 5)
+	commits := p.sum("commits")
 	ofEachNode := func(figure string) (curves []namedCurve) {
 		for _, n := range p.nodes {
 			curves = append(curves, namedCurve{n.name, n.figures[figure]})

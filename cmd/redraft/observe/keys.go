@@ -53,7 +53,8 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 		case k.kind.err != nil:
 			return nil, k.kind.err
 		case known && t.length != "":
-			lengths, measured = append(lengths, command{t.length, name.text}), append(measured, len(keys))
+			lengths = append(lengths, command{t.length, name.text})
+			measured = append(measured, len(keys))
 		}
 		keys = append(keys, k)
 	}
@@ -201,7 +202,9 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	t.Next, err = c.scan(q, scanCount, bigKeysTime, func(names []value) (bool, error) {
 		keys, err := c.measure(names)
 		for _, k := range keys {
-			biggest, seen, total = append(biggest, k), seen+1, total+k.memory.number()
+			biggest = append(biggest, k)
+			seen = seen + 1
+			total = total + k.memory.number()
 		}
 		slices.SortStableFunc(biggest, func(a, b keyInfo) int { return cmp.Compare(b.memory.number(), a.memory.number()) })
 		biggest = biggest[:min(len(biggest), bigRows)]

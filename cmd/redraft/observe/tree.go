@@ -89,15 +89,20 @@ func (t tree) rows(parent branch, limit, levels int) (rows []Row) {
 	if levels == 0 {
 		return nil
 	}
-	branches, restKeys, restBytes := t.split(parent), len(parent.names), parent.bytes
+	branches := t.split(parent)
+	restKeys := len(parent.names)
+	restBytes := parent.bytes
 	for _, b := range branches[:min(len(branches), limit)] {
 		row := t.row(plain(cut(b.prefix).shown()+"*"), len(b.names), b.bytes)
 		if len(b.names) == 1 {
 			row.Cells[0].Text, row.Opens = keyInfo{name: cut(b.names[0])}.title(), &Query{DB: t.db, HasKey: true, Key: b.names[0]}
 		} else {
-			row.Opens, row.Children = &Query{DB: t.db, Prefix: b.prefix}, t.rows(b, nestedRows, levels-1)
+			row.Opens = &Query{DB: t.db, Prefix: b.prefix}
+			row.Children = t.rows(b, nestedRows, levels-1)
 		}
-		rows, restKeys, restBytes = append(rows, row), restKeys-len(b.names), restBytes-b.bytes
+		rows = append(rows, row)
+		restKeys = restKeys - len(b.names)
+		restBytes = restBytes - b.bytes
 	}
 	if restKeys > 0 {
 		rows = append(rows, t.row(Cell{formatCount(int64(len(branches)-limit)) + " more", Faint}, restKeys, restBytes))

@@ -52,7 +52,8 @@ func readKey(c *Conn, q Query) (Table, error) {
 		return t, k.length.err
 	}
 	length, memory, ttl := k.figures()
-	t.Columns, t.Note = kind.columns, fmt.Sprintf("Type: %s. Length in %s: %s. Memory: %s.", k.kind.text, kind.unit, length, memory)
+	t.Columns = kind.columns
+	t.Note = fmt.Sprintf("Type: %s. Length in %s: %s. Memory: %s.", k.kind.text, kind.unit, length, memory)
 	if kind.length == "" {
 		t.Note = fmt.Sprintf("Type: %s. Memory: %s.", k.kind.text, memory)
 	}

@@ -120,7 +120,8 @@ func (p plot) connect(from, to observe.Point, colour string) {
 	steps := math.Ceil(max(1, math.Abs(to.X-from.X)*right, math.Abs(to.Y-from.Y)*bottom))
 	dot := func(share, last float64) int { return int(math.Round(min(max(share, 0), 1) * last)) }
 	for step := 0.0; step <= steps; step++ {
-		x, y := dot(from.X+(to.X-from.X)*step/steps, right), dot(1-from.Y-(to.Y-from.Y)*step/steps, bottom)
+		x := dot(from.X+(to.X-from.X)*step/steps, right)
+		y := dot(1-from.Y-(to.Y-from.Y)*step/steps, bottom)
 		cell := &p[y/4][x/2]
 		cell.dots, cell.colour = cell.dots|bits[y%4][x%2], colour
 	}

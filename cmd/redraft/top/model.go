@@ -61,7 +61,9 @@ func newModel(ctx context.Context, o Options) (*model, error) {
 		return nil, err
 	}
 	m := &model{ctx: ctx, options: o}
-	m.watcher, m.addr, m.cancel = &watcher{Options: o, conn: conn}, o.Addr, func() {}
+	m.watcher = &watcher{Options: o, conn: conn}
+	m.addr = o.Addr
+	m.cancel = func() {}
 	m.status = observe.Cell{Text: "Connecting…", Tone: observe.Faint}
 	return m, nil
 }
@@ -98,7 +100,9 @@ func (m *model) record(s sampled) {
 	}
 	switch {
 	case observe.Refused(s.err):
-		m.addr, m.sample, m.status = s.addr, nil, observe.Cell{Text: s.err.Error(), Tone: observe.Warning}
+		m.addr = s.addr
+		m.sample = nil
+		m.status = observe.Cell{Text: s.err.Error(), Tone: observe.Warning}
 	case s.err != nil:
 		m.status = observe.Cell{Text: observe.Printable(fmt.Sprintf("No answer from %s: %v", s.addr, s.err)), Tone: observe.Bad}
 	default:

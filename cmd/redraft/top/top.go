@@ -109,7 +109,8 @@ func load(conn *observe.Conn, view observe.View, q observe.Query, request int) l
 	}
 	if table.Type == "string" && len(table.Rows) == 1 && table.Rows[0].JSON != nil { // a row for each line, so that the user can scroll
 		lines := table.Rows[0].JSON
-		table.Columns, table.Rows = []observe.Column{{Name: "JSON", Kind: observe.Data}}, nil
+		table.Columns = []observe.Column{{Name: "JSON", Kind: observe.Data}}
+		table.Rows = nil
 		for _, line := range lines {
 			table.Rows = append(table.Rows, observe.Row{Cells: []observe.Cell{{Text: line}}})
 		}
@@ -119,7 +120,11 @@ func load(conn *observe.Conn, view observe.View, q observe.Query, request int) l
 
 // sampleCommand returns the command that takes the next sample.
 func (m *model) sampleCommand() tea.Cmd {
-	ctx, w, view, request, moveOn := m.ctx, m.watcher, m.view(), m.request, m.wantsNextNode
+	ctx := m.ctx
+	w := m.watcher
+	view := m.view()
+	request := m.request
+	moveOn := m.wantsNextNode
 	m.wantsNextNode = false
 	return func() tea.Msg {
 		if moveOn {
@@ -138,7 +143,11 @@ func (m *model) sampleCommand() tea.Cmd {
 func (m *model) loadCommand() tea.Cmd {
 	ctx, cancel := context.WithCancel(m.ctx)
 	m.cancel, m.table = cancel, observe.Table{Title: m.view().Title, Note: "Loading…"}
-	o, addr, view, q, request := m.options, m.addr, m.view(), m.query, m.request
+	o := m.options
+	addr := m.addr
+	view := m.view()
+	q := m.query
+	request := m.request
 	return func() tea.Msg {
 		defer cancel()
 		conn, err := o.connect(ctx, addr)

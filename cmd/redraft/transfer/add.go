@@ -104,8 +104,13 @@ func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Adde
 	if err := from.addKeys(ctx); err != nil {
 		return r, fmt.Errorf("%w\n%d keys were restored and stay; to continue, run the command with --keep-existing", err, a.copied.Load())
 	}
-	r.Restored, r.Kept, r.Uncertain, r.Expired = a.copied.Load(), a.kept.Load(), a.uncertain.Load(), a.expired.Load()
-	r.Skipped, r.Bytes, r.FirstKept = a.skipped.len(), a.progress.bytes.Load(), a.firstKept
+	r.Restored = a.copied.Load()
+	r.Kept = a.kept.Load()
+	r.Uncertain = a.uncertain.Load()
+	r.Expired = a.expired.Load()
+	r.Skipped = a.skipped.len()
+	r.Bytes = a.progress.bytes.Load()
+	r.FirstKept = a.firstKept
 	if err = a.checkEvictions(ctx, evicted); keepExisting && errors.Is(err, errEvicted) {
 		a.progress.say("warning: %v", err) // a cache that is in use evicts all the time
 		return r, nil

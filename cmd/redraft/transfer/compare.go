@@ -58,7 +58,9 @@ func Compare(ctx context.Context, o Options, report func(difference string)) (Co
 	for _, difference := range indexes {
 		report(difference)
 	}
-	result.Libraries, result.Differences, result.Skipped = len(from), c.differing.len()+len(differing)+len(indexes), c.skipped.len()
+	result.Libraries = len(from)
+	result.Differences = c.differing.len() + len(differing) + len(indexes)
+	result.Skipped = c.skipped.len()
 	return result, s.checkOwners(ctx)
 }
 

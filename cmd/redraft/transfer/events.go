@@ -144,7 +144,9 @@ func (w *watcher) subscribe(ctx context.Context) error {
 		_ = subscription.Close()
 		return fmt.Errorf("%s: PSUBSCRIBE: %w", w.master.addr, err)
 	}
-	w.subscription, w.pongs, w.ended = subscription, make(chan struct{}, 1), make(chan struct{})
+	w.subscription = subscription
+	w.pongs = make(chan struct{}, 1)
+	w.ended = make(chan struct{})
 	go w.receive(context.WithoutCancel(ctx))
 	return nil
 }
@@ -235,7 +237,8 @@ func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 	}
 	fingerprint, err := w.readFingerprint(ctx)
 	if fingerprint != w.fingerprint {
-		reason, w.fingerprint = "a database was flushed or swapped, or the configuration has changed", fingerprint
+		reason = "a database was flushed or swapped, or the configuration has changed"
+		w.fingerprint = fingerprint
 	}
 	if w.changed.takeOverflow() {
 		reason = "too many keys have changed"

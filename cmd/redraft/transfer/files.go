@@ -34,7 +34,8 @@ func (s *fileSource) survey(ctx context.Context) (contents, error) {
 	}
 	s.progress.begin("checking", 0)
 	defer s.progress.end()
-	counts, c := map[int]int64{}, contents{libraries: librarySet{}, indexes: indexSet{}}
+	counts := map[int]int64{}
+	c := contents{libraries: librarySet{}, indexes: indexSet{}}
 	for _, f := range s.files {
 		if err := s.check(ctx, f, counts, c); err != nil {
 			return contents{}, fmt.Errorf("%w; nothing was written", err)
@@ -131,7 +132,9 @@ func (b *batcher) add(db int, key string, d dump) {
 		b.flush()
 	}
 	b.next.to = b.writer.target.database(db)
-	b.next.keys, b.next.dumps, b.bytes = append(b.next.keys, key), append(b.next.dumps, d), b.bytes+size
+	b.next.keys = append(b.next.keys, key)
+	b.next.dumps = append(b.next.dumps, d)
+	b.bytes = b.bytes + size
 	if size > batchBytes {
 		b.flush()
 		b.workers.running.Wait()

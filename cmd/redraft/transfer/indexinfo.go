@@ -33,7 +33,8 @@ func createArguments(info any) []string {
 // unknown is passed on, so that FT.CREATE refuses it.
 func fieldArguments(attribute any) []string {
 	get := func(name string) string { return asText(mapValue(attribute, name)) }
-	args, options := []string{get("identifier"), "AS", get("attribute"), get("type")}, asTexts(attribute)
+	args := []string{get("identifier"), "AS", get("attribute"), get("type")}
+	options := asTexts(attribute)
 	options = options[min(6, len(options)):]
 	if get("type") == "TAG" && len(options) >= 2 && options[1] == "" { // SEPARATOR, of which JSON has none by default
 		options = options[2:]

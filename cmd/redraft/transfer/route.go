@@ -134,7 +134,9 @@ func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
 
 // byNode groups writes by the address that gets them.
 func (s *server) byNode(writes []*keyWrite) map[string][]*keyWrite {
-	owners, addr, groups := s.slotOwners(), s.currentNode(), map[string][]*keyWrite{}
+	owners := s.slotOwners()
+	addr := s.currentNode()
+	groups := map[string][]*keyWrite{}
 	for _, w := range writes {
 		if owners != nil {
 			addr = owners[redisspec.Slot([]byte(w.key))]

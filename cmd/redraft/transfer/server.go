@@ -122,8 +122,11 @@ func connect(ctx context.Context, dialer client.Dialer, e Endpoint, secure *tls.
 	if err != nil {
 		return nil, err
 	}
-	s.connected, s.runID, s.clusterID = true, info["run_id"], info["raft_cluster_id"]
-	s.hasExpireTime, s.fieldDeadlines = !isUnknown(probes[0].err), !isUnknown(probes[1].err)
+	s.connected = true
+	s.runID = info["run_id"]
+	s.clusterID = info["raft_cluster_id"]
+	s.hasExpireTime = !isUnknown(probes[0].err)
+	s.fieldDeadlines = !isUnknown(probes[1].err)
 	major, _, _ := strings.Cut(info["redis_version"], ".")
 	s.functions = asInt(major) >= 7
 	return s, nil

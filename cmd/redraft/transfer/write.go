@@ -46,7 +46,8 @@ func (w *writer) commands(b batch) (writes []*keyWrite, sizes []int) {
 		case d.payload == "":
 			continue
 		}
-		writes, sizes = append(writes, &keyWrite{key: b.keys[i], command: c}), append(sizes, len(d.payload))
+		writes = append(writes, &keyWrite{key: b.keys[i], command: c})
+		sizes = append(sizes, len(d.payload))
 	}
 	return writes, sizes
 }

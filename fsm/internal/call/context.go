@@ -59,8 +59,12 @@ func (ctx *Context) Name() string { return ctx.Spec.FullName() }
 
 // Release removes references to memory of the caller, and drops large buffers, so that the context can be reused.
 func (ctx *Context) Release() {
-	ctx.Out, ctx.Result.Hits, ctx.Result.Misses = nil, 0, 0
-	ctx.Waiting.Item, ctx.Waiting.Origin, ctx.Waiting.Ready = nil, nil, nil
+	ctx.Out = nil
+	ctx.Result.Hits = 0
+	ctx.Result.Misses = 0
+	ctx.Waiting.Item = nil
+	ctx.Waiting.Origin = nil
+	ctx.Waiting.Ready = nil
 	if ctx.Writing {
 		clear(ctx.Args) // this slice belongs to the machine
 	} else {

@@ -28,7 +28,9 @@ type Parameters struct {
 // SetVersion sets Version, which must be known, and the limits that follow from it.
 func (p *Parameters) SetVersion(v dialect.Version) {
 	listpacks := v.Dialect().Collections.Listpacks
-	p.Version, p.Limits.List.Listpack, p.Limits.Set.Listpack = v, listpacks, listpacks
+	p.Version = v
+	p.Limits.List.Listpack = listpacks
+	p.Limits.Set.Listpack = listpacks
 }
 
 // Dialect returns the replies that depend on redis-version.

@@ -115,7 +115,9 @@ const ChangeFeed = math.MaxInt
 func Receivers(ctx *Context) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		sent := &ctx.State.Sent
-		wanted, exclusive, more := sent.Wanted, sent.exclusive, true
+		wanted := sent.Wanted
+		exclusive := sent.exclusive
+		more := true
 		if ctx.State.Replicating() && !exclusive {
 			sent.Wanted = false
 			more = yield(ctx.Parameters.ReplicaVersion)

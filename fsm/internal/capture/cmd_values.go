@@ -142,7 +142,10 @@ func (w *valueWriter) restore(key []byte, db *keyspace.Database, ref keyspace.Re
 }
 
 func (w *valueWriter) begin(kind changefeed.Kind, db int, key []byte) {
-	w.change.Kind, w.change.DB, w.change.Key, w.words = kind, db, key, append(w.words[:0], key)
+	w.change.Kind = kind
+	w.change.DB = db
+	w.change.Key = key
+	w.words = append(w.words[:0], key)
 }
 
 // element adds the words of an element to the next command. It returns true, so that an iteration goes on.

@@ -37,7 +37,9 @@ func (r *Recorder) BeginEntry(st *call.State, x *Extent, keep Retention) {
 	if r.writer.Spill == nil {
 		r.writer.Spill, r.values.write = r.spill, r.writeStreamed
 	}
-	r.state, r.segment, r.unit = st, x.segmentAt(st.Clock, keep), x.End
+	r.state = st
+	r.segment = x.segmentAt(st.Clock, keep)
+	r.unit = x.End
 	r.writer.Offset, r.writer.History = x.End, x.History
 }
 

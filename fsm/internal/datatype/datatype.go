@@ -23,7 +23,9 @@ type Type struct {
 func (t Type) Specs() []*command.Spec {
 	specs := t.Commands()
 	for _, s := range specs {
-		s.Categories, s.Group, s.Level = s.Categories|command.CatModule, t.Module.Category, max(s.Level, t.Level)
+		s.Categories = s.Categories | command.CatModule
+		s.Group = t.Module.Category
+		s.Level = max(s.Level, t.Level)
 	}
 	return specs
 }

@@ -133,7 +133,8 @@ func (r *Recorder) add(c *Cause, key []byte, commands []arguments, work int64) b
 	if t := q.byKey[string(key)]; !found || t != nil && t.effects == nil {
 		return false
 	}
-	t, e := q.taskOf(key), effect{clock: c.Clock, work: work, after: summaryOf(db, ref)}
+	t := q.taskOf(key)
+	e := effect{clock: c.Clock, work: work, after: summaryOf(db, ref)}
 	for _, args := range commands {
 		e.size += int64(logitem.Size(args))
 	}

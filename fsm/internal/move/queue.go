@@ -218,7 +218,10 @@ func (q *Queue) Clear() {
 	if q.current != nil {
 		q.endCurrent()
 	}
-	q.order, q.byKey, q.backlog, q.left = nil, map[string]*task{}, 0, 0
+	q.order = nil
+	q.byKey = map[string]*task{}
+	q.backlog = 0
+	q.left = 0
 }
 
 // SpentViews returns the views that the queue has stopped using since the last call. The caller must release them.

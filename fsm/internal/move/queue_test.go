@@ -67,7 +67,10 @@ func TestRoundsEndAlthoughAKeyIsAlwaysBusy(t *testing.T) {
 
 // Fill runs under the machine's lock, so it must leave a large element to Close. The key may be gone by then.
 func TestLargeElementIsReadWithoutTheLock(t *testing.T) {
-	q, p, db, key := NewQueue(false), NewPage(1000), keyspace.New(1), []byte("k")
+	q := NewQueue(false)
+	p := NewPage(1000)
+	db := keyspace.New(1)
+	key := []byte("k")
 	h := value.NewHash(db.Memory())
 	h.Set(key, make([]byte, 50_000), value.HashLimits{})
 	db.PutHash(key, h, 0)

@@ -40,7 +40,9 @@ func (s *settings) addTo(p *Page) {
 }
 
 func readSettings(r *wire.Reader) (s settings) {
-	s.level, s.parameters.ProtoMaxBulk, s.parameters.StreamNode.Entries = r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint())
+	s.level = r.Uvarint()
+	s.parameters.ProtoMaxBulk = int64(r.Uvarint())
+	s.parameters.StreamNode.Entries = int64(r.Uvarint())
 	for _, n := range s.ints() {
 		*n = max(int(r.Uvarint()), math.MinInt32)
 	}

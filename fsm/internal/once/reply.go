@@ -191,7 +191,9 @@ func replayPart(in *wire.Reader, out reply.Sink) (elements int, ok bool) {
 	case partBigNumber:
 		out.BigNumber(string(in.Bytes()))
 	case partVerbatim:
-		format, next, text := in.Bytes(), in.Byte(), in.Bytes()
+		format := in.Bytes()
+		next := in.Byte()
+		text := in.Bytes()
 		out.Verbatim(string(format), string(text))
 		return 0, next == partBulk
 	case partInt:

@@ -83,7 +83,9 @@ func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
 			switch {
 			case r.token().id() != t.id() || r.made() <= newest:
 			case *r.token() == *t:
-				encoded, use, newest = r.reply(), ForThis, r.made()
+				encoded = r.reply()
+				use = ForThis
+				newest = r.made()
 			default:
 				use = max(use, ForOthers)
 			}
@@ -95,7 +97,9 @@ func (s *Store) Find(t *Token, expired int64) (encoded []byte, use Use) {
 
 // Add adds a record. It copies its arguments.
 func (s *Store) Add(t *Token, made int64, encoded []byte) {
-	fragment, size, last := s.fragment(t), headSize+binary.MaxVarintLen32+len(encoded), len(s.blocks)-1
+	fragment := s.fragment(t)
+	size := headSize + binary.MaxVarintLen32 + len(encoded)
+	last := len(s.blocks) - 1
 	_, collides := s.index.Find(fragment, func(ref uint32) bool { return ref == s.ref(last) })
 	if last < 0 || collides || size > cap(s.blocks[last])-len(s.blocks[last]) {
 		s.addBlock(size)
@@ -176,7 +180,9 @@ func (s *Store) sweepBlock(i int, set *slots.Set, limit int) (removed int) {
 		r, _ := cut(block[at:])
 		if r.token().in(set) {
 			s.uncount(i, r)
-			kept, copied, removed = append(kept, block[copied:at]...), at+len(r), removed+1
+			kept = append(kept, block[copied:at]...)
+			copied = at + len(r)
+			removed = removed + 1
 		}
 		at += len(r)
 	}

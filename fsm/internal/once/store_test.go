@@ -40,7 +40,9 @@ func TestStore(t *testing.T) {
 	var view View
 	var viewed []byte
 	for now := range int64(10_000) {
-		token, expired, limit := testToken(rnd.IntN(2000), rnd.IntN(4)), now-1000, rnd.IntN(60)
+		token := testToken(rnd.IntN(2000), rnd.IntN(4))
+		expired := now - 1000
+		limit := rnd.IntN(60)
 		compareFind(t, &s, model, token, expired)
 		switch rnd.IntN(100) {
 		case 0, 1, 2:

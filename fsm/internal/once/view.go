@@ -96,7 +96,8 @@ func (o *Outbox) TakeFresh(size int) []byte {
 
 // EndRound adds the fresh records to the backlog.
 func (o *Outbox) EndRound() {
-	o.backlog.blocks, o.unsent = append(o.backlog.blocks, o.fresh.blocks...), o.unsent+o.freshBytes
+	o.backlog.blocks = append(o.backlog.blocks, o.fresh.blocks...)
+	o.unsent = o.unsent + o.freshBytes
 	o.fresh, o.freshBytes = View{}, 0
 }
 

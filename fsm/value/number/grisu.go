@@ -45,13 +45,17 @@ func coarsestDecimal(low, exact, high uint64, places int) (n uint64, power int) 
 	// The candidate is n × 10^power. gap, target and width are the distances from high down to it, to exact and to low.
 	spacing := uint64(1) << places
 	n = high >> places
-	gap, target, width := high&(spacing-1), high-exact, high-low
+	gap := high & (spacing - 1)
+	target := high - exact
+	width := high - low
 	for n >= 10 && gap+n%10*spacing <= width {
 		n, gap, spacing, power = n/10, gap+n%10*spacing, spacing*10, power+1
 	}
 	for gap > width || gap == width && power < 0 {
 		gap, target, width = gap*10, target*10, width*10
-		n, gap, power = n*10+gap>>places, gap&(spacing-1), power-1
+		n = n*10 + gap>>places
+		gap = gap & (spacing - 1)
+		power = power - 1
 	}
 	for gap < target && target-gap > spacing/2 && width-gap >= spacing {
 		n, gap = n-1, gap+spacing

@@ -101,7 +101,9 @@ func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 // ReadExtras adds a piece that Extras has encoded. After an error the stream is valid, but may have a part of the piece.
 func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 	for r := wire.NewReader(piece); r.Len() > 0; {
-		kind, name, body := r.Byte(), r.Bytes(), wire.NewReader(r.Bytes())
+		kind := r.Byte()
+		name := r.Bytes()
+		body := wire.NewReader(r.Bytes())
 		if r.Failed() || !readSection(s, m, kind, name, &body) || !body.Done() {
 			return formatError("damaged producers or active times")
 		}

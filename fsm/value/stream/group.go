@@ -86,7 +86,10 @@ func (s *Stream) WritableGroup(m *value.Memory, name []byte) *Group {
 		return g
 	}
 	c := *g
-	c.pending, c.byTime, c.consumers, c.born = g.pending.fork(), g.byTime.fork(), g.consumers.Copy(), m.Epoch
+	c.pending = g.pending.fork()
+	c.byTime = g.byTime.fork()
+	c.consumers = g.consumers.Copy()
+	c.born = m.Epoch
 	s.groups.Set(&c)
 	return &c
 }
@@ -109,7 +112,9 @@ func (s *Stream) DestroyGroup(name []byte) bool {
 // copyTo returns an independent copy of the group for a stream in m.
 func (g *Group) copyTo(m *value.Memory) *Group {
 	c := newGroup(m, nil, g.LastID, g.EntriesRead)
-	c.name, c.nameBytes, c.pending = g.name, g.nameBytes, g.pending.copyTo(m)
+	c.name = g.name
+	c.nameBytes = g.nameBytes
+	c.pending = g.pending.copyTo(m)
 	g.consumers.Scan(func(member *Consumer) bool {
 		copied := *member
 		copied.pending, copied.born = member.pending.copyTo(m), m.Epoch

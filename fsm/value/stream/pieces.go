@@ -8,7 +8,10 @@ import "github.com/redraftdb/redraft/fsm/value"
 // size bytes. The result shares the nodes, so it is only for Encode. If more is set, the following slice begins at next.
 func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
 	slice = New(new(value.Memory))
-	slice.LastID, slice.FirstID, slice.MaxDeletedID, slice.EntriesAdded = s.LastID, s.FirstID, s.MaxDeletedID, s.EntriesAdded
+	slice.LastID = s.LastID
+	slice.FirstID = s.FirstID
+	slice.MaxDeletedID = s.MaxDeletedID
+	slice.EntriesAdded = s.EntriesAdded
 	s.nodes.Ascend(&node{id: from}, func(n *node) bool {
 		more = slice.Nodes() > 0 && slice.packedBytes >= int64(size)
 		if more {

@@ -92,7 +92,11 @@ func (b *builder) Node(id ID, pack []byte) error {
 
 func (b *builder) Totals(t snapshot.StreamTotals) error {
 	b.old = t.Old
-	b.s.length, b.s.LastID, b.s.FirstID, b.s.MaxDeletedID, b.s.EntriesAdded = t.Length, t.Last, t.First, t.MaxDeleted, t.Added
+	b.s.length = t.Length
+	b.s.LastID = t.Last
+	b.s.FirstID = t.First
+	b.s.MaxDeletedID = t.MaxDeleted
+	b.s.EntriesAdded = t.Added
 	if t.Old {
 		b.s.EntriesAdded = t.Length
 		b.s.findFirst()

@@ -92,7 +92,9 @@ func (s *Stream) Fork(m *value.Memory) value.Large { return s.fork(m) }
 
 func (s *Stream) fork(m *value.Memory) *Stream {
 	c := *s
-	c.nodes, c.groups, c.born = s.nodes.Copy(), s.groups.Copy(), m.Epoch
+	c.nodes = s.nodes.Copy()
+	c.groups = s.groups.Copy()
+	c.born = m.Epoch
 	c.Producers = s.Producers.Fork()
 	return &c
 }
@@ -101,7 +103,9 @@ func (s *Stream) fork(m *value.Memory) *Stream {
 func (s *Stream) CopyTo(to *value.Memory, _ value.Cells) value.Large {
 	c := *s
 	empty := New(to)
-	c.nodes, c.groups, c.born = empty.nodes, empty.groups, empty.born
+	c.nodes = empty.nodes
+	c.groups = empty.groups
+	c.born = empty.born
 	c.Producers = s.Producers.Clone()
 	s.nodes.Scan(func(n *node) bool {
 		c.nodes.Load(n.clone(to.Epoch))

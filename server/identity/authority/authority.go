@@ -73,7 +73,8 @@ func (a *Authority) Issue(l Leaf) (cert, key string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cert, key = filepath.Join(a.dir, l.Name+".crt"), filepath.Join(a.dir, l.Name+".key")
+	cert = filepath.Join(a.dir, l.Name+".crt")
+	key = filepath.Join(a.dir, l.Name+".key")
 	writePEM(t, cert, "CERTIFICATE", der)
 	writePEM(t, key, "PRIVATE KEY", pkcs8)
 	return cert, key

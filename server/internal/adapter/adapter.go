@@ -144,7 +144,9 @@ func (m *Member) Members(group int) []core.Member {
 			Known: p.Known, Applied: p.Applied, Last: p.Last, Contact: p.Age, Silent: p.Silent, Down: p.Down,
 			SentinelPort: p.SentinelPort, Ahead: p.Ahead}
 		if one.ID == s.NodeID {
-			entry.Known, entry.Applied, entry.Last = true, s.Applied, s.Last
+			entry.Known = true
+			entry.Applied = s.Applied
+			entry.Last = s.Last
 		}
 		list = append(list, entry)
 	}

@@ -354,7 +354,9 @@ func askingCommand(_ session.Caller, _ [][]byte, out reply.Sink) { out.Status("O
 // awaitSuccessor waits while a group has an interim leader (controller.Interim), at most until a time.
 func (cl *Cluster) awaitSuccessor(caller session.Caller, number int, until time.Time) {
 	for time.Now().Before(until) && !cl.Node.Stopping.Load() {
-		changed, m, own := cl.Groups.MapChanged(), cl.Node.ClusterMap(), cl.Node.Cluster().Status(number)
+		changed := cl.Groups.MapChanged()
+		m := cl.Node.ClusterMap()
+		own := cl.Node.Cluster().Status(number)
 		if g := m.Group(number); g == nil || !controller.Interim(m, g, own.LeaderID, own.Term) {
 			return
 		}

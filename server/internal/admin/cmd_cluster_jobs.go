@@ -124,7 +124,8 @@ func (jc jobCommands) writeJobs(out reply.Sink, match func(*slotjobs.Job) bool, 
 }
 
 func (jc jobCommands) migration(caller session.Caller, args [][]byte, out reply.Sink) {
-	imports, cancels := command.IsWord(args[2], "IMPORT"), command.IsWord(args[2], "CANCEL")
+	imports := command.IsWord(args[2], "IMPORT")
+	cancels := command.IsWord(args[2], "CANCEL")
 	byID, all := command.IsWord(args[3], "ID"), command.IsWord(args[3], "ALL")
 	match := func(j *slotjobs.Job) bool { return all || j.ID == string(args[4]) }
 	switch {

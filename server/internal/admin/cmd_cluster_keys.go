@@ -146,7 +146,8 @@ func parseCursor(text []byte) (c router.Cursor, ok bool) {
 func (k *SlotKeys) clusterScan(caller session.Caller, args [][]byte, out reply.Sink) {
 	o, text := parseScanOptions(args[2:])
 	from, valid := parseCursor(args[1])
-	begins, only := string(args[1]) == edgeCursor, command.CommonSlot(o.slot, o.matchSlot)
+	begins := string(args[1]) == edgeCursor
+	only := command.CommonSlot(o.slot, o.matchSlot)
 	next, keys := edgeCursor, [][]byte(nil)
 	switch {
 	case text != "":

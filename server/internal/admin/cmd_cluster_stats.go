@@ -79,7 +79,8 @@ type slotQuery struct {
 
 func slotStats(node *core.Node, caller session.Caller, args [][]byte, out reply.Sink) {
 	setting := node.Config.Get("cluster-slot-stats-enabled")
-	metrics, q := slotMetrics(setting), slotQuery{last: slots.Count - 1, memory: core.HasSlotStats(setting, "mem")}
+	metrics := slotMetrics(setting)
+	q := slotQuery{last: slots.Count - 1, memory: core.HasSlotStats(setting, "mem")}
 	text := errs.SubcommandArgs("CLUSTER", args[1])
 	if command.IsWord(args[2], "SLOTSRANGE") && len(args) == 5 {
 		text = q.parseRange(args[3], args[4])
@@ -170,7 +171,8 @@ func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSiz
 	}
 	answers, text := caller.Client().Gather(caller.Command(), [][]byte{[]byte("cluster"), []byte("slot-stats"),
 		[]byte(strconv.Itoa(q.first)), []byte(strconv.Itoa(q.last)), strconv.AppendBool(nil, q.memory)})
-	sum, part := make([]slotSize, q.last-q.first+1), make([]slotSize, q.last-q.first+1)
+	sum = make([]slotSize, q.last-q.first+1)
+	part := make([]slotSize, q.last-q.first+1)
 	for _, answer := range answers {
 		encoded, _ := output.BulkIn(answer)
 		if _, err := binary.Decode(encoded, binary.BigEndian, part); err != nil {

@@ -66,7 +66,8 @@ func parseFailover(args [][]byte) (f failover, text string) {
 			if !ok {
 				return f, errs.NotInteger
 			}
-			f.to, args = net.JoinHostPort(string(args[1]), strconv.FormatInt(port, 10)), args[3:]
+			f.to = net.JoinHostPort(string(args[1]), strconv.FormatInt(port, 10))
+			args = args[3:]
 		case command.IsWord(args[0], "TIMEOUT") && len(args) >= 2 && f.timeout == 0:
 			ms, ok := fsm.ParseInt(args[1])
 			if !ok {

@@ -77,7 +77,8 @@ func parseHotMetrics(o *hotspots.Options, args [][]byte) (rest [][]byte, text st
 		return nil, errs.HotMetricsMissing
 	}
 	for _, name := range args[:n] {
-		o.CPU, o.Net = o.CPU || command.IsWord(name, "CPU"), o.Net || command.IsWord(name, "NET")
+		o.CPU = o.CPU || command.IsWord(name, "CPU")
+		o.Net = o.Net || command.IsWord(name, "NET")
 	}
 	if !o.CPU && !o.Net {
 		return nil, errs.HotMetricsUnknown
@@ -188,7 +189,9 @@ func hotFields(r *hotspots.Report, selected slots.Set) (fields []hotField) {
 		}
 	}
 	number := func(shown bool, name string, n int64) { add(shown, name, func(out reply.Sink) { out.Int(n) }) }
-	active, bySlots, sampled := int64(0), r.Slots != nil, r.Slots != nil && r.Sample > 1
+	active := int64(0)
+	bySlots := r.Slots != nil
+	sampled := r.Slots != nil && r.Sample > 1
 	if r.Active {
 		active = 1
 	}

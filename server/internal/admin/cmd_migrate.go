@@ -111,7 +111,10 @@ func (mg *Migrate) migrateInCopy(c *router.Client, g *groups.Copy, call *router.
 	m, text := parseMigration(call.Args)
 	status := ""
 	if text == "" {
-		m.family, m.client, m.from, m.fromDB = mg, c, g, call.DB
+		m.family = mg
+		m.client = c
+		m.from = g
+		m.fromDB = call.DB
 		status, text = m.migrate()
 	}
 	switch text {

@@ -139,7 +139,8 @@ func (rf *Raft) raftConsistency(caller session.Caller, args [][]byte, out reply.
 		return
 	}
 	if strings.EqualFold(string(args[2]), "default") {
-		caller.Client().Options.Level, caller.Client().Options.Led = consistency.Level{}, false
+		caller.Client().Options.Level = consistency.Level{}
+		caller.Client().Options.Led = false
 		out.Status("OK")
 		return
 	}
@@ -256,9 +257,13 @@ func lagOf(m core.Member, all []core.Member) int64 {
 // writeProgress writes what this node knows about a member's progress, as three pairs of a name and a number.
 // -1 means unknown.
 func writeProgress(out reply.Sink, m core.Member) {
-	last, applied, heard := int64(-1), int64(-1), int64(-1)
+	last := int64(-1)
+	applied := int64(-1)
+	heard := int64(-1)
 	if m.Known {
-		last, applied, heard = int64(m.Last), int64(m.Applied), m.Contact.Milliseconds()
+		last = int64(m.Last)
+		applied = int64(m.Applied)
+		heard = m.Contact.Milliseconds()
 	}
 	out.Text("last_index")
 	out.Int(last)

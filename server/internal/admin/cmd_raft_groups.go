@@ -293,7 +293,8 @@ func (rf *Raft) planWaits(caller session.Caller) []placement.Wait {
 func (rf *Raft) writeGroup(out reply.Sink, g *clustermap.Group, waiting string) {
 	applied, keys := int64(-1), int64(-1)
 	if hosted := rf.Groups.Hosted(g.Number); hosted != nil {
-		applied, keys = int64(rf.Node.Cluster().Status(g.Number).Applied), int64(groups.KeysOf(hosted.Machine.Stats().Databases))
+		applied = int64(rf.Node.Cluster().Status(g.Number).Applied)
+		keys = int64(groups.KeysOf(hosted.Machine.Stats().Databases))
 	}
 	out.Map(13)
 	writeNumberField(out, "group", int64(g.Number))

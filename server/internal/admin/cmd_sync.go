@@ -50,7 +50,8 @@ func syncRefusal(text string) string {
 // syncCommand implements SYNC. A master of a spread cluster has no stream, but gives a tool a snapshot of its slots, for redis-cli --cluster
 // backup. A Redis server, which has named its port, is refused: it would replace its data with that snapshot again and again.
 func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.Sink) {
-	q, shard := *caller.Handshake(), rp.Leaders.OwnShard(caller.Client().Options.Clustered)
+	q := *caller.Handshake()
+	shard := rp.Leaders.OwnShard(caller.Client().Options.Clustered)
 	if shard != nil && shard.Leader == rp.Node.ID && q.Port == "" && q.Content == replicas.Everything {
 		q.Content, q.OnlySnapshot = replicas.OwnShard, true
 	}

@@ -142,7 +142,8 @@ func (ms *Members) execute(ctx context.Context, request memberRequest) (answer m
 		return memberAnswer{repeat: true}
 	}
 	answer.repeat = outcome == forward.RefusedFull && request.verb != transferLeadership // a transfer does not queue behind another one
-	answer.refusal, answer.index = changeError(ms.Node, err), c.Status(core.RootGroup).Applied
+	answer.refusal = changeError(ms.Node, err)
+	answer.index = c.Status(core.RootGroup).Applied
 	return answer
 }
 

@@ -48,7 +48,10 @@ type Service struct {
 
 // Connect makes the service the sink of all copies of groups, present and future.
 func (s *Service) Connect(node *core.Node, set *groups.Set) {
-	s.node, s.groups, s.sinks, s.remote = node, set, map[int]*sink{}, map[int]*watched{}
+	s.node = node
+	s.groups = set
+	s.sinks = map[int]*sink{}
+	s.remote = map[int]*watched{}
 	s.budget.monitor = node.Memory
 	s.addSink(set.Root)
 	set.OnCopy = s.addSink

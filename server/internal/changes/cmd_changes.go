@@ -126,7 +126,8 @@ func (s *source) collect(cursor *reader.Cursor, o options) error {
 		} else if confirm {
 			confirmed = time.Now()
 		}
-		limit, start := min(o.block-time.Since(began), confirmEvery-time.Since(confirmed)), time.Now()
+		limit := min(o.block-time.Since(began), confirmEvery-time.Since(confirmed))
+		start := time.Now()
 		why := s.wait(max(limit, 1), changed)
 		switch {
 		case why == groups.EndError:

@@ -99,7 +99,8 @@ func (r *reservation) explain(err error) error {
 	if !ok {
 		return err
 	}
-	needed, room := memoryFor(change.Bytes)+change.Extra, r.budget.roomWithoutGarbage()
+	needed := memoryFor(change.Bytes) + change.Extra
+	room := r.budget.roomWithoutGarbage()
 	others := r.budget.reserved.Load() - r.reserved
 	if needed <= room+others {
 		return reader.ErrMemory

@@ -37,7 +37,9 @@ var errNoCopy = errors.New("this node cannot serve the change feed of the group"
 // Answer answers a request of another node, which is given without its first byte.
 func (s *Service) Answer(ctx context.Context, request []byte) ([]byte, error) {
 	r := wire.NewReader(request)
-	kind, group, offset := r.Byte(), int(r.Uvarint()), r.Uvarint()
+	kind := r.Byte()
+	group := int(r.Uvarint())
+	offset := r.Uvarint()
 	switch {
 	case !r.Done() || s.dir.Load() == nil:
 	case kind == askFrames:

@@ -104,7 +104,11 @@ func (s *source) Page(from changefeed.Place, count int) (p changefeed.Page, err 
 	}
 	b, _ := output.BulkIn(reply)
 	r := wire.NewReader(b)
-	p.Group, p.Offset, p.Next.DB, p.Next.Cursor, p.Frames = int(r.Uvarint()), r.Uvarint(), int(r.Uvarint()), r.Uvarint(), r.Rest()
+	p.Group = int(r.Uvarint())
+	p.Offset = r.Uvarint()
+	p.Next.DB = int(r.Uvarint())
+	p.Next.Cursor = r.Uvarint()
+	p.Frames = r.Rest()
 	if r.Failed() {
 		return p, reader.ErrUnreachable
 	}
@@ -136,7 +140,8 @@ func (m *pageMemory) growTo(bytes int64) bool {
 // readPage is the router.Task of the command.
 func (s *Service) readPage(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 	r := wire.NewReader(call.Args[cursorArg])
-	from, count := changefeed.Place{DB: int(r.Uvarint()), Cursor: r.Uvarint()}, int(r.Uvarint())
+	from := changefeed.Place{DB: int(r.Uvarint()), Cursor: r.Uvarint()}
+	count := int(r.Uvarint())
 	o, problem := parseOptions(call.Args, g.Machine.Databases())
 	if !r.Done() || problem != "" {
 		out.Error(errs.Syntax)

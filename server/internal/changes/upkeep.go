@@ -106,7 +106,9 @@ func (s *Service) Usage() (u Usage) {
 		for group, st := range d.All() {
 			h, _ := s.localHead(group)
 			size, _ := st.Usage()
-			u.Kept, u.Missing, u.Disk = u.Kept+int64(h.End-h.Start), u.Missing+st.Lacks(st.Wanted(h.Start), h.End), u.Disk+size
+			u.Kept = u.Kept + int64(h.End-h.Start)
+			u.Missing = u.Missing + st.Lacks(st.Wanted(h.Start), h.End)
+			u.Disk = u.Disk + size
 		}
 	}
 	return u

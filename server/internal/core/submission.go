@@ -52,7 +52,10 @@ func (s *lateSubmission) Propose(group int, items [][]byte, local []any) {
 
 // Forward implements Submission.
 func (s *lateSubmission) Forward(group int, frame []byte, items int, local []any) {
-	s.group, s.frame, s.count, s.local = group, frame, items, local
+	s.group = group
+	s.frame = frame
+	s.count = items
+	s.local = local
 	if s.ready != nil {
 		s.ready()
 	}

@@ -187,7 +187,9 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 		n, size = n+1, size+len(q.items[n])
 	}
 	items, dropped = q.items[:n:n], q.dropped
-	q.items, q.bytes, q.dropped = q.items[n:], q.bytes-size, 0
+	q.items = q.items[n:]
+	q.bytes = q.bytes - size
+	q.dropped = 0
 	if len(q.items) == 0 {
 		q.items = nil
 	}

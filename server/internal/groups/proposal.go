@@ -70,7 +70,9 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 // admitHere checks that the sender of the items knew the present users, that the group has the replicas, the memory and the disk space
 // for them, and that they are within max-item-bytes.
 func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
-	p.Frame.Group, p.forwarded, p.rejection = g.Number, false, nil
+	p.Frame.Group = g.Number
+	p.forwarded = false
+	p.rejection = nil
 	p.admitted, p.leftOut = g.admitItems(ctx, p.Frame.Items)
 	noWriteLeft := p.leftOut != nil && !slices.ContainsFunc(p.admitted, func(item []byte) bool { return !logitem.Travels(item) })
 	switch changed := g.UsersChangedAt(); {

@@ -58,7 +58,9 @@ func NewSet(node *core.Node) *Set {
 func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
 	g.Uploads = Uploads{g, make(chan struct{}, uploadsAtOnce)}
-	g.Reads.copy, g.Capacity.copy, g.Indexes.copy = g, g, g
+	g.Reads.copy = g
+	g.Capacity.copy = g
+	g.Indexes.copy = g
 	g.Ctx, g.cancel = context.WithCancel(s.node.Ctx)
 	g.Eviction = g.newEvictor()
 	g.connectMessages()

@@ -170,7 +170,9 @@ func (m *measurement) rank(keys [][]byte, c Cost) {
 
 func (m *measurement) updateTimes(now time.Time) {
 	user, system := processorTime()
-	m.report.Elapsed, m.report.User, m.report.System = now.Sub(m.report.Began), user-m.user, system-m.system
+	m.report.Elapsed = now.Sub(m.report.Began)
+	m.report.User = user - m.user
+	m.report.System = system - m.system
 }
 
 func processorTime() (user, system time.Duration) {

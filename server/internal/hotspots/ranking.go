@@ -43,7 +43,9 @@ func (r *ranking) add(key []byte, weight int64) {
 	c := r.byHash[hash]
 	if c == nil {
 		c = r.freeCounter()
-		c.hash, c.name, c.inherited = hash, append(c.name[:0], key[:min(len(key), maxName)]...), c.value
+		c.hash = hash
+		c.name = append(c.name[:0], key[:min(len(key), maxName)]...)
+		c.inherited = c.value
 		r.byHash[hash] = c
 	}
 	c.value += weight

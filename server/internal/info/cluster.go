@@ -49,7 +49,9 @@ func backlogLines(v *view, line func(name, value string)) {
 	id, first := replID(v.reporter.Node.ClusterID()), int64(r.status.FirstIndex)
 	length := max(first, int64(r.status.LastIndex)+1) - first
 	if r.streaming() {
-		id, first, length = r.feed.End.ID, r.offset-r.feed.Backlog+1, r.feed.Backlog
+		id = r.feed.End.ID
+		first = r.offset - r.feed.Backlog + 1
+		length = r.feed.Backlog
 	}
 	line("master_replid", id)
 	line("master_replid2", replID(""))
@@ -63,7 +65,9 @@ func backlogLines(v *view, line func(name, value string)) {
 
 func followerLines(v *view, line func(name, value string)) {
 	r := &v.replication
-	status, heard, silent := "down", int64(-1), int64(-1)
+	status := "down"
+	heard := int64(-1)
+	silent := int64(-1)
 	if r.status.Contact >= 0 {
 		silent = int64(r.status.Contact / time.Second)
 	}
@@ -91,7 +95,9 @@ func replID(id string) string {
 
 func commandstatsLines(v *view, line func(name, value string)) {
 	for _, e := range v.reporter.Node.Commands.All {
-		calls, rejected, failed := e.Stats.Calls.Load(), e.Stats.Rejected.Load(), e.Stats.Failed.Load()
+		calls := e.Stats.Calls.Load()
+		rejected := e.Stats.Rejected.Load()
+		failed := e.Stats.Failed.Load()
 		if calls == 0 && rejected == 0 && failed == 0 {
 			continue
 		}

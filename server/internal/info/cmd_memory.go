@@ -165,7 +165,8 @@ func (rep *Reporter) memoryDoctor(caller session.Caller, _ [][]byte, out reply.S
 
 // writeDatabaseOverhead writes the field of MEMORY STATS for a database.
 func writeDatabaseOverhead(out reply.Sink, db fsm.DatabaseStats, slotToKeys bool) {
-	names, sizes := []string{"main", "expires"}, []int64{db.Memory.Tables, db.Memory.Expires}
+	names := []string{"main", "expires"}
+	sizes := []int64{db.Memory.Tables, db.Memory.Expires}
 	if slotToKeys {
 		names, sizes = append(names, "slot-to-keys"), append(sizes, 0)
 	}

@@ -24,7 +24,8 @@ func (sl *Slowlog) Commands() []*command.Spec {
 	const flags, kind = command.Admin | command.Loading | command.Stale, "type=<SLOW | LARGE-REQUEST | LARGE-REPLY>"
 	const nodes, varies = "request_policy:all_nodes", "nondeterministic_output"
 	const returned = "O(N) where N is the number of entries returned"
-	getTips, lenTips := []string{nodes, varies}, []string{nodes, "response_policy:agg_sum", varies}
+	getTips := []string{nodes, varies}
+	lenTips := []string{nodes, "response_policy:agg_sum", varies}
 	resetTips := []string{nodes, "response_policy:all_succeeded"}
 	return []*command.Spec{{Name: "slowlog", Summary: "A container for the log of slow commands", Since: "2.2.12", Group: "server",
 		Complexity: "Depends on subcommand.", Sub: []*command.Spec{

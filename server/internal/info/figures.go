@@ -77,11 +77,15 @@ func (rep *Reporter) Figures(machine MachineFigures) Figures {
 	f.RedisVersion = rep.Node.Machine.Dialect().Release
 	f.FeatureLevel, _ = rep.Node.Machine.FeatureLevels()
 	if c := rep.Node.Cluster(); c != nil {
-		f.Storage, f.Spread = rep.Groups.Storage(c, c.Status(core.RootGroup)), rep.spreadFigures(machine.keys)
+		f.Storage = rep.Groups.Storage(c, c.Status(core.RootGroup))
+		f.Spread = rep.spreadFigures(machine.keys)
 	}
 	if rep.Node.Ready.Load() {
 		since := rep.Node.Stats.SinceReset(machine.Stats)
-		f.Hits, f.Misses, f.Expired, f.Evicted = since.Hits, since.Misses, since.Expired, since.Evicted
+		f.Hits = since.Hits
+		f.Misses = since.Misses
+		f.Expired = since.Expired
+		f.Evicted = since.Evicted
 	}
 	return f
 }

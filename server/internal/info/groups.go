@@ -71,7 +71,8 @@ func addProgress(all *mover.Progress, p mover.Progress) {
 	all.SlotsMoved += p.SlotsMoved
 	all.KeysMoved += p.KeysMoved
 	all.BytesSent += p.BytesSent
-	all.MedianPause, all.LongestPause = max(all.MedianPause, p.MedianPause), max(all.LongestPause, p.LongestPause)
+	all.MedianPause = max(all.MedianPause, p.MedianPause)
+	all.LongestPause = max(all.LongestPause, p.LongestPause)
 }
 
 // count returns the number of data groups that match.

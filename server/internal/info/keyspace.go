@@ -59,7 +59,8 @@ const countTimeout = 250 * time.Millisecond
 func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats {
 	counted := rep.countedGroups(caller)
 	until := time.Now().Add(countTimeout)
-	parts, copies := make([]fsm.DatabaseStats, len(counted)), make([]*groups.Copy, len(counted))
+	parts := make([]fsm.DatabaseStats, len(counted))
+	copies := make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
 	for i, mapped := range counted {
 		copies[i] = rep.Groups.Serving(mapped.Number)

@@ -59,7 +59,8 @@ func (rep *Reporter) viewFor(caller session.Caller) *view {
 	v.memory = rep.readMemory(v.machine)
 	for _, g := range rep.Groups.HostedGroups() {
 		total, present := g.Eviction.Exceeded(v.now)
-		v.exceededTotal, v.exceededNow = max(v.exceededTotal, total), max(v.exceededNow, present)
+		v.exceededTotal = max(v.exceededTotal, total)
+		v.exceededNow = max(v.exceededNow, present)
 	}
 	return v
 }

@@ -44,7 +44,8 @@ func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 		s.copy, s.release = g, context.AfterFunc(g.Ctx, func() { s.node.Go(s.endSoon) })
 	}
 	s.confirms, s.result = h.Confirms, relay.Result{Times: s.result.Times[:0]}
-	c.Addr, c.Options = h.Addr, router.Options{Level: h.Level, NoTouch: h.NoTouch, Imports: h.Imports, MarksScriptErrors: h.MarksScriptErrors}
+	c.Addr = h.Addr
+	c.Options = router.Options{Level: h.Level, NoTouch: h.NoTouch, Imports: h.Imports, MarksScriptErrors: h.MarksScriptErrors}
 	c.SetWroteAt(g.Number, h.WroteAt)
 	c.Out.SetProtocol(h.Protocol)
 	s.adoptTracking(h)

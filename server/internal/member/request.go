@@ -187,7 +187,9 @@ func (s *stream) Answered(calls []router.Call) {
 
 func (s *stream) completeResult(h *relay.Header) {
 	r, g := &s.result, s.copy
-	r.WroteAt, r.Dropped, r.Delayed = s.client.WroteAt(g.Number), g.Ctx.Err() != nil, s.client.Delays.Total > 0
+	r.WroteAt = s.client.WroteAt(g.Number)
+	r.Dropped = g.Ctx.Err() != nil
+	r.Delayed = s.client.Delays.Total > 0
 	r.Applied, _ = g.Machine.Applied()
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()

@@ -71,7 +71,11 @@ func (o *Buffer) Flushed(command string, index uint64) {
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
 	o.forecast.elements, o.Flushes = 0, nil
-	o.Mark, o.Errors, o.Refusals, o.Times, o.Overflowed = 0, 0, o.Refusals[:0], o.Times[:0], false
+	o.Mark = 0
+	o.Errors = 0
+	o.Refusals = o.Refusals[:0]
+	o.Times = o.Times[:0]
+	o.Overflowed = false
 }
 
 // Free is Reset for replies of which nobody has a slice, for example because they have been sent. It frees a large buffer at once.

@@ -53,9 +53,11 @@ func (o *Buffer) Encode() {
 	if len(o.Refusals) == 0 {
 		return
 	}
-	encoded, done := bigcopy.Reserve(len(o.Buf)+len(o.Refusals)*len(encodedRefusal)), 0
+	encoded := bigcopy.Reserve(len(o.Buf) + len(o.Refusals)*len(encodedRefusal))
+	done := 0
 	for _, at := range o.Refusals {
-		encoded, done = append(bigbuf.Move(encoded, o.Buf[done:at]), encodedRefusal...), at
+		encoded = append(bigbuf.Move(encoded, o.Buf[done:at]), encodedRefusal...)
+		done = at
 	}
 	o.Buf, o.Refusals = bigbuf.Move(encoded, o.Buf[done:]), o.Refusals[:0]
 }

@@ -192,7 +192,9 @@ func (m *Monitor) readCgroup() {
 	held := max(before, m.gc.read().held)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.limit, m.outside, m.nextRead = now.Limit, max(0, now.Used-held), time.Now().Add(readEvery)
+	m.limit = now.Limit
+	m.outside = max(0, now.Used-held)
+	m.nextRead = time.Now().Add(readEvery)
 	if m.limit == 0 {
 		m.nextRead = time.Now().Add(lookEvery)
 	}

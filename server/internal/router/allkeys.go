@@ -89,7 +89,8 @@ func gather(c *Client, call *Call, out *output.Buffer) {
 // Only keys can be divided by slots. For other replies, such as a count, one round must cover each slot exactly once.
 func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 	join := call.Spec.Spread.Join
-	divisible, overlap := join == command.JoinKeys || join == command.JoinRandomKey, false
+	divisible := join == command.JoinKeys || join == command.JoinRandomKey
+	overlap := false
 	if !divisible {
 		*g = gathering{}
 	}
@@ -116,7 +117,9 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 
 // askGroups sends a call once to each group that has some of the slots.
 func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
-	r, m, task := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap(), call.task
+	r := Request{client: c, rules: rules{whole: true, once: true}}
+	m := c.node.ClusterMap()
+	task := call.task
 	if task == nil || call.usesDocuments() {
 		task = readWithOwnership
 	}

@@ -87,7 +87,9 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		c.conn.HangUp()
 		return
 	}
-	m, done, began := g.Machine, make(chan struct{}), time.Now()
+	m := g.Machine
+	done := make(chan struct{})
+	began := time.Now()
 	w := &fsm.Waiter{Origin: c.node.Origin(c.ID, c.nextSerial()), Out: out, Wake: func() { c.Outbox.Fence(); close(done) }}
 	m.Await(w)
 	proposal := c.do(rules{in: g}, itemCall(call.Info, call.Args, fsm.Blocking(w.Origin, call.DB, call.Args)))

@@ -95,7 +95,9 @@ func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := plainCall(c, e, db, args, remember)
 	if call.usesDocuments() {
-		call.kind, call.traits, call.task = taskKind, call.traits&writes, onIndex
+		call.kind = taskKind
+		call.traits = call.traits & writes
+		call.task = onIndex
 	}
 	return call
 }
@@ -112,7 +114,9 @@ func plainCall(c *Client, e *commands.Info, db int, args [][]byte, remember bool
 			call.traits = writes
 		}
 	case commands.AsBlockingWrite:
-		call.kind, call.traits, call.task = taskKind, writes, blockingWrite
+		call.kind = taskKind
+		call.traits = writes
+		call.task = blockingWrite
 	case commands.AsBlockingRead:
 		if WantsToWait(args) {
 			call.kind, call.task = taskKind, blockingRead

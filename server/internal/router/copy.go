@@ -24,7 +24,10 @@ type copyTarget struct {
 
 // open prepares the target for a round in a copy that has been entered.
 func (t *copyTarget) open(b *batch, g *groups.Copy) *copyTarget {
-	t.batch, t.client, t.copy, t.readFailure = b, b.request.client, g, ""
+	t.batch = b
+	t.client = b.request.client
+	t.copy = g
+	t.readFailure = ""
 	return t
 }
 
@@ -33,7 +36,10 @@ func (t *copyTarget) release() {
 	if t.batch.request.rules.in == nil {
 		t.copy.Exit()
 	}
-	t.copy, t.sent, t.query, t.upload = nil, nil, nil, nil
+	t.copy = nil
+	t.sent = nil
+	t.query = nil
+	t.upload = nil
 }
 
 func (t *copyTarget) advance(call *Call) (mustSend bool) {
@@ -100,7 +106,9 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	if r.receiver != nil {
 		c.Out.SetMark()
 	}
-	out, started, waited := c.newOutput(), time.Now(), c.Waited
+	out := c.newOutput()
+	started := time.Now()
+	waited := c.Waited
 	run(out)
 	took := time.Since(started)
 	call.Took = int64(max(0, took-(c.Waited-waited)))

@@ -76,7 +76,10 @@ func relayHeader(c *Client, group int) relay.Header {
 		h.Level.Kind = consistency.Linearizable
 	}
 	if t := c.Tracks; t != nil {
-		h.Tracks, h.Broadcast, h.NoLoop, h.Prefixes = true, t.Bcast, t.NoLoop, t.Prefixes
+		h.Tracks = true
+		h.Broadcast = t.Bcast
+		h.NoLoop = t.NoLoop
+		h.Prefixes = t.Prefixes
 	}
 	return h
 }
@@ -96,7 +99,9 @@ func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	}
 	x.wroteAt = h.WroteAt
 	if !x.ended {
-		h.Watching, h.Confirms, h.MarksScriptErrors = x.isWatching(), true, true
+		h.Watching = x.isWatching()
+		h.Confirms = true
+		h.MarksScriptErrors = true
 		x.stream.SendCommands(&h, commands)
 		x.sent = true
 	}

@@ -31,7 +31,9 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered,
 			keepIndexes: c.Options.Clustered && call.is(command.WholeDatabase)} // the other masters keep their keys
 	}
-	g, text, before := call.gathering, "", call.gathering.left
+	g := call.gathering
+	text := ""
+	before := call.gathering.left
 	scope, settled := settledScope(c, call)
 	switch {
 	case !settled:
@@ -66,7 +68,8 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 // flushGroups sends a part to each group that has something left to flush. It returns an error text, or "". If a part is refused,
 // call.Failure says why.
 func (g *gathering) flushGroups(c *Client, call *Call) string {
-	r, m := Request{client: c, rules: rules{whole: true, once: true}}, c.node.ClusterMap()
+	r := Request{client: c, rules: rules{whole: true, once: true}}
+	m := c.node.ClusterMap()
 	for i := range m.Groups {
 		number, wanted := m.Groups[i].Number, m.Groups[i].Slots.Intersect(g.left)
 		if wanted.IsEmpty() && !(number == core.RootGroup && g.others) {

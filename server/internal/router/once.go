@@ -94,7 +94,9 @@ func (c *Call) SetToken(t fsm.Token) {
 	if c.kind == taskKind { // a blocking command without its option to wait
 		c.kind, c.task = writeKind, nil
 	}
-	c.token, c.traits, c.size = &token{Token: t}, c.traits|logged, c.size+tokenBytes
+	c.token = &token{Token: t}
+	c.traits = c.traits | logged
+	c.size = c.size + tokenBytes
 }
 
 // withToken returns the item of a call, given the one that it has without a token.

@@ -51,7 +51,9 @@ func (t *copyTarget) takeReplies() {
 		t.takeOverflow()
 		return
 	}
-	replies, times, firstRefused := out.Replies(), out.Times, -1
+	replies := out.Replies()
+	times := out.Times
+	firstRefused := -1
 	for i, call := range t.sent {
 		reply, isRefusal := replies.Next()
 		times = call.takeTimes(times, output.IsArray(reply))
@@ -99,7 +101,9 @@ func (t *copyTarget) takeOverflow() {
 
 // afterEntry records a proposal that was applied, and waits for what must precede its replies.
 func (t *copyTarget) afterEntry() {
-	c, g, forwarded := t.client, t.copy, t.proposal.WasForwarded()
+	c := t.client
+	g := t.copy
+	forwarded := t.proposal.WasForwarded()
 	*c.lastWrite(g.Number) = ownWrite{group: g.Number, index: t.index, behind: forwarded, proposed: t.moment}
 	t.entryIsLate = false
 	if forwarded {

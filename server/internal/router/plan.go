@@ -130,7 +130,10 @@ func (r *Request) assign(call *Call) bool {
 			r.batches[i] = &batch{request: r}
 		}
 		b := r.batches[i]
-		b.number, b.calls, b.started, b.closed = call.group, b.calls[:0], 0, false
+		b.number = call.group
+		b.calls = b.calls[:0]
+		b.started = 0
+		b.closed = false
 		b.target = r.chooseTarget(b)
 	}
 	b := r.batches[i]

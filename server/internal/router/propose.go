@@ -57,7 +57,9 @@ func (t *copyTarget) place(call *Call, behindWrite bool) traits {
 
 // nextProposal returns the calls that can be proposed together now: writes, and the reads before and between them.
 func (t *copyTarget) nextProposal() []*Call {
-	calls, readsTravel, short := t.batch.unsent(), t.readsTravel(), t.copy.IsShort()
+	calls := t.batch.unsent()
+	readsTravel := t.readsTravel()
+	short := t.copy.IsShort()
 	end, size, shared := 0, 0, false
 	for i, call := range calls {
 		shared = shared || call.is(command.AllGroups)
@@ -199,7 +201,10 @@ func (t *copyTarget) fillProposal() {
 	}
 	p.Clear()
 	p.Out.SetProtocol(c.Out.Protocol())
-	p.Frame.Request, p.Frame.Client, p.Frame.User, p.Frame.ACLIndex = c.nextSerial(), c.ID, c.Rights.User, c.Rights.index()
+	p.Frame.Request = c.nextSerial()
+	p.Frame.Client = c.ID
+	p.Frame.User = c.Rights.User
+	p.Frame.ACLIndex = c.Rights.index()
 	t.items = t.items[:0]
 	counts := t.copy.Machine.HasLevel(fsm.LevelPipelines)
 	// Group 0 refuses the rest of a proposal only as far as it knows how many items follow.
@@ -209,7 +214,8 @@ func (t *copyTarget) fillProposal() {
 		if counts && (countsAll || call.kind == readKind || i%countEvery == 0) {
 			following = len(t.sent) - 1 - i
 		}
-		p.Frame.Items, call.state = append(p.Frame.Items, t.encode(call, following)), sent
+		p.Frame.Items = append(p.Frame.Items, t.encode(call, following))
+		call.state = sent
 	}
 }
 

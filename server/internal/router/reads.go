@@ -83,7 +83,9 @@ func (t *copyTarget) awaitReads() errs.Failure {
 
 // execute calls Machine.Read, and returns how many calls have their replies in out.
 func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() bool) int {
-	c, g, buffers := t.client, t.copy, &t.batch.request.reading
+	c := t.client
+	g := t.copy
+	buffers := &t.batch.request.reading
 	reads := slices.Grow(buffers.calls[:0], len(calls))[:len(calls)]
 	for i := range calls {
 		c.setRead(&reads[i], &calls[i], out)
@@ -128,9 +130,16 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 
 // setRead makes a zero fsm.Call that of a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
-	read.Spec, read.DB, read.Args, read.Out, read.User = call.Spec, call.DB, call.Args, out, c.Rights.User
-	read.Then, read.Partial, read.Imports = c.afterRead(call.Remember), call.has(partial) || c.scriptSeesShard(call), c.Options.Imports
-	read.NoTouch, read.Gone = c.Options.NoTouch && !call.is(command.AlwaysTouch), c.gone
+	read.Spec = call.Spec
+	read.DB = call.DB
+	read.Args = call.Args
+	read.Out = out
+	read.User = c.Rights.User
+	read.Then = c.afterRead(call.Remember)
+	read.Partial = call.has(partial) || c.scriptSeesShard(call)
+	read.Imports = c.Options.Imports
+	read.NoTouch = c.Options.NoTouch && !call.is(command.AlwaysTouch)
+	read.Gone = c.gone
 	if call.Remember && call.Spec.Script != 0 {
 		read.ScriptRead = (&scriptTracker{client: c, spec: call.Spec, args: call.Args}).read
 	}

@@ -53,7 +53,10 @@ func (t *relayTarget) prepare() {
 			t.writes = i + 1
 		}
 	}
-	t.sent, t.commands, t.exchange.readsOnly, t.exchange.blocking = calls, commands, t.writes == 0, blocking
+	t.sent = calls
+	t.commands = commands
+	t.exchange.readsOnly = t.writes == 0
+	t.exchange.blocking = blocking
 }
 
 func (t *relayTarget) send() {

@@ -248,7 +248,13 @@ func (r *Request) Clear() {
 		r.Shrink()
 	}
 	clear(r.calls)
-	r.calls, r.size, r.writes, r.next, r.window, r.by, r.retries = r.calls[:0], 0, 0, 0, 0, nil, retries{}
+	r.calls = r.calls[:0]
+	r.size = 0
+	r.writes = 0
+	r.next = 0
+	r.window = 0
+	r.by = nil
+	r.retries = retries{}
 	r.client.pushes.held = false
 	for _, b := range r.batches[:cap(r.batches)] {
 		if b != nil {

@@ -91,7 +91,8 @@ func Cursors(c *Client) (*cursors.Store, cursors.Owner) {
 // dropIndexes ends a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them. It
 // returns an error text, or "".
 func dropIndexes(c *Client, call *Call) string {
-	root, last := rules{in: c.router.groups.Root}, itemCall(nil, nil, fsm.DropIndexes())
+	root := rules{in: c.router.groups.Root}
+	last := itemCall(nil, nil, fsm.DropIndexes())
 	switch m := c.node.Machine; {
 	case !call.is(command.WholeDatabase):
 		last = plainCall(c, call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD

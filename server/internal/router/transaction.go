@@ -20,7 +20,8 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 	call := Call{Info: e, Args: args, Queue: queue, kind: transactionKind, slot: unknownSlot, size: logitem.Size(args)}
 	for i := range queue {
 		q := &queue[i]
-		call.size, call.Remember = call.size+logitem.Size(q.Args), call.Remember || q.Remember
+		call.size = call.size + logitem.Size(q.Args)
+		call.Remember = call.Remember || q.Remember
 		if q.Info.Writes() {
 			call.traits = writes | logged
 		}
@@ -55,7 +56,10 @@ func execute(c *Client, transaction Call) *Call {
 	}
 	call := c.atWatcher(transaction)
 	if call.Refused {
-		call.Refused, call.Failure, call.Reply, call.state = false, "", c.nullArray(), answered
+		call.Refused = false
+		call.Failure = ""
+		call.Reply = c.nullArray()
+		call.state = answered
 	}
 	return call
 }

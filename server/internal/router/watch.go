@@ -65,7 +65,9 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	}
 	result := c.do(rules{}, call)
 	text := output.ErrorText(result.Reply)
-	w.active, w.slot, w.group = text == "", slot, result.group
+	w.active = text == ""
+	w.slot = slot
+	w.group = result.group
 	if w.active {
 		w.named.Store(int64(len(args) - 1))
 	}

@@ -42,7 +42,10 @@ func (a *authentication) forgetUser() {
 
 // setUser sets the user of the session.
 func (a *authentication) setUser(u *acl.User, authenticated bool) {
-	a.authenticated, a.provisional, a.password, a.forMeet = authenticated, false, nil, credentials.Login{}
+	a.authenticated = authenticated
+	a.provisional = false
+	a.password = nil
+	a.forMeet = credentials.Login{}
 	a.client.Rights = router.Rights{User: u.Name(), Generation: u.Generation()}
 	a.status.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
 	a.conn.RESP.SetAuthenticated(authenticated)

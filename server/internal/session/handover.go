@@ -124,8 +124,14 @@ func (s *session) resume() bool {
 	s.setProtocol(k.profile.resp)
 	s.status.show(func(p *profile) {
 		old := &k.profile
-		p.name, p.libName, p.libVersion, p.resp = old.name, old.libName, old.libVersion, old.resp
-		p.readOnly, p.noEvict, p.noTouch, p.redirects = old.readOnly, old.noEvict, old.noTouch, old.redirects
+		p.name = old.name
+		p.libName = old.libName
+		p.libVersion = old.libVersion
+		p.resp = old.resp
+		p.readOnly = old.readOnly
+		p.noEvict = old.noEvict
+		p.noTouch = old.noTouch
+		p.redirects = old.redirects
 	})
 	if u := s.node.Access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
 		s.auth.setUser(u, true)

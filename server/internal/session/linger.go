@@ -32,7 +32,8 @@ func (l *linger) answered(commands, arrived int, since time.Time) {
 		l.skip--
 	} else if l.shared && commands+arrived >= lingerFrom {
 		now := time.Now()
-		l.expected, l.until = commands+arrived, now.Add(min(now.Sub(since)/2, maxLinger))
+		l.expected = commands + arrived
+		l.until = now.Add(min(now.Sub(since)/2, maxLinger))
 	}
 }
 
@@ -52,7 +53,9 @@ func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 		l.waiting = true
 		return true
 	case l.waiting:
-		l.shared, l.skip, l.nextSkip = false, l.nextSkip, min(4*l.nextSkip+1, maxNextSkip)
+		l.shared = false
+		l.skip = l.nextSkip
+		l.nextSkip = min(4*l.nextSkip+1, maxNextSkip)
 	}
 	l.end()
 	return false

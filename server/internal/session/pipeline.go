@@ -103,7 +103,9 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 // runTimed calls the handler of a command, and counts the call.
 func (s *session) runTimed(e *commands.Info, args [][]byte) {
 	s.status.command.Store(e)
-	started, waited, before := time.Now(), s.client.Waited, len(s.out.Buf)
+	started := time.Now()
+	waited := s.client.Waited
+	before := len(s.out.Buf)
 	s.host.rules[e.Index].run(s, args, s.out)
 	s.recorder.monitored(e, s.db, args)
 	ns := int64(max(0, time.Since(started)-(s.client.Waited-waited)))

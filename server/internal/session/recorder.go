@@ -57,7 +57,8 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 // command.
 func (r *recorder) countCalls(calls []router.Call) {
 	figures := &r.node.Stats
-	threshold, needsReplies := figures.SlowThreshold(), r.out.Errors > 0 || figures.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
+	threshold := figures.SlowThreshold()
+	needsReplies := r.out.Errors > 0 || figures.Costs.WantsTraffic(r.batchBytes, len(r.out.Buf)-r.out.Mark)
 	count, sum := 0, int64(0)
 	for i := range calls {
 		call := &calls[i]
@@ -67,7 +68,9 @@ func (r *recorder) countCalls(calls []router.Call) {
 		case call.Rejected():
 			call.Stats.Rejected.Add(1)
 		default:
-			count, sum, needsReplies = count+1, sum+call.Took, needsReplies || call.Queue != nil
+			count = count + 1
+			sum = sum + call.Took
+			needsReplies = needsReplies || call.Queue != nil
 			figures.AddDuration(call.Info, call.Took)
 			if call.Took >= threshold {
 				r.recordSlow(call.Info, call.Args, call.Took)
@@ -115,7 +118,8 @@ func (r *recorder) countReplies(calls []router.Call, replies []byte) {
 
 // countTraffic records a command with its execution time and the size of its reply, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS.
 func (r *recorder) countTraffic(e *commands.Info, args [][]byte, ns int64, replyBytes int) {
-	figures, cost := &r.node.Stats.Costs, hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
+	figures := &r.node.Stats.Costs
+	cost := hotspots.Cost{Nanos: ns, In: requestBytes(args), Out: int64(replyBytes)}
 	r.addToLog(&figures.LargeRequests, cost.In, e, args)
 	r.addToLog(&figures.LargeReplies, cost.Out, e, args)
 	if figures.HotKeys.On() {

@@ -125,7 +125,8 @@ func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) stri
 		return ""
 	}
 	if i < 0 {
-		i, all.decided = len(all.decided), append(all.decided, r.findDestination(number))
+		i = len(all.decided)
+		all.decided = append(all.decided, r.findDestination(number))
 	}
 	switch d := &all.decided[i]; {
 	case d.here:

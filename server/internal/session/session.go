@@ -88,7 +88,8 @@ func (s *session) reset() {
 	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
 	s.caching.untrack()
 	s.life.setResource(nil)
-	s.db, s.client.Options = 0, router.Options{Clustered: s.client.Options.Clustered, Redirects: library.redirects}
+	s.db = 0
+	s.client.Options = router.Options{Clustered: s.client.Options.Clustered, Redirects: library.redirects}
 	s.waiter.noteLeadership()
 	s.replyMode.silent, s.replyMode.skip = false, 0
 	s.setProtocol(2)

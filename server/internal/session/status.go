@@ -77,7 +77,10 @@ func (c *status) show(change func(p *profile)) {
 	p := *c.profile()
 	change(&p)
 	c.shown.Store(&p)
-	c.options.NoTouch, c.options.ReadOnly, c.options.Redirects, c.options.Imports = p.noTouch, p.readOnly, p.redirects, p.imports
+	c.options.NoTouch = p.noTouch
+	c.options.ReadOnly = p.readOnly
+	c.options.Redirects = p.redirects
+	c.options.Imports = p.imports
 }
 
 // clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
@@ -152,7 +155,9 @@ func (l *clientLines) buffers(f clientFigures) {
 
 // appendLine appends the line of CLIENT LIST for the session.
 func (s *session) appendLine(b []byte, now time.Time) []byte {
-	l, p, totals := clientLines(b), s.status.profile(), s.node.Machine.Dialect().Server.ClientTotals
+	l := clientLines(b)
+	p := s.status.profile()
+	totals := s.node.Machine.Dialect().Server.ClientTotals
 	command := "NULL"
 	if e := s.status.command.Load(); e != nil {
 		command = e.Name

@@ -133,7 +133,9 @@ func (d *driver) lingers() bool {
 func (d *driver) receive() (deferred bool) {
 	s := d.session
 	more, err := s.conn.RESP.Receive()
-	d.received, d.more, s.life.closing = true, more && s.conn.RESP.ReceiveRest(), err != nil
+	d.received = true
+	d.more = more && s.conn.RESP.ReceiveRest()
+	s.life.closing = err != nil
 	s.batch.arrived = s.host.groups.Now()
 	return d.deferTo(hasRead)
 }
@@ -144,7 +146,9 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	s := d.session
 	s.status.active.Store(s.host.now.Load())
 	s.outbox.Hold()
-	s.recorder.batchBytes, d.commands, s.subs.published = len(batch), 0, false
+	s.recorder.batchBytes = len(batch)
+	d.commands = 0
+	s.subs.published = false
 	s.redirector.destinations.forget()
 	s.waiter.noteLeadership()
 	for len(batch) > 0 && !s.life.closing && !s.life.ended.Load() {

@@ -170,7 +170,8 @@ func (s *session) fitReplies() {
 
 // trimBuffers frees the query buffer of an idle session, and makes its reply buffer small.
 func (s *session) trimBuffers(now time.Time) {
-	idle, replyIdle := now.UnixMilli()-s.status.active.Load(), s.host.replyIdle.Load()
+	idle := now.UnixMilli() - s.status.active.Load()
+	replyIdle := s.host.replyIdle.Load()
 	if _, spare := s.conn.RESP.QueryBuffer(); spare > 0 && idle >= queryIdle {
 		s.turnLock.tryLocked(func() {
 			s.conn.RESP.Tidy()

@@ -21,7 +21,9 @@ func (f fields) number(name string, value int64) {
 
 // WriteRedis writes the job as an element of CLUSTER MIGRATION STATUS. Retries and pauses are not counted for each job.
 func (j *Job) WriteRedis(out reply.Sink) {
-	operation, busy, ended := "migrate", "send-bulk-and-stream", int64(-1)
+	operation := "migrate"
+	busy := "send-bulk-and-stream"
+	ended := int64(-1)
 	if j.Import {
 		operation, busy = "import", "accumulate-buffer"
 	}
@@ -46,7 +48,9 @@ func (j *Job) WriteRedis(out reply.Sink) {
 
 // WriteValkey writes the job as an element of CLUSTER GETSLOTMIGRATIONS. A move has neither a child process nor an output buffer.
 func (j *Job) WriteValkey(out reply.Sink) {
-	operation, busy, updated := "EXPORT", "replicating", max(j.created.Unix(), j.ended.Unix())
+	operation := "EXPORT"
+	busy := "replicating"
+	updated := max(j.created.Unix(), j.ended.Unix())
 	if j.Import {
 		operation, busy = "IMPORT", "receiving-snapshot"
 	}

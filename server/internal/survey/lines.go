@@ -66,7 +66,9 @@ func (s *Survey) lines(members []core.Member, reports map[string]*report) []Line
 		maps.Copy(node, record{"id": member.ID, "addr": s.Node.ClientAddr(member.ID), "cluster_addr": member.Addr,
 			"self": flag(member.ID == s.Node.ID), "voter": flag(member.Voter), "up": flag(r.Node != nil), "lag": lagOf(member),
 			"draining": flag(m.Role(member.ID).Draining)})
-		nodes, copies, followers = append(nodes, node), append(copies, r.Copies...), append(followers, r.Followers...)
+		nodes = append(nodes, node)
+		copies = append(copies, r.Copies...)
+		followers = append(followers, r.Followers...)
 	}
 	for _, w := range controller.Waits() {
 		waits = append(waits, record{"group": decimal(w.Group), "text": w.Text})

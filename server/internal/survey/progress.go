@@ -80,7 +80,9 @@ func (s *Survey) describeBackups(r record, counts map[int]keyCount) {
 	r["current_save_keys_processed"], r["current_save_keys_total"] = decimal(saved), decimal(toSave)
 	for key := range s.downloads.Range {
 		d := key.(*download)
-		downloads, sent, size = downloads+1, sent+d.sent.Load(), size+d.size.Load()
+		downloads = downloads + 1
+		sent = sent + d.sent.Load()
+		size = size + d.size.Load()
 	}
 	if downloads > 0 {
 		r["downloads"], r["download_sent_bytes"], r["download_total_bytes"] = decimal(downloads), decimal(sent), decimal(size)

@@ -149,7 +149,8 @@ func (s *Survey) consoleURL() string {
 		return given
 	}
 	host, _, err := net.SplitHostPort(s.Node.ClientAddr(s.Node.ID))
-	mode, loopback := c.Get("http-console"), host == "localhost" || net.ParseIP(host).IsLoopback()
+	mode := c.Get("http-console")
+	loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
 	if err != nil || c.Int("http-port") == 0 || mode == "no" || mode == "auto" && !loopback {
 		return ""
 	}

@@ -252,7 +252,9 @@ func TestLostMessages(t *testing.T) {
 	subscribers := map[string][]*pubsub.Subscriber{}
 	for range 2000 {
 		id := ids[rnd.IntN(len(ids))]
-		n, kind, name := c.nodes[id], pubsub.Kind(rnd.IntN(int(pubsub.Kinds))), fmt.Sprint("n", rnd.IntN(50))
+		n := c.nodes[id]
+		kind := pubsub.Kind(rnd.IntN(int(pubsub.Kinds)))
+		name := fmt.Sprint("n", rnd.IntN(50))
 		if list := subscribers[id]; len(list) > 0 && rnd.IntN(3) == 0 {
 			n.hub.UnsubscribeAll(list[0])
 			subscribers[id] = list[1:]

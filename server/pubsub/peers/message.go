@@ -95,7 +95,9 @@ func (a *answer) decode(b []byte) error {
 		return errMessage
 	}
 	for range n {
-		kind, name, subscribers := pubsub.Kind(r.Byte()), r.Bytes(), r.Uvarint()
+		kind := pubsub.Kind(r.Byte())
+		name := r.Bytes()
+		subscribers := r.Uvarint()
 		if r.Failed() || kind >= pubsub.Kinds || subscribers > math.MaxInt32 {
 			return errMessage
 		}

@@ -149,7 +149,9 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 		t.advance()
 		return replaced
 	}
-	t.topics, t.most, t.first = map[topic]struct{}{}, maxChanged, true
+	t.topics = map[topic]struct{}{}
+	t.most = maxChanged
+	t.first = true
 	t.last, t.told, t.known = 0, 0, 0
 	for kind := range pubsub.Kinds {
 		t.mu.Unlock() // the Hub may be locked only before this mutex; changes meanwhile are added to topics
@@ -208,7 +210,9 @@ func (t *teller) take(replaced chan struct{}) (*answer, error) {
 		}
 	}
 	t.answers++
-	t.first, t.last, a.number = false, t.answers, t.answers
+	t.first = false
+	t.last = t.answers
+	a.number = t.answers
 	if !a.more {
 		t.told = t.changes
 	}

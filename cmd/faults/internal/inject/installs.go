@@ -27,7 +27,8 @@ func DisturbInstall(i *Injector) {
 	i.awaitTruncation()
 	if i.Chance(70) {
 		// The snapshot is lost, with or without the message that announces it, but no heartbeat is lost.
-		from, to := network.Loss{}, network.Loss{Percent: 100, LongerThan: []int{300, 300, 600}[i.Rand.IntN(3)]}
+		from := network.Loss{}
+		to := network.Loss{Percent: 100, LongerThan: []int{300, 300, 600}[i.Rand.IntN(3)]}
 		if i.Chance(30) {
 			from, to = i.drawLoss(), i.drawLoss()
 		}

@@ -19,7 +19,8 @@ func (w *world) slowDisks(i *inject.Injector) {
 	if i.Chance(40) {
 		slow = i.Others(nil)[:1+i.Rand.IntN(len(i.Nodes))]
 	}
-	delay, lasts := i.Between(20*time.Millisecond, 600*time.Millisecond), i.FaultDuration()
+	delay := i.Between(20*time.Millisecond, 600*time.Millisecond)
+	lasts := i.FaultDuration()
 	if i.Chance(6) {
 		delay, lasts = 12*time.Second, 12*time.Second
 	}

@@ -86,7 +86,8 @@ func (a archivedEntries) add(dir, cluster, path string) (violations error) {
 		}
 		for e, err := r.Next(); err == nil; e, err = r.Next() {
 			last = e.Index
-			place, sum := archivedPlace{cluster, e.Index}, [2]uint64{e.Term, uint64(crc32.ChecksumIEEE(e.Data))}
+			place := archivedPlace{cluster, e.Index}
+			sum := [2]uint64{e.Term, uint64(crc32.ChecksumIEEE(e.Data))}
 			other, seen := a.sums[place]
 			if seen && other != sum {
 				r.Close()

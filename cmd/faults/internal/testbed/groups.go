@@ -72,7 +72,9 @@ func ReadCopy(n *Node, number int, withDigests bool) (GroupCopy, error) {
 		return GroupCopy{}, fmt.Errorf("group %d on %s: %w", number, n.ID, err)
 	}
 	c := GroupCopy{Node: n.ID, Voters: TextsField(answer, "voters"), Digests: map[int]string{}}
-	stage, arriving, leftover := TextField(answer, "stage"), TextField(answer, "arriving"), TextField(answer, "leftover")
+	stage := TextField(answer, "stage")
+	arriving := TextField(answer, "arriving")
+	leftover := TextField(answer, "leftover")
 	if stage != "none" || arriving != "" || leftover != "" {
 		c.Moving = fmt.Sprintf("stage %s, arriving slots %.100q, leftover slots %.100q", stage, arriving, leftover)
 	}

@@ -35,7 +35,9 @@ func (b *Backups) Start(l *Load) {
 			c.succeeded()
 			b.taken++
 			if c.rnd.IntN(b.taken) == 0 {
-				b.chosen, b.called, b.returned = backup, called, l.now()
+				b.chosen = backup
+				b.called = called
+				b.returned = l.now()
 			}
 		}
 	})

@@ -66,7 +66,9 @@ func readGroups(conn *client.Conn, f *facts) error {
 	reply, err := conn.Do("RAFT", "GROUPS")
 	f.groups = nil
 	for _, element := range elements(reply) {
-		g, voters, leaving := recordOf(element), texts(element, "voters"), texts(element, "leaving")
+		g := recordOf(element)
+		voters := texts(element, "voters")
+		leaving := texts(element, "leaving")
 		g["home"], g["leader"] = idOf(f, g["home"]), idOf(f, g["leader"])
 		f.groups = append(f.groups, g)
 		for _, name := range slices.Concat(texts(element, "members"), leaving) {
@@ -80,7 +82,9 @@ func readGroups(conn *client.Conn, f *facts) error {
 // readMoves adds the plans of a spread cluster.
 func readMoves(conn *client.Conn, f *facts) error {
 	reply, err := conn.Do("RAFT", "MOVES")
-	moves, draining, abandoned := recordOf(reply), texts(reply, "draining"), texts(reply, "abandoned")
+	moves := recordOf(reply)
+	draining := texts(reply, "draining")
+	abandoned := texts(reply, "abandoned")
 	f.cluster["planning"], f.cluster["move_failure"] = moves["balancing"], moves["failure"]
 	for _, node := range f.nodes {
 		node["draining"] = flag(slices.Contains(draining, node["addr"]))

@@ -59,7 +59,9 @@ func membersOf(f *facts, group int) []Member {
 	if group == 0 {
 		list, idField = f.nodes, "id"
 	}
-	members, copies, followers := []Member{}, f.copies.of(group), f.followers.of(group)
+	members := []Member{}
+	copies := f.copies.of(group)
+	followers := f.followers.of(group)
 	for _, r := range list {
 		id := r[idField]
 		node, follower := f.node(id), followers.find("node", id)

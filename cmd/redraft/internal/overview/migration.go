@@ -15,7 +15,9 @@ func checkMigration(j *judgement) {
 	if !r.is("detailed") {
 		r = j.self()
 	}
-	stage, source, reason := r["migration_stage"], r["migration_source"], r["migration_error"]
+	stage := r["migration_stage"]
+	source := r["migration_source"]
+	reason := r["migration_error"]
 	if stage == "" || stage == "none" {
 		return
 	}
@@ -54,7 +56,9 @@ func migrationWork(r record) Work {
 		w.Text += "waiting for its snapshot"
 	case "loading":
 		w.Text += "loading its snapshot"
-		w.Done, w.Total, w.Unit = r.number("migration_loaded_bytes"), r.number("migration_total_bytes"), "bytes"
+		w.Done = r.number("migration_loaded_bytes")
+		w.Total = r.number("migration_total_bytes")
+		w.Unit = "bytes"
 		if w.Total == 0 { // the leader has an estimate
 			w.Total = r.number("loading_total_bytes")
 		}

@@ -10,7 +10,9 @@ import (
 
 // Describe returns one line with the work, its progress, and what it waits for.
 func (w Work) Describe() string {
-	text, done, total := w.Text, fmt.Sprint(w.Done), fmt.Sprintf("%d %s", w.Total, w.Unit)
+	text := w.Text
+	done := fmt.Sprint(w.Done)
+	total := fmt.Sprintf("%d %s", w.Total, w.Unit)
 	if w.Unit == meter.Bytes {
 		done, total = meter.Size(w.Done), meter.Size(w.Total)
 	}

@@ -23,7 +23,8 @@ const manifestHead = `# Three nodes that form a cluster by themselves, for those
 // Manifest returns the text of ManifestFile for the objects that Helm has rendered. Its head has a checksum of them and of the chart in a
 // repository, so a test without Helm sees a change of either side.
 func Manifest(repository, rendered string) (string, error) {
-	all, chart := []byte(ManifestValues+rendered), os.DirFS(filepath.Join(repository, "docs/deploy/chart"))
+	all := []byte(ManifestValues + rendered)
+	chart := os.DirFS(filepath.Join(repository, "docs/deploy/chart"))
 	err := fs.WalkDir(chart, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -135,7 +135,9 @@ func (d *decoder) readLibrary(code []byte) {
 
 // readKey reads a key into the scratch database.
 func (d *decoder) readKey(e snapshot.Entry) error {
-	d.key.DB, d.key.Name, d.key.Deadline = d.db, append(d.key.Name[:0], e.Key...), 0
+	d.key.DB = d.db
+	d.key.Name = append(d.key.Name[:0], e.Key...)
+	d.key.Deadline = 0
 	if e.ExpireMS != snapshot.NoExpiry {
 		d.key.Deadline, e.ExpireMS = max(e.ExpireMS, 1), snapshot.NoExpiry
 	}

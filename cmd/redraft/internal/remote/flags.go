@@ -82,9 +82,11 @@ func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endp
 	if err != nil {
 		return e, err
 	}
-	e.Password, e.PasswordVariable = cmp.Or(e.Password, f.env.Getenv(variable)), variable
+	e.Password = cmp.Or(e.Password, f.env.Getenv(variable))
+	e.PasswordVariable = variable
 	if len(f.given("host", "port", "uri")) > 0 {
-		e.Password, e.Secure = cmp.Or(e.Password, f.env.Getenv(PasswordVariable)), e.Secure || f.tls.on
+		e.Password = cmp.Or(e.Password, f.env.Getenv(PasswordVariable))
+		e.Secure = e.Secure || f.tls.on
 	}
 	switch {
 	case f.socket != "":

@@ -108,7 +108,9 @@ func (s Server) ConnectAt(ctx context.Context, addr string) (*client.Conn, error
 
 // Anonymous returns s without its user and password.
 func (s Server) Anonymous() Server {
-	s.User, s.Password, s.PasswordInEnv = "", "", false
+	s.User = ""
+	s.Password = ""
+	s.PasswordInEnv = false
 	return s
 }
 

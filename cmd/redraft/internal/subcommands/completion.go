@@ -48,7 +48,9 @@ func (p *Program) complete(before []string, current string) string {
 	program := cli.Command{Sub: p.Commands(), PassOn: cmdline.Flags, Files: true}
 	switch dashes := slices.Index(before, "--"); {
 	case len(before) > 0 && before[0] == "help":
-		program.Words, program.Files, before = append(cmdline.Names(), parametersTopic), false, before[1:]
+		program.Words = append(cmdline.Names(), parametersTopic)
+		program.Files = false
+		before = before[1:]
 	case dashes > 0 && before[0] == "dev": // the flags of a node follow
 		program.Sub, before = nil, before[dashes+1:]
 	}

@@ -60,8 +60,11 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 	if err != nil {
 		return o, err
 	}
-	o.Source.Password, o.Source.PasswordVariable = cmp.Or(o.Source.Password, f.env.Getenv(sourcePasswordVariable)), sourcePasswordVariable
-	o.TLS, o.SkipUnsupported, o.Log = f.target.TLS, f.skip, f.env.Stderr
+	o.Source.Password = cmp.Or(o.Source.Password, f.env.Getenv(sourcePasswordVariable))
+	o.Source.PasswordVariable = sourcePasswordVariable
+	o.TLS = f.target.TLS
+	o.SkipUnsupported = f.skip
+	o.Log = f.env.Stderr
 	o.Dialer = f.env.Network
 	return o, nil
 }

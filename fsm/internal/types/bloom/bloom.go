@@ -37,7 +37,8 @@ const (
 
 func writeCommands() []*command.Spec {
 	const flags = command.Write | command.DenyOOM | command.Amplifies
-	keys, asIs := command.OneKey(command.RW|command.Insert), call.Replicator(call.AsIs)
+	keys := command.OneKey(command.RW | command.Insert)
+	asIs := call.Replicator(call.AsIs)
 	return []*command.Spec{
 		{Name: "bf.reserve", Usage: "key error_rate:double capacity:integer [EXPANSION expansion:integer] [NONSCALING]",
 			Since: "8.0.0", Complexity: "O(N) for a capacity of N", Summary: "Create an empty Bloom filter",

@@ -42,7 +42,8 @@ func parseHeader(b []byte) (f *filter, ok bool) {
 	if err != nil || head.Layers > maxLayers {
 		return nil, false
 	}
-	f, b = &filter{options: options(head.Options), expansion: uint64(head.Expansion)}, b[n:]
+	f = &filter{options: options(head.Options), expansion: uint64(head.Expansion)}
+	b = b[n:]
 	for range head.Layers {
 		var h layerHeader
 		n, err = binary.Decode(b, binary.LittleEndian, &h)

@@ -124,7 +124,9 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 		if !ok || size > maxBytes {
 			break
 		}
-		planned, last, room = append(planned, next), next, room+next.capacity
+		planned = append(planned, next)
+		last = next
+		room = room + next.capacity
 	}
 	return planned
 }

@@ -10,7 +10,8 @@ import (
 )
 
 func arrayCommands() []*command.Spec {
-	inserts, asIs := withPath(command.OneKey(command.RW|command.Insert)), call.Replicator(call.AsIs)
+	inserts := withPath(command.OneKey(command.RW | command.Insert))
+	asIs := call.Replicator(call.AsIs)
 	arrlen := query{accepts: is(document.Array), compute: length, answer: answerExpanded,
 		noKey: errNoKey, legacyNoMatch: errNoPath, legacyWrongKind: errNoArray}
 	return []*command.Spec{
@@ -140,7 +141,8 @@ func arrtrimCommand(ctx *call.Context) error {
 	}
 	change := func(array document.Node, _ int) (document.Node, result, error) {
 		length := array.Len()
-		from, to := max(0, absolute(start, length)), min(nearest(stop, length)+1, length)
+		from := max(0, absolute(start, length))
+		to := min(nearest(stop, length)+1, length)
 		return withLength(ctx, editor(ctx).Slice(array, min(from, to), to))
 	}
 	return update{is(document.Array), change, answerLengths}.run(ctx, ctx.Args[2])

@@ -9,7 +9,8 @@ import (
 )
 
 func deleteCommands() []*command.Spec {
-	key, asIs := withPath(command.OneKey(command.RW|command.Delete)), call.Replicator(call.AsIs)
+	key := withPath(command.OneKey(command.RW | command.Delete))
+	asIs := call.Replicator(call.AsIs)
 	return []*command.Spec{
 		{Name: "json.del", Usage: "key [path]", Since: "8.0.0", Complexity: perMatch, Flags: command.Write,
 			Summary: "Delete the values at a path, and the key if nothing is left",

@@ -199,7 +199,9 @@ func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root do
 // It also returns the size in bytes of the values that it has not printed to p.
 func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) ([][]document.Node, int64) {
 	var unprinted int64
-	selected, work, memory := make([][]document.Node, len(paths)), int64(0), footprint(0)
+	selected := make([][]document.Node, len(paths))
+	work := int64(0)
+	memory := footprint(0)
 	for i, path := range paths {
 		selected[i], _ = selectValues(ctx, new([1]document.Node), root, path, false)
 		for j, n := range selected[i] {
@@ -227,7 +229,8 @@ func (o *getOptions) selectTyped(ctx *call.Context, p *document.Printer, root do
 func mgetCommand(ctx *call.Context) error {
 	keys, path := ctx.Args[1:len(ctx.Args)-1], ctx.Args[len(ctx.Args)-1]
 	p := newPrinter(ctx, document.Style{})
-	docs, offsets := make([]*document.Document, 0, len(keys)), make([]int, len(keys)+1)
+	docs := make([]*document.Document, 0, len(keys))
+	offsets := make([]int, len(keys)+1)
 	err := printReply(ctx, &p, func() error {
 		for i, key := range keys {
 			if i == len(docs) { // a lookup has effects, so it is not repeated

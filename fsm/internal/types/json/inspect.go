@@ -8,7 +8,8 @@ import (
 )
 
 func inspectCommands() []*command.Spec {
-	key, contents := withPath(command.OneKey(command.RO)), command.OneKey(command.RO|command.Access)
+	key := withPath(command.OneKey(command.RO))
+	contents := command.OneKey(command.RO | command.Access)
 	objlen := query{accepts: is(document.Object), compute: length, answer: answerExpanded,
 		noKey: errNoObject, legacyWrongKind: errExpectedObject}
 	objkeys := query{accepts: is(document.Object), compute: names, answer: answerExpanded, noKey: errNoKey, legacyWrongKind: errNoObject}

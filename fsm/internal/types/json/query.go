@@ -46,7 +46,9 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 	if err != nil && (!legacy || q.legacyNoMatch != nil) {
 		return err
 	}
-	results, work, memory := make([]result, len(values)), int64(0), footprint(0)
+	results := make([]result, len(values))
+	work := int64(0)
+	memory := footprint(0)
 	for i, n := range values {
 		if q.accepts != nil && !q.accepts(n) {
 			continue

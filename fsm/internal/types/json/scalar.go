@@ -10,7 +10,8 @@ import (
 
 func scalarCommands() []*command.Spec {
 	const overflows = "An integer that overflows is an error. In Redis 8.6 it wraps around."
-	key, asIs := command.OneKey(command.RW|command.Access|command.Update), call.Replicator(call.AsIs)
+	key := command.OneKey(command.RW | command.Access | command.Update)
+	asIs := call.Replicator(call.AsIs)
 	sum := arithmetic{addInts, func(a, b float64) float64 { return a + b }}
 	product := arithmetic{multiplyInts, func(a, b float64) float64 { return a * b }}
 	strlen := query{accepts: is(document.String), compute: length, answer: answerExpanded,

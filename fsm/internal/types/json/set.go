@@ -11,7 +11,8 @@ import (
 )
 
 func setCommands() []*command.Spec {
-	key, asIs := withPath(command.OneKey(command.RW|command.Update)), call.Replicator(call.AsIs)
+	key := withPath(command.OneKey(command.RW | command.Update))
+	asIs := call.Replicator(call.AsIs)
 	return []*command.Spec{
 		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused. FPHA rounds only the numbers that it sets.",

@@ -36,7 +36,9 @@ func (u update) run(ctx *call.Context, path []byte) error {
 		if !u.accepts(m.value) {
 			continue
 		}
-		o.accepted, o.lastMatched, o.lastChanged = true, max(o.lastMatched, m.number), m.number
+		o.accepted = true
+		o.lastMatched = max(o.lastMatched, m.number)
+		o.lastChanged = m.number
 		o.results[m.number], err = u.apply(&d, m, len(matches) == 1)
 		if err != nil {
 			return err

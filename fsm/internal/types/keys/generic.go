@@ -198,7 +198,9 @@ func copyCommand(ctx *call.Context) {
 			return
 		}
 	}
-	from, to, other := ctx.Args[1], ctx.Args[2], ctx.State.Databases[number]
+	from := ctx.Args[1]
+	to := ctx.Args[2]
+	other := ctx.State.Databases[number]
 	if number == ctx.DBNumber && bytes.Equal(from, to) {
 		ctx.Out.Error(errSameObject)
 		return

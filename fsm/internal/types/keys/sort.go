@@ -206,7 +206,9 @@ func orderElements(items []sortItem, o *sortOptions) {
 		score float64
 		index int
 	}
-	order, sign, compare := make([]place, len(items)), 1, compareElements
+	order := make([]place, len(items))
+	sign := 1
+	compare := compareElements
 	if o.desc {
 		sign = -1
 	}

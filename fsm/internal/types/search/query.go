@@ -13,7 +13,8 @@ import (
 
 func queryCommands() []*command.Spec {
 	const usage = "index:string query [option [option ...]]"
-	shared, unknown := command.Spread{Scope: command.ScopeShared}, func([]byte) string { return errUnknown }
+	shared := command.Spread{Scope: command.ScopeShared}
+	unknown := func([]byte) string { return errUnknown }
 	return []*command.Spec{
 		reader{Command: request.Search, missing: errNoIndex}.declare(command.Spec{Name: "ft.search", Usage: usage,
 			Summary: "Return the documents that match a query", Complexity: "O(N) for N matching documents",
@@ -62,7 +63,9 @@ type reader struct {
 
 // declare completes the declaration of the command.
 func (r reader) declare(s command.Spec) *command.Spec {
-	s.Since, s.Flags, s.Handler = cmp.Or(s.Since, "8.0.0"), command.ReadOnly, call.Handler(r.handle)
+	s.Since = cmp.Or(s.Since, "8.0.0")
+	s.Flags = command.ReadOnly
+	s.Handler = call.Handler(r.handle)
 	s.Spread = command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinByCommand}
 	s.Hooks = &call.IndexHooks{SlotHooks: call.SlotHooks{AllKeys: call.InDatabase0}, Merge: r.merge, Cursor: r.cursor}
 	return &s

@@ -15,7 +15,8 @@ func setCommands() []*command.Spec {
 	)
 	read := command.OneKey(command.RO | command.Access)
 	look := command.OneKey(command.RO)
-	order, chance := []string{"nondeterministic_output_order"}, []string{"nondeterministic_output"}
+	order := []string{"nondeterministic_output_order"}
+	chance := []string{"nondeterministic_output"}
 	const each = "O(N) for N members named or returned"
 	return []*command.Spec{
 		{Name: "sadd", Usage: "key member [member ...]", Group: "set", Since: "1.0.0", Complexity: each,
@@ -100,7 +101,9 @@ func sremCommand(ctx *call.Context) {
 }
 
 func smoveCommand(ctx *call.Context) {
-	from, to, member := ctx.Args[1], ctx.Args[2], value.Text(ctx.Args[3])
+	from := ctx.Args[1]
+	to := ctx.Args[2]
+	member := value.Text(ctx.Args[3])
 	source, ref, ok := lookupSet(ctx, from)
 	if !ok {
 		return

@@ -347,7 +347,9 @@ func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool)
 	var missing uint64
 	step, failure := stream.NextID, errStreamStart
 	if end {
-		missing, step, failure = ^uint64(0), stream.PrevID, errStreamEnd
+		missing = ^uint64(0)
+		step = stream.PrevID
+		failure = errStreamEnd
 	}
 	if len(arg) < 2 || arg[0] != '(' {
 		return parseLooseID(ctx, arg, missing)

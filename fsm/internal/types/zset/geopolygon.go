@@ -30,7 +30,9 @@ func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok b
 			return 0, false
 		}
 	}
-	q.polygon, q.edgeWork, q.Unit = geo.NewPolygon(vertices), n/edgesPerUnit, 1
+	q.polygon = geo.NewPolygon(vertices)
+	q.edgeWork = n / edgesPerUnit
+	q.Unit = 1
 	return 1 + 2*len(vertices), true
 }
 

@@ -36,7 +36,10 @@ func insertionSort[E any](s []E, compare func(a, b *E) int) {
 func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 	pivot(s, compare)
 	end := len(s)
-	equalLow, low, high, equalHigh := 1, 1, end-1, end-1
+	equalLow := 1
+	low := 1
+	high := end - 1
+	equalHigh := end - 1
 	swap := func(i, j int) { s[i], s[j] = s[j], s[i] }
 	for {
 		for ; low <= high; low++ {

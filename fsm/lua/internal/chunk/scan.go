@@ -21,7 +21,8 @@ type Limits struct {
 
 // Check returns an error if a source exceeds a limit. It leaves syntax errors to the parser.
 func Check(source string, limits Limits) error {
-	scanner, lexer := parse.NewScanner(strings.NewReader(source), ""), new(parse.Lexer)
+	scanner := parse.NewScanner(strings.NewReader(source), "")
+	lexer := new(parse.Lexer)
 	var n nesting
 	for tokens, functions := 1, 0; ; tokens++ {
 		token, err := scanner.Scan(lexer)

@@ -13,7 +13,9 @@ func TestPut(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(200) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
-		table, want, spread := NewTable(0, 0), map[lua.LValue]lua.LValue{}, 50<<(seed%10)
+		table := NewTable(0, 0)
+		want := map[lua.LValue]lua.LValue{}
+		spread := 50 << (seed % 10)
 		for i := range 1 << rnd.IntN(12) {
 			key := lua.LNumber(nearStart - 10 + rnd.IntN(spread))
 			if rnd.IntN(4) == 0 {

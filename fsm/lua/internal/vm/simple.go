@@ -16,7 +16,10 @@ const jumpBias = 1<<17 - 1
 // In this file a value that is Go's nil means that the instruction is not simple.
 func (s *State) RunSimple(limit int64, numbers *Numbers) int64 {
 	f, r := s.CurrentFrame, s.Registry
-	p, regs, pc, left := f.Function.Proto, r.Array[f.LocalBase:], f.PC, limit
+	p := f.Function.Proto
+	regs := r.Array[f.LocalBase:]
+	pc := f.PC
+	left := limit
 loop:
 	for ; left > 0; left-- {
 		inst := p.Code[pc]

@@ -42,7 +42,9 @@ func NewTable(values, keys int) *lua.LTable {
 		t.Array = make([]lua.LValue, 0, values)
 	}
 	if keys > SmallKeys {
-		t.keys, t.k2i, t.strdict = make([]lua.LValue, 0, keys), make(map[lua.LValue]int, keys), make(map[string]lua.LValue, keys)
+		t.keys = make([]lua.LValue, 0, keys)
+		t.k2i = make(map[lua.LValue]int, keys)
+		t.strdict = make(map[string]lua.LValue, keys)
 	} else if keys > 0 {
 		t.keys = make([]lua.LValue, 0, 2*keys)
 	}
@@ -220,7 +222,9 @@ func Index(table *lua.LTable) {
 		return
 	}
 	pairs, n := t.keys, t.Keys()
-	t.keys, t.k2i, t.strdict = make([]lua.LValue, n), make(map[lua.LValue]int, n), make(map[string]lua.LValue, n)
+	t.keys = make([]lua.LValue, n)
+	t.k2i = make(map[lua.LValue]int, n)
+	t.strdict = make(map[string]lua.LValue, n)
 	for i := range n {
 		key := pairs[2*i]
 		t.keys[i], t.k2i[key] = key, i

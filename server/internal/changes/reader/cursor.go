@@ -216,7 +216,10 @@ func Begin(s Source, withCopy bool) (*Cursor, error) {
 				return nil, err
 			}
 		}
-		g.stage, g.offset, g.history, g.given = opened, p.End, p.History, p.Given
+		g.stage = opened
+		g.offset = p.End
+		g.history = p.History
+		g.given = p.Given
 		taken = append(taken, p.Taken...)
 	}
 	if slices.ContainsFunc(taken, func(m changefeed.Move) bool { return !c.hasPassed(m) }) {

@@ -86,7 +86,11 @@ func (w *world) step() {
 		}
 	case what < 12:
 		if g != owner && owner.leaving == nil {
-			owner.given, owner.leaving, owner.target, owner.took, k.moving = owner.given+1, k, number, false, true
+			owner.given = owner.given + 1
+			owner.leaving = k
+			owner.target = number
+			owner.took = false
+			k.moving = true
 			owner.mark(changefeed.Gave, k.owner, owner.given)
 		}
 	default:
@@ -157,7 +161,9 @@ func (w *world) Position(group int) (p changefeed.Position, err error) {
 		w.step()
 	}
 	p.Head, err = w.Head(group, true)
-	p.Given, p.Taken, p.Map = w.groups[group].given, w.groups[group].taken, &clustermap.Map{LastGroup: len(w.groups) - 1}
+	p.Given = w.groups[group].given
+	p.Taken = w.groups[group].taken
+	p.Map = &clustermap.Map{LastGroup: len(w.groups) - 1}
 	for number, g := range w.groups {
 		if g.stage != dropped {
 			p.Map.Groups = append(p.Map.Groups, clustermap.Group{Number: number, TakenAt: uint64(g.stage)})

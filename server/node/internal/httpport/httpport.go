@@ -81,7 +81,9 @@ func New(running context.Context, o Options) *Port {
 
 // newConsole connects a console to the server, which closes the listeners when it ends.
 func newConsole(c *config.Config, srv *server.Server) http.Handler {
-	backend, views, prompt := server.ConsoleOf(srv), console.NewPairListener(), console.NewPairListener()
+	backend := server.ConsoleOf(srv)
+	views := console.NewPairListener()
+	prompt := console.NewPairListener()
 	backend.Serve(views, 0)
 	backend.Serve(prompt, console.MaxPromptReply)
 	return console.New(console.Options{

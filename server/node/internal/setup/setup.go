@@ -128,13 +128,16 @@ func (o *Options) makePathsAbsolute() error {
 
 // readSecret sets the cluster secret from the parameter or the file. It empties the parameter, so that nothing can show the secret.
 func (o *Options) readSecret() error {
-	given, file := o.Config.Get("cluster-secret"), o.Config.Get("cluster-secret-file")
+	given := o.Config.Get("cluster-secret")
+	file := o.Config.Get("cluster-secret-file")
 	var source, raw, decoded string
 	switch {
 	case given != "" && file != "":
 		return errors.New("--cluster-secret and --cluster-secret-file are both given; use one of them")
 	case given != "": // it may have been copied from a file, with the byte order mark
-		source, raw, decoded = "the value", given, command.PlainText(given)
+		source = "the value"
+		raw = given
+		decoded = command.PlainText(given)
 		o.Config.Adjust("cluster-secret", "")
 	case file != "":
 		content, err := os.ReadFile(file)

@@ -124,7 +124,9 @@ func testClientsPools(t *harness.T) {
 // judge stops a pool. The test fails if there was an error that has not to do with an outage of the node. It prints the longest waits.
 func judge(t *harness.T, name string, p pool, parts, outages []period) {
 	t.Helper()
-	excused, unexcused, longest := 0, 0, make([]struct{ up, starting time.Duration }, len(parts))
+	excused := 0
+	unexcused := 0
+	longest := make([]struct{ up, starting time.Duration }, len(parts))
 	for _, e := range p.stop() {
 		down := slices.ContainsFunc(outages, func(o period) bool {
 			if strings.HasSuffix(e.err, "connection refused") {

@@ -39,7 +39,9 @@ func TestUnitsAndFilters(t *testing.T) { harness.Simulated(t, testUnitsAndFilter
 
 func testUnitsAndFilters(t *harness.T) {
 	p := t.StartCluster(1, feedOn()...)[0]
-	all, matching, second := newConsumer(p, "NOW"), newConsumer(p, "NOW", "MATCH", "a*"), newConsumer(p, "NOW", "DB", "1")
+	all := newConsumer(p, "NOW")
+	matching := newConsumer(p, "NOW", "MATCH", "a*")
+	second := newConsumer(p, "NOW", "DB", "1")
 	harness.NewPipeline(t, p, "{tag}").Run("MULTI", "OK", "SET a 1", "QUEUED", "SET b 2", "QUEUED", "EXEC", "[OK OK]", "SELECT 1", "OK", "SET c 3", "OK")
 	all.expect(p, "[SET a 1] [SET b 2] behind", "COUNT", "1")
 	ids := all.ids

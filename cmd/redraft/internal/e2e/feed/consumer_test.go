@@ -53,7 +53,10 @@ func (c *consumer) read(p *harness.Node, more ...string) {
 
 func (c *consumer) apply(answer any) {
 	parts := answer.([]any)
-	c.cursor, c.status, c.seen, c.ids = parts[0].(string), fmt.Sprint(parts[2]), nil, nil
+	c.cursor = parts[0].(string)
+	c.status = fmt.Sprint(parts[2])
+	c.seen = nil
+	c.ids = nil
 	for _, change := range parts[1].([]any) {
 		fields := change.([]any)
 		key := fmt.Sprint(fields[2], " ", fields[3])

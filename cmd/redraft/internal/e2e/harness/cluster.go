@@ -41,7 +41,8 @@ func (t *T) StartAlone(n int, args ...string) (nodes []*Node) {
 // IdenticalNodes returns three nodes whose flags differ only in the address that they bind. They are not started.
 func (t *T) IdenticalNodes() []*Node {
 	ports := t.FreePorts(2)
-	port, hosts := strconv.Itoa(ports[0]), []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
+	port := strconv.Itoa(ports[0])
+	hosts := []string{"127.0.0.1", "127.0.0.2", "127.0.0.3"}
 	join := strings.Join(hosts, ":"+port+",") + ":" + port
 	var nodes []*Node
 	for i, host := range hosts {

@@ -35,7 +35,10 @@ func (p *Node) startProcess(args []string, stdout, stderr io.Writer) *run {
 		start = p.On.Start
 	}
 	cmd := p.T.Command(bin, args...)
-	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = stdout, stderr, p.WorkDir, append(cmd.Env, p.Env...)
+	cmd.Stdout = stdout
+	cmd.Stderr = stderr
+	cmd.Dir = p.WorkDir
+	cmd.Env = append(cmd.Env, p.Env...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := start(cmd); err != nil {
 		p.T.Fatal(err)

@@ -45,8 +45,13 @@ func edgeElements() (all []string) {
 
 // allTypeCommands returns commands that make values of all types. What encodings they get depends on the thresholds.
 func allTypeCommands() (commands [][]string) {
-	list, set, hash, zset := []string{"RPUSH", "list"}, []string{"SADD", "set"}, []string{"HSET", "hash"}, []string{"ZADD", "zset"}
-	strs, ints, hll := []string{"MSET"}, []string{"SADD", "ints"}, []string{"PFADD", "hll"}
+	list := []string{"RPUSH", "list"}
+	set := []string{"SADD", "set"}
+	hash := []string{"HSET", "hash"}
+	zset := []string{"ZADD", "zset"}
+	strs := []string{"MSET"}
+	ints := []string{"SADD", "ints"}
+	hll := []string{"PFADD", "hll"}
 	scores := []string{"0", "-1", "0.1", "1e300", "-2.5e-300", "inf", "-inf", "9007199254740993", "17"}
 	for i, e := range edgeElements() {
 		list, set, hash = append(list, e), append(set, e), append(hash, e, e)
@@ -55,7 +60,11 @@ func allTypeCommands() (commands [][]string) {
 	}
 	for i := range 600 {
 		n := strconv.Itoa(i * i * i * 1000)
-		list, ints, hll, hash, zset = append(list, n), append(ints, n), append(hll, n), append(hash, "f"+n, n), append(zset, n, "m"+n)
+		list = append(list, n)
+		ints = append(ints, n)
+		hll = append(hll, n)
+		hash = append(hash, "f"+n, n)
+		zset = append(zset, n, "m"+n)
 	}
 	commands = append(commands, list, set, hash, zset, strs, ints, hll, []string{"FUNCTION", "LOAD", mixedLibrary})
 	for line := range strings.SplitSeq(`SADD ints16 1 -2;SADD ints32 1 70000;HSET small f v;RPUSH short a;ZADD one 1 a;SETBIT bits 9000 1

@@ -86,7 +86,9 @@ func describeData(t *harness.T, addr string) (lines []string, err error) {
 		do("SELECT", strconv.Itoa(db))
 		all, _ := do("KEYS", "*").([]any)
 		for keys := range slices.Chunk(all, 500) {
-			digests, deadlines, types := forEach(keys, "DEBUG", "DIGEST-VALUE"), forEach(keys, "PEXPIRETIME"), forEach(keys, "TYPE")
+			digests := forEach(keys, "DEBUG", "DIGEST-VALUE")
+			deadlines := forEach(keys, "PEXPIRETIME")
+			types := forEach(keys, "TYPE")
 			for i, key := range keys {
 				line := fmt.Sprintf("database %d, key %q: digest %v, deadline %v", db, key, digests[i], deadlines[i])
 				if types[i] == "stream" {

@@ -19,7 +19,9 @@ func TestLargeReplies(t *testing.T) { harness.Simulated(t, testLargeReplies) }
 
 func testLargeReplies(t *harness.T) {
 	cluster := t.StartSpread(4)
-	tag, piece, times := "{"+cluster.KeyAt(cluster.Nodes[0], "tag")+"}", strings.Repeat("0123456789", 50_000), harness.Size(35, 150)
+	tag := "{" + cluster.KeyAt(cluster.Nodes[0], "tag") + "}"
+	piece := strings.Repeat("0123456789", 50_000)
+	times := harness.Size(35, 150)
 	long := slices.Repeat([]any{piece}, times)
 	script := "EVAL redis.call('incr',KEYS[1])_local_t={}_for_i=1," + strconv.Itoa(times) + "_do_t[i]=ARGV[1]_end_return_t 1 @n " + piece
 	for _, p := range cluster.Nodes {

@@ -290,7 +290,9 @@ func testOnceRaces(t *harness.T) {
 func TestOnceAfterRestore(t *testing.T) { harness.Simulated(t, testOnceAfterRestore) }
 
 func testOnceAfterRestore(t *harness.T) {
-	p, restored, file := t.NewNode("node").Start().Ready(), t.NewNode("restored"), filepath.Join(t.TempDir(), "backup.rdb")
+	p := t.NewNode("node").Start().Ready()
+	restored := t.NewNode("restored")
+	file := filepath.Join(t.TempDir(), "backup.rdb")
 	p.Must("RAFT", "ONCE", "t", "INCR", "n")
 	t.MustRun("backup", "--from", p.Addr, file)
 	t.MustRun(restored.RestoreArgs("--to-latest", "--from", file)...)

@@ -51,7 +51,9 @@ func kinds() []kind {
 	push := func(letter string) step { return step{writes, "RPUSH @log " + letter, "#", letter} }
 	eval := func(letter string) step { return step{writes, "EVAL " + pushScript + " 1 @log " + letter, "#", letter} }
 	queue := func(line string) step { return step{queues, line, "QUEUED", ""} }
-	length, get, multi := step{reads, "LLEN @log", "#", ""}, step{reads, "GET @k", "v", ""}, step{queues, "MULTI", "OK", ""}
+	length := step{reads, "LLEN @log", "#", ""}
+	get := step{reads, "GET @k", "v", ""}
+	multi := step{queues, "MULTI", "OK", ""}
 	set := []string{"SET @k v", "OK"}
 	return []kind{
 		{"reads", set, []step{get, length, {reads, "MGET @k @none", "[v <nil>]", ""}}},

@@ -45,7 +45,9 @@ func clusterName(p *harness.Node) string { return p.Must("CLUSTER", "MYID").(str
 // twice, and that the masters have different epochs.
 func layout(p *harness.Node, nodes []*harness.Node) string {
 	p.T.Helper()
-	lines, names, epochs := map[string][]string{}, map[string]string{}, map[string]bool{}
+	lines := map[string][]string{}
+	names := map[string]string{}
+	epochs := map[string]bool{}
 	for line := range strings.Lines(p.Must("CLUSTER", "NODES").(string)) {
 		f := strings.Fields(line)
 		addr, _, _ := strings.Cut(f[1], "@")
@@ -200,7 +202,9 @@ func (cli clusterCLI) testReshardAndRebalance(t *harness.T, nodes []*harness.Nod
 
 // testSlotCommands sends what the tools do not. It leaves the slots 0 to 99 at nodes[2].
 func testSlotCommands(t *harness.T, nodes []*harness.Node) {
-	say, replica, target := nodes[0].Talk(), clusterName(nodes[1]), clusterName(nodes[2])
+	say := nodes[0].Talk()
+	replica := clusterName(nodes[1])
+	target := clusterName(nodes[2])
 	say("CLUSTER ADDSLOTS 6000", "Slot 6000 is already busy")
 	say("CLUSTER ADDSLOTS 0", "Slot 0 is already busy")
 	say("CLUSTER DELSLOTS 0", "without an owner")

@@ -34,7 +34,9 @@ func testLostSlots(t *harness.T) {
 	harness.AwaitVoters(t, c.Nodes[0], 5)
 	c.Spread()
 	groups := c.Groups()[1:]
-	first, second, third := c.Node(groups[0].Voters[0]), c.Node(groups[0].Voters[1]), c.Node(groups[0].Voters[2])
+	first := c.Node(groups[0].Voters[0])
+	second := c.Node(groups[0].Voters[1])
+	third := c.Node(groups[0].Voters[2])
 	id, _ := second.Status("node_id")
 
 	first.Kill()

@@ -259,7 +259,9 @@ func (r relayCase) slotMoves(t *harness.T) {
 
 // memberHangs stops the process of the member. Its connections stay open.
 func (r relayCase) memberHangs(t *harness.T) {
-	reader, writer, watcher := r.dial(t, r.origin), r.dial(t, r.origin), r.dial(t, r.origin)
+	reader := r.dial(t, r.origin)
+	writer := r.dial(t, r.origin)
+	watcher := r.dial(t, r.origin)
 	tracker, listener := r.track(t, "")
 	_, broadcast := r.track(t, " BCAST PREFIX @")
 	waiter, _ := r.block(t, "BLPOP @empty 0", 1)

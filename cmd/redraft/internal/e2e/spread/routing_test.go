@@ -131,7 +131,10 @@ func (r *routingCase) watch(t *harness.T) {
 func (r *routingCase) waitAt(t *harness.T, p *harness.Node, tag string) (serve func()) {
 	with := r.relayCase
 	with.tag = tag
-	pops, reads, adds, key := with.dial(t, p), with.dial(t, p), with.dial(t, r.Nodes[0]), "@idle"+p.Name+t.Name()
+	pops := with.dial(t, p)
+	reads := with.dial(t, p)
+	adds := with.dial(t, r.Nodes[0])
+	key := "@idle" + p.Name + t.Name()
 	adds.Run("XADD "+key+"s 1 old v", "1-0")
 	reads.Run("RAFT CONSISTENCY linearizable", "OK")
 	pops.Send("BLPOP " + key + " 0")
@@ -198,7 +201,10 @@ func (r *routingCase) inClusterMode(t *harness.T) {
 	r.T = t
 	r.Settle()
 	r.moveTag(r.clusterMode)
-	pops, reads, hears, c := r.dial(t, r.clusterMode), r.dial(t, r.clusterMode), r.dial(t, r.clusterMode), r.dial(t, r.clusterMode)
+	pops := r.dial(t, r.clusterMode)
+	reads := r.dial(t, r.clusterMode)
+	hears := r.dial(t, r.clusterMode)
+	c := r.dial(t, r.clusterMode)
 	hears.Run("SSUBSCRIBE @s", "[ssubscribe @s 1]")
 	pops.Send("BLPOP @none 0")
 	reads.Send("XREAD BLOCK 0 STREAMS @none $")

@@ -29,7 +29,9 @@ func TestEmptiedNodeOfPreviousVersion(t *testing.T) {
 func testEmptiedNodeOfPreviousVersion(t *harness.T) {
 	harness.SkipIfShort(t)
 	old := t.OldProgram(harness.Version01())
-	first, withID, samePort := t.NewNode("first"), t.NewNode("id", "--node-id", "fixed"), t.NewNode("port")
+	first := t.NewNode("first")
+	withID := t.NewNode("id", "--node-id", "fixed")
+	samePort := t.NewNode("port")
 	samePort.Args = slices.Concat(first.Args, []string{"--bind", "127.0.0.2", "--dir", samePort.Dir()})
 	samePort.Addr = "127.0.0.2:" + first.Port()
 	first.Bin = old

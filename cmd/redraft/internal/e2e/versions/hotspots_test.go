@@ -53,7 +53,9 @@ func TestSlotStats(t *testing.T) {
 }
 
 func checkSlotStats(p *harness.Node, key string) {
-	say, slot, sent := p.Talk(), harness.KeySlot(key), len(harness.Encode("SET "+key+" 1"))
+	say := p.Talk()
+	slot := harness.KeySlot(key)
+	sent := len(harness.Encode("SET " + key + " 1"))
 	only := fmt.Sprintf("CLUSTER SLOT-STATS SLOTSRANGE %d %[1]d", slot)
 	say("CLUSTER SLOT-STATS ORDERBY network-bytes-in", "Unrecognized sort metric")
 	say("CLUSTER SLOT-STATS ORDERBY key-count ASC DESC", "Multiple filters")

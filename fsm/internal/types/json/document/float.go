@@ -83,7 +83,8 @@ func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 
 // nearest returns the bits of the number that is nearest to f. They are those of infinity if f is too large.
 func (ff FloatFormat) nearest(f float64) uint64 {
-	sign, infinite := math.Float64bits(f)>>63<<(ff.exponent+ff.fraction), 1<<ff.exponent-1
+	sign := math.Float64bits(f) >> 63 << (ff.exponent + ff.fraction)
+	infinite := 1<<ff.exponent - 1
 	if f == 0 {
 		return sign
 	}

@@ -79,7 +79,10 @@ func (r *run) next(l layout) (e entry) {
 
 // skip passes over up to n entries, and returns their number.
 func (r *run) skip(l layout, n int) (skipped int) {
-	data, from, to, large := r.data, 0, 0, 0
+	data := r.data
+	from := 0
+	to := 0
+	large := 0
 	for ; skipped < n && to < len(data); skipped++ {
 		if l != elements {
 			from, to = fieldAt(data, to)

@@ -144,7 +144,9 @@ func TestContains(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 2000 {
-		s, pattern, want := fmt.Sprintf("%b", r.Uint32()), fmt.Sprintf("%b", r.IntN(64)), 0
+		s := fmt.Sprintf("%b", r.Uint32())
+		pattern := fmt.Sprintf("%b", r.IntN(64))
+		want := 0
 		for i := range s {
 			if strings.HasPrefix(s[i:], pattern) {
 				want++

@@ -64,7 +64,9 @@ func (ev *evaluation) cutPoint(args []Value) (p geo.Point, rest []Value, ok bool
 	}
 	var x, y Value
 	if s, i := args[0].text, strings.IndexAny(args[0].text, ", "); i > 0 {
-		x, y, rest = String(s[:i]), String(strings.TrimLeft(s[i:], ", ")), args[1:]
+		x = String(s[:i])
+		y = String(strings.TrimLeft(s[i:], ", "))
+		rest = args[1:]
 	} else if len(args) > 1 {
 		x, y, rest = args[0], args[1], args[2:]
 	}

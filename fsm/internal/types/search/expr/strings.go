@@ -81,7 +81,9 @@ func contains(ev *evaluation, args []Value) (Value, error) {
 // substring takes an offset and a length in bytes. A negative offset counts from the end. A negative length leaves out that many
 // bytes at the end.
 func substring(_ *evaluation, args []Value) (Value, error) {
-	s, offset, n := args[0].text, toInt(args[1].number), toInt(args[2].number)
+	s := args[0].text
+	offset := toInt(args[1].number)
+	n := toInt(args[2].number)
 	if offset < 0 {
 		offset += len(s)
 	}
@@ -135,7 +137,9 @@ func format(_ *evaluation, args []Value) (Value, error) {
 // split cuts a string at each of some bytes, and strips other bytes from the pieces. It drops empty pieces.
 func split(_ *evaluation, args []Value) (Value, error) {
 	const maxPieces = 1024 // as in Redis
-	s, separators, stripped := args[0].text, byteSet(textOr(args, 1, ",")), byteSet(textOr(args, 2, " "))
+	s := args[0].text
+	separators := byteSet(textOr(args, 1, ","))
+	stripped := byteSet(textOr(args, 2, " "))
 	var pieces []Value
 	for start := 0; start < len(s) && len(pieces) < maxPieces; {
 		end := skip(s, start, func(c byte) bool { return !separators[c] })

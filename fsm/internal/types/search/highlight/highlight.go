@@ -62,7 +62,9 @@ func (o Summary) Of(s string, matches []Span, tags Tags) string {
 		return s
 	}
 	var b strings.Builder
-	best, context, written := o.choose(matches), o.Words/2*wordBytes, 0
+	best := o.choose(matches)
+	context := o.Words / 2 * wordBytes
+	written := 0
 	for i, f := range best {
 		limit := len(s)
 		if i+1 < len(best) {

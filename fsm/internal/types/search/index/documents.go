@@ -111,14 +111,18 @@ func (d *documents) replace(id uint32, old, now *record) (work int64) {
 	d.records.Set(id, now)
 	var from, to int64 // deadlines
 	if old != nil {
-		from, d.length, d.bytes = old.deadline, d.length-old.length, d.bytes-old.bytes()
+		from = old.deadline
+		d.length = d.length - old.length
+		d.bytes = d.bytes - old.bytes()
 		d.words -= old.words()
 	} else {
 		d.ids.Set(now.key, id)
 		d.free.Remove(id)
 	}
 	if now != nil {
-		to, d.length, d.bytes = now.deadline, d.length+now.length, d.bytes+now.bytes()
+		to = now.deadline
+		d.length = d.length + now.length
+		d.bytes = d.bytes + now.bytes()
 		d.words += now.words()
 	} else {
 		d.ids.Delete(old.key)

@@ -84,7 +84,10 @@ func (g generator) query(depth int) (string, func(fields) bool) {
 }
 
 func (g generator) textQuery() (string, func(fields) bool) {
-	a, b, slop, inOrder := g.word(), g.word(), g.IntN(3), g.IntN(2) == 0
+	a := g.word()
+	b := g.word()
+	slop := g.IntN(3)
+	inOrder := g.IntN(2) == 0
 	has := func(s string) func(fields) bool {
 		return func(d fields) bool { return strings.Contains(" "+d["t"]+" ", s) }
 	}

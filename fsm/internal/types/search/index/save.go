@@ -41,7 +41,8 @@ func (x *Index) Save(emit func(piece []byte)) {
 	}
 	for id, left := uint32(0), x.Len(); left > 0; id++ {
 		if rec := x.documents.records.Get(id); rec != nil {
-			piece, left = wire.AppendBytes(binary.AppendUvarint(piece, uint64(len(rec.cells))), rec.key), left-1
+			piece = wire.AppendBytes(binary.AppendUvarint(piece, uint64(len(rec.cells))), rec.key)
+			left = left - 1
 		} else {
 			piece = append(piece, 0)
 		}
@@ -97,7 +98,8 @@ func (l *loader) load(pieces [][]byte) error {
 	}
 	header := wire.NewReader(pieces[0])
 	agrees := header.Byte() == pieceHeader && header.Uvarint() == uint64(l.Len()) && header.Uvarint() == uint64(l.failures.reasons.Len())
-	l.failures.lastKey, l.failures.lastReason = string(header.Bytes()), string(header.Bytes())
+	l.failures.lastKey = string(header.Bytes())
+	l.failures.lastReason = string(header.Bytes())
 	if !agrees || !header.Done() {
 		return errDamaged
 	}

@@ -26,7 +26,8 @@ type Stats struct {
 func (x *Index) Stats(ctx *call.Context) Stats {
 	ctx.Spend(int64(len(x.columns)))
 	s, v := x.sizes(), x.view(ctx)
-	s.Documents, s.Failures = int64(x.Len())-int64(v.expired.GetCardinality()), int64(x.failures.reasons.Len())
+	s.Documents = int64(x.Len()) - int64(v.expired.GetCardinality())
+	s.Failures = int64(x.failures.reasons.Len())
 	s.LastError, s.LastErrorKey = x.failures.lastReason, x.failures.lastKey
 	s.Positions = x.documents.words
 	all := v.all(nil)

@@ -36,7 +36,10 @@ func newTokens(input []byte, o Options, m module.Meter) tokens {
 
 func (s *tokens) fail(err error) {
 	if s.err == nil {
-		s.err, s.token, s.following, s.offset = err, token{}, token{}, len(s.input)
+		s.err = err
+		s.token = token{}
+		s.following = token{}
+		s.offset = len(s.input)
 	}
 }
 

@@ -63,7 +63,9 @@ func (p *parser) word() *Node {
 	}
 	expansion := func(term string) *Node {
 		e := p.wordsNode()
-		e.Fields, e.Terms, e.Expanded = p.scope.stemmed, []string{term}, true
+		e.Fields = p.scope.stemmed
+		e.Terms = []string{term}
+		e.Expanded = true
 		return e
 	}
 	p.meter.Spend(text.WorkStem)

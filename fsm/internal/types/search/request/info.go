@@ -32,7 +32,9 @@ func (n *info) counters() []*int64 {
 }
 
 func (n *info) gather(ctx *call.Context, t Target, _ bool) error {
-	n.def, n.stats, n.progress = t.Index.Definition(), t.Index.Stats(ctx), t.Progress
+	n.def = t.Index.Definition()
+	n.stats = t.Index.Stats(ctx)
+	n.progress = t.Progress
 	for _, arg := range n.def.Args() {
 		ctx.Spend(call.WorkCopy + int64(len(arg)/call.BytesPerUnit))
 	}

@@ -65,7 +65,8 @@ func (d *Definition) parseOption(a *arguments) {
 			a.fail(errScore)
 		}
 	case a.accept("STOPWORDS"):
-		d.StopWords, d.CustomStopWords = text.NewStopWords(a.list("STOPWORDS", MaxStopWords)), true
+		d.StopWords = text.NewStopWords(a.list("STOPWORDS", MaxStopWords))
+		d.CustomStopWords = true
 		if slices.ContainsFunc(d.StopWords, func(w string) bool { return len(w) > MaxArgument }) { // lower case can be longer
 			a.fail(errLongArgument.With(MaxArgument))
 		}

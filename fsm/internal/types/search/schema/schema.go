@@ -175,8 +175,9 @@ func (f *Flags) flags() []flag {
 
 // flags returns the flags that the field's kind allows, in the order that Redis requires.
 func (f *Field) flags() []flag {
-	missing, empty, suffixes := flag{"INDEXMISSING", &f.IndexMissing}, flag{"INDEXEMPTY", &f.IndexEmpty},
-		flag{"WITHSUFFIXTRIE", &f.WithSuffixTrie}
+	missing := flag{"INDEXMISSING", &f.IndexMissing}
+	empty := flag{"INDEXEMPTY", &f.IndexEmpty}
+	suffixes := flag{"WITHSUFFIXTRIE", &f.WithSuffixTrie}
 	var own []flag
 	switch f.Kind {
 	case Vector:

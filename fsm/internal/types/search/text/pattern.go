@@ -70,7 +70,10 @@ func matchWildcard(pattern, term string, m module.Meter) bool {
 		m.Spend(1)
 		want, rest := cutCharacter(pattern)
 		if want == "*" {
-			starred, afterStar, unmatched, pattern = true, rest, term, rest
+			starred = true
+			afterStar = rest
+			unmatched = term
+			pattern = rest
 			continue
 		}
 		anything := want == "?"

@@ -151,6 +151,8 @@ func (g *graph) bytes() int64 {
 
 func (g *graph) freeze() *graph {
 	frozen := *g
-	frozen.nodes, frozen.links, frozen.coOwners = g.nodes.Freeze(), g.links.Freeze(), *g.coOwners.Copy()
+	frozen.nodes = g.nodes.Freeze()
+	frozen.links = g.links.Freeze()
+	frozen.coOwners = *g.coOwners.Copy()
 	return &frozen
 }

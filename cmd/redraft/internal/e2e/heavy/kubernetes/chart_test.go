@@ -67,7 +67,10 @@ func testChartValues(t *harness.T) {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
-	pod, container, claim, service := o.set.Spec.Template, o.container(), o.set.Spec.VolumeClaimTemplates[0].Spec, o.services["cache"]
+	pod := o.set.Spec.Template
+	container := o.container()
+	claim := o.set.Spec.VolumeClaimTemplates[0].Spec
+	service := o.services["cache"]
 	expectAll(t, map[string]bool{
 		"the image is set":        container.Image == "registry.example/redraft:1.0" && container.ImagePullPolicy == "Always",
 		"the image can be pulled": len(pod.Spec.ImagePullSecrets) == 1,

@@ -219,7 +219,10 @@ func selects(selector, labels map[string]string) bool {
 // verify checks that the objects of a new installation fit together, and returns the parameters of its first pod.
 func (o *objects) verify() *config.Config {
 	o.t.Helper()
-	c, name, spec, container := o.configuration(), o.set.Name, o.set.Spec, o.container()
+	c := o.configuration()
+	name := o.set.Name
+	spec := o.set.Spec
+	container := o.container()
 	nodes, labels := o.services[spec.ServiceName], spec.Template.Labels
 	port := strconv.FormatInt(max(c.Int("port"), c.Int("tls-port")), 10)
 	probes := func(p *corev1.Probe, path string) bool {
