@@ -123,7 +123,8 @@ func (a *applier) Apply(l *raft.Log) any {
 
 // fromDisk waits until a committed entry is on this node's disk, and returns it with its bytes. It returns nil if the node has to stop.
 func (a *applier) fromDisk(l *raft.Log) *raft.Log {
-	switch l, err := a.group.logs.Fill(l); {
+	l, err := a.group.logs.Fill(l)
+	switch {
 	case err != nil:
 		a.group.fatal(err)
 	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node

@@ -63,7 +63,10 @@ func (c *claims) setLeaderReported(reported bool) {
 func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.Verdict {
 	g := c.group
 	member, ok := g.members.find(id)
-	if !ok || id == g.node.id || claim.Newcomer && g.checkRootAddress(id, claim.Addr) != nil {
+	if !ok || id == g.node.id {
+		return fence.Undecided
+	}
+	if claim.Newcomer && g.checkRootAddress(id, claim.Addr) != nil {
 		return fence.Undecided
 	}
 	claim = claim.CheckedAgainst(g.locks.last(id))

@@ -13,7 +13,10 @@ func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 	}
 	for _, v := range g.members.voters() {
 		s, ok := g.peers.last(string(v.ID))
-		if ok && v.ID != n.raftID() && time.Since(s.requestedAt) <= maxReportAge && s.dataLimit > 0 && (bytes == 0 || s.dataLimit < bytes) {
+		if !ok || v.ID == n.raftID() || time.Since(s.requestedAt) > maxReportAge {
+			continue
+		}
+		if s.dataLimit > 0 && (bytes == 0 || s.dataLimit < bytes) {
 			bytes, voter = s.dataLimit, g.names.ofID(string(v.ID))
 		}
 	}

@@ -80,7 +80,8 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 	}
 	b.joiner = b.newJoiner(b.findLeader, n.hosted.lastVote(o.Number, n.joiner.Started))
 	change.joiner.Store(b.joiner)
-	if err = b.saveSkipEntries(); err == nil {
+	err = b.saveSkipEntries()
+	if err == nil {
 		err = b.enter(ctx, o.Create)
 	}
 	if err == nil {

@@ -47,11 +47,14 @@ func (n *Node) ownReport() ([]byte, error) {
 	var r founding.Report
 	if id := n.dir.Identity(); id.ClusterID != "" {
 		r.Member, r.Starting = true, len(n.groups()) == 0
-	} else if r.State = id.Founding; n.options.Discovery != nil {
-		r.Expect = n.options.Discovery.Expect
-		r.Clock = n.options.WallClock().UnixMilli()
-		if seen := n.seen.Load(); seen != nil {
-			r.Seen = *seen
+	} else {
+		r.State = id.Founding
+		if n.options.Discovery != nil {
+			r.Expect = n.options.Discovery.Expect
+			r.Clock = n.options.WallClock().UnixMilli()
+			if seen := n.seen.Load(); seen != nil {
+				r.Seen = *seen
+			}
 		}
 	}
 	if g, err := n.group(0); err == nil && !g.members.removed.Load() {
@@ -99,7 +102,8 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 		}))
 	}
 	for range addrs {
-		if a := answers[<-arrived]; a.Err == nil && a.Report.Leads {
+		i := <-arrived
+		if a := answers[i]; a.Err == nil && a.Report.Leads {
 			return []founding.Answer{a}
 		}
 	}
@@ -126,7 +130,8 @@ func (n *Node) discoverMember(ctx context.Context) (string, error) {
 	failures := []error{errors.New("no member of a cluster answers")}
 	foreign := slices.ContainsFunc(answers, func(a founding.Answer) bool { return errors.Is(a.Err, link.ErrCluster) })
 	for _, a := range answers {
-		if a.Err == nil && a.Report.Member && (!a.Report.Starting || !foreign) {
+		mayBeReplaced := a.Report.Starting && foreign
+		if a.Err == nil && a.Report.Member && !mayBeReplaced {
 			return a.Addr, nil
 		}
 		failures = append(failures, a.Err)

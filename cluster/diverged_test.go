@@ -140,7 +140,9 @@ func TestNewerCopyOfDataGroup(t *testing.T) {
 		groupDir := filepath.Join(newer.Dir, "group-1")
 		check(t, os.RemoveAll(groupDir))
 		copyDir(t, g.path(c.nodes[2]), groupDir)
-		older[0].Listen, older[1].Listen, newer.Listen = c.nodes[0].Addr(), c.nodes[1].Addr(), c.nodes[2].Addr()
+		older[0].Listen = c.nodes[0].Addr()
+		older[1].Listen = c.nodes[1].Addr()
+		newer.Listen = c.nodes[2].Addr()
 
 		restored := c.sibling()
 		restored.start(older...)

@@ -118,7 +118,9 @@ func newGroup(base groupBase) *group {
 	g.claims = newClaims(g)
 	g.search = &memberSearch{group: g}
 	g.locks = &memberLocks{group: g}
-	g.names, g.reporter, g.loads = &names{group: g}, newReporter(g), &loadReporter{group: g}
+	g.names = &names{group: g}
+	g.reporter = newReporter(g)
+	g.loads = &loadReporter{group: g}
 	g.clockMonitor = newClockMonitor(g)
 	g.positions = newDetector(g)
 	g.space = newSpaceMonitor(g)
@@ -252,7 +254,8 @@ func (g *group) stop() error {
 // A node that sends nothing any more does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
-	for (g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0) && !g.transport.Silenced() && time.Now().Before(deadline) {
+	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0 }
+	for inFlight() && !g.transport.Silenced() && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
 	}
 }

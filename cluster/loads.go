@@ -120,7 +120,10 @@ func (l *loadReporter) Receiving(request *raft.InstallSnapshotRequest, data io.R
 func (l *loadReporter) noteResult(other raft.ServerID, err error, warning string) {
 	if err == nil {
 		l.failures.Delete(other)
-	} else if _, again := l.failures.Swap(other, true); !again && l.group.ctx.Err() == nil {
+		return
+	}
+	_, again := l.failures.Swap(other, true)
+	if !again && l.group.ctx.Err() == nil {
 		l.group.log.Warn(warning, "error", err)
 	}
 }

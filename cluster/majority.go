@@ -100,10 +100,12 @@ type leaderMark struct {
 // It compares the applied index, because the end of a follower's log may be from another leader. A voter that was emptied has its vote and
 // answers long before it has applied the mark.
 func (m leaderMark) stateOf(id string, s *nodeStatus) VoterState {
+	follows := s.term == m.term && s.leaderID == m.id
+	lacksEntries := id != m.id && s.applied < m.last
 	switch {
 	case s.isStopping:
 		return VoterStopping
-	case s.term != m.term || s.leaderID != m.id || id != m.id && s.applied < m.last:
+	case !follows || lacksEntries:
 		return VoterBehind
 	}
 	return VoterCurrent

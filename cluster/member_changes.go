@@ -186,7 +186,8 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 			return err
 		}
 	}
-	if err := c.change(ctx, func() raft.Future { return g.raft.RemoveServer(s.ID, 0, proposal.Timeout) }); err != nil || self {
+	err = c.change(ctx, func() raft.Future { return g.raft.RemoveServer(s.ID, 0, proposal.Timeout) })
+	if err != nil || self {
 		return err
 	}
 	if err := c.removeClientAddr(ctx, id); err != nil { // the member is gone all the same, so the caller must not try again

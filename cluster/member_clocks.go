@@ -221,7 +221,8 @@ func (c *memberClocks) readBeforePromotion(g *group) {
 func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clockRound {
 	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
 	defer cancel()
-	members, open := root.members.all(), 0
+	members := root.members.all()
+	open := 0
 	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
 		if m.ID != c.node.raftID() {
@@ -232,8 +233,12 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 	r := clockRound{members: []raft.Server{{ID: c.node.raftID()}}, readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
 	current := open < len(members) && (open > 0 || root.leadership.Load() != nil)
-	grace, graceOver := time.After(clockGracePeriod), false
-	for open > 0 && !(graceOver && len(r.readings) >= enough && c.knows(r, len(members))) {
+	grace := time.After(clockGracePeriod)
+	graceOver := false
+	for open > 0 {
+		if graceOver && len(r.readings) >= enough && c.knows(r, len(members)) {
+			break
+		}
 		select {
 		case a := <-answers:
 			open--

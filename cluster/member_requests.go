@@ -91,7 +91,8 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 	var err error
 	switch request.Kind {
 	case join.KindJoin:
-		if err = g.admit(ctx, request); err == nil {
+		err = g.admit(ctx, request)
+		if err == nil {
 			err = g.handleJoin(ctx, request, &response.Response)
 		}
 	case join.KindRecover:
@@ -208,7 +209,8 @@ func isLoopback(addr string) bool {
 // of a node that joins if a member has that address already; the caller has to.
 func (g memberRequests) checkReachable(ctx context.Context, request *join.Request) error {
 	member, known := g.members.at(request.Addr)
-	if request.ID == g.node.id || known && (request.Kind == join.KindJoin || string(member.ID) == request.ID) {
+	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
+	if request.ID == g.node.id || needsNoCheck {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reachTimeout)

@@ -145,8 +145,9 @@ func (m *membership) checkStatus(s nodeStatus) {
 
 // markRemoved records that this node is no longer a member.
 func (m *membership) markRemoved() {
+	wasRemoved := m.removed.Swap(true)
 	switch {
-	case m.removed.Swap(true):
+	case wasRemoved:
 	case m.number != 0:
 		m.log.Info("this node was removed from "+event.Subject(m.number), event.Membership.Attr())
 	case m.rejoins:

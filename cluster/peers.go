@@ -107,7 +107,9 @@ func (p *peers) requestAll() {
 func (p *peers) ask(ctx context.Context) {
 	var requests sync.WaitGroup
 	for _, peer := range p.group.members.all() {
-		if last, ok := p.last(string(peer.ID)); peer.ID == p.group.node.raftID() || ok && time.Since(last.requestedAt) < statusInterval {
+		last, ok := p.last(string(peer.ID))
+		isRecent := ok && time.Since(last.requestedAt) < statusInterval
+		if peer.ID == p.group.node.raftID() || isRecent {
 			continue
 		}
 		requests.Go(panics.Guard(p.group.node.fatal, func() { _, _ = p.request(ctx, peer) })) // without an answer, the last one stays
@@ -132,7 +134,8 @@ func (p *peers) poll(wanted func(raft.ServerID) bool) {
 		if peer.ID == g.node.raftID() || !wanted(peer.ID) {
 			continue
 		}
-		if _, busy := p.polling.LoadOrStore(id, true); busy {
+		_, busy := p.polling.LoadOrStore(id, true)
+		if busy {
 			continue
 		}
 		g.spawn(func() {

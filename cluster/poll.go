@@ -30,8 +30,11 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers, late := make(chan leaderMark, len(ids)), time.After(askAgainPause)
-	for open, atOnce := 0, min(1, len(ids)); open > 0 || len(ids) > 0; atOnce = len(ids) {
+	answers := make(chan leaderMark, len(ids))
+	late := time.After(askAgainPause)
+	open := 0
+	atOnce := min(1, len(ids))
+	for open > 0 || len(ids) > 0 {
 		for _, id := range ids[:atOnce] {
 			requests.Go(panics.Guard(n.fatal, panics.Reply(answers, leaderMark{}, func() leaderMark {
 				if s, err := n.askStatus(ctx, number, id); err == nil && s.isLeader && s.leaderID == id {
@@ -40,7 +43,9 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 				return leaderMark{}
 			})))
 		}
-		open, ids = open+atOnce, ids[atOnce:]
+		open += atOnce
+		ids = ids[atOnce:]
+		atOnce = len(ids)
 		select {
 		case m := <-answers:
 			open--

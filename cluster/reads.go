@@ -117,8 +117,11 @@ func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64,
 	g := r.group
 	ready := l.Term() != 0
 	index = g.committed.Index() // before the lease is checked
-	leads := !strict && g.lease.Valid(l) || g.members.isOnlyVoter() && g.raft.State() == raft.Leader
-	return index, ready && leads
+	if !strict && g.lease.Valid(l) {
+		return index, ready
+	}
+	leadsAlone := g.members.isOnlyVoter() && g.raft.State() == raft.Leader
+	return index, ready && leadsAlone
 }
 
 // confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
@@ -197,8 +200,10 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 		if need <= 0 {
 			return true
 		}
-		for ; len(voters) > 0 && (all || open < need); voters, open = voters[1:], open+1 {
+		for len(voters) > 0 && (all || open < need) {
 			v := voters[0]
+			voters = voters[1:]
+			open++
 			r.setUnanswered(v.ID, 1)
 			g.spawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
 				s, err := g.peers.request(ctx, v)

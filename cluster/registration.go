@@ -63,7 +63,8 @@ func (g registration) step() bool {
 		return false
 	}
 	self, ok := g.members.find(n.id)
-	if ok && (g.options.Replica || self.Suffrage == raft.Voter || g.members.hadVote.Load()) { // a node that was demoted does not ask again
+	needsNoVote := g.options.Replica || self.Suffrage == raft.Voter || g.members.hadVote.Load() // a demoted node does not ask again
+	if ok && needsNoVote {
 		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
 		return true
 	}

@@ -83,7 +83,8 @@ func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside,
 	defer func() { _ = left.Close() }() // it was only read
 	if m != nil {
 		skipped, _ := skipEntriesOf(number, n.options.SkipEntries) // Open has checked the names
-		if err = n.restoreLinked(m, left, links); err == nil {
+		err = n.restoreLinked(m, left, links)
+		if err == nil {
 			err = applySalvaged(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))
 		}
 		if err != nil {

@@ -225,8 +225,11 @@ func (s *entrySkipper) decide(lists skipLists) error {
 		if undecided {
 			s.awaitsVoters.Store(true)
 		}
-		switch own := slices.Contains(own, name); {
-		case index <= here && (skip && !own || applied >= majority && own):
+		skippedHere := slices.Contains(own, name)
+		wronglyApplied := skip && !skippedHere
+		wronglySkipped := applied >= majority && skippedHere
+		switch {
+		case index <= here && (wronglyApplied || wronglySkipped):
 			return s.diverged(name)
 		case index <= here:
 		case skip:

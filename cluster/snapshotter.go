@@ -114,7 +114,8 @@ func (s *snapshotter) run() {
 // disk in the rest of the time. If space is short already, it waits all the same: that may be why the snapshot has failed.
 func (s *snapshotter) awaitRetry(delay time.Duration) {
 	g := s.group
-	wasShort, elapsed := g.space.snapshotPays(), time.After(delay)
+	wasShort := g.space.snapshotPays()
+	elapsed := time.After(delay)
 	for wasShort || !g.space.snapshotPays() {
 		select {
 		case <-s.wake:
@@ -185,7 +186,8 @@ func (s *snapshotter) takeUnless(ctx context.Context, cancelled *atomic.Bool) er
 		h.failures++
 		if err == nil {
 			s.requested.Store(false)
-			h.count, h.failures = h.count+1, 0
+			h.count++
+			h.failures = 0
 		}
 	})
 	return err

@@ -16,7 +16,8 @@ type spaceStages struct {
 func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	log := s.group.log.With("free", u.Free, "reserved", u.Reserved(), "total", u.Total)
 	s.logSmallDisk(now, u, log)
-	switch began, ended := s.stages.earlySnapshots.Change(s.isShort(), now); {
+	began, ended := s.stages.earlySnapshots.Change(s.isShort(), now)
+	switch {
 	case began:
 		log.Warn("the disk has little space left: snapshots are taken early, and only the newest is kept. " +
 			"Give the node a larger disk, or delete data")
@@ -24,14 +25,16 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 		log.Info("the disk has enough space again: snapshots are taken as usual")
 	}
 	sn := s.group.snapshotter
-	switch began, ended := s.stages.shortLog.Change(sn.trailingBytes() < sn.trailingTarget(), now); {
+	began, ended = s.stages.shortLog.Change(sn.trailingBytes() < sn.trailingTarget(), now)
+	switch {
 	case began:
 		log.Warn("the disk has little space left: less of the log is kept for nodes that come back, " +
 			"which may need a whole snapshot then")
 	case ended:
 		log.Info("the disk has enough space again: the log is kept as usual")
 	}
-	switch began, ended := s.stages.refusing.Change(s.admission.Refuses(), now); {
+	began, ended = s.stages.refusing.Change(s.admission.Refuses(), now)
+	switch {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
 			"give these nodes larger disks", "nodes", s.group.names.list(s.admission.Limits().Short))
@@ -46,7 +49,8 @@ func (s *spaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog
 		return // unknown
 	}
 	least := s.minDisk(u)
-	switch began, ended := s.stages.smallDisk.Change(u.Total <= least, now); {
+	began, ended := s.stages.smallDisk.Change(u.Total <= least, now)
+	switch {
 	case began:
 		log.Error("the disk is too small: beside the last snapshot there is no room for the next one, however short the log is. "+
 			"Writes that need space are refused if a majority of the nodes is short of it. Give the node a larger disk, or "+

@@ -154,7 +154,9 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 		for _, from := range found {
 			for _, m := range from.members {
 				m.Voter = false // does not matter here
-				if known := found[m.ID]; tried[m] || known != nil && known.Intact || m.ID == n.id {
+				known := found[m.ID]
+				hasAnswered := known != nil && known.Intact
+				if tried[m] || hasAnswered || m.ID == n.id {
 					continue
 				}
 				tried[m] = true
@@ -168,7 +170,9 @@ func (n *Node) surveyOthers(ctx context.Context, found map[string]*Survivor) {
 			return
 		}
 		for _, s := range asked {
-			if known := found[s.ID]; known == nil || s.Intact || !known.Intact && !known.Undecided {
+			known := found[s.ID]
+			wasRunning := known != nil && (known.Intact || known.Undecided)
+			if s.Intact || !wasRunning {
 				found[s.ID] = s
 			}
 		}

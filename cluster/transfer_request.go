@@ -28,7 +28,8 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 	if !ok {
 		return g.notLeader()
 	}
-	if _, err = g.call(ctx, g.locate(leader), callTransfer, request); isUnknownCall(err) {
+	_, err = g.call(ctx, g.locate(leader), callTransfer, request)
+	if isUnknownCall(err) {
 		return errLeaderTooOld
 	}
 	return err

@@ -42,7 +42,9 @@ func (w *Writer) checkHistory(first, last uint64) error {
 		return err
 	}
 	defer r.Close()
-	if e, err := r.Next(); err == nil && (e.Term != own.Term || e.Kind != own.Kind || !bytes.Equal(e.Data, own.Data)) {
+	e, err := r.Next()
+	same := e.Term == own.Term && e.Kind == own.Kind && bytes.Equal(e.Data, own.Data)
+	if err == nil && !same {
 		w.past.disputed = own
 		return fmt.Errorf("entry %d in %s is not the one in the log; %w", own.Index, w.dir, errOtherHistory)
 	}

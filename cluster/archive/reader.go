@@ -47,7 +47,11 @@ func (r *Reader) Skipped() []string {
 		if end < reach {
 			continue
 		}
-		if h, err := f.Header(); err == nil && h.Cluster == r.cluster && (end > reach || len(h.Skipped) > len(skipped)) {
+		h, err := f.Header()
+		if err != nil || h.Cluster != r.cluster {
+			continue
+		}
+		if end > reach || len(h.Skipped) > len(skipped) {
 			skipped, reach = h.Skipped, end
 		}
 	}
@@ -111,7 +115,10 @@ func (r *Reader) openNext() (err error) {
 		return fmt.Errorf("no file has an undamaged copy of entry %d: %w", r.next, r.damage)
 	}
 	for _, f := range r.files[r.firstAfterNext():] {
-		if h, err := f.Header(); err == nil && h.Cluster == r.cluster || err != nil && f.Last != 0 {
+		h, err := f.Header()
+		isOurs := err == nil && h.Cluster == r.cluster
+		mayBeOurs := err != nil && f.Last != 0 // a complete file whose header cannot be read
+		if isOurs || mayBeOurs {
 			return fmt.Errorf("the archive has a gap: no file has the entries from %d to %d", r.next, f.First-1)
 		}
 	}

@@ -106,7 +106,8 @@ func (w *Writer) Flush(ctx context.Context) {
 // step copies what was applied, and reports the outcome. With final, it leaves no partial file.
 func (w *Writer) step(now time.Time, final bool) {
 	err := w.copyApplied(now)
-	if err == nil && w.open != nil && (final || now.Sub(w.open.created) >= maxFileAge) {
+	fileIsDue := w.open != nil && (final || now.Sub(w.open.created) >= maxFileAge)
+	if err == nil && fileIsDue {
 		err = w.completeFile()
 	}
 	before := w.Status()

@@ -182,7 +182,9 @@ func (d *Dir) load(o *Options) error {
 
 // checkNewID checks the ID of a new node, which replies and logs show. A member keeps any ID that it has, also in new groups.
 func (d *Dir) checkNewID() error {
-	if id := d.id.NodeID; d.stores != groupStores && (!utf8.ValidString(id) || strings.ContainsFunc(id, unicode.IsControl)) {
+	id := d.id.NodeID
+	printable := utf8.ValidString(id) && !strings.ContainsFunc(id, unicode.IsControl)
+	if d.stores != groupStores && !printable {
 		return fmt.Errorf("%w (not %q)", errNodeID, id)
 	}
 	return nil

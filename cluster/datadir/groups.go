@@ -83,7 +83,8 @@ func (d *Dir) peek(number int) (id Identity, ok bool) {
 func (d *Dir) moveIfForeign(number int, log *slog.Logger) error {
 	own := d.Identity()
 	id, ok := d.peek(number)
-	if !ok || id.ClusterID == "" || id.ClusterID == own.ClusterID && id.NodeID == own.NodeID {
+	isOwn := id.ClusterID == own.ClusterID && id.NodeID == own.NodeID
+	if !ok || id.ClusterID == "" || isOwn {
 		return nil
 	}
 	to := d.asidePath(number, foreignMark)

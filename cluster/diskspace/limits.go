@@ -73,7 +73,9 @@ func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, t
 			l.shortSince = now
 		}
 	}
-	l.Refusing = (before.Refusing || timedOut) && left <= enough || left <= 0 && now.Sub(l.shortSince) >= Patience
+	stillShort := (before.Refusing || timedOut) && left <= enough
+	fullForLong := left <= 0 && now.Sub(l.shortSince) >= Patience
+	l.Refusing = stillShort || fullForLong
 }
 
 // Allow reports whether there is space for a proposal of size bytes after which total bytes would have been proposed. needsSpace
@@ -82,5 +84,8 @@ func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, t
 // A proposal that may do so never uses the reserve, not even before such proposals are refused. Otherwise a fast writer would use
 // it up within Patience, and there would be no room for the snapshot that frees space.
 func (l *Limits) Allow(total, size int64, needsSpace func() bool) bool {
-	return total <= l.Spare || size <= SmallProposal && total <= l.SpareForDeletes && !needsSpace()
+	if total <= l.Spare {
+		return true
+	}
+	return size <= SmallProposal && total <= l.SpareForDeletes && !needsSpace()
 }

@@ -191,7 +191,9 @@ func (h *Head) decodeSources(b []byte) (rest []byte, err error) {
 		s.Incarnation = binary.LittleEndian.Uint64(b)
 		b = b[8:]
 		s.Request = number()
-		s.First, s.Offset, s.Count = int(min(number(), maxItems)), int(min(number(), maxItems)), int(min(number(), maxItems))
+		s.First = int(min(number(), maxItems))
+		s.Offset = int(min(number(), maxItems))
+		s.Count = int(min(number(), maxItems))
 	}
 	return b, err
 }

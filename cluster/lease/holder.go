@@ -118,7 +118,10 @@ func (h *Holder) Wake() {
 // needsRenewal reports whether a lease has to be requested soon. Only Run calls it.
 func (h *Holder) needsRenewal() bool {
 	leadership, _ := h.group.Leadership()
-	if l := h.current.Load(); leadership == nil || l != nil && l.expires == forever && h.isValid(l, leadership) {
+	if leadership == nil {
+		return false
+	}
+	if l := h.current.Load(); l != nil && l.expires == forever && h.isValid(l, leadership) {
 		return false
 	}
 	now := h.Now()
@@ -216,8 +219,11 @@ func (h *Holder) Valid(leadership any) bool {
 }
 
 func (h *Holder) isValid(l *held, leadership any) bool {
-	return l != nil && l.leadership == leadership && l.generation == h.generation.Load() &&
-		!h.group.Failed() && h.group.Leads(l.term) && (h.Now() < l.expires || h.IgnoreExpiry)
+	isCurrent := l != nil && l.leadership == leadership && l.generation == h.generation.Load()
+	if !isCurrent || h.group.Failed() || !h.group.Leads(l.term) {
+		return false
+	}
+	return h.Now() < l.expires || h.IgnoreExpiry
 }
 
 // Pause drops the lease. There is none until Resume has been called as often as Pause. Requests that are on their way do not

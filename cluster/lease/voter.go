@@ -62,7 +62,10 @@ func (v *Voter) Grant(r Request, currentTerm func() uint64) bool {
 
 // isNewer reports whether r is newer than the last request or release, if that came from the same leader. The caller holds mu.
 func (v *Voter) isNewer(r Request) bool {
-	return r.Leader != v.last.Leader || r.Term > v.last.Term || (r.Term == v.last.Term && r.Sequence > v.last.Sequence)
+	if r.Leader != v.last.Leader {
+		return true
+	}
+	return r.Term > v.last.Term || (r.Term == v.last.Term && r.Sequence > v.last.Sequence)
 }
 
 // Release ends the grant to a leader. A release that is older than the last request does nothing: the leader may hold a
@@ -81,7 +84,9 @@ func (v *Voter) AdmitVote(candidate string) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	now := v.now()
-	if now < v.startupEnd || (now < v.expires && (candidate == "" || candidate != v.last.Leader)) {
+	holdsLease := candidate != "" && candidate == v.last.Leader
+	boundToOther := now < v.expires && !holdsLease
+	if now < v.startupEnd || boundToOther {
 		return false
 	}
 	v.openVotes++

@@ -139,7 +139,9 @@ func (s *serverConn) takeAnswers(dst []byte) []byte {
 		s.pongDue = false
 		dst = (&frame{}).append(dst)
 	}
-	s.spare, s.encoding, s.answers = s.answers[:0], s.answers, s.spare
+	s.encoding = s.answers
+	s.answers = s.spare
+	s.spare = s.encoding[:0]
 	s.writerAwake = len(dst) > 0 || len(s.encoding) > 0
 	return dst
 }

@@ -37,7 +37,10 @@ func (l *Link) admitsSession(from Peer) bool {
 	if root := l.layer(0); root != nil && !root.admits(from, true) {
 		return false
 	}
-	return l.options.HandleSession != nil && (l.options.AdmitSession == nil || l.options.AdmitSession(from.ID))
+	if l.options.HandleSession == nil {
+		return false
+	}
+	return l.options.AdmitSession == nil || l.options.AdmitSession(from.ID)
 }
 
 // serveSession passes an incoming stream to Options.HandleSession, and closes it afterwards.

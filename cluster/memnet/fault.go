@@ -92,7 +92,8 @@ func (n *Network) between(from, to string, reply bool) (sum Fault) {
 		return sum
 	}
 	for _, f := range n.faults {
-		isFrom, isTo := f.From == "" || f.From == from, f.To == "" || f.To == to
+		isFrom := f.From == "" || f.From == from
+		isTo := f.To == "" || f.To == to
 		if isFrom && isTo && (reply || !f.OnlyReplies) {
 			sum.add(f)
 		}

@@ -149,7 +149,8 @@ func (n *Network) listenerAt(addr *net.TCPAddr, family string) *listener {
 		if l.family != family && l.family != "tcp" && family != "tcp" {
 			continue
 		}
-		if l.addr.Port == addr.Port && (l.addr.IP.Equal(addr.IP) || l.addr.IP.IsUnspecified() || addr.IP.IsUnspecified()) {
+		hostMatches := l.addr.IP.Equal(addr.IP) || l.addr.IP.IsUnspecified() || addr.IP.IsUnspecified()
+		if l.addr.Port == addr.Port && hostMatches {
 			return l
 		}
 	}

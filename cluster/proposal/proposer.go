@@ -175,7 +175,10 @@ func (p *Proposer) enqueue(w *Pending) (*Batch, int, error) {
 	}
 	p.queuedBytes += size
 	// Behind other proposals, this one is news to Run only if it ends the delay.
-	if waiting := p.queuedProposalsLocked(); waiting == 1 && !p.delay.waiting || p.delay.waiting && p.delay.enough(waiting) {
+	queued := p.queuedProposalsLocked()
+	isFirst := queued == 1 && !p.delay.waiting
+	endsDelay := p.delay.waiting && p.delay.enough(queued)
+	if isFirst || endsDelay {
 		p.notifyLocked()
 	}
 	return b, at, nil

@@ -95,7 +95,9 @@ func (p *Proposer) wait(ctx context.Context, b *Batch, at, count int) (uint64, e
 		default:
 			done := max(0, b.applied-at) // of the items of this proposal
 			partly = partly || done > 0
-			b, at, count = b.remainder, max(0, at-b.applied), count-done
+			count -= done
+			at = max(0, at-b.applied)
+			b = b.remainder
 		}
 	}
 }
@@ -123,7 +125,9 @@ func (b *Batch) addFrom(from *Batch, begin, end int) int {
 	i := sort.Search(len(from.sources), func(i int) bool { return from.sources[i].First+from.sources[i].Count > begin })
 	if i < len(from.sources) && from.sources[i].First < end {
 		s := from.sources[i]
-		s.First, s.Offset, s.Count = at, s.Offset+begin-s.First, end-begin
+		s.Offset += begin - s.First
+		s.First = at
+		s.Count = end - begin
 		b.sources = append(b.sources, s)
 	}
 	if slices.Contains(from.abandoned, begin) {

@@ -70,12 +70,15 @@ func (p Policy) MayPromote(members []Member) bool {
 func (p Policy) Remove(members []Member) (gone Member, ok bool) {
 	count := 0
 	for _, m := range members {
-		if m.Voter || m.Standby || m.Candidate && m.Silence == 0 {
+		isReady := m.Candidate && m.Silence == 0
+		if m.Voter || m.Standby || isReady {
 			count++
 		}
 	}
 	for _, m := range members {
-		allowed := (m.Voter || m.Standby) && count > p.Voters || !m.Voter && m.Displaced
+		isSurplus := (m.Voter || m.Standby) && count > p.Voters
+		hasLostAddress := !m.Voter && m.Displaced
+		allowed := isSurplus || hasLostAddress
 		if allowed && m.Silence >= p.Timeout && m.Silence > gone.Silence {
 			gone, ok = m, true
 		}

@@ -93,7 +93,9 @@ func readTerm(path string) (term uint64, there bool, err error) {
 	if len(current) == 8 {
 		term = binary.BigEndian.Uint64(current)
 	}
-	if current != nil && len(current) != 8 || vote != nil && (len(vote) < 8 || binary.BigEndian.Uint64(vote) > term) {
+	badTerm := current != nil && len(current) != 8
+	badVote := vote != nil && (len(vote) < 8 || binary.BigEndian.Uint64(vote) > term)
+	if badTerm || badVote {
 		return 0, true, damage.New(path, "the term is %x, and the vote %x", current, vote)
 	}
 	return term, true, nil

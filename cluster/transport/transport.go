@@ -374,7 +374,8 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	case t.options.IsStarting(err):
 		// A heartbeat waits only while that start lasts. If the node is emptied next, heartbeats tell it that it has a leader.
 		t.pollPeer(id, target, args.Term, func() bool {
-			if err = t.options.Reach(t.options.Locate(id, target)); !t.options.IsStarting(err) {
+			err = t.options.Reach(t.options.Locate(id, target))
+			if !t.options.IsStarting(err) {
 				err = send()
 			}
 			return !t.options.IsStarting(err)

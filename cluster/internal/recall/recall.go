@@ -209,7 +209,8 @@ func (w *Watch) refuseMessages() {
 func (w *Watch) follow(h hint) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.claim != nil || w.asking[h] != nil || h.addr == w.Addr() || h.member == "" && len(w.asking) >= maxGuesses {
+	tooManyGuesses := h.member == "" && len(w.asking) >= maxGuesses
+	if w.claim != nil || w.asking[h] != nil || h.addr == w.Addr() || tooManyGuesses {
 		return
 	}
 	done := make(chan struct{})

@@ -87,8 +87,10 @@ func (r *reader) readMeta() (root, free uint64, err error) {
 		sum := fnv.New64a()
 		_, _ = sum.Write(meta[:metaSize-8]) // never fails
 		size := int(binary.LittleEndian.Uint32(meta[8:]))
-		if binary.LittleEndian.Uint32(meta) != magic || binary.LittleEndian.Uint64(meta[56:]) != sum.Sum64() ||
-			size < minPageSize || size > maxPageSize || i > 0 && size != r.pageSize {
+		intact := binary.LittleEndian.Uint32(meta) == magic && binary.LittleEndian.Uint64(meta[56:]) == sum.Sum64()
+		sizeInRange := size >= minPageSize && size <= maxPageSize
+		sizeDiffers := i > 0 && size != r.pageSize
+		if !intact || !sizeInRange || sizeDiffers {
 			return 0, 0, damage.Errorf("page %d has a wrong checksum", i)
 		}
 		r.pageSize = size
@@ -150,7 +152,8 @@ func (r *reader) walk(bucket string, number uint64, depth int) error {
 func (r *reader) elements(bucket string, page []byte, depth int) error {
 	kind := binary.LittleEndian.Uint16(page[8:])
 	count := int(binary.LittleEndian.Uint16(page[10:]))
-	if kind != branchPage && kind != leafPage || pageHeader+count*elementSize > len(page) || depth > maxDepth {
+	inTree := kind == branchPage || kind == leafPage
+	if !inTree || pageHeader+count*elementSize > len(page) || depth > maxDepth {
 		return damage.Errorf("no page of a tree: kind %d, %d elements", kind, count)
 	}
 	last := ""

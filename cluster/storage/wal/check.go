@@ -44,7 +44,9 @@ func Check(dir string, options Options) (log Extent, err error) {
 	for i, info := range list.Segments {
 		last := i == len(list.Segments)-1
 		follows := info.BaseIndex == next && info.MinIndex == next // only the first segment can have lost entries to compaction
-		if (i > 0 && !follows) || info.MinIndex < max(info.BaseIndex, 1) || (!last && info.SealTime.IsZero()) {
+		leavesGap := i > 0 && !follows
+		lacksSeal := !last && info.SealTime.IsZero()
+		if leavesGap || lacksSeal || info.MinIndex < max(info.BaseIndex, 1) {
 			return log, damage.New(filepath.Join(dir, ListFile), "the segment of entry %d is wrong", info.BaseIndex)
 		}
 		next = info.MaxIndex + 1
