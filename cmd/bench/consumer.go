@@ -72,7 +72,8 @@ func (c *consumer) fetch(options ...string) (current bool) {
 	_, c.err = c.conn.Write(load.AppendRequest(nil, "RAFT", append([]string{"CHANGES", c.cursor}, options...)...))
 	c.length('*')
 	c.cursor = string(c.bulk())
-	count, probes := c.length('*'), 0
+	count := c.length('*')
+	probes := 0
 	for range count {
 		if c.change() {
 			probes++
@@ -80,7 +81,8 @@ func (c *consumer) fetch(options ...string) (current bool) {
 	}
 	current = string(c.line('+')) == "current"
 	if count > 0 {
-		c.changes, c.last = c.changes+count, time.Now()
+		c.changes = c.changes + count
+		c.last = time.Now()
 	}
 	for range probes {
 		c.probes = append(c.probes, c.last)

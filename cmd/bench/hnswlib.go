@@ -29,7 +29,8 @@ type hnswlib struct {
 func startHnswlib(o *options) (h *hnswlib, err error) {
 	program := filepath.Join(o.dir, "hnswlib")
 	compiler := exec.Command("g++", "-O3", "-march=native", "-DNDEBUG", "-pthread", "-o", program, "-x", "c++", "-")
-	compiler.Stdin, compiler.Stderr = strings.NewReader(driverSource), os.Stderr
+	compiler.Stdin = strings.NewReader(driverSource)
+	compiler.Stderr = os.Stderr
 	if err := compiler.Run(); err != nil {
 		return nil, fmt.Errorf("%w (%w)", errNoHnswlib, err)
 	}

@@ -29,7 +29,8 @@ func indexCases(o *options) []indexCase {
 // article returns the command that writes document i. Its text has 50 words, which are distributed as in a natural language.
 func article(i int) []string {
 	random := rand.New(rand.NewPCG(uint64(i), 1))
-	ranks, words := rand.NewZipf(random, 1.1, 2, 50_000), make([]string, 50)
+	ranks := rand.NewZipf(random, 1.1, 2, 50_000)
+	words := make([]string, 50)
 	for k := range words {
 		words[k] = "word" + strconv.FormatUint(ranks.Uint64(), 36)
 	}

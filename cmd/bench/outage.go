@@ -93,13 +93,15 @@ func longestGap(c *cluster, length time.Duration, disturb func()) time.Duration 
 	})
 	w := writer{nodes: append([]*node.Node(nil), c.nodes...), replicas: c.replicas}
 	defer w.close()
-	longest, last := time.Duration(0), time.Now()
+	longest := time.Duration(0)
+	last := time.Now()
 	for end := last.Add(length); time.Now().Before(end); {
 		if err := w.write(attempt); err != nil {
 			time.Sleep(pause)
 			continue
 		}
-		longest, last = max(longest, time.Since(last)), time.Now()
+		longest = max(longest, time.Since(last))
+		last = time.Now()
 	}
 	<-disturbed
 	return max(longest, time.Since(last))

@@ -105,7 +105,8 @@ func skipReplies(from *bufio.Reader, replies int) error {
 // sizes prints for each large step and each system: the time, the resident memory of the largest node before the step and at its peak, the
 // longest GET and SET of other clients, and the number of elections. It goes on after a failure.
 func sizes(o *options, names []string) (err error) {
-	empty, width := *o, labelWidth(names)
+	empty := *o
+	width := labelWidth(names)
 	empty.keys = 0
 	fmt.Printf("%-28s%-*s%9s%11s%9s%12s%12s%11s\n", "", width, "", "seconds", "MB before", "MB peak", "max GET ms", "max SET ms", "elections")
 	for _, steps := range largeCases(o.keys) {
@@ -148,7 +149,8 @@ func (c *cluster) measureLarge(step largeStep) (string, error) {
 	if err := c.resetPeaks(); err != nil {
 		return "", err
 	}
-	before, term := c.peakMB(), c.term()
+	before := c.peakMB()
+	term := c.term()
 	stopGet := probe(first.Addr, "GET", "probe")
 	stopSet := probe(first.Addr, "SET", "probe", "1")
 	began := time.Now()
@@ -169,10 +171,12 @@ func probe(addr, name string, args ...string) (stop func() (time.Duration, error
 	}
 	_ = conn.SetDeadline(time.Now().Add(largeTimeout))
 	ctx, cancel := context.WithCancel(context.Background())
-	ended, longest := make(chan struct{}), time.Duration(0)
+	ended := make(chan struct{})
+	longest := time.Duration(0)
 	go func() {
 		defer close(ended)
-		request, from := load.AppendRequest(nil, name, args...), bufio.NewReader(conn)
+		request := load.AppendRequest(nil, name, args...)
+		from := bufio.NewReader(conn)
 		for ; err == nil && ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
 			began := time.Now()
 			if _, err = conn.Write(request); err == nil {

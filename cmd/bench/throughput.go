@@ -135,7 +135,8 @@ func (w workload) loadOn(o *options, c *cluster) load.Options {
 	}
 	switch {
 	case w.traits&atFollower != 0 && c.redis == nil:
-		l.Addrs, l.KeysAt = l.Addrs[len(l.Addrs)-1:], nil
+		l.Addrs = l.Addrs[len(l.Addrs)-1:]
+		l.KeysAt = nil
 	case w.traits&allNodes == 0 && !c.spread:
 		l.Addrs = l.Addrs[:1]
 	}
@@ -155,13 +156,15 @@ func measure(o *options, w workload, c *cluster) (sample, error) {
 }
 
 func measureLoad(o *options, c *cluster, l load.Options) (sample, error) {
-	used, usedFirst := c.cpuTime(), cpuTimeOf(c.nodes[0])
+	used := c.cpuTime()
+	usedFirst := cpuTimeOf(c.nodes[0])
 	r, err := load.Run(l)
 	if err != nil {
 		return sample{}, err
 	}
 	s := sample{rate: r.Rate(), p50: time.Duration(r.Latency.Percentile(50)), p99: time.Duration(r.Latency.Percentile(99))}
-	s.total, s.ended = r.Total, time.Now()
+	s.total = r.Total
+	s.ended = time.Now()
 	for _, n := range r.Errors {
 		s.errors += n
 	}

@@ -38,7 +38,8 @@ func embeddings(n, dim int) []string {
 	}
 	blobs := make([]string, n)
 	for i := range blobs {
-		point, blob := draw(), make([]byte, 0, 4*dim)
+		point := draw()
+		blob := make([]byte, 0, 4*dim)
 		for row := range projection {
 			var x float64
 			for k := range latent {

@@ -178,7 +178,8 @@ func build(t *testing.T, kind Kind) string {
 	}
 	cgo := "CGO_ENABLED=0" // as make build does
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
+		args = append(args, "-race")
+		cgo = "CGO_ENABLED=1"
 	}
 	cmd := exec.Command("go", append(args, "-ldflags", "-w -X main.version=test", "../redraft")...)
 	cmd.Env = append(os.Environ(), cgo)

@@ -28,7 +28,8 @@ func (f fileHolds) Held(step string) *inject.HeldMover {
 	if !strings.HasSuffix(string(line), "\n") {
 		return nil
 	}
-	h, pid := new(inject.HeldMover), 0
+	h := new(inject.HeldMover)
+	pid := 0
 	_, _ = fmt.Sscan(string(line), &pid, &h.Group, &h.To, &h.Slots) // a mover without an attempt has no slots
 	for _, p := range f.cluster.processes {
 		if p.PID() == pid {

@@ -58,7 +58,8 @@ func SpreadKinds() []Kind {
 		{Name: "rolling-replace", fault: inject.ReplaceInTurn, rolling: true, snapshots: often},
 	}
 	for at := range kinds {
-		kinds[at].Name, kinds[at].spread = "spread-"+kinds[at].Name, true
+		kinds[at].Name = "spread-" + kinds[at].Name
+		kinds[at].spread = true
 	}
 	return kinds
 }

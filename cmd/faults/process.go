@@ -11,7 +11,8 @@ type process struct {
 
 func (p *process) Start() error {
 	err := p.Node.Start()
-	p.Args, p.later = append(p.Args, p.later...), nil
+	p.Args = append(p.Args, p.later...)
+	p.later = nil
 	return err
 }
 

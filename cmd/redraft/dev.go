@@ -135,7 +135,8 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 //
 // If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others still load.
 func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
-	host, from := d.host(nodeArgs), 0
+	host := d.host(nodeArgs)
+	from := 0
 	if d.nodes > 2 && isEmptyDir(devDir(d.dir, 0)) && !isEmptyDir(devDir(d.dir, 1)) {
 		from = 1
 	}

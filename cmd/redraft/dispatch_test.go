@@ -56,7 +56,8 @@ func TestFileNamedLikeSubcommand(t *testing.T) {
 	inDirWith(t, map[string]string{"completion": "port 7000", "check": "port 7000", "version": "", "man": ".TH REDRAFT 1"})
 	for line, want := range map[string]bool{"completion": true, "completion --port 1": true, "completion bash": false,
 		"completion --help": false, "check": false, "version": false, "version --port 1": false, "man": false} {
-		got, program := false, newProgram()
+		got := false
+		program := newProgram()
 		program.Stdout, program.Stderr = io.Discard, io.Discard
 		program.RunNode = func(*cmdline.Line) error {
 			got = true

@@ -60,7 +60,9 @@ func run(o node.Options) error {
 	defer pid.remove()
 
 	o.Profiles = newProfiles()
-	o.Process.Exclusive, o.Process.Version, o.Process.Supervisor = true, version, supervisor(o.Config)
+	o.Process.Exclusive = true
+	o.Process.Version = version
+	o.Process.Supervisor = supervisor(o.Config)
 	o.Process.OnWaiting = notifier.Waiting
 	o.Process.OnListen = func() {
 		announcePprof()

@@ -150,7 +150,8 @@ func TestErrorsDoNotCount(t *testing.T) {
 	if err != nil || r.Commands == 0 || r.Errors["OOM"] == 0 || r.Latency.Total != uint64(r.Commands) {
 		t.Fatalf("the result is %+v, %v, want successful commands, OOM errors, and a latency for each success", r, err)
 	}
-	o.Mix, o.Replicas = []Share{{Incr, 1}}, 3
+	o.Mix = []Share{{Incr, 1}}
+	o.Replicas = 3
 	addr, seen = listen(t, map[string]string{"INCR": ":1\r\n", "WAIT": ":2\r\n"})
 	o.Addrs = []string{addr}
 	r, err = Run(o)

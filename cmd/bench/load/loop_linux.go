@@ -63,7 +63,8 @@ func run(o Options) (*Result, error) {
 	started := time.Now()
 	l.measureFrom, l.end = started.Add(WarmUp), started.Add(WarmUp+o.Duration)
 	if o.Fill {
-		l.measureFrom, l.end = started, started.Add(time.Hour)
+		l.measureFrom = started
+		l.end = started.Add(time.Hour)
 	}
 	finished := make(chan error, 1)
 	if o.While == nil {
@@ -206,7 +207,8 @@ func (l *loop) refill(c *connection, now time.Time) error {
 // sendBatch sends size commands, at most Options.Pipeline in one system call.
 func (l *loop) sendBatch(c *connection, size int) error {
 	l.requests.own = l.o.KeysAt[c.addr]
-	sent, waits := time.Now(), false
+	sent := time.Now()
+	waits := false
 	for i := range size {
 		if i > 0 && i%l.o.Pipeline == 0 {
 			if err := l.send(c); err != nil {
@@ -301,14 +303,16 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 		c.failed = false
 	case !a.endsCommand:
 	case c.failed:
-		c.open, c.failed = c.open-1, false
+		c.open = c.open - 1
+		c.failed = false
 	case a.completes:
 		good = 1
 	default:
 		c.answered++
 	}
 	if a.endsBatch {
-		good, c.answered = good+c.answered, 0
+		good = good + c.answered
+		c.answered = 0
 	}
 	c.open -= good
 	l.total += good

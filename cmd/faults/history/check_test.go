@@ -22,7 +22,8 @@ func script(lines string) []*Event {
 		e.Returned, _ = time.ParseDuration(to + "ms")
 		switch answer {
 		case "?":
-			e.Outcome, e.Returned = Unknown, 0
+			e.Outcome = Unknown
+			e.Returned = 0
 		case "!":
 			e.Outcome = NotApplied
 		}

@@ -157,7 +157,8 @@ func (g *monotonicValue) checkOrder() {
 		told = append(told, minState{e.Returned, e, size})
 		late, owes := maxStaleness(e.Level)
 		if !e.reads() {
-			late, owes = 0, true
+			late = 0
+			owes = true
 			size-- // the state before the write is smaller
 		}
 		if owes {

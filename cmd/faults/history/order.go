@@ -120,7 +120,8 @@ func (o *operation) visit(path []*operation) string {
 	if o.latest != nil {
 		return ""
 	}
-	o.onPath, path = true, append(path, o)
+	o.onPath = true
+	path = append(path, o)
 	latest := o.event
 	for _, earlier := range o.before {
 		if violation := earlier.visit(path); violation != "" {
@@ -130,7 +131,8 @@ func (o *operation) visit(path []*operation) string {
 			latest, o.via = earlier.latest, earlier
 		}
 	}
-	o.onPath, o.latest = false, latest
+	o.onPath = false
+	o.latest = latest
 	if latest.Called <= o.event.Returned {
 		return ""
 	}

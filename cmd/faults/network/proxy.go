@@ -339,7 +339,8 @@ func readHello(conn net.Conn) (hello []byte, from string, err error) {
 		if len(rest) <= size {
 			return nil, "", errors.New("a short hello")
 		}
-		from, rest = string(rest[1:1+size]), rest[1+size:]
+		from = string(rest[1 : 1+size])
+		rest = rest[1+size:]
 	}
 	return hello, from, nil
 }

@@ -54,7 +54,8 @@ type groupArchive struct {
 
 // newGroupArchive returns the archive of a group. dir is the directory of the cluster's archive.
 func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *groupArchive {
-	n, log := *s.node.Load(), s.options.Log
+	n := *s.node.Load()
+	log := s.options.Log
 	if group != 0 {
 		dir = filepath.Join(dir, groupDirPrefix+strconv.Itoa(group))
 		log = log.With("group", group)
@@ -62,7 +63,8 @@ func newGroupArchive(s *Service, dir string, group int, applied archive.Log) *gr
 	a := &groupArchive{service: s, group: group, applied: applied, done: make(chan struct{})}
 	a.ctx, a.cancel = context.WithCancel(s.ctx)
 	a.bases.init(s, kindBase, dir, n)
-	a.bases.ctx, a.bases.cluster = a.ctx, logName(n.ClusterID(), group)
+	a.bases.ctx = a.ctx
+	a.bases.cluster = logName(n.ClusterID(), group)
 	a.writer = archive.NewWriter(dir, a.bases.cluster, n.ID(), applied, log)
 	a.writer.Disk = s.options.Disk
 	return a
@@ -174,7 +176,8 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 // prune finds the newest undamaged base that is older than Options.KeepArchive, and deletes the bases and entries before it. No restore to
 // a time within that period needs them. bases are in the order of list.
 func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
-	keep, log := a.service.options.KeepArchive(), a.service.options.Log
+	keep := a.service.options.KeepArchive()
+	log := a.service.options.Log
 	if keep == 0 {
 		return nil
 	}

@@ -68,7 +68,8 @@ func wantContent(t *testing.T, path string, want []byte) {
 
 func TestWrite(t *testing.T) {
 	dir := t.TempDir()
-	path, first := filepath.Join(dir, "b.rdb"), testBackup(t, "c1", 5)
+	path := filepath.Join(dir, "b.rdb")
+	first := testBackup(t, "c1", 5)
 	info, err := Write(path, bytes.NewReader(first))
 	if want := (Info{path, "c1", 5, time.UnixMilli(5000).UTC(), int64(len(first)), 0, false}); err != nil || info != want {
 		t.Fatalf("wrote %+v, want %+v; error %v", info, want, err)
@@ -112,8 +113,10 @@ func TestLabelOfDamagedSnapshot(t *testing.T) {
 }
 
 func TestDump(t *testing.T) {
-	dir, lines := t.TempDir(), new(strings.Builder)
-	path, log := filepath.Join(dir, "dump.rdb"), slog.New(slog.NewTextHandler(lines, nil))
+	dir := t.TempDir()
+	lines := new(strings.Builder)
+	path := filepath.Join(dir, "dump.rdb")
+	log := slog.New(slog.NewTextHandler(lines, nil))
 	d := NewDump(dir, "dump.rdb", log)
 	update := func(index uint64, state string, want []byte) {
 		t.Helper()
@@ -206,7 +209,8 @@ func wantIndexes(t *testing.T, r *series, want ...uint64) {
 
 // TestNoBackupOfAPart: a backup that cannot be restored must not take the place of one that can. The archive needs its base nevertheless.
 func TestNoBackupOfAPart(t *testing.T) {
-	n, now := &testNode{id: "a", index: 5, part: errors.New("only a part")}, time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
+	n := &testNode{id: "a", index: 5, part: errors.New("only a part")}
+	now := time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
 	s := newTestService(t, t.TempDir(), n)
 	s.backUpIfDue(now)
 	wantIndexes(t, &s.backups)

@@ -49,9 +49,11 @@ type Dump struct {
 
 // NewDump returns the Dump for the file with a name in the data directory dir. With an empty name it does nothing.
 func NewDump(dir, name string, log *slog.Logger) *Dump {
-	d, state := &Dump{log: log}, dumpOff
+	d := &Dump{log: log}
+	state := dumpOff
 	if name != "" {
-		d.path, state = filepath.Join(dir, name), dumpOK
+		d.path = filepath.Join(dir, name)
+		state = dumpOK
 	}
 	d.state.Store(&state)
 	return d

@@ -121,7 +121,8 @@ func label(snap io.ReadCloser, size int64, cluster string) (io.ReadCloser, int64
 func (l *labeled) Read(p []byte) (int, error) {
 	if l.left > 0 {
 		n, err := l.body.Read(p)
-		l.sum, l.left = snapshot.Checksum(l.sum, p[:n]), l.left-int64(n)
+		l.sum = snapshot.Checksum(l.sum, p[:n])
+		l.left = l.left - int64(n)
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}

@@ -61,7 +61,8 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 		for _, h := range files.histories {
 			for _, kept := range h.Flushes {
 				if s := (&flushStep{group: group, KeptFlush: kept}); !seen[kept.Index] && json.Unmarshal(kept.Details, &s.Flush) == nil {
-					steps, seen[kept.Index] = append(steps, s), true
+					steps = append(steps, s)
+					seen[kept.Index] = true
 				}
 			}
 		}
@@ -88,7 +89,8 @@ func (s *flushStep) continues(f *Flush) bool {
 func (f *Flush) add(s *flushStep) {
 	f.steps = append(f.steps, s)
 	f.Entries = append(f.Entries, EntryName(s.group, s.Index))
-	f.Keys, f.slots = f.Keys+s.Keys, f.slots.Union(s.Slots)
+	f.Keys = f.Keys + s.Keys
+	f.slots = f.slots.Union(s.Slots)
 }
 
 // String describes the flush for users.

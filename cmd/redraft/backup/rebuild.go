@@ -142,7 +142,8 @@ func (r *Rebuild) add(ctx context.Context, s *State, target Target, flush *clust
 // replay brings a new machine of a group to a target, and writes its snapshot. flush is that of Replay.
 func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.KeptFlush) (_ *groupState, err error) {
 	runtime.GC() // the memory of the last machine is free for this one
-	m, g := r.NewMachine(target.Group), new(groupState)
+	m := r.NewMachine(target.Group)
+	g := new(groupState)
 	replay := Replay{Catalog: r.Catalog, Target: target, Machine: m, Skip: r.skipIn(target.Group), Reading: r.Reading, Warn: r.Warn,
 		flush: flush, Applied: func(index uint64) {
 			g.noteHandover(m.Ownership(), index)

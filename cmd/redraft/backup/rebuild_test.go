@@ -28,7 +28,8 @@ func (g *recordedGroup) Range() (first, last uint64)              { return 1, ui
 func (g *recordedGroup) Read(index uint64) (archive.Entry, error) { return g.entries[index-1], nil }
 
 func (g *recordedGroup) apply(timestamp int64, items ...[]byte) {
-	index, head := uint64(len(g.entries)+1), entry.Head{Timestamp: max(timestamp, g.Clock()), Seed: 1}
+	index := uint64(len(g.entries) + 1)
+	head := entry.Head{Timestamp: max(timestamp, g.Clock()), Seed: 1}
 	g.entries = append(g.entries, archive.Entry{Index: index, Term: 1, Kind: archive.Command, Data: entry.Append(nil, head, items)})
 	g.Apply(index, 1, head.Timestamp, head.Seed, items, nil)
 }
@@ -40,7 +41,8 @@ func setItem(value string) []byte {
 // archiveMove writes the archives of a move from group 0 to group 1, whose clock is ahead by skew. The key is set at the times 1000 and
 // 1020 of group 0, and at 1200 of group 1.
 func archiveMove(t *testing.T, empty *fsm.Machine, skew int64) (dir string) {
-	source, target := &recordedGroup{Machine: empty.NewSibling(0)}, &recordedGroup{Machine: empty.NewSibling(1)}
+	source := &recordedGroup{Machine: empty.NewSibling(0)}
+	target := &recordedGroup{Machine: empty.NewSibling(1)}
 	_, level := source.FeatureLevels()
 	a := fsm.Attempt{From: 0, To: 1, Number: 1, Slots: slots.All()}
 	source.apply(1000, fsm.SetLevel(level), setItem("first"))
@@ -91,7 +93,8 @@ func TestSamePointDuringMove(t *testing.T) {
 		dir := archiveMove(t, empty, skew)
 		for target, want := range map[Target]string{at(1015): "first", at(1035): "second", at(1045): "second", at(1055): "second",
 			at(1065): "second", at(1155): "second", at(1200): "third", {}: "third", {Index: 5}: "second", {Group: 1, Index: 5}: "third"} {
-			state, file := rebuildAt(t, empty, dir, target), new(bytes.Buffer)
+			state := rebuildAt(t, empty, dir, target)
+			file := new(bytes.Buffer)
 			must(t, state.Check())
 			must(t, state.write(file))
 			values := regexp.MustCompile("\x05first|\x06second|\x05third") // with their lengths, since names of parameters have "second" too

@@ -77,7 +77,8 @@ func restore(t *testing.T, target Target, id string, paths ...string) string {
 	if err != nil {
 		return err.Error()
 	}
-	m, warnings := new(counter), ""
+	m := new(counter)
+	warnings := ""
 	r := Replay{Catalog: catalog, Target: target, Machine: m, Applied: func(uint64) {}, Warn: func(error) { warnings += "warning; " },
 		Reading: func(_ Info, r io.Reader, _ int64) io.Reader { return r }}
 	reached, err := r.Run(t.Context())

@@ -173,7 +173,8 @@ func (r *series) remove(backups []seriesFile) error {
 // backUpIfDue writes a backup if there is none since the last scheduled time, and then deletes old ones. So a node makes up for
 // a backup that it has missed. A backup from the future does not count: the clock was wrong.
 func (s *Service) backUpIfDue(now time.Time) {
-	r, due := &s.backups, s.options.LastDue(now)
+	r := &s.backups
+	due := s.options.LastDue(now)
 	isDone := func() bool { return !r.newest.began.Before(due) && r.newest.began.Before(now.Add(clockSlack)) }
 	if due.IsZero() || isDone() {
 		return

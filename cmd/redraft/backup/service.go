@@ -248,7 +248,8 @@ func (s *Service) Status() Status {
 			continue
 		}
 		status.Archive.Gaps += entries.Gaps
-		status.Archive.Err, status.Bases.Err = cmp.Or(status.Archive.Err, entries.Err), cmp.Or(status.Bases.Err, bases.Err)
+		status.Archive.Err = cmp.Or(status.Archive.Err, entries.Err)
+		status.Bases.Err = cmp.Or(status.Bases.Err, bases.Err)
 	}
 	status.Archive.Gaps += s.gaps
 	return status

@@ -255,7 +255,8 @@ func (all parts) write(w io.Writer, cluster string, more ...[2]string) error {
 	clock := int64(0)
 	groups := map[int]bool{}
 	for _, p := range all {
-		clock, groups[p.group] = max(clock, p.clock), true
+		clock = max(clock, p.clock)
+		groups[p.group] = true
 	}
 	checked := &checkedWriter{Writer: w}
 	out := snapshot.NewWriter(checked)
@@ -293,7 +294,8 @@ func (c *checkedWriter) Write(p []byte) (n int, err error) {
 func (p *part) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
 	p.source.Reader = bufio.NewReaderSize(p.source.Reader, partBuffer)
 	defer func() { p.source.Reader = nil }()
-	db, kept := 0, false
+	db := 0
+	kept := false
 	for e := p.next; to.err == nil; {
 		switch {
 		case e.Op == snapshot.OpEOF: // Next has compared the checksum

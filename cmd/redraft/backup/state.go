@@ -45,7 +45,8 @@ func (s *State) used() (used []*groupState) {
 	missing := slots.All()
 	for _, g := range s.groups {
 		if g == s.group(0) || !g.slots.Intersect(missing).IsEmpty() {
-			used, missing = append(used, g), missing.Minus(g.slots)
+			used = append(used, g)
+			missing = missing.Minus(g.slots)
 		}
 	}
 	if len(used) == 0 {

@@ -78,7 +78,8 @@ func editValue(r *http.Request, p *page, conn *observe.Conn) error {
 	case isConfirmed(r):
 		p.finishChange(conn, edit.Save(conn, ch.Target, ch.Old.Version, value), "saved")
 	case !r.PostForm.Has("back"):
-		ch.Step, ch.New = "review", value
+		ch.Step = "review"
+		ch.New = value
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ func TestAdmission(t *testing.T) {
 		o.Mode, o.HasPlainPort = func() string { return c.mode }, func() bool { return !c.onlyTLS }
 		method, url, _ := strings.Cut(c.request, " ")
 		ctx := context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{IP: net.ParseIP(c.arrival)})
-		r, w := httptest.NewRequestWithContext(ctx, method, url, nil), httptest.NewRecorder()
+		r := httptest.NewRequestWithContext(ctx, method, url, nil)
+		w := httptest.NewRecorder()
 		for _, header := range strings.Fields(c.headers) {
 			name, value, _ := strings.Cut(header, ":")
 			r.Header.Set(name, value)

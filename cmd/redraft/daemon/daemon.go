@@ -109,7 +109,8 @@ func (n *Notifier) Waiting(why string) {
 func (n *Notifier) Ready() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.ready, n.waiting = true, ""
+	n.ready = true
+	n.waiting = ""
 	n.notify("STATUS=ready for clients")
 	n.start()
 }

@@ -146,7 +146,8 @@ func (fs *Files) add(path string) error {
 		return err
 	}
 	size, err := f.Seek(0, io.SeekEnd)
-	fs.files, fs.size = append(fs.files, file{f, size}), fs.size+size
+	fs.files = append(fs.files, file{f, size})
+	fs.size = fs.size + size
 	return err
 }
 

@@ -58,7 +58,8 @@ func load(ctx context.Context, path string) (keys []int, log string, err error) 
 		return nil, "", err
 	}
 	defer s.Close()
-	m, lines := fsm.New(), new(bytes.Buffer)
+	m := fsm.New()
+	lines := new(bytes.Buffer)
 	loader, err := m.NewLoader(fsm.LoadOptions{Now: 1000, Settings: []fsm.Setting{
 		{Name: fsm.ParamProtoMaxBulk, Value: "1mb"}, {Name: "lua-max-steps", Value: "10000"}}})
 	if err == nil {
@@ -79,7 +80,8 @@ const manifest = "file old.aof seq 1 type h\nfile base seq 2 type b\nfile \"one 
 
 func TestDirectory(t *testing.T) {
 	t.Parallel()
-	one, two := commands("SELECT 3", "SET a 1"), "#TS:1\r\n"+commands("SET b 1", "SET c 1")
+	one := commands("SELECT 3", "SET a 1")
+	two := "#TS:1\r\n" + commands("SET b 1", "SET c 1")
 	for name, c := range map[string]struct {
 		files []string // replace those of a whole directory
 		want  string   // in the numbers of keys, the log and the error
@@ -119,7 +121,8 @@ func pieces() []string {
 // TestEveryLength: a cut in the preamble is an error. After that, the whole commands are loaded.
 func TestEveryLength(t *testing.T) {
 	t.Parallel()
-	dir, before := t.TempDir(), ""
+	dir := t.TempDir()
+	before := ""
 	for whole, piece := range pieces() {
 		for cut := range len(piece) {
 			keys, log, err := load(t.Context(), write(t, dir, "file", before+piece[:cut]))
@@ -137,7 +140,8 @@ func TestEveryLength(t *testing.T) {
 // TestEveryByteFlipped: damage in the preamble is an error. Elsewhere it may go unnoticed, but an error says where it is.
 func TestEveryByteFlipped(t *testing.T) {
 	t.Parallel()
-	dir, file := t.TempDir(), []byte(strings.Join(pieces(), ""))
+	dir := t.TempDir()
+	file := []byte(strings.Join(pieces(), ""))
 	for i := range file {
 		for _, bits := range []byte{0x01, 0xff} {
 			file[i] ^= bits

@@ -23,7 +23,8 @@ const gzipMagic = "\x1f\x8b"
 func (fs *Files) Load(ctx context.Context, into *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
 	p := &progress{ctx: ctx, meter: m}
 	for i, f := range fs.files {
-		end, err := int64(0), error(nil)
+		end := int64(0)
+		err := error(nil)
 		if i == 0 {
 			m.SetMemory(usedMemory(f))
 			end, err = loadRDB(into, f, p)

@@ -37,7 +37,8 @@ func (v *slowValue[T]) startReading() <-chan struct{} {
 			v.mu.Lock()
 			defer v.mu.Unlock()
 			close(v.reading)
-			v.last, v.reading = value, nil
+			v.last = value
+			v.reading = nil
 		}()
 	}
 	return v.reading

@@ -35,7 +35,8 @@ func takeCensus(c *Conn, prefix string, maxKeys int) (*census, error) {
 	for i := range int64(stripes) {
 		cursors = append(cursors, i*stripeWidth)
 	}
-	s, end := &census{memory: map[string]int64{}}, time.Now().Add(censusTime)
+	s := &census{memory: map[string]int64{}}
+	end := time.Now().Add(censusTime)
 	for ; len(cursors) > 0 && len(s.memory) < maxKeys && s.nameBytes < censusBytes && time.Now().Before(end); cursors = cursors[1:] {
 		began := time.Now()
 		reply, err := c.do(keyBytes, "SCAN", strconv.FormatInt(cursors[0], 10), "MATCH", pattern, "COUNT", strconv.Itoa(scanCount))

@@ -94,7 +94,8 @@ func (t timeAxis) lines(c curve, a axis) (lines [][]Point) {
 			line = append(line, Point{1 - float64(age)*t.step.Seconds()/t.span.Seconds(), a.height(v)})
 		}
 		if line != nil && (math.IsNaN(v) || age == 0) {
-			lines, line = append(lines, line), nil
+			lines = append(lines, line)
+			line = nil
 		}
 	}
 	return lines

@@ -35,7 +35,8 @@ func allPages(t *testing.T, c *Conn, q Query) (rows []string) {
 		if err != nil || len(table.Rows) > pageRows+scanCount {
 			t.Fatalf("%+v: got %d rows, %v", *next, len(table.Rows), err)
 		}
-		rows, next = append(rows, rowTexts(table)...), table.Next
+		rows = append(rows, rowTexts(table)...)
+		next = table.Next
 	}
 	return rows
 }
@@ -100,7 +101,8 @@ func TestDeniedKeys(t *testing.T) {
 
 func TestJSON(t *testing.T) {
 	t.Parallel()
-	long, c := strings.Repeat("x", stringBytes), withData(t)
+	long := strings.Repeat("x", stringBytes)
+	c := withData(t)
 	for text, want := range map[string]string{
 		`{"b":1e999,"a":["\n<\\` + "\u202e" + `"]} `: `{|  "b": 1e999,|  "a": [|    "\n<\\\u202e"|  ]|}`,
 		`["` + long + `"]`:                           `[|  "` + long + `"|]`,

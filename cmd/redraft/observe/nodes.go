@@ -63,7 +63,8 @@ func (s *Sample) Work() Table {
 func progress(w overview.Work) string {
 	format, unit := formatRounded, " "+Printable(w.Unit)
 	if w.Unit == "bytes" {
-		format, unit = formatBytes, ""
+		format = formatBytes
+		unit = ""
 	}
 	switch {
 	case w.Total > 0:

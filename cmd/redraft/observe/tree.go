@@ -34,7 +34,8 @@ func keyTree(c *Conn, q Query) (Table, error) {
 	tr := tree{db: q.DB, memory: counted.memory}
 	root := tr.branch(q.Prefix, slices.Sorted(maps.Keys(counted.memory)))
 	tr.total = root.bytes
-	t.Rows, t.Partial = tr.rows(root, pageRows, treeLevels), counted.partial
+	t.Rows = tr.rows(root, pageRows, treeLevels)
+	t.Partial = counted.partial
 	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(int64(len(root.names))), formatBytes(float64(root.bytes)))
 	if t.Partial {
 		t.Note += " This is only a sample, taken across the slots: the real figures are larger, and rare prefixes may be missing."
@@ -71,14 +72,16 @@ func (t tree) branch(prefix string, names []string) branch {
 // split divides a branch at the next separator. A key that has none is a branch of its own.
 func (t tree) split(parent branch) (branches []branch) {
 	for names := parent.names; len(names) > 0; {
-		prefix, n := names[0], 1
+		prefix := names[0]
+		n := 1
 		if at := strings.IndexAny(strings.TrimPrefix(prefix, parent.prefix), Separators); at >= 0 {
 			prefix = prefix[:min(len(prefix), len(parent.prefix)+at+1)]
 			for n < len(names) && strings.HasPrefix(names[n], prefix) {
 				n++
 			}
 		}
-		branches, names = append(branches, t.branch(prefix, names[:n])), names[n:]
+		branches = append(branches, t.branch(prefix, names[:n]))
+		names = names[n:]
 	}
 	slices.SortFunc(branches, func(a, b branch) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(a.prefix, b.prefix)) })
 	return branches
@@ -95,7 +98,8 @@ func (t tree) rows(parent branch, limit, levels int) (rows []Row) {
 	for _, b := range branches[:min(len(branches), limit)] {
 		row := t.row(plain(cut(b.prefix).shown()+"*"), len(b.names), b.bytes)
 		if len(b.names) == 1 {
-			row.Cells[0].Text, row.Opens = keyInfo{name: cut(b.names[0])}.title(), &Query{DB: t.db, HasKey: true, Key: b.names[0]}
+			row.Cells[0].Text = keyInfo{name: cut(b.names[0])}.title()
+			row.Opens = &Query{DB: t.db, HasKey: true, Key: b.names[0]}
 		} else {
 			row.Opens = &Query{DB: t.db, Prefix: b.prefix}
 			row.Children = t.rows(b, nestedRows, levels-1)

@@ -119,7 +119,8 @@ func plain(text string) Cell { return Cell{Text: text} }
 
 func recentEvents(c *Conn, q Query) (Table, error) {
 	t, err := timeline(c, q)
-	t.Title, t.Rows = "Recent events", t.Rows[:min(len(t.Rows), recentRows)]
+	t.Title = "Recent events"
+	t.Rows = t.Rows[:min(len(t.Rows), recentRows)]
 	return t, err
 }
 

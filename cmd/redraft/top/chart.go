@@ -51,7 +51,8 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 func drawLegend(c observe.Chart, width, most int) []string {
 	lines := []string{""}
 	for i, s := range c.Series {
-		part, last := styled(seriesColour(i), s.Name)+" "+s.Now, &lines[len(lines)-1]
+		part := styled(seriesColour(i), s.Name) + " " + s.Now
+		last := &lines[len(lines)-1]
 		switch {
 		case i == 0:
 			*last = part

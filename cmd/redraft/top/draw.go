@@ -187,7 +187,8 @@ func drawTable(t observe.Table, selected, width, height int) []string {
 // of the screen cuts off what still does not fit.
 func columnWidths(t observe.Table, width int) []int {
 	const narrowest = 12
-	widths, excess := make([]int, len(t.Columns)), len(gap)*(len(t.Columns)-1)-width
+	widths := make([]int, len(t.Columns))
+	excess := len(gap)*(len(t.Columns)-1) - width
 	for i, c := range t.Columns {
 		widths[i] = max(1, len(c.Name))
 		for _, row := range t.Rows {

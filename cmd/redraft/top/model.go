@@ -106,7 +106,9 @@ func (m *model) record(s sampled) {
 	case s.err != nil:
 		m.status = observe.Cell{Text: observe.Printable(fmt.Sprintf("No answer from %s: %v", s.addr, s.err)), Tone: observe.Bad}
 	default:
-		m.addr, m.sample, m.status = s.addr, s.sample, s.sample.Status()
+		m.addr = s.addr
+		m.sample = s.sample
+		m.status = s.sample.Status()
 		m.history.Add(s.sample)
 	}
 }
@@ -151,7 +153,8 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	switch {
 	case key == "/":
 		_, text := m.filter()
-		m.editing, m.input = true, text
+		m.editing = true
+		m.input = text
 	case key == "+":
 		first.DB++
 		return m.start(first)

@@ -79,7 +79,9 @@ func (w *watcher) moveOn() {
 		w.conn = nil
 	}
 	if len(w.others) > 0 {
-		w.Addr, w.others = w.others[0], slices.Concat(w.others[1:], []string{w.Addr})
+		previous := w.Addr
+		w.Addr = w.others[0]
+		w.others = slices.Concat(w.others[1:], []string{previous})
 	}
 }
 
@@ -142,7 +144,8 @@ func (m *model) sampleCommand() tea.Cmd {
 // loadCommand returns the command that loads the present view with the present query.
 func (m *model) loadCommand() tea.Cmd {
 	ctx, cancel := context.WithCancel(m.ctx)
-	m.cancel, m.table = cancel, observe.Table{Title: m.view().Title, Note: "Loading…"}
+	m.cancel = cancel
+	m.table = observe.Table{Title: m.view().Title, Note: "Loading…"}
 	o := m.options
 	addr := m.addr
 	view := m.view()

@@ -44,7 +44,8 @@ func (s *keySet) add(db int, key string) {
 	if s.keys[db] == nil {
 		s.keys[db] = map[string]bool{}
 	}
-	s.keys[db][key], s.bytes = true, s.bytes+len(key)+keyOverhead
+	s.keys[db][key] = true
+	s.bytes = s.bytes + len(key) + keyOverhead
 }
 
 // take removes all keys, and returns them.
@@ -52,7 +53,8 @@ func (s *keySet) take() map[int]map[string]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	keys := s.keys
-	s.keys, s.bytes = nil, 0
+	s.keys = nil
+	s.bytes = 0
 	return keys
 }
 

@@ -94,7 +94,8 @@ func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 
 func (s *fileSource) addKeys(ctx context.Context) error {
 	pool, ctx := newWorkers(ctx, parallelChunks)
-	out, seen := &batcher{writer: &s.writer, workers: pool}, newSeenKeys()
+	out := &batcher{writer: &s.writer, workers: pool}
+	seen := newSeenKeys()
 	for i, f := range s.files {
 		pool.fail(f.Read(ctx, rdbkeys.Visitor{Key: func(k rdbkeys.Key) error {
 			if !s.selection.hasKey(k.DB, k.Name) {
@@ -146,7 +147,8 @@ func (b *batcher) flush() {
 	if full := b.next; len(full.keys) > 0 {
 		b.workers.start(func(ctx context.Context) error { return b.writer.write(ctx, full) })
 	}
-	b.next, b.bytes = batch{}, 0
+	b.next = batch{}
+	b.bytes = 0
 }
 
 // seenKeys has the keys of earlier files. Without it, a key of two files would count as restored and as kept, and either value could win.

@@ -66,7 +66,8 @@ func (s *sides) copyLibraries(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	differing, target := from.differing(to), s.target.database(0)
+	differing := from.differing(to)
+	target := s.target.database(0)
 	for _, name := range differing { // first, because a function may have moved to another library
 		if _, err := target.do(ctx, "FUNCTION", "DELETE", name); err != nil && !hasCode(err, "ERR") { // ERR: it is not there
 			return 0, err

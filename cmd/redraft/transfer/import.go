@@ -198,7 +198,8 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 	}
 	var reported time.Time
 	for {
-		began, before := time.Now(), im.copied.Load()+im.deleted.Load()
+		began := time.Now()
+		before := im.copied.Load() + im.deleted.Load()
 		if err := im.catchUp(ctx, afterPage); errors.Is(err, errStop) {
 			return nil
 		} else if err != nil {

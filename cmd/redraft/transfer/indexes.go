@@ -23,7 +23,8 @@ type indexSet map[string]index
 
 // readIndexes returns the indexes of a server. A server without search has none.
 func readIndexes(ctx context.Context, s *server) (indexSet, error) {
-	db, set := s.database(0), indexSet{}
+	db := s.database(0)
+	set := indexSet{}
 	names, err := db.do(ctx, "FT._LIST")
 	if err != nil && !isUnknown(err) {
 		return nil, err
@@ -59,7 +60,8 @@ func readIndex(ctx context.Context, s *server, name string) (index, error) {
 	case err != nil:
 		return index{}, err
 	case len(asList(synonyms)) > 0:
-		x.Args, x.Problem = nil, errors.New("synonyms are not supported")
+		x.Args = nil
+		x.Problem = errors.New("synonyms are not supported")
 	}
 	return x, nil
 }

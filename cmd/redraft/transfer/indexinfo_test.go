@@ -40,7 +40,8 @@ func TestCreateArguments(t *testing.T) {
 
 func TestHiddenTuningIsNoDifference(t *testing.T) {
 	const head = "SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DIM 3 DISTANCE_METRIC L2 "
-	source, tuned := indexOf(strings.Fields(head+"M 16")), indexOf(strings.Fields(head+"EF_RUNTIME 99"))
+	source := indexOf(strings.Fields(head + "M 16"))
+	tuned := indexOf(strings.Fields(head + "EF_RUNTIME 99"))
 	if source.defines(tuned) {
 		t.Error("EF_RUNTIME is not compared")
 	}

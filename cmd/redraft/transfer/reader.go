@@ -80,7 +80,8 @@ func readEach[T any](ctx context.Context, d database, keys []string, read func(r
 			}
 		})
 		defer stop()
-		readers[i], running = r, append(running, coroutine{reader: r, next: next})
+		readers[i] = r
+		running = append(running, coroutine{reader: r, next: next})
 	}
 	if err := resumeAll(ctx, d, running); err != nil {
 		return nil, err

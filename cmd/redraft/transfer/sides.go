@@ -364,7 +364,8 @@ const (
 func (s *sides) inBatches(ctx context.Context, p pair, keys []string, do func(keys []string) error) error {
 	sizes, err := p.from.pipeline(ctx, commandPerKey(keys, "MEMORY", "USAGE"))
 	for i := 0; i < len(keys) && err == nil; {
-		first, bytes := i, int64(0)
+		first := i
+		bytes := int64(0)
 		for ; i < len(keys); i++ {
 			size := asInt(sizes[i].value)
 			if sizes[i].err != nil {

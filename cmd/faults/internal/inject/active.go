@@ -64,7 +64,8 @@ func (i *Injector) lose(n *testbed.Node, loss network.Loss) Active {
 
 // loseEach sets the losses of packets from a node and to it. They replace an earlier loss of that node.
 func (i *Injector) loseEach(n *testbed.Node, from, to network.Loss) Active {
-	self, others := []string{n.ID}, i.Rest([]*testbed.Node{n})
+	self := []string{n.ID}
+	others := i.Rest([]*testbed.Node{n})
 	i.Note("lose packets from %s: %v, to it: %v", n.ID, from, to)
 	set := func(from, to network.Loss) {
 		i.Fail(i.Network.Drop(self, others, from))

@@ -38,7 +38,8 @@ func EmptyBeforeElection(i *Injector) {
 		i.Skip("nobody leads")
 		return
 	}
-	n, d := i.Others(leader)[0], damageNamed("an emptied directory")
+	n := i.Others(leader)[0]
+	d := damageNamed("an emptied directory")
 	i.damageBeforeElection(n, d, leader)
 	i.awaitRepair(n, d)
 }
@@ -51,7 +52,8 @@ func CorruptBeforeElection(i *Injector) {
 		i.Skip("nobody leads")
 		return
 	}
-	followers, d := i.Others(leader), damageNamed("a sector of zeros")
+	followers := i.Others(leader)
+	d := damageNamed("a sector of zeros")
 	lagging := i.Stop(followers[0])
 	i.Wait(i.Between(500*time.Millisecond, time.Second))
 	damaged := i.stopAndDamage(followers[1], d)

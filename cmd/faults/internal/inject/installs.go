@@ -140,7 +140,8 @@ func WriteBallast(n *testbed.Node, tag int) {
 // TruncateLogs makes the logs of all groups grow, and lets the nodes take snapshots. So a node that is away mostly needs snapshots when it
 // returns.
 func (i *Injector) TruncateLogs(away *testbed.Node) {
-	others, slots := i.Others(away), 1
+	others := i.Others(away)
+	slots := 1
 	if i.Spread {
 		slots = testbed.BusyTags
 	}

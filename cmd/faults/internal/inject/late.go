@@ -73,7 +73,8 @@ func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Acti
 // The clients of the workloads seldom meet that moment, because most of them are waiting for the old leader.
 func (i *Injector) probe(old *testbed.Node) {
 	patience := 40 * time.Millisecond * time.Duration(i.options.Stretch)
-	key, others := "probe{"+testbed.BusyTag(0)+"}", i.Others(old)
+	key := "probe{" + testbed.BusyTag(0) + "}"
+	others := i.Others(old)
 	for attempt := range 25 {
 		next := time.After(patience)
 		answer, _ := others[attempt%len(others)].Ask(patience, "INCR", key)

@@ -42,7 +42,8 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 // readDigests returns the latest digests of a node, by group. It returns none if the node does not answer.
 func readDigests(n *testbed.Node) map[int]testbed.Digests {
 	answer, _ := n.Ask(time.Second, "INFO", "raft")
-	info, all := fmt.Sprint(answer), map[int]testbed.Digests{}
+	info := fmt.Sprint(answer)
+	all := map[int]testbed.Digests{}
 	for _, group := range testbed.DigestedGroups(info) {
 		if d := testbed.ParseDigests(n.ID, info, group); d.Data != "" {
 			all[group] = d

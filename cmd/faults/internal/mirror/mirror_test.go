@@ -19,7 +19,8 @@ func newMirror(t *testing.T) (*Mirror, *redistest.Server) {
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", addr)
 	}
-	cluster, target := redistest.Start(t, "--enable-debug-command", "yes"), redistest.Start(t, "--enable-debug-command", "yes")
+	cluster := redistest.Start(t, "--enable-debug-command", "yes")
+	target := redistest.Start(t, "--enable-debug-command", "yes")
 	return &Mirror{Target: &node.Node{Addr: target.Socket, Dialer: dial}, Nodes: []string{cluster.Socket}, Dial: dial, Start: Now,
 		Rand: rand.New(rand.NewPCG(1, 1)), Journaled: []string{"j:"}, Transient: func(error) bool { return false }}, cluster
 }

@@ -76,7 +76,8 @@ func (m *Mirror) commandsFor(p page) (all [][]string) {
 	selected := -1
 	add := func(db int, words ...string) {
 		if db != selected {
-			all, selected = append(all, selectDB(db)), db
+			all = append(all, selectDB(db))
+			selected = db
 		}
 		all = append(all, words)
 	}

@@ -96,7 +96,8 @@ func (c *crash) rebuild(dir *inode, root, path string) error {
 		return err
 	}
 	for _, name := range slices.Sorted(maps.Keys(dir.durable)) {
-		n, child := dir.durable[name], filepath.Join(path, name)
+		n := dir.durable[name]
+		child := filepath.Join(path, name)
 		if n.isDir() {
 			if err := c.rebuild(n, root, child); err != nil {
 				return err

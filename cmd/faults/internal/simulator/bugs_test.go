@@ -58,7 +58,8 @@ func TestFindBugs(t *testing.T) {
 			continue
 		}
 		t.Run(bug.name, func(t *testing.T) {
-			b, runs := newBatch(t, bug.name, *keepFlag), 0
+			b := newBatch(t, bug.name, *keepFlag)
+			runs := 0
 			for o := range b.Play(seedsByFaults(bug.faults)) {
 				runs++
 				if len(o.Violations) > 0 {

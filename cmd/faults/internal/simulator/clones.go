@@ -140,7 +140,8 @@ func (c *cloner) removeClones(paused *testbed.Node) {
 		clone.Kill()
 	}
 	if paused != nil {
-		m, stopped := machineOf(paused), c.Stop(paused)
+		m := machineOf(paused)
+		stopped := c.Stop(paused)
 		m.harmed.Store(true)
 		c.Fail(m.changeFiles(func() error { return datadir.ConfirmMove(m.files.Dir, false) }))
 		paused.AllowExit(false)

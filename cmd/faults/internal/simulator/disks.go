@@ -43,7 +43,8 @@ func (w *world) slowDisks(i *inject.Injector) {
 // the node has started again, which loses the data of a failed sync unless the node has written them once more.
 func (w *world) failDisk(i *inject.Injector) {
 	n := i.Minority()[0]
-	m, t := machineOf(n), drawFailure(i)
+	m := machineOf(n)
+	t := drawFailure(i)
 	t.act = func(_ *process, e event) error {
 		w.Journal.Note("an I/O error on %s: %v", n.ID, e)
 		w.paths.add(pathIOError)

@@ -12,7 +12,8 @@ import (
 // startNoise causes small faults all the time, until stop is called. So they also meet the recovery from the plan's faults.
 func (w *world) startNoise() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	c, nodes := w.plan.chooserFor("noise"), slices.Clone(w.Nodes)
+	c := w.plan.chooserFor("noise")
+	nodes := slices.Clone(w.Nodes)
 	sleep := func(most time.Duration) {
 		select {
 		case <-time.After(time.Duration(c.Int64N(int64(most)))):

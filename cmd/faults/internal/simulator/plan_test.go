@@ -17,7 +17,9 @@ func TestSeedDecidesPlan(t *testing.T) {
 // A fault or a workload whose conditions no plan meets would be dead code.
 func TestPlansHaveEverything(t *testing.T) {
 	const plans = longBatch
-	seen, sizes, faultCount := map[string]int{}, map[int]bool{}, 0
+	seen := map[string]int{}
+	sizes := map[int]bool{}
+	faultCount := 0
 	for seed := range uint64(plans) {
 		p := NewPlan(seed)
 		sizes[p.Nodes] = true

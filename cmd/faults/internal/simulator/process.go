@@ -54,7 +54,8 @@ func (m *machine) startProcess() (*process, error) {
 }
 
 func (p *process) options() (node.Options, error) {
-	m, c := p.machine, config.New()
+	m := p.machine
+	c := config.New()
 	var err error
 	for name, value := range m.settings {
 		err = errors.Join(err, c.Set(name, value))

@@ -68,7 +68,8 @@ func (c *Cluster) Leader() *Node {
 		id := TextField(answer, "leader_id")
 		term, err := strconv.ParseInt(TextField(answer, "term"), 10, 64)
 		if err == nil && id != "" && term > newest {
-			newest, leader = term, c.Node(id)
+			newest = term
+			leader = c.Node(id)
 		}
 	}
 	return leader

@@ -77,7 +77,8 @@ func (r *register) saw(answer any) {
 	case value != "" && value != strings.Repeat(element(token), bulkElements):
 		r.violated("write %q is half applied: %d of %d elements in %d bytes", token, strings.Count(value, token), bulkElements, len(value))
 	case i >= 0:
-		r.current, r.pending = token, slices.Delete(r.pending, i, i+1)
+		r.current = token
+		r.pending = slices.Delete(r.pending, i, i+1)
 	case token != r.current:
 		r.violated("a read saw write %q, want %q or one of %q", token, r.current, r.pending)
 	}

@@ -45,9 +45,11 @@ func (c *worker) draw() []string {
 
 // textOrHash returns a random command on one of the keys that Porcupine checks.
 func (c *worker) textOrHash(lane int) []string {
-	kind, draw := "text", c.text
+	kind := "text"
+	draw := c.text
 	if c.rnd.IntN(3) == 0 {
-		kind, draw = "hash", c.hash
+		kind = "hash"
+		draw = c.hash
 	}
 	key := c.key(kind, lane)
 	if c.load.uncertain.tooMany(key) {

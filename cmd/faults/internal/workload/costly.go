@@ -44,7 +44,8 @@ func (*Costly) Prepare(l *Load) error {
 
 // Start implements Workload.
 func (w *Costly) Start(l *Load) {
-	c, all := l.newClient("costly commands"), costlyCommands()
+	c := l.newClient("costly commands")
+	all := costlyCommands()
 	w.client = c
 	l.spawn(func() {
 		for c.runs() {

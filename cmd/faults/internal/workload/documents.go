@@ -61,9 +61,11 @@ func (c *worker) drawSearch() []string {
 
 // drawDocument returns a random command on a document, or a search.
 func (c *worker) drawDocument() []string {
-	verb, kind := "HSET", history.HashDocuments
+	verb := "HSET"
+	kind := history.HashDocuments
 	if c.rnd.IntN(2) == 0 {
-		verb, kind = "JSON.SET", history.JSONDocuments
+		verb = "JSON.SET"
+		kind = history.JSONDocuments
 	}
 	key := c.key(kind, c.rnd.IntN(4))
 	switch chance := c.rnd.IntN(100); {

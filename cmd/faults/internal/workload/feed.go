@@ -31,7 +31,8 @@ func (f *Feed) Prepare(l *Load) error {
 	if err := l.needsLevel(onceLevel); err != nil {
 		return err
 	}
-	rnd, nodes := l.newRand(-1), l.cluster.Nodes
+	rnd := l.newRand(-1)
+	nodes := l.cluster.Nodes
 	f.mirror = &mirror.Mirror{Target: f.Target, Dial: nodes[0].Dialer, Rand: rnd, Start: mirror.Now, Pace: l.Pace,
 		Journaled: []string{history.JSONDocuments + ":", newerPrefix}, Transient: transient, MostLag: f.KeepBytes / 2}
 	for _, n := range nodes {

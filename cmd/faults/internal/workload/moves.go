@@ -127,7 +127,8 @@ func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, before map[i
 		digest := ""
 		for at, g := range groups {
 			if copies[at].Owned.Has(slot) {
-				owners, digest = append(owners, g.Number), copies[at].Digests[slot]
+				owners = append(owners, g.Number)
+				digest = copies[at].Digests[slot]
 			}
 			if g.Slots.Has(slot) {
 				mapped = append(mapped, g.Number)

@@ -103,7 +103,8 @@ func (o *operator) drawSlots() string {
 
 // drawShape returns a command that changes which groups there are. The previous one may not have been carried out yet.
 func (o *operator) drawShape(plan any, groups []testbed.Group) []string {
-	draining, nodes := testbed.TextsField(plan, "draining"), groups[0].Members
+	draining := testbed.TextsField(plan, "draining")
+	nodes := groups[0].Members
 	switch chance := o.rnd.IntN(100); {
 	case testbed.TextField(plan, "mode") != "spread" || chance < 10 || len(nodes) == 0:
 		return []string{"RAFT", "SPREAD"}

@@ -135,7 +135,9 @@ func (s *sharedConn) record(client *worker, r request, template history.Event) {
 	answers, failed := r.receive(s.next)
 	returned := time.Since(s.h.Began)
 	for i, words := range r.commands {
-		e, answer, err := template, any(nil), failed
+		e := template
+		answer := any(nil)
+		err := failed
 		if failed == nil {
 			answer, err = firstElement(answers[i:], nil)
 		}

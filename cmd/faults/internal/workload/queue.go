@@ -84,7 +84,8 @@ func (q *Queue) Check(l *Load) error {
 
 // checkElements returns an error if an element was lost, pushed against its reply, doubled, or handed to two clients.
 func checkElements(logs []queueLog, waiting, taken []any) error {
-	stored, unclaimed := map[any]int{}, map[any]bool{}
+	stored := map[any]int{}
+	unclaimed := map[any]bool{}
 	for _, element := range waiting {
 		stored[element]++
 	}

@@ -50,7 +50,8 @@ func (s *Settings) Start(l *Load) {
 }
 
 func (c *worker) drawSetting() []string {
-	all, n := settingChanges(), strconv.Itoa(c.rnd.IntN(4))
+	all := settingChanges()
+	n := strconv.Itoa(c.rnd.IntN(4))
 	words := strings.Fields(all[c.rnd.IntN(len(all))])
 	for i, word := range words {
 		choices := strings.Split(word, "|")

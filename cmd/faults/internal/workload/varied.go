@@ -49,9 +49,11 @@ func newerWrites() []string {
 // early if a write gets an error that no fault excuses.
 func (c *worker) writeVaried(flushes bool) error {
 	for ; c.runs(); c.seq++ {
-		db, patterns := 0, append(variedWrites(), newerWrites()...)
+		db := 0
+		patterns := append(variedWrites(), newerWrites()...)
 		if c.rnd.IntN(5) == 0 {
-			db, patterns = 1+c.rnd.IntN(2), variedWrites()
+			db = 1 + c.rnd.IntN(2)
+			patterns = variedWrites()
 		}
 		commands := [][]string{{"SELECT", strconv.Itoa(db)}}
 		if db > 0 && flushes && c.rnd.IntN(10) == 0 {

@@ -160,7 +160,8 @@ func TestSameCommandLineContinues(t *testing.T) {
 // TestSelectsOnlyIfNeeded: a user who is limited to one database must select it, and others may lack the right to SELECT.
 func TestSelectsOnlyIfNeeded(t *testing.T) {
 	t.Parallel()
-	denied, selected := step{"NOW DB 1", "-NOPERM No permissions to access database\r\n"}, step{"SELECT 1", "+OK\r\n"}
+	denied := step{"NOW DB 1", "-NOPERM No permissions to access database\r\n"}
+	selected := step{"SELECT 1", "+OK\r\n"}
 	addr := startNode(t, members("a"), denied, selected, step{"NOW DB 1", "-TRYAGAIN\r\n"},
 		denied, selected, step{"NOW DB 1", reply("c1", "current", "a")})
 	expectOutput(t, line("a", "c1", "current"), addr, "--db", "1")
@@ -225,7 +226,8 @@ func TestSignalDuringOutput(t *testing.T) {
 
 func TestFailedOutputKeepsCursor(t *testing.T) {
 	t.Parallel()
-	addr, path := startNode(t, members("a"), step{"c1", reply("c2", "current", "a")}), fileWith(t, "c1")
+	addr := startNode(t, members("a"), step{"c1", reply("c2", "current", "a")})
+	path := fileWith(t, "c1")
 	out := writerFunc(func([]byte) (int, error) { return 1, io.ErrClosedPipe })
 	if _, err := execute(t.Context(), out, addr, "--cursor-file", path); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("error %v", err)
@@ -321,7 +323,8 @@ func TestRefusedStarts(t *testing.T) {
 
 func TestLockOutlastsSave(t *testing.T) {
 	t.Parallel()
-	addr, path := startNode(t, members("a")), fileWith(t, "c1")
+	addr := startNode(t, members("a"))
+	path := fileWith(t, "c1")
 	f, err := openCursorFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -147,7 +147,8 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 	if o.copy && file.cursor == "" {
 		last.cursor = "COPY"
 	}
-	feed, out := newSource(o, stderr), newOutput(stdout)
+	feed := newSource(o, stderr)
+	out := newOutput(stdout)
 	defer feed.disconnect()
 	for !o.untilCurrent || last.status != statusCurrent {
 		b, err := feed.next(ctx, last.cursor)

@@ -59,7 +59,8 @@ func wasClosed(f *os.File) bool {
 func (o *output) print(b batch) error {
 	lines := encode(b)
 	if o.midLine {
-		lines, o.midLine = append([]byte{'\n'}, lines...), false
+		lines = append([]byte{'\n'}, lines...)
+		o.midLine = false
 	}
 	if _, err := o.w.Write(lines); err != nil || o.file == nil {
 		return err

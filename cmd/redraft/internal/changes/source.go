@@ -70,7 +70,8 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 		if !isRefusal(err) {
 			refusals = 0
 		}
-		nodes, pause := s.contacts.rotate(), retryPause
+		nodes := s.contacts.rotate()
+		pause := retryPause
 		if code(err) == "OOM" {
 			shortages++
 			pause = s.o.timeout / time.Duration(shortageRounds*nodes)
@@ -139,7 +140,9 @@ func (s *source) connect(ctx context.Context, addr string) error {
 	if !s.warned { // each refusal would be an entry of ACL LOG
 		go s.contacts.keepLearning(ctx, addr)
 	}
-	s.conn, s.in, s.block = conn, bufio.NewReaderSize(timedReader{conn, blockFor + s.o.timeout}, 64<<10), false
+	s.conn = conn
+	s.in = bufio.NewReaderSize(timedReader{conn, blockFor + s.o.timeout}, 64<<10)
+	s.block = false
 	return nil
 }
 

@@ -106,7 +106,8 @@ func (c Command) Flags() *pflag.FlagSet {
 func (c Command) define() (*pflag.FlagSet, Run) {
 	flags := pflag.NewFlagSet(c.Name, pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
-	flags.Usage, flags.SortFlags = func() {}, false
+	flags.Usage = func() {}
+	flags.SortFlags = false
 	if c.Define == nil {
 		return flags, nil
 	}

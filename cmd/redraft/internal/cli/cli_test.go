@@ -12,7 +12,8 @@ import (
 // memberCommand has a subcommand whose error shows what it has got.
 func memberCommand() Command {
 	remove := Command{Name: "remove", Summary: "remove a node", MaxArgs: 1, Define: func(flags *pflag.FlagSet) Run {
-		host, password := flags.StringP("host", "h", "", "host"), flags.StringP("pass", "a", "", "password")
+		host := flags.StringP("host", "h", "", "host")
+		password := flags.StringP("pass", "a", "", "password")
 		flags.IntP("port", "p", 0, "port")
 		flags.String("mode", "", "`soft|hard`")
 		return func(args []string) error { return fmt.Errorf("ran %q %q %q", *host, *password, args) }

@@ -119,7 +119,8 @@ func (c Command) FlagSections() (own, shared Section) {
 		switch title := f.Annotations[sharedAnnotation]; {
 		case f.Hidden:
 		case title != nil:
-			shared.Title, shared.Items = title[0], append(shared.Items, FlagItem(f))
+			shared.Title = title[0]
+			shared.Items = append(shared.Items, FlagItem(f))
 		default:
 			own.Items = append(own.Items, FlagItem(f))
 		}

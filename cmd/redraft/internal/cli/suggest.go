@@ -21,7 +21,8 @@ func Suggest(word string, names []string, fallback string) string {
 func closest(word string, names []string) string {
 	word = strings.ReplaceAll(strings.ToLower(word), "_", "-")
 	letters := len(strings.TrimLeft(word, "-"))
-	best, most := "", min((letters+1)/lettersPerEdit, editsMost)
+	best := ""
+	most := min((letters+1)/lettersPerEdit, editsMost)
 	var related []string
 	for _, name := range names {
 		if letters >= prefixLeast && (strings.HasPrefix(name, word) || strings.HasPrefix(word, name)) {

@@ -57,9 +57,11 @@ func ParameterHelp() (groups []cli.Section) {
 
 // parameterItem has the name, the value, the meaning and the default of a parameter.
 func parameterItem(p *parameter.Spec) cli.Item {
-	value, text := valueName(p), p.Help
+	value := valueName(p)
+	text := p.Help
 	if len(value) > choicesWidthMost && strings.Contains(value, "|") {
-		value, text = "word", text+": "+strings.ReplaceAll(value, "|", ", ")
+		text += ": " + strings.ReplaceAll(value, "|", ", ")
+		value = "word"
 	}
 	if p.Default != "" && !isConstant(p) {
 		text += " (default " + p.Default + ")"

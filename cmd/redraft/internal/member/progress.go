@@ -23,7 +23,8 @@ type progress struct {
 // say writes a line, unless it has just written the same one.
 func (p *progress) say(line string) {
 	if line != p.last || time.Since(p.at) >= reminderInterval {
-		p.last, p.at = line, time.Now()
+		p.last = line
+		p.at = time.Now()
 		_, _ = fmt.Fprintln(p.out, overview.Printable(line)) // the work does not depend on a reader
 	}
 }

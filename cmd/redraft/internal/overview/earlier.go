@@ -85,7 +85,8 @@ func readMoves(conn *client.Conn, f *facts) error {
 	moves := recordOf(reply)
 	draining := texts(reply, "draining")
 	abandoned := texts(reply, "abandoned")
-	f.cluster["planning"], f.cluster["move_failure"] = moves["balancing"], moves["failure"]
+	f.cluster["planning"] = moves["balancing"]
+	f.cluster["move_failure"] = moves["failure"]
 	for _, node := range f.nodes {
 		node["draining"] = flag(slices.Contains(draining, node["addr"]))
 	}

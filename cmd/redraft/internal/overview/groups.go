@@ -27,7 +27,8 @@ func newGroup(f *facts, r record) Group {
 	if g.Leader != "" {
 		g.MayFail = max(0, count(g.Members, func(m Member) bool { return m.Voter && m.CaughtUp })-g.majority())
 	}
-	g.Settled = g.IncomingCount == 0 && !g.changesMembers() && (g.Number == 0 || len(f.waits.of(g.Number)) == 0)
+	waiting := g.Number != 0 && len(f.waits.of(g.Number)) > 0
+	g.Settled = g.IncomingCount == 0 && !g.changesMembers() && !waiting
 	g.Health, g.Severity = groupHealth(f, &g)
 	return g
 }
@@ -55,16 +56,19 @@ func (g *Group) changesMembers() bool {
 
 // membersOf returns the members of a group, in the order of their addresses.
 func membersOf(f *facts, group int) []Member {
-	list, idField := f.members.of(group), "node"
+	list := f.members.of(group)
+	idField := "node"
 	if group == 0 {
-		list, idField = f.nodes, "id"
+		list = f.nodes
+		idField = "id"
 	}
 	members := []Member{}
 	copies := f.copies.of(group)
 	followers := f.followers.of(group)
 	for _, r := range list {
 		id := r[idField]
-		node, follower := f.node(id), followers.find("node", id)
+		node := f.node(id)
+		follower := followers.find("node", id)
 		m := Member{ID: id, Voter: r.is("voter"), Leaving: r.is("leaving"), Up: node.is("up")}
 		m.Lag = lagOf(id, copies, follower.numberOr("lag", r.numberOr("lag", Unknown)))
 		current := copies.find("node", id).is("current")

@@ -42,7 +42,9 @@ func (f *facts) judge() Cluster {
 // fail adds a critical problem. The first one gives the cluster its headline.
 func (j *judgement) fail(kind, headline, text string) {
 	j.Problems = append(j.Problems, Problem{Severity: Critical, Kind: kind, Text: text})
-	j.Severity, j.Writable, j.Headline = Critical, false, cmp.Or(j.Headline, headline)
+	j.Severity = Critical
+	j.Writable = false
+	j.Headline = cmp.Or(j.Headline, headline)
 }
 
 // warn adds a warning. node is an ID, or empty.

@@ -117,7 +117,8 @@ func lacksVote(j *judgement, n *Node) bool {
 	if n.Voter || isDemoted(j, n) || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
 		return false
 	}
-	root, placed := j.root(), n.Draining || len(memberships(j.Groups, n.ID)) > 1
+	root := j.root()
+	placed := n.Draining || len(memberships(j.Groups, n.ID)) > 1
 	return j.Mode != Spread || !placed || root.voters() < placement.MaxVoters
 }
 

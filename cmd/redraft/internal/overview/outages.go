@@ -39,7 +39,8 @@ func checkLeaders(j *judgement) {
 		if g.Number != 0 {
 			lastResort = "RAFT ABANDON"
 		}
-		headline, moved := leaderlessHeadline(j), movedVoter(j, &g)
+		headline := leaderlessHeadline(j)
+		moved := movedVoter(j, &g)
 		switch {
 		case g.Abandoned:
 			j.fail("abandoned", headline, subject+" was abandoned. RAFT SALVAGE gives its slots to another group.")
@@ -132,7 +133,8 @@ func checkRefusals(j *judgement) {
 		if !g.isNeeded() || accepts(g) {
 			continue
 		}
-		r, subject := refusalOf(j.copyAt(g.Leader, g.Number)["refuses"]), "The leader"
+		r := refusalOf(j.copyAt(g.Leader, g.Number)["refuses"])
+		subject := "The leader"
 		if j.Mode != Single {
 			subject = fmt.Sprintf("Group %d", g.Number)
 		}

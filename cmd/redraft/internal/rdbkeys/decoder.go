@@ -139,7 +139,8 @@ func (d *decoder) readKey(e snapshot.Entry) error {
 	d.key.Name = append(d.key.Name[:0], e.Key...)
 	d.key.Deadline = 0
 	if e.ExpireMS != snapshot.NoExpiry {
-		d.key.Deadline, e.ExpireMS = max(e.ExpireMS, 1), snapshot.NoExpiry
+		d.key.Deadline = max(e.ExpireMS, 1)
+		e.ExpireMS = snapshot.NoExpiry
 	}
 	// Values keep the encoding that they have in the file, so that the limits of the server decide. But only the rules for foreign values
 	// keep all of a stream, and the order of a set in a listpack.

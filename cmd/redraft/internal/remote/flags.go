@@ -62,7 +62,8 @@ func (f *Flags) Server() (Server, error) {
 	s := Server{Addr: cmp.Or(f.socket, net.JoinHostPort(e.Host, e.Port)), User: e.User, Password: e.Password, socket: f.socket,
 		dialer: f.env.Network}
 	if password := f.env.Getenv(PasswordVariable); s.Password == "" && password != "" {
-		s.Password, s.PasswordInEnv = password, true
+		s.Password = password
+		s.PasswordInEnv = true
 	}
 	switch {
 	case e.Secure || f.tls.on:
@@ -151,7 +152,10 @@ func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
 		if err != nil {
 			return e, fmt.Errorf("--%s: %w", f.addrFlag, err)
 		}
-	} else if e.Host, e.Port, err = net.SplitHostPort(f.addrText); err != nil {
+		return e, nil
+	}
+	e.Host, e.Port, err = net.SplitHostPort(f.addrText)
+	if err != nil {
 		return e, fmt.Errorf("--%s has to be host:port, or a URL that begins with redis:// or rediss://", f.addrFlag)
 	}
 	return e, nil

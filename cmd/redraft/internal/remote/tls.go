@@ -43,7 +43,8 @@ func (f *Flags) TLS(host string) (*tls.Config, error) {
 	}
 	c := own.ClientConfig(host)
 	if s.insecure {
-		c.InsecureSkipVerify, c.VerifyConnection = true, nil
+		c.InsecureSkipVerify = true
+		c.VerifyConnection = nil
 	}
 	return c, nil
 }

@@ -47,7 +47,8 @@ func summary(c *overview.Cluster) string {
 	if len(c.Groups) == 0 {
 		return ""
 	}
-	up, keys := 0, int64(0)
+	up := 0
+	keys := int64(0)
 	for _, n := range c.Nodes {
 		if n.Up {
 			up++
@@ -158,7 +159,8 @@ func list(title string, items []string) string {
 		line := " "
 		for i, word := range strings.Fields(item) {
 			if i > 0 && len(line)+1+len(word) > textWidth {
-				lines, line = append(lines, line), "   "
+				lines = append(lines, line)
+				line = "   "
 			}
 			line += " " + word
 		}

@@ -77,11 +77,13 @@ func obstacle(c *overview.Cluster) string {
 // await looks at the cluster until all is well or the time is over, and returns the last result. The node may be restarting, so most
 // errors are a reason to wait.
 func (o Options) await(ctx context.Context) (overview.Cluster, error) {
-	deadline, shown := time.Now().Add(o.Wait), ""
+	deadline := time.Now().Add(o.Wait)
+	shown := ""
 	for {
 		c, err := o.Fetch(ctx)
 		if replyCode(err) == "BUSY" {
-			c, err = overview.Busy(o.Addr), nil
+			c = overview.Busy(o.Addr)
+			err = nil
 		}
 		reason := obstacle(&c)
 		if err != nil {

@@ -69,7 +69,8 @@ func TestExitStatusAndWaiting(t *testing.T) {
 			var progress strings.Builder
 			began := time.Now()
 			exit, err := Run(t.Context(), Options{Fetch: fetching(test.looks...), Wait: test.wait, Out: io.Discard, Progress: &progress})
-			last, took := test.looks[len(test.looks)-1], time.Since(began)
+			last := test.looks[len(test.looks)-1]
+			took := time.Since(began)
 			if exit != test.exit || !errors.Is(err, last.err) || took != test.took || progress.String() != test.progress {
 				t.Errorf("case %d: got %d, %v after %v, with %q", i, exit, err, took, progress.String())
 			}

@@ -104,7 +104,8 @@ func (d *download) attempt(ctx context.Context, path string) error {
 	defer func() { _ = conn.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
-	d.client, d.piece = conn, ""
+	d.client = conn
+	d.piece = ""
 	return d.save(path)
 }
 

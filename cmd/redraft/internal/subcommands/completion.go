@@ -52,7 +52,8 @@ func (p *Program) complete(before []string, current string) string {
 		program.Files = false
 		before = before[1:]
 	case dashes > 0 && before[0] == "dev": // the flags of a node follow
-		program.Sub, before = nil, before[dashes+1:]
+		program.Sub = nil
+		before = before[dashes+1:]
 	}
 	return program.Complete(before, current)
 }

@@ -59,7 +59,8 @@ func (f *pointFlags) target() (t backup.Target, err error) {
 	case f.hasIndex():
 		group, index, ok := strings.Cut(f.index, "/")
 		if !ok {
-			group, index = "0", f.index
+			group = "0"
+			index = f.index
 		}
 		t.Group, err = strconv.Atoi(group)
 		if err == nil {

@@ -47,9 +47,11 @@ func (p *Program) recoverCluster(args []string) error {
 	if err := refuseRecovery(survey); err != nil {
 		return err
 	}
-	advice, nextSteps := recoveryAdvice, stepsAfterCreation(line.Node.Config)
+	advice := recoveryAdvice
+	nextSteps := stepsAfterCreation(line.Node.Config)
 	if len(survey.Members) == 1 {
-		advice, nextSteps = onlyNodeAdvice, "Start it with its usual flags.\n"
+		advice = onlyNodeAdvice
+		nextSteps = "Start it with its usual flags.\n"
 	}
 	switch confirmed {
 	case "":
@@ -117,7 +119,8 @@ When they have joined, put --join back in this node's flags if it had it.
 
 // newOffline returns the node.Offline of a command line. It logs only errors.
 func (p *Program) newOffline(o node.Options) (*node.Offline, error) {
-	o.Log, o.Process.Version = cmdline.NewLog(p.Stderr, slog.LevelError), p.Version
+	o.Log = cmdline.NewLog(p.Stderr, slog.LevelError)
+	o.Process.Version = p.Version
 	o.Network = p.Network
 	return node.NewOffline(o)
 }

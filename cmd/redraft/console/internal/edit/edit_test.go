@@ -46,7 +46,9 @@ func TestWriteBeforeExec(t *testing.T) {
 		err    error
 		want   string
 	}{{"f", 1, ErrChanged, "theirs"}, {"other", 1, nil, "ours"}, {"other", attempts, ErrBusy, "old"}} {
-		ours, theirs, target := open(), open(), Target{"k", new("f")}
+		ours := open()
+		theirs := open()
+		target := Target{"k", new("f")}
 		_, _ = ours.Do(0, "HSET", "k", "f", "old")
 		old, _ := Read(ours, target)
 		err := change(ours, target, old.Version, func(Value) (_ []command, err error) {

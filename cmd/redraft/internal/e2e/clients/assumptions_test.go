@@ -53,7 +53,8 @@ func testWaitForConnectedReplicas(t *harness.T) {
 		for i := range 20 {
 			key := fmt.Sprint("lock", i)
 			p.Insist("DEL", key)
-			say, began := p.Talk(), time.Now()
+			say := p.Talk()
+			began := time.Now()
 			say("INCR "+key, "1")
 			say("WAITAOF 1 "+replicas+" 1000", "[1 ")
 			if took := time.Since(began); took > 200*time.Millisecond {
@@ -77,7 +78,8 @@ func TestSubscriberCountsInClusterMode(t *testing.T) {
 }
 
 func testSubscriberCountsInClusterMode(t *harness.T) {
-	first, port := t.StartCluster(1, "--cluster-enabled", "yes")[0], t.FreePort()
+	first := t.StartCluster(1, "--cluster-enabled", "yes")[0]
+	port := t.FreePort()
 	other := t.NewNode("other", "--join", first.Addr, "--cluster-enabled", "yes", "--plain-port", port).Start().Ready()
 	plain := &harness.Node{T: t, Name: "plain-port", Addr: "127.0.0.1:" + port}
 	for _, verb := range []string{"subscribe", "ssubscribe", "psubscribe"} {
@@ -100,7 +102,8 @@ func TestDeadLeaderIsNoReplica(t *testing.T) { harness.AlwaysSimulated(t, testDe
 func testDeadLeaderIsNoReplica(t *harness.T) {
 	nodes := t.StartCluster(3, "--cluster-enabled", "yes")
 	at := harness.Leader(t, nodes)
-	dead, others := nodes[at], slices.Delete(slices.Clone(nodes), at, at+1)
+	dead := nodes[at]
+	others := slices.Delete(slices.Clone(nodes), at, at+1)
 	dead.Kill()
 	leader := others[harness.Leader(t, others)]
 	for _, p := range others {
@@ -145,7 +148,8 @@ func testSentinelUsers(t *harness.T) {
 	say("RESET", "RESET")
 	say("PING", "NOAUTH")
 
-	subscriber, idle := harness.NewPipeline(t, sentinel, "{t}"), harness.NewPipeline(t, sentinel, "{t}")
+	subscriber := harness.NewPipeline(t, sentinel, "{t}")
+	idle := harness.NewPipeline(t, sentinel, "{t}")
 	subscriber.Run("AUTH finder pw", "OK", "SUBSCRIBE +slave", "[subscribe +slave 1]")
 	idle.Run("AUTH finder pw", "OK")
 	p.MustAll("ACL SETUSER finder resetchannels")

@@ -28,8 +28,10 @@ func redisAsCluster(t *harness.T) *clientCluster {
 	ca := authority.New(t)
 	c := &clientCluster{ca: ca.File}
 	c.config, c.cert, c.key = harness.SecureClient(t, ca)
-	p, port := t.NewNode("redis"), t.FreePort()
-	p.Bin, p.Args = "redis-server", []string{"--port", p.Port(), "--save", "", "--dir", t.TempDir(), "--tls-port", port,
+	p := t.NewNode("redis")
+	port := t.FreePort()
+	p.Bin = "redis-server"
+	p.Args = []string{"--port", p.Port(), "--save", "", "--dir", t.TempDir(), "--tls-port", port,
 		"--tls-cert-file", c.cert, "--tls-key-file", c.key, "--tls-ca-cert-file", c.ca}
 	p.Start().Ready()
 	for range 3 {
@@ -328,7 +330,8 @@ func scriptPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	release := redis.NewScript(`if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end`)
 	var inside, most atomic.Int32
 	harness.RunConcurrently(t, 6, func(i int) error {
-		client, token := on[i%3], fmt.Sprint("token-", i)
+		client := on[i%3]
+		token := fmt.Sprint("token-", i)
 		for turn := 0; turn < 5; {
 			got, err := client.SetNX(ctx, "lock", token, redistest.Timeout).Result()
 			if err != nil {

@@ -62,7 +62,8 @@ func testOperationsClusterMode(t *harness.T) {
 	next := (harness.Leader(t, nodes) + 1) % 3
 	rest := slices.Delete(slices.Clone(nodes), next, next+1)
 	name := nodes[next].Must("CLUSTER", "MYID").(string)
-	old, popped := nodes[(next+2)%3], make(chan string, 1)
+	old := nodes[(next+2)%3]
+	popped := make(chan string, 1)
 	go func() { popped <- fmt.Sprint(old.Ask("BLPOP", "queue", "0")) }()
 	old.AwaitInfo("blocked_clients", "1")
 	expectCLI(t, "-p "+nodes[next].Port()+" cluster failover", "OK")
@@ -90,7 +91,8 @@ func TestOperationsClusterModeData(t *testing.T) { harness.Loopback(t, testOpera
 func testOperationsClusterModeData(t *harness.T) {
 	harness.RequireOperations(t)
 	harness.RequirePrograms(t, "redis-server")
-	redis, nodes := t.StartRedis(), t.StartCluster(3, "--cluster-enabled", "yes", "--heartbeat-timeout", "1000")
+	redis := t.StartRedis()
+	nodes := t.StartCluster(3, "--cluster-enabled", "yes", "--heartbeat-timeout", "1000")
 	redis.MustAll("DEBUG POPULATE 2000")
 	first := harness.Leader(t, nodes)
 	follower := nodes[(first+1)%3]

@@ -146,7 +146,9 @@ func (r *jobRun) history() []job {
 func (r *jobRun) await() []job {
 	r.t.Helper()
 	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		missing, last, all := 0, began, r.history()
+		missing := 0
+		last := began
+		all := r.history()
 		for _, j := range all {
 			if len(j.done) == 0 {
 				missing++
@@ -185,9 +187,11 @@ func (j *job) disturbed(ends []time.Time, all []job) bool {
 // the lost ones.
 func (r *jobRun) summarize(server *harness.Node, wrong func(what string, j *job, all []job)) {
 	r.t.Helper()
-	all, counts := r.await(), map[string]int{"lost": 0, "repeated": 0, "not accepted": 0}
+	all := r.await()
+	counts := map[string]int{"lost": 0, "repeated": 0, "not accepted": 0}
 	for i := range all {
-		j, what := &all[i], ""
+		j := &all[i]
+		what := ""
 		switch {
 		case j.problem != "":
 			what = "not accepted"
@@ -249,11 +253,13 @@ func jobsOnCluster(t *harness.T, jobs int) int {
 	var ends []time.Time
 	for i := 0; slices.ContainsFunc(runs, (*jobRun).producing); i++ {
 		lead := nodes[harness.Leader(t, nodes)]
-		what, ended := []string{"transfer", "kill", "transfer", "restart"}[i%4], lead
+		what := []string{"transfer", "kill", "transfer", "restart"}[i%4]
+		ended := lead
 		before := b.closures(lead)
 		switch what {
 		case "transfer":
-			before, ended = b.closures(nil), nil
+			before = b.closures(nil)
+			ended = nil
 			lead.Must("RAFT", "TRANSFER")
 		case "kill":
 			ends = append(ends, time.Now())
@@ -298,7 +304,8 @@ func jobsOnCluster(t *harness.T, jobs int) int {
 func jobsOnRedis(t *harness.T, jobs, kills int) {
 	harness.RequirePrograms(t, "redis-server")
 	p := t.NewNode("redis")
-	p.Bin, p.Args = "redis-server", []string{"--port", p.Port(), "--dir", t.TempDir(), "--appendonly", "yes"}
+	p.Bin = "redis-server"
+	p.Args = []string{"--port", p.Port(), "--dir", t.TempDir(), "--appendonly", "yes"}
 	p.Start().Ready()
 	var runs []*jobRun
 	for _, q := range jobQueues() {

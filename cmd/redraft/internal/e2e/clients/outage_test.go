@@ -30,7 +30,8 @@ func testClientsOutage(t *harness.T) {
 	var exitsWithRedis map[string]int
 	t.Run("redis-server", func(t *harness.T) {
 		p := t.NewNode("redis")
-		p.Bin, p.Args = "redis-server", []string{"--bind", "127.0.0.1", "--port", p.Port(), "--dir", t.TempDir(), "--appendonly", "yes"}
+		p.Bin = "redis-server"
+		p.Args = []string{"--bind", "127.0.0.1", "--port", p.Port(), "--dir", t.TempDir(), "--appendonly", "yes"}
 		p.Start().Ready()
 		exitsWithRedis = jobsThroughOutage(t, p, p)
 	})

@@ -179,7 +179,8 @@ func startGoPool(nodes []*harness.Node) *goPool {
 }
 
 func (p *goPool) work(name string) {
-	ctx, key := context.Background(), name
+	ctx := context.Background()
+	key := name
 	for n := 0; p.goesOn(); n++ {
 		time.Sleep(5 * time.Millisecond)
 		value := fmt.Sprint(n)

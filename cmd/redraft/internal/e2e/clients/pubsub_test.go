@@ -28,7 +28,8 @@ func testSubscribersEverywhere(t *harness.T) {
 		subscribers = append(subscribers, subscribe(t, p, 2, "SUBSCRIBE", "news"), subscribe(t, p, 3, "PSUBSCRIBE", "n?ws"),
 			subscribe(t, p, 3, "SSUBSCRIBE", "news"))
 	}
-	acked, wait := &atomic.Int64{}, sync.WaitGroup{}
+	acked := &atomic.Int64{}
+	wait := sync.WaitGroup{}
 	stop := make(chan struct{})
 	published := make([][]publishResult, len(nodes))
 	for i := range nodes {

@@ -70,7 +70,8 @@ func (l *clientLoad) round(first int) error {
 		l.counts[tag]++
 		n := strconv.Itoa(l.counts[tag])
 		counter, list := l.keys(tag)
-		commands, want = append(commands, "INCR "+counter, "RPUSH "+list+" "+n, "LINDEX "+list+" -1"), append(want, n, n, n)
+		commands = append(commands, "INCR "+counter, "RPUSH "+list+" "+n, "LINDEX "+list+" -1")
+		want = append(want, n, n, n)
 	}
 	got, err := l.send(commands, func(d time.Duration) {
 		l.mu.Lock()
@@ -93,7 +94,8 @@ func (l *clientLoad) progress() (rounds int, err error) {
 func (l *clientLoad) takeLatencies() (all []time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	all, l.latencies = l.latencies, nil
+	all = l.latencies
+	l.latencies = nil
 	slices.Sort(all)
 	return all
 }
@@ -114,7 +116,8 @@ func (l *clientLoad) verify(t *harness.T, c redis.UniversalClient) (keys int) {
 			want = append(want, strconv.Itoa(n+1))
 		}
 		counter, list := l.keys(tag)
-		got, elements := c.Get(t.Context(), counter), c.LRange(t.Context(), list, 0, -1)
+		got := c.Get(t.Context(), counter)
+		elements := c.LRange(t.Context(), list, 0, -1)
 		if got.Val() != strconv.Itoa(count) || !slices.Equal(elements.Val(), want) {
 			t.Fatalf("after %d writes: %v; %v", count, got, elements)
 		}
@@ -147,7 +150,8 @@ func goLoads(name string, c redis.UniversalClient) []*clientLoad {
 // goSender returns a sender that uses a new pipeline for each request. Without newPipeline it can only send one command.
 func goSender(c redis.UniversalClient, newPipeline func() redis.Pipeliner) sender {
 	return func(commands []string, took func(time.Duration)) (replies []string, err error) {
-		ctx, began := context.Background(), time.Now()
+		ctx := context.Background()
+		began := time.Now()
 		var all []redis.Cmder
 		for _, command := range commands {
 			var args []any

@@ -28,7 +28,8 @@ func testClientsRebalance(t *harness.T) {
 		t.Skip("skipped without REDRAFT_CLIENTS=1; make test-clients sets it")
 	}
 	harness.RequirePrograms(t, "redis-cli")
-	python, megabytes := harness.PythonWithRedis(t), 48
+	python := harness.PythonWithRedis(t)
+	megabytes := 48
 	if redistest.TimeIsLimited() { // beside other tests, three new nodes cannot load this much within the timeout
 		megabytes = 384
 	}
@@ -82,7 +83,8 @@ func rebalance(c *harness.SpreadCluster, newClient func() redis.UniversalClient,
 	checkPauses(c, "in all", 6)
 	measureLoads(t, loads, "6 groups, no moves", rest)
 	stop()
-	reader, keys := newClient(), ballastKeys(megabytes)
+	reader := newClient()
+	keys := ballastKeys(megabytes)
 	for _, l := range loads {
 		keys += l.verify(t, reader)
 	}
@@ -124,7 +126,8 @@ func eachBallast(t *harness.T, c redis.Cmdable, megabytes int, add func(p redis.
 	t.Helper()
 	const batch = 128
 	for first := 0; first < ballastKeys(megabytes); first += batch {
-		p, want := c.Pipeline(), map[redis.Cmder]string{}
+		p := c.Pipeline()
+		want := map[redis.Cmder]string{}
 		for i := first; i < first+batch; i++ {
 			cmd, reply := add(p, fmt.Sprint("ballast:", i), strings.Repeat(fmt.Sprintf("%08d", i), ballastBytes/8))
 			want[cmd] = reply

@@ -46,7 +46,8 @@ func testRueidis(t *harness.T, mode string) {
 		return client
 	}
 	reader, writer := connect(), connect()
-	victim, key := c.Nodes[0], "cached"
+	victim := c.Nodes[0]
+	key := "cached"
 	if mode == "spread" {
 		key = c.KeyAt(victim, key)
 	}
@@ -59,7 +60,8 @@ func testRueidis(t *harness.T, mode string) {
 
 // startForRueidis starts three nodes, of which the first leads. It returns them, and the options of a client in a mode.
 func startForRueidis(t *harness.T, mode string) (*harness.SpreadCluster, rueidis.ClientOption) {
-	c, options := &harness.SpreadCluster{T: t}, rueidis.ClientOption{ClientNoEvict: true, ClientNoTouch: true, ClientName: "test"}
+	c := &harness.SpreadCluster{T: t}
+	options := rueidis.ClientOption{ClientNoEvict: true, ClientNoTouch: true, ClientName: "test"}
 	options.DialCtxFn = func(ctx context.Context, addr string, _ *net.Dialer, _ *tls.Config) (net.Conn, error) {
 		return t.DialContext(ctx, "tcp", addr)
 	}
@@ -79,7 +81,8 @@ func startForRueidis(t *harness.T, mode string) (*harness.SpreadCluster, rueidis
 		if mode == "sentinel" {
 			addr = withSentinelPort(p).Addr
 		}
-		c.Nodes, options.InitAddress = append(c.Nodes, p.Start().Ready()), append(options.InitAddress, addr)
+		c.Nodes = append(c.Nodes, p.Start().Ready())
+		options.InitAddress = append(options.InitAddress, addr)
 	}
 	harness.AwaitVoters(t, c.Nodes[0], 3)
 	switch mode {

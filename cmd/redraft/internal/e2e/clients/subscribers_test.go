@@ -94,7 +94,8 @@ func TestCountsRandom(t *testing.T) { harness.Loopback(t, testCountsRandom) }
 func testCountsRandom(t *harness.T) {
 	harness.RequirePrograms(t, "redis-server")
 	redis := t.NewNode("redis")
-	redis.Bin, redis.Args = "redis-server", []string{"--port", redis.Port(), "--save", "", "--dir", t.TempDir()}
+	redis.Bin = "redis-server"
+	redis.Args = []string{"--port", redis.Port(), "--save", "", "--dir", t.TempDir()}
 	redis.Start().Ready()
 	const subscribers = 5
 	c := newCounts(t)
@@ -174,7 +175,8 @@ func loseSubscribers(t *harness.T, lose, restore func(*harness.Node)) {
 	nodes := t.StartCluster(3)
 	awaitCounting(t, nodes)
 	at := (harness.Leader(t, nodes) + 1) % 3
-	lost, other := nodes[at], nodes[(at+1)%3]
+	lost := nodes[at]
+	other := nodes[(at+1)%3]
 	t.DialWire(lost.Addr, 3).Do("SUBSCRIBE", "before")
 	redistest.Eventually(t, "the subscriber to count", func() error { return expectSubscribers(other, "before", 1) })
 	began := time.Now()

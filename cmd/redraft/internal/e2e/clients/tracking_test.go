@@ -20,7 +20,8 @@ func testTracking(t *harness.T) {
 	nodes := t.StartCluster(3)
 	lead := harness.Leader(t, nodes)
 	follower, third := nodes[(lead+1)%3], nodes[(lead+2)%3]
-	cache, loop := newCache(t, follower, "ON"), newCache(t, follower, "ON", "BCAST", "NOLOOP", "PREFIX", "loop:")
+	cache := newCache(t, follower, "ON")
+	loop := newCache(t, follower, "ON", "BCAST", "NOLOOP", "PREFIX", "loop:")
 	old := newRESP2Cache(t, follower)
 
 	nodes[lead].Must("SET", "key", "1")
@@ -45,7 +46,8 @@ func testTracking(t *harness.T) {
 	for killed := false; time.Now().Before(until) || !killed; cache.read("counter") {
 		if !killed && time.Now().After(until) {
 			nodes[lead].Kill()
-			killed, until = true, time.Now().Add(3*time.Second)
+			killed = true
+			until = time.Now().Add(3 * time.Second)
 		}
 	}
 	harness.Leader(t, []*harness.Node{follower, third})

@@ -94,7 +94,8 @@ func (c *conversation) attempt(steps []transcript.Step) (line int, timed bool, e
 		if c.before != nil && !timed {
 			c.before(s.Line)
 		}
-		got, want := c.retry(s.Args), asProtocol(s.Want, c.protocol)
+		got := c.retry(s.Args)
+		want := asProtocol(s.Want, c.protocol)
 		nested := c.protocol == 3 && makesPairs(s.Args) && flat(got) == flat(want)
 		places := c.protocol == 3 && showsPlaces(s.Args) && numbers(got) == numbers(want)
 		if got != want && !nested && !places {
@@ -162,7 +163,8 @@ func testTranscriptsRedis(t *harness.T) {
 		t.Fatal(err)
 	}
 	p := t.NewNode("redis")
-	p.Bin, p.Args = path, []string{"--port", p.Port(), "--save", "", "--dir", t.TempDir()}
+	p.Bin = path
+	p.Args = []string{"--port", p.Port(), "--save", "", "--dir", t.TempDir()}
 	p.Start().Ready()
 	without := map[string]string{
 		"hash_field_expiry.txt": "redis-server 7.0.15 does not have the commands for the expiry of fields, which are from 7.4 and 8.0",
@@ -247,7 +249,8 @@ func asProtocol(want string, protocol int) string {
 		if text == "" {
 			continue
 		}
-		indent, rest := line[:len(line)-len(text)], strings.TrimSuffix(text[1:], "\n")
+		indent := line[:len(line)-len(text)]
+		rest := strings.TrimSuffix(text[1:], "\n")
 		switch kind := text[0]; {
 		case protocol == 3 && strings.HasPrefix(text, "*_"):
 			text = "_\n"

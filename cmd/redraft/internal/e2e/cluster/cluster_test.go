@@ -116,7 +116,8 @@ func pipe(t *harness.T, p *harness.Node) {
 	t.Helper()
 	var b bytes.Buffer
 	for i := range pipedKeys {
-		k, v := harness.Key(i), harness.Value(i)
+		k := harness.Key(i)
+		v := harness.Value(i)
 		fmt.Fprintf(&b, "*3\r\n$3\r\nSET\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n", len(k), k, len(v), v)
 	}
 	began := time.Now()
@@ -134,7 +135,8 @@ func verifyPiped(t *harness.T, p *harness.Node) {
 	for from := 0; from < pipedKeys; from += batch {
 		keys, want := make([]string, batch), make([]string, batch)
 		for i := range batch {
-			keys[i], want[i] = harness.Key(from+i), harness.Value(from+i)
+			keys[i] = harness.Key(from + i)
+			want[i] = harness.Value(from + i)
 		}
 		p.Expect(keys, want)
 	}

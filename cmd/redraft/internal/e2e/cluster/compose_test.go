@@ -175,7 +175,8 @@ func (c *composition) nodeID(i int) string {
 
 // killAndStart kills a container, and starts it again when the others have acknowledged writes. It must be the same member as before.
 func (c *composition) killAndStart(i int, w *harness.Writers) {
-	id, container := c.nodeID(i), c.container(i)
+	id := c.nodeID(i)
+	container := c.container(i)
 	w.Await(c.t, w.Count()+200)
 	c.run("docker", "kill", container)
 	w.Await(c.t, w.Count()+200)
@@ -188,7 +189,9 @@ func (c *composition) killAndStart(i int, w *harness.Writers) {
 
 // replace kills a container, and starts one with an empty volume. The cluster must never have more than three voters.
 func (c *composition) replace(i int, w *harness.Writers) {
-	name, old, other := c.nodes[i].Name, c.nodeID(i), c.nodes[(i+1)%len(c.nodes)]
+	name := c.nodes[i].Name
+	old := c.nodeID(i)
+	other := c.nodes[(i+1)%len(c.nodes)]
 	c.run("docker", "kill", c.container(i))
 	c.compose("rm", "--stop", "--force", name)
 	c.run("docker", "volume", "rm", c.project+"_"+name)

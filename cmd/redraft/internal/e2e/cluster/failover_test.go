@@ -38,7 +38,9 @@ func startApplications(nodes []*harness.Node, n int) *applications {
 }
 
 func (a *applications) run(nodes []*harness.Node, id int) {
-	longest, commands, counter := time.Duration(0), 0, 0
+	longest := time.Duration(0)
+	commands := 0
+	counter := 0
 	defer func() {
 		a.mu.Lock()
 		defer a.mu.Unlock()
@@ -318,7 +320,8 @@ func testWorkersDuringStops(t *harness.T) {
 	w := startWorkers(nodes, 9)
 	jobs := 0
 	for i := range 6 {
-		p, other := nodes[i%3], nodes[(i+1)%3]
+		p := nodes[i%3]
+		other := nodes[(i+1)%3]
 		c, err := other.Connect()
 		if err != nil {
 			t.Fatal(err)

@@ -136,7 +136,8 @@ func TestJoinRedisServer(t *testing.T) { harness.Loopback(t, testJoinRedisServer
 func testJoinRedisServer(t *harness.T) {
 	harness.RequirePrograms(t, "redis-server")
 	redis := t.NewNode("redis")
-	redis.Bin, redis.Args = "redis-server", []string{"--port", redis.Port(), "--bind", "127.0.0.1", "--save", ""}
+	redis.Bin = "redis-server"
+	redis.Args = []string{"--port", redis.Port(), "--bind", "127.0.0.1", "--save", ""}
 	redis.Start().Ready()
 	out, errs, status := t.Redraft(t.NewNode("node", "--maxclients", "100", "--join", redis.Addr).Args...)
 	if status == 0 || !strings.Contains(errs, "this is not a redraft node") || strings.Contains(out, "level=warning") {

@@ -29,7 +29,8 @@ func testNoStaleReadAfterPause(t *harness.T) {
 	t.Logf("%d pauses with %d reads each", rounds, reads)
 	for round := range rounds {
 		lead := harness.Leader(t, nodes)
-		former, others := nodes[lead], slices.Delete(slices.Clone(nodes), lead, lead+1)
+		former := nodes[lead]
+		others := slices.Delete(slices.Clone(nodes), lead, lead+1)
 		former.Must("SET", "key", fmt.Sprintf("old %d", round))
 		conns := make([]net.Conn, reads)
 		for i := range conns {

@@ -46,9 +46,11 @@ func testReadsSeeWritesOfOthers(t *harness.T) {
 // writeAndRead writes new values to a key with one client and reads them with another, 500 times or as often as a busy machine can in
 // ten seconds. The long form does it 10,000 times.
 func writeAndRead(t *harness.T, writer, reader *client.Conn, key string) error {
-	rounds, limit := 500, 10*time.Second
+	rounds := 500
+	limit := 10 * time.Second
 	if harness.Nightly() {
-		rounds, limit = 10000, 5*time.Minute
+		rounds = 10000
+		limit = 5 * time.Minute
 	}
 	end := time.Now().Add(limit)
 	_ = writer.SetDeadline(end.Add(redistest.Timeout))

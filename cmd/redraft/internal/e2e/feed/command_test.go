@@ -96,7 +96,8 @@ func TestBlock(t *testing.T) { harness.AlwaysSimulated(t, testBlock) }
 func testBlock(t *harness.T) {
 	nodes := t.StartCluster(3, feedOn()...)
 	p := nodes[2]
-	c, began := newConsumer(p, "NOW", "MATCH", "a"), time.Now()
+	c := newConsumer(p, "NOW", "MATCH", "a")
+	began := time.Now()
 	c.expect(p, "current", "BLOCK", "2500")
 	if time.Since(began).Round(100*time.Millisecond) != 2500*time.Millisecond {
 		t.Errorf("BLOCK 2500 has taken %v", time.Since(began))

@@ -17,13 +17,15 @@ func TestSlotsMove(t *testing.T) { harness.Simulated(t, testSlotsMove) }
 
 func testSlotsMove(t *harness.T) {
 	c := t.StartUnspread(4, feedOn()...)
-	current, away := newConsumer(c.Nodes[0], "NOW"), []*consumer{newConsumer(c.Nodes[0], "NOW", "COUNT", "9")}
+	current := newConsumer(c.Nodes[0], "NOW")
+	away := []*consumer{newConsumer(c.Nodes[0], "NOW", "COUNT", "9")}
 	var slow []*consumer
 	move := func(set string, to int) func() { return func() { c.Move(set, c.Nodes[to]) } }
 	for i, step := range []func(){c.Spread, move("0-9000", 3), move("0-5000", 0), move("3000-12000", 3), c.Gather} {
 		p := c.Nodes[i%len(c.Nodes)]
 		appendToAll(p, strconv.Itoa(i))
-		slow, away = append(slow, newConsumer(p, "COPY", "COUNT", "17")), append(away, newConsumer(p, "COPY", "COUNT", "60"))
+		slow = append(slow, newConsumer(p, "COPY", "COUNT", "17"))
+		away = append(away, newConsumer(p, "COPY", "COUNT", "60"))
 		current.verify(c.Nodes...)
 		step()
 		current.expect(p, "current") // a move is no change
@@ -48,7 +50,8 @@ func testSpreadBlockAndFlush(t *harness.T) {
 	cluster := t.StartSpread(4)
 	p := cluster.Nodes[0]
 	p.MustAll("CONFIG SET changes-keep-bytes 1mb")
-	c, key := newConsumer(p, "NOW"), cluster.KeyAt(cluster.ForeignHome(p), "k")
+	c := newConsumer(p, "NOW")
+	key := cluster.KeyAt(cluster.ForeignHome(p), "k")
 	conn, _ := connect(p, "PING")
 	for i := range 3 {
 		expect := block(p, conn, c)
@@ -71,7 +74,8 @@ func TestGroupIsDown(t *testing.T) { harness.AlwaysSimulated(t, testGroupIsDown)
 func testGroupIsDown(t *harness.T) {
 	harness.SkipIfShort(t)
 	cluster := t.StartSpread(5, feedOn()...)
-	c, dead := newConsumer(cluster.Nodes[0], "NOW", "MATCH", "*wanted"), cluster.Groups()[1].Members[:2]
+	c := newConsumer(cluster.Nodes[0], "NOW", "MATCH", "*wanted")
+	dead := cluster.Groups()[1].Members[:2]
 	healthy := cluster.Find("a group that keeps its majority", func(g harness.Group) bool {
 		return g.Number != 0 && !(slices.Contains(g.Members, dead[0]) && slices.Contains(g.Members, dead[1]))
 	})

@@ -17,7 +17,8 @@ import (
 // startEmbedded executes a command line of redraft in this process, with the output and the exit status of the real command. If that
 // starts a node, startEmbedded waits until the node has opened its directory and its ports.
 func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
-	proc, opened := newFakeProcess(), make(chan struct{})
+	proc := newFakeProcess()
+	opened := make(chan struct{})
 	program := p.T.embeddedProgram(proc, p.Env, stdout, stderr)
 	program.RunNode = func(line *cmdline.Line) error {
 		n, err := p.open(program.UntilSignal(), line, stdout)

@@ -72,7 +72,8 @@ func (p *fakeProcess) signal(s os.Signal) error {
 		return fmt.Errorf("the signal %q needs harness.Processes", s)
 	}
 	p.mu.Lock()
-	handled, kill := false, p.kill
+	handled := false
+	kill := p.kill
 	for c, signals := range p.handlers {
 		if slices.Contains(signals, s) {
 			handled = true

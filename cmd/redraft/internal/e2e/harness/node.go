@@ -57,7 +57,8 @@ func (r *run) ended() bool {
 // NewNode returns a node with its own directory and free ports. The node is not started.
 func (t *T) NewNode(name string, args ...string) *Node {
 	t.Helper()
-	dir, port := filepath.Join(t.dataDir(), name), t.FreePort()
+	dir := filepath.Join(t.dataDir(), name)
+	port := t.FreePort()
 	base := []string{"--port", port, "--raft-port", t.FreePort(), "--dir", dir}
 	if !Nightly() {
 		// A small log has small segments, and reading the last segment is most of the work of a start.

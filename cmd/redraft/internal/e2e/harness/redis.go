@@ -31,7 +31,8 @@ func (t *T) StartRedis(args ...string) *Node {
 func (t *T) StartReference(r redistest.Reference, args ...string) *Node {
 	t.Helper()
 	p := t.NewRedis(args...)
-	p.Name, p.Bin = string(r), r.Program(t, "server")
+	p.Name = string(r)
+	p.Bin = r.Program(t, "server")
 	return p.Start().Loaded()
 }
 

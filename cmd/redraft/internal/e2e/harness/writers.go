@@ -166,10 +166,12 @@ func (w *Writers) Stop(t *T) {
 func (w *Writers) Gap(after time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	longest, last := time.Duration(0), after
+	longest := time.Duration(0)
+	last := after
 	for _, at := range w.times {
 		if at.After(after) {
-			longest, last = max(longest, at.Sub(last)), at
+			longest = max(longest, at.Sub(last))
+			last = at
 		}
 	}
 	return longest

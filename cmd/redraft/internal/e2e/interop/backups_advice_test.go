@@ -14,7 +14,8 @@ import (
 func TestBackupFromURL(t *testing.T) { harness.Simulated(t, testBackupFromURL) }
 
 func testBackupFromURL(t *harness.T) {
-	n, file := t.NewNode("node").Start(), filepath.Join(t.TempDir(), "b.rdb")
+	n := t.NewNode("node").Start()
+	file := filepath.Join(t.TempDir(), "b.rdb")
 	n.Ready().MustAll("ACL SETUSER backups on >secret +raft|backup", "CONFIG SET requirepass other")
 	t.ExpectRun(0, "backup --from redis://backups:secret@"+n.Addr+" "+file, "checked")
 	for _, from := range []string{"redis://:secret@", ":secret@", "http://:secret@", "secret:"} {
@@ -91,7 +92,8 @@ func testAdviceAboutWrongFiles(t *harness.T) {
 func TestStepsAfterRestore(t *testing.T) { harness.Simulated(t, testStepsAfterRestore) }
 
 func testStepsAfterRestore(t *harness.T) {
-	n, file := t.NewNode("node").Start().Ready(), filepath.Join(t.TempDir(), "b.rdb")
+	n := t.NewNode("node").Start().Ready()
+	file := filepath.Join(t.TempDir(), "b.rdb")
 	t.ExpectRun(0, "backup --from "+n.Addr+" "+file)
 	restore := "restore --to-latest --from " + file + " --join 127.0.0.1:1 --dir "
 	t.ExpectRun(0, restore+t.TempDir(), "without --join this time")

@@ -34,7 +34,8 @@ func testBackupAndRestore(t *harness.T) {
 	p.Start().Ready()
 	p.Must("EVAL", "redis.pcall('client', 'id') return redis.call('incr', 'counter')", "0")
 	p.Must("SET", "short", "v", "PX", "1")
-	before, oldID := p.AppliedIndex(), p.Must("RAFT", "STATUS")
+	before := p.AppliedIndex()
+	oldID := p.Must("RAFT", "STATUS")
 	p.Must("FLUSHALL")
 	p.Stop() // which archives the last entries
 	bases, _ := filepath.Glob(filepath.Join(archive, "*", "base-*"))

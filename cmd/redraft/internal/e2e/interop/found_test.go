@@ -14,7 +14,8 @@ import (
 func TestRestoreFlag(t *testing.T) { harness.Simulated(t, testRestoreFlag) }
 
 func testRestoreFlag(t *harness.T) {
-	file, other := t.WriteFile("old.rdb", harness.RDBWith("from the file")), t.WriteFile("other.rdb", harness.RDBWith("other"))
+	file := t.WriteFile("old.rdb", harness.RDBWith("from the file"))
+	other := t.WriteFile("other.rdb", harness.RDBWith("other"))
 	p := t.NewNode("node1", "--restore", file)
 	p.RefusedWith([]string{"--join", "127.0.0.1:1"}, "--restore", "--join")
 	p.RefusedWith([]string{"--restore", file + ".missing"}, "no such file", "--restore")
@@ -67,7 +68,8 @@ func TestDumpInDirectory(t *testing.T) { harness.Simulated(t, testDumpInDirector
 
 func testDumpInDirectory(t *harness.T) {
 	first := t.NewNode("node1")
-	dump, aof := first.PutFile("dump.rdb", harness.RDBWith("first")), first.PutFile("appendonly.aof", "")
+	dump := first.PutFile("dump.rdb", harness.RDBWith("first"))
+	aof := first.PutFile("appendonly.aof", "")
 	first.RefusedWith(nil, "appendonly.aof", "--restore")
 	if err := os.Remove(aof); err != nil {
 		t.Fatal(err)

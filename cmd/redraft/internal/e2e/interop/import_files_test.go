@@ -43,7 +43,8 @@ func testKeepExisting(t *harness.T) {
 		"SELECT 5", "MSET s five t five")
 	from.Must("FUNCTION", "LOAD", libraryReturning("one", "f", 1))
 	from.Must("FUNCTION", "LOAD", libraryReturning("two", "g", 1))
-	file, target := filepath.Join(t.TempDir(), "backup.rdb"), " -p "+to.Ready().Port()
+	file := filepath.Join(t.TempDir(), "backup.rdb")
+	target := " -p " + to.Ready().Port()
 	t.MustRun("backup", "-p", from.Port(), file)
 	say := to.Talk()
 	for _, source := range []string{file, from.URL()} {
@@ -132,7 +133,8 @@ func TestImportForeignFiles(t *testing.T) { harness.Simulated(t, testImportForei
 func testImportForeignFiles(t *harness.T) {
 	to := t.NewNode("to").Start().Ready()
 	for _, server := range []string{"redis-6.2", "redis-7.4", "valkey-8.0"} {
-		content, loaded := t.ReadRepository("fsm/testdata/rdb/"+server+".rdb"), t.NewNode(server)
+		content := t.ReadRepository("fsm/testdata/rdb/" + server + ".rdb")
+		loaded := t.NewNode(server)
 		loaded.PutFile("dump.rdb", content)
 		to.MustAll("FLUSHALL", "FUNCTION FLUSH")
 		t.ExpectRun(0, "import -p "+to.Port()+" "+t.WriteFile("dump.rdb", content), " 16 keys restored")

@@ -144,7 +144,8 @@ func testInteropPointInTime(t *harness.T) {
 		id, _ := first.Status("node_id")
 		_, _ = lead.Ask("RAFT", "TRANSFER", id) // if it fails, a follower is killed below
 	}
-	stopMixed, w := mixedLoad(t, third.Addr), startCountedWriter(t, third)
+	stopMixed := mixedLoad(t, third.Addr)
+	w := startCountedWriter(t, third)
 	early, earlyNext := w.await(t)
 	w.await(t)
 

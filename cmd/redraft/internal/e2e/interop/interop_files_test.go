@@ -164,7 +164,8 @@ func testInteropVersion9(t *harness.T) {
 	if ours, theirs := node.Must("DEBUG", "DIGEST"), redis.Must("DEBUG", "DIGEST"); ours != theirs {
 		t.Errorf("redraft has the digest %v, redis-server %v", ours, theirs)
 	}
-	ours, theirs := node.Must("XPENDING", "stream", "readers"), redis.Must("XPENDING", "stream", "readers")
+	ours := node.Must("XPENDING", "stream", "readers")
+	theirs := redis.Must("XPENDING", "stream", "readers")
 	if fmt.Sprint(ours) != fmt.Sprint(theirs) {
 		t.Errorf("redraft has the pending entries %v, redis-server %v", ours, theirs)
 	}

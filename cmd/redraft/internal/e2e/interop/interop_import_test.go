@@ -20,7 +20,8 @@ func TestInteropLargeValue(t *testing.T) { harness.Loopback(t, testInteropLargeV
 
 func testInteropLargeValue(t *harness.T) {
 	requireInterop(t)
-	redis, nodes := t.StartRedis(), startPatientCluster(t)
+	redis := t.StartRedis()
+	nodes := startPatientCluster(t)
 	elements := "180000"
 	if redistest.TimeIsLimited() { // beside other tests, 200 MB do not move within the timeout
 		elements = "2000000"
@@ -60,10 +61,12 @@ func TestInteropImportByEvents(t *testing.T) { harness.Loopback(t, testInteropIm
 
 func testInteropImportByEvents(t *harness.T) {
 	requireInterop(t)
-	redis, nodes := t.StartRedis("--notify-keyspace-events", "Kx"), startPatientCluster(t)
+	redis := t.StartRedis("--notify-keyspace-events", "Kx")
+	nodes := startPatientCluster(t)
 	redis.MustAll("DEBUG POPULATE 3000", "SELECT 3", "SET flushed v", "SELECT 4", "SET swapped v",
 		"XADD stream 1-1 f v", "XGROUP CREATE stream g 0", "XGROUP CREATECONSUMER stream g c")
-	setting, first := eventsSetting(redis), harness.Leader(t, nodes)
+	setting := eventsSetting(redis)
+	first := harness.Leader(t, nodes)
 	target := nodes[(first+1)%3]
 	stop := mixedLoad(t, redis.Addr)
 	importing := harness.StartImport(t, redis.URL(), target)
@@ -128,7 +131,8 @@ func TestInteropImportFails(t *testing.T) { harness.Loopback(t, testInteropImpor
 
 func testInteropImportFails(t *harness.T) {
 	requireInterop(t)
-	redis, node := t.StartRedis("--databases", "17"), t.NewNode("node").Start().Ready()
+	redis := t.StartRedis("--databases", "17")
+	node := t.NewNode("node").Start().Ready()
 	redis.MustAll("SET good v", "HSET h first 1 other 2")
 	payload := []byte(strings.Replace(redis.Must("DUMP", "h").(string), "other", "first", 1)) // redis-server does not mind a field twice
 	payload = binary.LittleEndian.AppendUint64(payload[:len(payload)-8], snapshot.Checksum(0, payload[:len(payload)-8]))
@@ -183,7 +187,8 @@ func TestInteropImportFromRedisCluster(t *testing.T) {
 
 func testInteropImportFromRedisCluster(t *harness.T) {
 	requireInterop(t)
-	node, masters := t.NewNode("node").Start().Ready(), startRedisCluster(t)
+	node := t.NewNode("node").Start().Ready()
+	masters := startRedisCluster(t)
 	tags := []string{"{b}", "{c}", "{a}"} // their slots are 3300, 7365 and 15495
 	for i, m := range masters {
 		m.MustAll("DEBUG POPULATE 1500 " + tags[i])

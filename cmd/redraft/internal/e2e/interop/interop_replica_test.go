@@ -26,7 +26,8 @@ func testInteropReplica(t *harness.T) {
 		}
 		return nil
 	})
-	replica, at := t.StartRedis(), (harness.Leader(t, nodes)+1)%3
+	replica := t.StartRedis()
+	at := (harness.Leader(t, nodes) + 1) % 3
 	replicate(replica, nodes[at])
 	began := time.Now()
 	loadUntil := func(seconds time.Duration) { time.Sleep(time.Until(began.Add(seconds * time.Second))) }

@@ -31,7 +31,8 @@ func expectModules(p *harness.Node) {
 func TestModulesMigrate(t *testing.T) { harness.Simulated(t, testModulesMigrate) }
 
 func testModulesMigrate(t *harness.T) {
-	from, to := fillModules(t.NewNode("from", "--cluster-enabled", "yes").Start().Ready()), t.NewNode("to").Start().Ready()
+	from := fillModules(t.NewNode("from", "--cluster-enabled", "yes").Start().Ready())
+	to := t.NewNode("to").Start().Ready()
 	follow := "REPLICAOF " + strings.Replace(from.Addr, ":", " ", 1)
 	to.MustAll("FT.CREATE docs SCHEMA other TAG")
 	to.ExpectError("holds search indexes (1)", strings.Fields(follow)...)
@@ -93,7 +94,8 @@ func testModulesInBackups(t *harness.T) {
 func TestModulesAfterUndo(t *testing.T) { harness.Simulated(t, testModulesAfterUndo) }
 
 func testModulesAfterUndo(t *harness.T) {
-	p, file := fillModules(t.NewNode("node").Start().Ready()), filepath.Join(t.TempDir(), "before.rdb")
+	p := fillModules(t.NewNode("node").Start().Ready())
+	file := filepath.Join(t.TempDir(), "before.rdb")
 	p.MustAll("FLUSHALL")
 	p.AwaitOutput("was applied in entry", 1)
 	t.MustRun("export", "--before-flush", "last", "--dir", p.Dir(), file)
@@ -104,9 +106,11 @@ func testModulesAfterUndo(t *harness.T) {
 func TestModulesImport(t *testing.T) { harness.Simulated(t, testModulesImport) }
 
 func testModulesImport(t *harness.T) {
-	nodes, to := t.StartCluster(2, harness.AvoidElections()...), t.NewNode("to").Start().Ready()
+	nodes := t.StartCluster(2, harness.AvoidElections()...)
+	to := t.NewNode("to").Start().Ready()
 	leader := harness.Leader(t, nodes)
-	from, follower := fillModules(nodes[leader]), nodes[1-leader]
+	from := fillModules(nodes[leader])
+	follower := nodes[1-leader]
 	compare := "compare --with " + from.URL() + " -p " + to.Port()
 	from.MustAll("FT.CREATE dropped SCHEMA f TAG", "FT.CREATE own SCHEMA f TAG",
 		"FT.CREATE tuned SCHEMA v VECTOR SVS-VAMANA 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 SEARCH_WINDOW_SIZE 33 EPSILON 0.25")

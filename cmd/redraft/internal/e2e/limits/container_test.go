@@ -262,7 +262,8 @@ func (c *client) copyKeys() (text string) {
 }
 
 func printRenamedFilter(c *client) string {
-	cursor, t := c.cursor(), c.node.T
+	cursor := c.cursor()
+	t := c.node.T
 	if text := renameFilter(c); text != "" {
 		return text
 	}

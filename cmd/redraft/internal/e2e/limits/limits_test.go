@@ -106,15 +106,19 @@ func (c *limitCase) lower(stated *row) {
 		value = class + " " + value + " 0 0"
 	}
 	c.flags = slices.Concat(c.flags, []string{"--" + stated.parameter, value})
-	stated.limit, c.peakMiB, c.seconds = c.lowered, 0, 0
+	stated.limit = c.lowered
+	c.peakMiB = 0
+	c.seconds = 0
 	if c.silent {
-		c.refusal, stated.quoted = cutOff, ""
+		c.refusal = cutOff
+		stated.quoted = ""
 	}
 }
 
 // tryCapped calls try, and checks the caps and that the nodes still take writes.
 func (c *limitCase) tryCapped(t *harness.T, size int) string {
-	r, most := &run{T: t, flags: c.flags}, time.Duration(idleSeconds+c.seconds)*time.Second
+	r := &run{T: t, flags: c.flags}
+	most := time.Duration(idleSeconds+c.seconds) * time.Second
 	got := c.try(r, size)
 	took := time.Since(r.began).Round(time.Millisecond)
 	t.Logf("size %d: %v, %s", size, took, cmp.Or(got, "no error"))

@@ -39,7 +39,8 @@ func readPage(t *harness.T) map[string]row {
 			continue
 		}
 		cells := strings.Split(line, "|")[1:]
-		what, q := strings.TrimSpace(cells[0]), quantity.FindStringSubmatch(cells[1])
+		what := strings.TrimSpace(cells[0])
+		q := quantity.FindStringSubmatch(cells[1])
 		if _, twice := rows[what]; twice || len(cells) != 5 {
 			t.Fatalf("this row comes twice, or does not have four cells: %s", line)
 		}
@@ -53,7 +54,8 @@ func readPage(t *harness.T) map[string]row {
 func TestPage(t *testing.T) { harness.Simulated(t, testPage) }
 
 func testPage(t *harness.T) {
-	rows, node := readPage(t), t.NewNode("node").Start().Ready()
+	rows := readPage(t)
+	node := t.NewNode("node").Start().Ready()
 	for _, c := range cases {
 		r, found := rows[c.what]
 		delete(rows, c.what)

@@ -61,7 +61,8 @@ func relayedCommand(r *run, size int) string {
 	origin := cluster.Nodes[0]
 	group := cluster.Find("elsewhere", func(g harness.Group) bool { return !slices.Contains(g.Members, origin.Addr) && g.Number > 0 })
 	tag := "{" + cluster.KeyIn(group, "tag") + "}"
-	r.nodes, r.began = cluster.Nodes, time.Now()
+	r.nodes = cluster.Nodes
+	r.began = time.Now()
 	return dial(origin).send("EXISTS", pieces(tag, size, longest)...).firstError()
 }
 

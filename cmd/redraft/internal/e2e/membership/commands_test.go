@@ -192,7 +192,8 @@ func testMemberReplace(t *harness.T, c *harness.SpreadCluster) {
 		c.Verify(next, keys)
 	}
 	for _, dead := range []bool{false, true} {
-		old, next := c.RootLeader(), c.Add()
+		old := c.RootLeader()
+		next := c.Add()
 		contact := old
 		if dead {
 			old.Kill()
@@ -202,7 +203,8 @@ func testMemberReplace(t *harness.T, c *harness.SpreadCluster) {
 		check(next, old)
 		term.says(whole)(term.at(next).Replace(ctx, old.Addr, next.Addr))
 
-		contact, id := c.Nodes[0], nodeID(next)
+		contact := c.Nodes[0]
+		id := nodeID(next)
 		if dead {
 			harness.Emptied(next)
 		}

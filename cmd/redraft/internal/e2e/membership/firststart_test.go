@@ -75,7 +75,8 @@ func testWaitForMasterIsLoggedOnce(t *harness.T) {
 			t.Fatal(err)
 		}
 		_, _ = conn.Read(make([]byte, 1))
-		_, _ = conn.SetLinger(0), conn.Close()
+		_ = conn.SetLinger(0)
+		_ = conn.Close()
 		if strings.Contains(p.LogText(), line) {
 			resets++
 		}

@@ -98,7 +98,8 @@ func TestRestoreBesideCluster(t *testing.T) { harness.Simulated(t, testRestoreBe
 
 func testRestoreBesideCluster(t *harness.T) {
 	nodes := t.StartCluster(3)
-	first, file := nodes[0], filepath.Join(t.TempDir(), "backup.rdb")
+	first := nodes[0]
+	file := filepath.Join(t.TempDir(), "backup.rdb")
 	tool := func(args ...string) {
 		t.Helper()
 		_, errs, status := t.Redraft(args...)

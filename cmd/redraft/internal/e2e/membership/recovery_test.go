@@ -25,7 +25,8 @@ func testLostData(t *harness.T) {
 	nodes[0].Args = append(nodes[0].Args, "--join", nodes[1].Addr)
 	for _, lost := range []string{"", "group-0/stable.db", "group-0/log", "node.json"} {
 		at := harness.Leader(t, nodes)
-		p, other := nodes[at], nodes[(at+1)%3]
+		p := nodes[at]
+		other := nodes[(at+1)%3]
 		p.Must("SET", "lost", lost)
 		p.Kill()
 		if err := os.RemoveAll(filepath.Join(p.Dir(), lost)); err != nil {

@@ -65,7 +65,8 @@ func testRefusedSourceIsNotReady(t *harness.T) {
 func startShard(t *harness.T) string {
 	t.Helper()
 	harness.RequirePrograms(t, "redis-server")
-	ports, dir := t.FreePorts(2), t.TempDir()
+	ports := t.FreePorts(2)
+	dir := t.TempDir()
 	port := strconv.Itoa(ports[0])
 	p := &harness.Node{T: t, Name: "redis-server", Bin: "redis-server", Addr: "127.0.0.1:" + port, Log: filepath.Join(dir, "redis.log"),
 		Args: []string{"--bind", "127.0.0.1", "--port", port, "--dir", dir, "--save", "", "--cluster-enabled", "yes",

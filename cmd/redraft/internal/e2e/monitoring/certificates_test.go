@@ -95,7 +95,8 @@ func testCertificateExpiry(t *harness.T) {
 func TestUntrustedCertificate(t *testing.T) { harness.AlwaysSimulated(t, testUntrustedCertificate) }
 
 func testUntrustedCertificate(t *harness.T) {
-	ca, until := authority.New(t), time.Now().AddDate(1, 0, 0)
+	ca := authority.New(t)
+	until := time.Now().AddDate(1, 0, 0)
 	nodes := certifiedCluster(t, ca, until)
 	cert, key := ca.Issue(authority.Leaf{Name: "node0", Until: until})
 	badCert, badKey := authority.New(t).Issue(authority.Leaf{Name: "node0", Until: until})

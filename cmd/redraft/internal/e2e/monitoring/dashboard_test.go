@@ -32,7 +32,8 @@ func testMetricNames(t *harness.T) {
 	cert, key := authority.New(t).Issue(authority.Leaf{Name: "node"})
 	lead.Must("CONFIG", "SET", "tls-cert-file", cert, "tls-key-file", key, "tls-auth-clients", "no", "tls-port", t.FreePort())
 	lead.Must("SET", "key", "value")
-	single, spread := awaitReports(lead), t.StartMonitoredSpread(1).Nodes[0].ScrapeText()
+	single := awaitReports(lead)
+	spread := t.StartMonitoredSpread(1).Nodes[0].ScrapeText()
 	if strings.Contains(single, "redraft_group_") {
 		t.Error("a cluster that is not spread has metrics of data groups")
 	}
@@ -113,7 +114,8 @@ func testDashboard(t *harness.T) {
 		}
 		x += p.GridPos.W
 		if x == columns {
-			x, y = 0, y+p.GridPos.H
+			x = 0
+			y = y + p.GridPos.H
 		}
 		if p.Type != "row" && len(p.Targets) == 0 {
 			t.Errorf("the panel %q has no query", p.Title)

@@ -121,7 +121,8 @@ func testMetricsOfCluster(t *harness.T) {
 	harness.Leader(t, nodes[1:])
 	redistest.Eventually(t, "a follower to count the election", func() error {
 		after := other.Scrape()
-		elections, terms := after["raft_leader_changes_total"]-before["raft_leader_changes_total"], after["raft_term"]-before["raft_term"]
+		elections := after["raft_leader_changes_total"] - before["raft_leader_changes_total"]
+		terms := after["raft_term"] - before["raft_term"]
 		if elections < 1 || elections > terms {
 			return fmt.Errorf("it has counted %v elections in %v terms", elections, terms)
 		}

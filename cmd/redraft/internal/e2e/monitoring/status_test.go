@@ -64,7 +64,8 @@ func testOverviewOfFailures(t *harness.T) {
 	if _, err := viewer.Do("PING"); err != nil {
 		t.Fatal(err)
 	}
-	resume, began := lead.Stall(), time.Now()
+	resume := lead.Stall()
+	began := time.Now()
 	if err := viewer.Send("INFO", "overview"); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +132,8 @@ func testOverviewOfSpreadCluster(t *harness.T) {
 		t.Fatalf("after RAFT SPREAD, got %+v", c)
 	}
 	cluster.Admin("RAFT", "DRAIN", asked.Addr)
-	c, keys := awaitOverview(asked, "Healthy"), int64(0)
+	c := awaitOverview(asked, "Healthy")
+	keys := int64(0)
 	for _, g := range c.Groups {
 		keys += g.Keys
 	}
@@ -151,7 +153,8 @@ func testOverviewOfSpreadCluster(t *harness.T) {
 func TestStatusOfMigration(t *testing.T) { harness.Loopback(t, testStatusOfMigration) }
 
 func testStatusOfMigration(t *harness.T) {
-	source, nodes := t.NewRedis("--repl-diskless-sync-delay", "0"), t.MonitoredCluster(harness.AvoidElections()...)
+	source := t.NewRedis("--repl-diskless-sync-delay", "0")
+	nodes := t.MonitoredCluster(harness.AvoidElections()...)
 	lead, asked := nodes[0], nodes[1]
 	status := "status -p " + asked.Port()
 	lead.Must("REPLICAOF", "127.0.0.1", source.Port())

@@ -22,7 +22,8 @@ while mirror(source, target) != b"current":
     pass
 `)
 	const debug = "--enable-debug-command"
-	nodes, target := t.StartCluster(2, "--changes-keep-bytes", "1mb", debug, "yes"), t.StartRedis(debug, "yes")
+	nodes := t.StartCluster(2, "--changes-keep-bytes", "1mb", debug, "yes")
+	target := t.StartRedis(debug, "yes")
 	for _, p := range nodes {
 		p.MustAll("INCR n", "RPUSH l a b c", "LMOVE l m LEFT RIGHT", "SADD s 1 2 3", "SPOP s", "XADD x * f v", "ZADD z 1 a 2 b", "ZADD z INCR 0.1 a",
 			"ZPOPMIN z", "SET renewed v EX 100", "PERSIST renewed", "HINCRBYFLOAT h f 0.1", "GET n")

@@ -26,14 +26,16 @@ func testOperationsDist(t *harness.T) {
 	harness.RequireOperations(t)
 	harness.RequirePrograms(t, "make", "dpkg", "dpkg-deb")
 	h := newHosts(t, 1)[0]
-	archs, image := []string{runtime.GOARCH}, "no"
+	archs := []string{runtime.GOARCH}
+	image := "no"
 	if harness.Nightly() {
 		archs = []string{"amd64", "arm64"}
 	}
 	if exec.Command("docker", "version").Run() == nil {
 		image = "yes"
 	}
-	dist, repo := t.TempDir(), "redraft-test-"+strings.ToLower(rand.Text())
+	dist := t.TempDir()
+	repo := "redraft-test-" + strings.ToLower(rand.Text())
 	build := func(dist, image string) {
 		cmd := exec.Command("make", "-C", harness.Repository, "dist", "DIST="+dist, "DIST_ARCHS="+strings.Join(archs, " "),
 			"DIST_IMAGE="+image, "IMAGE="+repo)

@@ -149,7 +149,8 @@ func startHAProxy(t *harness.T, nodes []*harness.Node) *harness.Node {
 	t.Helper()
 	_, text, _ := strings.Cut(pageSteps(t, "docs/load-balancer.md", "Use the leader")[0].script, "<<'EOF'\n")
 	text, _, _ = strings.Cut(text, "    server ")
-	addr, file := "127.0.0.1:"+t.FreePort(), filepath.Join(t.TempDir(), "haproxy.cfg")
+	addr := "127.0.0.1:" + t.FreePort()
+	file := filepath.Join(t.TempDir(), "haproxy.cfg")
 	text = strings.Replace(text, ":6380", addr, 1)
 	for _, p := range nodes {
 		text += "    server " + p.Name + " " + p.Addr + "\n"

@@ -77,7 +77,8 @@ func (h *host) run(script string) (string, error) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "nsenter", "--target", fmt.Sprint(h.pid), "--mount", "--net", "--pid",
 		"sh", "-ec", `cd "$0"; PATH=/usr/local/sbin:/usr/local/bin:$PATH; unset MAKEFLAGS MAKELEVEL`+"\n"+script, h.source)
-	cmd.Stdin, cmd.WaitDelay = strings.NewReader(strings.Repeat("\n", 10)), redistest.Timeout
+	cmd.Stdin = strings.NewReader(strings.Repeat("\n", 10))
+	cmd.WaitDelay = redistest.Timeout
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		err = fmt.Errorf("on %s, this has failed with %w:\n%s\nIts output:\n%s", h.addr, err, script, out)

@@ -62,7 +62,8 @@ func (m *machine) DialContext(ctx context.Context, _, addr string) (net.Conn, er
 // newMachineNode returns a node that runs a command line of a page in a directory of its own on a machine. The node is not started.
 func newMachineNode(t *harness.T, m *machine, command string) *harness.Node {
 	t.Helper()
-	name, dir := m.id, t.TempDir()
+	name := m.id
+	dir := t.TempDir()
 	args := strings.Fields(command)[1:]
 	for i, a := range args {
 		if a == "data" || a == "secret" {

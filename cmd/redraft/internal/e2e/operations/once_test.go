@@ -63,7 +63,8 @@ func oncePrograms(t *harness.T) map[string][]string {
 		examples[block[1]] += block[2]
 	}
 	const dir = "cmd/redraft/internal/e2e/operations/testdata/once/"
-	program, source := filepath.Join(t.TempDir(), "program"), t.WriteFile("main.go", t.ReadRepository(dir+"main.go.txt")+examples["go"])
+	program := filepath.Join(t.TempDir(), "program")
+	source := t.WriteFile("main.go", t.ReadRepository(dir+"main.go.txt")+examples["go"])
 	if out, err := t.Command("go", "build", "-o", program, source).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -136,7 +137,8 @@ func (w *onceWriter) finish(t *harness.T) {
 		t.Fatalf("%s: %v", w.name, err)
 	}
 	list := harness.SortedTexts(w.nodeFor(w.name+":list").Must("LRANGE", w.name+":list", "0", "-1"))
-	extra, distinct := int(w.counter())-counted, len(slices.Compact(list))
+	extra := int(w.counter()) - counted
+	distinct := len(slices.Compact(list))
 	t.Logf("%s: %d INCRs, %d too many; %d LPUSHes, %d doubled, %d lost", w.name, counted, extra, pushed, len(list)-distinct, pushed-distinct)
 	if distinct != pushed || extra < 0 || w.mode != "bare" && (extra > 0 || len(list) > pushed) {
 		t.Errorf("%s: the data differ from the writes", w.name)

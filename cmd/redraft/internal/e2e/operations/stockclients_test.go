@@ -188,7 +188,8 @@ func (a *application) awaitWrite(t *harness.T, after time.Time) (ended time.Time
 // checkWrites checks that a node has all acknowledged writes, and returns their number.
 func (a *application) checkWrites(t *harness.T, p *harness.Node) int {
 	t.Helper()
-	writes, present := a.acknowledged(), map[any]bool{}
+	writes := a.acknowledged()
+	present := map[any]bool{}
 	for _, member := range p.Must("SMEMBERS", a.name).([]any) {
 		present[member] = true
 	}

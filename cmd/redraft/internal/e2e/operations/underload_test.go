@@ -72,7 +72,8 @@ type loadedCluster struct {
 
 // startLoadedCluster installs this version on all hosts. The three nodes run program until they are restarted.
 func startLoadedCluster(t *harness.T, program string) *loadedCluster {
-	c, bin := &loadedCluster{t: t, hosts: newHosts(t, 7)}, t.TempDir()
+	c := &loadedCluster{t: t, hosts: newHosts(t, 7)}
+	bin := t.TempDir()
 	for _, h := range c.hosts {
 		h.must("mkdir -p bin; mount --bind " + bin + " bin")
 		c.nodes = append(c.nodes, &harness.Node{T: t, Name: h.addr, Addr: h.addr + ":6379", On: loggedIn{h.machine}})
@@ -96,9 +97,11 @@ func startLoadedCluster(t *harness.T, program string) *loadedCluster {
 // step runs each block of a section once. If there are hosts, the first block runs on these instead of those that it names.
 func (c *loadedCluster) step(page, heading string, hosts ...*host) {
 	c.t.Helper()
-	began, before := time.Now(), c.writers.Count()
+	began := time.Now()
+	before := c.writers.Count()
 	for i, s := range pageSteps(c.t, "docs/"+page+".md", heading) {
-		s.script, s.output = withPassword+s.script, nil
+		s.script = withPassword + s.script
+		s.output = nil
 		if i == 0 && len(hosts) > 0 {
 			s.where = "# on all hosts"
 			s.runOn(c.t, hosts)

@@ -19,7 +19,8 @@ func testChangesThroughFailover(t *harness.T) {
 	harness.SkipIfShort(t)
 	nodes := t.StartCluster(3)
 	at := harness.Leader(t, nodes)
-	leader, other := nodes[at], nodes[(at+1)%3]
+	leader := nodes[at]
+	other := nodes[(at+1)%3]
 	leader.Insist("CONFIG", "SET", "changes-keep-bytes", "67108864")
 	written := 0
 	write := func() (lastKey string) {

@@ -217,7 +217,8 @@ func checkReadOnly(t *harness.T, follower *harness.Node) {
 	for _, c := range [][3]string{{"yes", "1", "READONLY"}, {"no", "0", "<nil>"}} {
 		follower.Must("CONFIG", "SET", "replica-read-only", c[0])
 		_, err := follower.Ask("SET", "k", "v")
-		shown, info := client.Field(follower.Must("CONFIG", "GET", "slave-read-only"), "slave-read-only"), infoOf(follower)["slave_read_only"]
+		shown := client.Field(follower.Must("CONFIG", "GET", "slave-read-only"), "slave-read-only")
+		info := infoOf(follower)["slave_read_only"]
 		if shown != c[0] || info != c[1] || !strings.HasPrefix(fmt.Sprint(err), c[2]) {
 			t.Errorf("replica-read-only %s: CONFIG GET says %v, INFO %s, and SET returns %v", c[0], shown, info, err)
 		}

@@ -83,7 +83,8 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 		_, err := c.Do("SET", prefix+strconv.Itoa(i), megabyte(i))
 		switch {
 		case err == nil:
-			i, since = i+1, time.Time{}
+			i = i + 1
+			since = time.Time{}
 		case since.IsZero() && refusedForSpace(err):
 			since = time.Now()
 		case !refusedForSpace(err) || time.Since(since) > 3*time.Second:
@@ -109,7 +110,8 @@ func TestFullDisks(t *testing.T) { harness.Simulated(t, testFullDisks) }
 func testFullDisks(t *harness.T) {
 	nodes := startOnSmallDisks(t, []int{96, 96, 96}, harness.PatientFlags...)
 	at := harness.Leader(t, nodes)
-	lead, follower := nodes[at], nodes[(at+1)%3]
+	lead := nodes[at]
+	follower := nodes[(at+1)%3]
 	for round, p := range []*harness.Node{lead, follower} {
 		n, err := fill(t, nodes, p, "key")
 		if !refusedForSpace(err) || n < 20 {

@@ -49,7 +49,8 @@ func testIdleConnections(t *harness.T) {
 				"--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "no").Start().Ready()
 			addr, config := p.Addr, (*tls.Config)(nil)
 			if name == "TLS" {
-				addr, config = "127.0.0.1:"+strconv.Itoa(tlsPort), who.ClientConfig("localhost")
+				addr = "127.0.0.1:" + strconv.Itoa(tlsPort)
+				config = who.ClientConfig("localhost")
 			}
 			p.Must("SET", "key", "value")
 			before := residentKB(t, p)

@@ -56,7 +56,8 @@ func (p place) expectOneEntry(groups ...harness.Group) {
 
 // inlineCommands sends a text file, as redis-cli --pipe does. It too counts the best of three attempts.
 func inlineCommands(p place) {
-	c, least := p.dial(), int64(math.MaxInt64)
+	c := p.dial()
+	least := int64(math.MaxInt64)
 	for attempt := 0; attempt < 3 && least > 1; attempt++ {
 		before := p.applied(p.group)
 		if _, err := io.WriteString(c, strings.Repeat("SET "+p.tag+" 'a b'\r\n\r\nGET "+p.tag+"\n", 100)); err != nil {

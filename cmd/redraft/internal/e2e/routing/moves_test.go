@@ -72,7 +72,8 @@ func underLoad(change func(), clients int, places ...place) {
 }
 
 func sendUntil(stop *atomic.Bool, c harness.Pipeline, first int) error {
-	all, prefix := kinds(), c.Tag
+	all := kinds()
+	prefix := c.Tag
 	for i := first; !stop.Load(); i++ {
 		c.Tag = prefix + strconv.Itoa(i)
 		r := request{kind: all[i%len(all)], conn: c}

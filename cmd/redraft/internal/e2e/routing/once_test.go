@@ -243,7 +243,8 @@ func TestOnceLikeOthers(t *testing.T) { harness.AlwaysSimulated(t, testOnceLikeO
 
 func testOnceLikeOthers(t *harness.T) {
 	p := t.StartCluster(1)[0]
-	c, monitor := harness.NewPipeline(t, p, "{a}"), t.DialWire(p.Addr, 2)
+	c := harness.NewPipeline(t, p, "{a}")
+	monitor := t.DialWire(p.Addr, 2)
 	monitor.Expect("MONITOR", "OK")
 	c.Run("RAFT ONCE a INCR n", "1")
 	monitor.ExpectPushed(`"INCR" "n"`)

@@ -14,7 +14,8 @@ func TestIndexChangeInScript(t *testing.T) {
 }
 
 func indexChangeInScript(p place) {
-	c, index := p.dial(), p.newName()
+	c := p.dial()
+	index := p.newName()
 	c.Send("EVAL return(redis.call(unpack(ARGV))) 0 FT.CREATE "+index+" SKIPINITIALSCAN SCHEMA n NUMERIC", "HSET @a n 1")
 	c.Expect("OK", "1")
 	if got := harness.AsText(p.root.Must("FT.SEARCH", index, "*", "LIMIT", "0", "0")); got != "[1]" {

@@ -23,7 +23,8 @@ func TestLagDuringGather(t *testing.T) { harness.AlwaysSimulated(t, testLagDurin
 func testLagDuringGather(t *harness.T) {
 	c := startSpread(t, 4)
 	rounds := []round{c.place(t, home).newRound(), c.place(t, localCopy).newRound(), c.place(t, relay).newRound()}
-	root, resume := rounds[0].root, rounds[0].node.Stall()
+	root := rounds[0].root
+	resume := rounds[0].node.Stall()
 	root.Must("RAFT", "GATHER")
 	redistest.Eventually(t, "one group", func() bool { return client.Field(root.Must("RAFT", "MOVES"), "mode") == "single" })
 	time.Sleep(electionTime) // the node knows no leader any more, so it sends no write whose outcome could stay unknown
@@ -66,7 +67,8 @@ func (p place) victims() (a, b *harness.Node, healthy harness.Group) {
 // groupDown sends a pipeline at the moment when the group of its first write fails, and another one when that is known.
 func groupDown(p place) {
 	first, second, healthy := p.victims()
-	c, other := p.dial(), "{"+p.KeyIn(healthy, p.newName())+"}"
+	c := p.dial()
+	other := "{" + p.KeyIn(healthy, p.newName()) + "}"
 	first.Kill()
 	second.Kill()
 	for _, when := range []string{"unknown", "known"} {

@@ -21,7 +21,8 @@ func TestRelayedPipelines(t *testing.T) {
 // readsRunOnce: the rounds that another group needs do not repeat relayed reads.
 func readsRunOnce(p place) {
 	const n = 200
-	c, local := p.dial(), p.place(p.t, home).tag
+	c := p.dial()
+	local := p.place(p.t, home).tag
 	c.Run("SET @k v", "OK", "SET @pad "+strings.Repeat("v", 300_000), "OK") // the query buffer grows
 	p.Node(p.group.Leader).Must("CONFIG", "RESETSTAT")
 	c.Send(slices.Repeat([]string{"SET " + local + " v", "PFCOUNT " + local + "h", "GET @k"}, n)...)
@@ -48,7 +49,8 @@ func heapMiB() int {
 
 // unreadReplies: the origin holds few relayed replies, also if another group needs a second round.
 func unreadReplies(p place) {
-	c, local := p.dial(), p.place(p.t, home).tag
+	c := p.dial()
+	local := p.place(p.t, home).tag
 	c.Run("SET @large "+strings.Repeat("v", 1<<20), "OK")
 	before := heapMiB()
 	c.Send(slices.Concat([]string{"INCR " + local, "PFCOUNT " + local + "h", "INCR " + local},

@@ -114,7 +114,8 @@ func TestSearchInClusterMode(t *testing.T) {
 func TestBuildWaitsForMemory(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		c := t.StartUnspread(3)
-		p, schema := c.RootLeader(), "SCHEMA"
+		p := c.RootLeader()
+		schema := "SCHEMA"
 		for i := range 20 {
 			schema += fmt.Sprintf(" text AS t%d TEXT", i)
 		}

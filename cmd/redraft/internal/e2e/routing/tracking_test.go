@@ -43,7 +43,8 @@ func (c *tracker) receive(lines ...string) (replies []string) {
 		}
 		event := strings.ReplaceAll(c.Out.String(), c.tag, "@")
 		if !strings.Contains(event, "invalidate") {
-			event, replies = lines[len(replies)], append(replies, event)
+			replies = append(replies, event)
+			event = lines[len(replies)-1]
 		}
 		c.events = append(c.events, event)
 	}
@@ -108,7 +109,8 @@ func tracking(p place) {
 // trackingRace lets another client change a key while the pipeline that reads it is in flight.
 func trackingRace(p place, delay time.Duration) {
 	c := p.track("")
-	writer, lines := p.writerFor(c), []string{"INCR @n", "GET @k", "INCR @n"}
+	writer := p.writerFor(c)
+	lines := []string{"INCR @n", "GET @k", "INCR @n"}
 	c.send(lines...)
 	time.Sleep(delay)
 	writer.Run("SET @k new", "OK")

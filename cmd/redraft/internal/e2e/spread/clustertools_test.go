@@ -54,7 +54,8 @@ func layout(p *harness.Node, nodes []*harness.Node) string {
 		if lines[addr] != nil || f[3] == "-" && epochs[f[6]] {
 			p.T.Fatalf("%s repeats a node or an epoch: %s", p.Name, line)
 		}
-		lines[addr], epochs[f[6]] = f, true
+		lines[addr] = f
+		epochs[f[6]] = true
 		names[f[0]] = strconv.Itoa(slices.IndexFunc(nodes, func(n *harness.Node) bool { return n.Addr == addr }))
 	}
 	var texts []string
@@ -78,9 +79,11 @@ func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
 		if own == "gone" {
 			continue
 		}
-		p, role := nodes[i], map[bool]string{true: "master", false: "slave"}[own[0] == '[']
+		p := nodes[i]
+		role := map[bool]string{true: "master", false: "slave"}[own[0] == '[']
 		redistest.Eventually(t, "the layout at "+p.Name, func() error {
-			got, said := layout(p, nodes), p.Must("ROLE").([]any)[0]
+			got := layout(p, nodes)
+			said := p.Must("ROLE").([]any)[0]
 			if got != want || said != role {
 				return fmt.Errorf("%s as %s, want %s", got, said, want)
 			}
@@ -317,7 +320,8 @@ func TestAtomicMigrationReference(t *testing.T) { harness.Processes(t, testAtomi
 
 func testAtomicMigration(t *harness.T) {
 	const atomic = "--cluster-use-atomic-slot-migration"
-	cli, nodes := clusterCLI(redistest.Valkey91.Program(t, "cli")), t.StartAlone(3, toolFlags("--redis-version", "8.6")...)
+	cli := clusterCLI(redistest.Valkey91.Program(t, "cli"))
+	nodes := t.StartAlone(3, toolFlags("--redis-version", "8.6")...)
 	seed := nodes[0].Addr
 	cli.run(t, "create", seed, nodes[1].Addr, nodes[2].Addr)
 	nodes[0].Must("SET", "k596", "v")

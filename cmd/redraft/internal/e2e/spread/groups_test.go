@@ -19,7 +19,8 @@ const spreadKeys = 300
 // expectEven checks that n data groups have about equally many slots, and that their home nodes have all keys.
 func expectEven(c *harness.SpreadCluster, n int) {
 	c.T.Helper()
-	groups, keys := c.Groups()[1:], int64(0)
+	groups := c.Groups()[1:]
+	keys := int64(0)
 	for _, g := range groups {
 		if share := slots.Count / n; len(groups) != n || g.Slots.Len() < share*8/10 || g.Slots.Len() > share*12/10 {
 			c.T.Fatalf("want %d groups with about %d slots each, got %v", n, share, groups)
@@ -159,7 +160,8 @@ func testSpreadGrows(t *harness.T) {
 		c.Add()
 	}
 	redistest.Eventually(t, "six groups with slots, and three memberships for each node", func() error {
-		groups, memberships := c.Groups()[1:], map[string]int{}
+		groups := c.Groups()[1:]
+		memberships := map[string]int{}
 		for _, g := range groups {
 			for _, addr := range g.Members {
 				memberships[addr]++

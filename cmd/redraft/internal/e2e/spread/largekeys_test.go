@@ -70,22 +70,26 @@ func moveLargeKey(t *harness.T, kind largeKind, size int64, busy bool) {
 	size = cmp.Or(kind.size, size)
 	kind.fill(from, key, size)
 	c.Settle()
-	length, before := from.Must(kind.length, key).(int64), termsOf(c)
+	length := from.Must(kind.length, key).(int64)
+	before := termsOf(c)
 
-	w, lines := &workload{t: t}, []string{"INCR {$K}counter"}
+	w := &workload{t: t}
+	lines := []string{"INCR {$K}counter"}
 	defer w.stop()
 	if busy {
 		lines = kind.busy
 	}
 	slot := w.timed(from, key, lines...)
-	source, target := w.timed(from, c.KeyAt(from, "other"), "INCR $K"), w.timed(to, c.KeyAt(to, "other"), "INCR $K")
+	source := w.timed(from, c.KeyAt(from, "other"), "INCR $K")
+	target := w.timed(to, c.KeyAt(to, "other"), "INCR $K")
 	began := time.Now()
 	c.Move(strconv.Itoa(harness.KeySlot(key)), to)
 	took := time.Since(began)
 	time.Sleep(time.Second) // the source frees the key
 	w.stop()
 
-	after, rounds := termsOf(c), w.rounds[0].Load()
+	after := termsOf(c)
+	rounds := w.rounds[0].Load()
 	t.Logf("%d MB in %.1f s, beside %d commands; longest pause: source %d ms, target %d ms, slot %d ms; terms %v, then %v", size>>20,
 		took.Seconds(), rounds*int64(len(lines)), source.Milliseconds(), target.Milliseconds(), slot.Milliseconds(), before, after)
 	if busy {

@@ -129,7 +129,8 @@ func (r relayCase) commands(t *harness.T) {
 func (r relayCase) large(t *harness.T) {
 	random := make([]byte, 400_000)
 	_, _ = rand.Read(random) // never fails
-	c, value := r.dial(t, r.origin), hex.EncodeToString(random)
+	c := r.dial(t, r.origin)
+	value := hex.EncodeToString(random)
 	c.Run("SET @large "+value, "OK", "GET @large", value, "GET @n", "2", "GET @large", value, "GET @large", value)
 	c.Run("APPEND @long "+value, "800000", "APPEND @long "+value, "1600000")
 	if _, err := c.Do("RESTORE", r.tag+"copy", "0", dumpLarge(t, c, "@long")); err != nil {
@@ -224,7 +225,8 @@ func (r relayCase) counting(t *harness.T) {
 	if here, there := monitors[0].Reply(), monitors[1].Reply(); !strings.Contains(here, "SETRANGE") || !strings.Contains(there, "ECHO") {
 		t.Errorf("the monitor of the origin got %q, and that of the member %q", here, there)
 	}
-	here, there := r.origin.Must("INFO", "commandstats").(string), r.home.Must("INFO", "commandstats").(string)
+	here := r.origin.Must("INFO", "commandstats").(string)
+	there := r.home.Must("INFO", "commandstats").(string)
 	if !strings.Contains(here, "setrange:calls=1,") || !strings.Contains(here, "strlen:calls=2,") || strings.Contains(there, "strlen") {
 		t.Errorf("the origin has counted\n%s\nand the member\n%s", here, there)
 	}
@@ -243,7 +245,8 @@ func (r relayCase) counting(t *harness.T) {
 func (r relayCase) slotMoves(t *harness.T) {
 	waiter, _ := r.block(t, "BLPOP @moving 0", 1)
 	reader, _ := r.block(t, "XREAD BLOCK 0 STREAMS @stream $", 2)
-	c, n := r.dial(t, r.origin), 0
+	c := r.dial(t, r.origin)
+	n := 0
 	for _, to := range []*harness.Node{r.origin, r.home} {
 		r.Admin("RAFT", "MOVE", strconv.Itoa(harness.KeySlot(r.tag)), "TO", to.Addr)
 		for limit := time.Now().Add(harness.SettleTimeout); r.Owner(r.tag).Home != to.Addr && time.Now().Before(limit); n += 2 {
@@ -344,7 +347,8 @@ func (r relayCase) memberStops(t *harness.T) {
 func dumpLarge(t *harness.T, c harness.Pipeline, key string) string {
 	t.Helper()
 	c.Send("DUMP " + key)
-	in, size := bufio.NewReader(c), 0
+	in := bufio.NewReader(c)
+	size := 0
 	if _, err := fmt.Fscanf(in, "$%d\n", &size); err != nil || size <= maxItemBytes {
 		t.Fatalf("a payload of %d bytes needs no parts: %v", size, err)
 	}

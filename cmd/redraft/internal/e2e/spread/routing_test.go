@@ -59,7 +59,8 @@ func (r *routingCase) spreading(t *harness.T) {
 		w.count(r.relayCase, p, "{a}", "{b}", "{c}", "{d}")
 		c := r.dial(t, p) // all its writes are silent, so that the first one to be refused is
 		w.repeat("silent at "+p.Name, func(n int) error {
-			key, value := "silent"+p.Name, strconv.Itoa(n+1)
+			key := "silent" + p.Name
+			value := strconv.Itoa(n + 1)
 			return c.Check("RAFT CONSISTENCY session", "OK", "CLIENT REPLY SKIP", "", "INCR "+key, "", "GET "+key, value)
 		})
 	}
@@ -67,19 +68,22 @@ func (r *routingCase) spreading(t *harness.T) {
 	w.awaitRounds()
 	r.Spread()
 	w.awaitRounds()
-	r.relayCase.home, r.tag = r.Nodes[0], r.tagAt(r.Nodes[0])
+	r.relayCase.home = r.Nodes[0]
+	r.tag = r.tagAt(r.Nodes[0])
 	members := r.SpreadCluster.Home(r.Nodes[0]).Members
 	r.origin = r.Nodes[slices.IndexFunc(r.Nodes, func(p *harness.Node) bool { return !slices.Contains(members, p.Addr) })]
 }
 
 func (r *routingCase) moves(t *harness.T) {
-	w, other := &workload{t: t}, r.tagAt(r.Nodes[2])
+	w := &workload{t: t}
+	other := r.tagAt(r.Nodes[2])
 	defer w.stop()
 	for _, p := range r.Nodes {
 		w.count(r.relayCase, p, r.tag, other)
 	}
 	w.queue(r.relayCase, r.origin, r.Nodes[0], r.tag)
-	payload, writers := r.largePayload(t), []*harness.Node{r.origin, r.member(r.Nodes[0])}
+	payload := r.largePayload(t)
+	writers := []*harness.Node{r.origin, r.member(r.Nodes[0])}
 	for i, to := range []int{1, 0, 3, 0} {
 		w.awaitRounds()
 		c := r.dial(t, writers[i%2])
@@ -97,7 +101,8 @@ func (r *routingCase) moves(t *harness.T) {
 func (r *routingCase) largePayload(t *harness.T) string {
 	random := make([]byte, 300_000)
 	_, _ = rand.Read(random) // never fails
-	c, half := r.dial(t, r.Nodes[0]), hex.EncodeToString(random)
+	c := r.dial(t, r.Nodes[0])
+	half := hex.EncodeToString(random)
 	c.Run("APPEND @long "+half, "600000", "APPEND @long "+half, "1200000")
 	payload := dumpLarge(t, c, "@long")
 	c.Run("DEL @long", "1")
@@ -226,7 +231,8 @@ func (r *routingCase) inClusterMode(t *harness.T) {
 
 // leaving drains a node with clients in all groups.
 func (r *routingCase) leaving(t *harness.T) {
-	p, w := r.member(r.Nodes[0]), &workload{t: t}
+	p := r.member(r.Nodes[0])
+	w := &workload{t: t}
 	defer w.stop()
 	var tags []string
 	var serve []func()

@@ -34,7 +34,8 @@ func expectClusterScan(c *harness.SpreadCluster, options string, want []string, 
 	var got []string
 	for cursor, more := "0", true; more; more = cursor != "0" {
 		page := follow(c, c.Nodes[1], "CLUSTERSCAN "+cursor+" "+options).([]any)
-		cursor, got = page[0].(string), append(got, harness.SortedTexts(page[1])...)
+		cursor = page[0].(string)
+		got = append(got, harness.SortedTexts(page[1])...)
 		if between != nil {
 			between()
 		}
@@ -169,7 +170,8 @@ func testSlotCommandsReference(t *harness.T) {
 			"CLUSTER":                  "REPLICATE NO ONE, GETSLOTMIGRATIONS",
 		},
 	} {
-		theirs, ours := startClusterReference(t, r), t.StartAlone(1, "--redis-version", "8.6")[0]
+		theirs := startClusterReference(t, r)
+		ours := t.StartAlone(1, "--redis-version", "8.6")[0]
 		for name, variants := range commands {
 			for variant := range strings.SplitSeq(variants, ", ") {
 				words := strings.Fields(name + " " + variant)

@@ -116,7 +116,8 @@ func psync(p *harness.Node, id, offset string) (*client.Conn, []string) {
 		p.T.Cleanup(func() { _ = c.Close() })
 		_, err = fmt.Fprintf(c, "PSYNC %s %s\r\n", id, offset)
 	}
-	in, line := bufio.NewReader(c), ""
+	in := bufio.NewReader(c)
+	line := ""
 	for err == nil && strings.TrimSpace(line) == "" { // the node sends empty lines until it has a snapshot
 		line, err = in.ReadString('\n')
 	}
@@ -135,7 +136,8 @@ func testSpreadEndsStream(t *harness.T) {
 	harness.SkipIfShort(t)
 	archive := t.TempDir()
 	c := t.StartUnspread(1)
-	p, archiving := c.Nodes[0], c.Add("--archive-dir", archive)
+	p := c.Nodes[0]
+	archiving := c.Add("--archive-dir", archive)
 	c.Fill(20)
 	before := p.AppliedIndex()
 	replica, position := psync(p, "?", "-1")

@@ -99,7 +99,8 @@ func testSpreadMaxmemory(t *harness.T) {
 		limit = max(limit, p.Figure("memory", "used_memory")+room)
 	}
 	small.Must("CONFIG", "SET", "maxmemory", fmt.Sprint(limit), "maxmemory-policy", "allkeys-lru")
-	value, tags := strings.Repeat("v", size), map[*harness.Node]string{small: c.KeyAt(small, "s"), large: c.KeyAt(large, "l")}
+	value := strings.Repeat("v", size)
+	tags := map[*harness.Node]string{small: c.KeyAt(small, "s"), large: c.KeyAt(large, "l")}
 	key := func(p *harness.Node, i int) string { return fmt.Sprintf("{%s}%d", tags[p], i) }
 	for i := range room / size * 3 / 2 {
 		large.Insist("SET", key(large, i), value)

@@ -19,7 +19,8 @@ func testSpreadKeyspace(t *harness.T) {
 	c := t.StartUnspread(4, "--enable-debug-command", "yes")
 	first := c.Nodes[0]
 	first.Must("DEBUG", "POPULATE", fmt.Sprint(keys))
-	names, digest := harness.SortedTexts(first.Must("KEYS", "*")), first.Must("DEBUG", "DIGEST")
+	names := harness.SortedTexts(first.Must("KEYS", "*"))
+	digest := first.Must("DEBUG", "DIGEST")
 	values := first.Must(append([]string{"MGET"}, names...)...)
 	digests := first.Must(append([]string{"DEBUG", "DIGEST-VALUE"}, names[:20]...)...)
 	expect := func(p *harness.Node, want any, words ...string) {

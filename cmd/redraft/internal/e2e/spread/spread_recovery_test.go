@@ -25,7 +25,8 @@ func testSalvageGroup(t *harness.T) {
 	harness.AwaitVoters(t, c.Nodes[0], 5)
 	c.Fill(keys / 2)
 	group := c.Groups()[1]
-	survivor, dead := c.Node(group.Members[0]), []*harness.Node{c.Node(group.Members[1]), c.Node(group.Members[2])}
+	survivor := c.Node(group.Members[0])
+	dead := []*harness.Node{c.Node(group.Members[1]), c.Node(group.Members[2])}
 	survivor.Must("SAVE") // so the copy has a snapshot, and entries after it
 	c.Fill(keys)
 	c.Verify(survivor, keys)
@@ -88,7 +89,9 @@ func testRecoverSpread(t *harness.T) {
 	const keys = 200
 	c := t.StartSpread(4, "--request-timeout", "2000")
 	c.Fill(keys)
-	first, second, groups := c.Nodes[0], c.Nodes[1], c.Groups()[1:]
+	first := c.Nodes[0]
+	second := c.Nodes[1]
+	groups := c.Groups()[1:]
 	c.Verify(first, keys)
 	c.Verify(second, keys)
 	id, _ := first.Status("cluster_id")

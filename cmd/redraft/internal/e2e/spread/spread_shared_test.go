@@ -18,7 +18,8 @@ func testSpreadSharedState(t *harness.T) {
 		keys = append(keys, c.KeyAt(p, "key"))
 	}
 	for i, p := range c.Nodes[:2] {
-		next, name := c.Nodes[i+1], fmt.Sprint("name", i)
+		next := c.Nodes[i+1]
+		name := fmt.Sprint("name", i)
 		inAllGroups := func(want string, command func(key string) []string) {
 			t.Helper()
 			for _, key := range keys {

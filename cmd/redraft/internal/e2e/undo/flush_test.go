@@ -48,7 +48,9 @@ func TestUndoFlushAll(t *testing.T) {
 }
 
 func undoFlushAll(t *harness.T, c *harness.SpreadCluster) {
-	old, fresh, p := harness.Size(500, 100_000), harness.Size(50, 1000), c.Nodes[1]
+	old := harness.Size(500, 100_000)
+	fresh := harness.Size(50, 1000)
+	p := c.Nodes[1]
 	c.Fill(old)
 	pipe := harness.NewPipeline(t, p, "t")
 	pipe.Send("SELECT 3", "SET other 1", "SELECT 0", "SET changed old", "SET last 1", "FLUSHALL", "SET changed new")

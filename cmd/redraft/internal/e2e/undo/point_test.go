@@ -55,7 +55,8 @@ func testSpreadPointInTime(t *harness.T) {
 	c.Fill(keys)
 	c.Spread()
 	p.MustAll("SET k early", "ACL SETUSER alice on")
-	index, early := p.AppliedIndex(), between()
+	index := p.AppliedIndex()
+	early := between()
 	p.Must("SET", "k", "late")
 	late := between()
 	check := func(restored *harness.Node, want string) {

@@ -44,7 +44,8 @@ func (w *directoryWriter) beginUpload() {
 
 // piecesAndEffects moves a slot from another node to the first one, with each kind of record.
 func (s spreadWriter) piecesAndEffects(other *harness.Node) {
-	c, slot := s.cluster, strconv.Itoa(harness.KeySlot("{pieces}"))
+	c := s.cluster
+	slot := strconv.Itoa(harness.KeySlot("{pieces}"))
 	c.Move(slot, other)
 	for i := range 40 {
 		n := strconv.Itoa(i)

@@ -124,7 +124,8 @@ func (s spreadWriter) salvage() {
 
 // moves moves a slot between the home groups of two nodes. It cancels an attempt in each direction, and deletes keys that were sent.
 func (s spreadWriter) moves(other *harness.Node) {
-	c, slot := s.cluster, strconv.Itoa(harness.KeySlot(ballastTag))
+	c := s.cluster
+	slot := strconv.Itoa(harness.KeySlot(ballastTag))
 	here, there := c.Home(s.node).Number, c.Home(other).Number
 	resume := func() {
 		s.do("CONFIG", "SET", "cluster-move-rate", "0")

@@ -185,7 +185,8 @@ func answerTo(p *harness.Node, words []string) (string, error) {
 			return "", err
 		}
 		parts := answer.([]any)
-		words[2], changes = parts[0].(string), append(changes, parts[1].([]any)...)
+		words[2] = parts[0].(string)
+		changes = append(changes, parts[1].([]any)...)
 		if harness.AsText(parts[2]) == "current" {
 			return harness.AsText(changes), nil
 		}

@@ -38,9 +38,11 @@ func testEmptiedNodeOfPreviousVersion(t *harness.T) {
 	first.Start().Ready().Must("SET", "k", "v")
 	for _, p := range []*harness.Node{withID, samePort} {
 		usual := append(p.Args, "--replica", "yes") // so that the first node stays the leader
-		p.Bin, p.Args = old, slices.Concat(usual, []string{"--join", first.Addr})
+		p.Bin = old
+		p.Args = slices.Concat(usual, []string{"--join", first.Addr})
 		p.Start().Ready()
-		p.Bin, p.Args = "", usual
+		p.Bin = ""
+		p.Args = usual
 		harness.Emptied(p).Start().Ready().Expect([]string{"k"}, []string{"v"})
 	}
 }

@@ -27,7 +27,8 @@ func statusInUpgrade(t *harness.T, release harness.Release) {
 	expect := func(groups int) {
 		for _, p := range []*harness.Node{present, earlier} {
 			var c overview.Cluster
-			err, keys := json.Unmarshal([]byte(t.MustRun("status", "--json", "--wait", "30s", "-p", p.Port())), &c), int64(0)
+			err := json.Unmarshal([]byte(t.MustRun("status", "--json", "--wait", "30s", "-p", p.Port())), &c)
+			keys := int64(0)
 			for _, g := range c.Groups {
 				keys += g.Keys
 			}

@@ -25,7 +25,8 @@ func testUpgrade(t *harness.T) {
 	}
 	for _, release := range harness.Releases() {
 		t.Run("from "+release.Commit, func(t *harness.T) {
-			old, level := t.OldProgram(release), release.Level
+			old := t.OldProgram(release)
+			level := release.Level
 			t.Run("one group", func(t *harness.T) {
 				t.Parallel()
 				upgrade(t, fmt.Sprint(level), old)
@@ -69,7 +70,8 @@ func upgrade(t *harness.T, level, old string) {
 	}
 	harness.AwaitVoters(t, nodes[0], 3)
 	replies := versionedReplies(t, nodes[0])
-	w, writes := harness.StartWriters(nodes, 4), harness.Size(200, 500)
+	w := harness.StartWriters(nodes, 4)
+	writes := harness.Size(200, 500)
 	for i, p := range nodes {
 		w.Await(t, w.Count()+writes)
 		p.Stop()

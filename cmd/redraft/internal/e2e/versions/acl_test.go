@@ -42,7 +42,9 @@ func TestLoadKeepsClients(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		file := t.WriteFile("users.acl", "user kept on nopass +ping\n")
 		p := t.NewNode("node", "--redis-version", "8.6", "--aclfile", file).Start().Ready()
-		admin, kept, gone := p.Talk(), p.Talk(), harness.NewPipeline(t, p, "tag")
+		admin := p.Talk()
+		kept := p.Talk()
+		gone := harness.NewPipeline(t, p, "tag")
 		p.MustAll("ACL SETUSER kept +echo", "ACL SETUSER gone on nopass +ping")
 		kept("AUTH kept x", "OK")
 		gone.Run("AUTH gone x", "OK")

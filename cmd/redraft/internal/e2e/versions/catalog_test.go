@@ -26,7 +26,8 @@ func TestCatalogReference(t *testing.T) {
 	harness.Loopback(t, func(t *harness.T) {
 		theirs := catalogOf(t.StartReference(redistest.Redis86))
 		maps.Copy(theirs, catalogOf(t.StartReference(redistest.Valkey91)))
-		ours, unused := catalogOf(t.NewNode("node", as86...).Start().Ready()), maps.Clone(catalogExceptions)
+		ours := catalogOf(t.NewNode("node", as86...).Start().Ready())
+		unused := maps.Clone(catalogExceptions)
 		for _, entry := range slices.Sorted(maps.Keys(theirs)) {
 			if name, _, isOption := strings.Cut(entry, " "); ours[entry] || isOption && !ours[name] {
 				continue

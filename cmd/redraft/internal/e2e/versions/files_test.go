@@ -20,8 +20,10 @@ func TestFilesOfReferences(t *testing.T) {
 }
 
 func testFilesOf(t *harness.T, server redistest.Reference) {
-	file, real := t.WriteFile("server.conf", "masterauth pw\n"), t.NewRedis()
-	real.Bin, real.Args = server.Program(t, "server"), slices.Insert(real.Args, 0, file)
+	file := t.WriteFile("server.conf", "masterauth pw\n")
+	real := t.NewRedis()
+	real.Bin = server.Program(t, "server")
+	real.Args = slices.Insert(real.Args, 0, file)
 	real.Start().Loaded()
 	for _, category := range harness.SortedTexts(real.Must("ACL", "CAT")) {
 		real.Must("ACL", "SETUSER", "u", "-@"+category)

@@ -15,7 +15,8 @@ func TestTrafficAtFollower(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		nodes := t.StartCluster(3)
 		leader := harness.Leader(t, nodes)
-		p, long := nodes[(leader+1)%3], strings.Repeat("x", 100)
+		p := nodes[(leader+1)%3]
+		long := strings.Repeat("x", 100)
 		say := p.Talk()
 		say("CONFIG SET commandlog-request-larger-than 128 commandlog-reply-larger-than 108", "OK")
 		say("HOTKEYS START METRICS 1 NET COUNT 2 DURATION 5", "OK")

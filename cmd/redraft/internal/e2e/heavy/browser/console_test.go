@@ -112,7 +112,8 @@ func TestConsole(t *testing.T) { harness.Loopback(t, testConsole) }
 func testConsole(t *harness.T) {
 	b := startBrowser(t)
 	nodes := harness.StartWatched(t)
-	watched, overview := nodes[2], func() string { return b.evaluate("document.querySelector('main').innerText") }
+	watched := nodes[2]
+	overview := func() string { return b.evaluate("document.querySelector('main').innerText") }
 	b.do(chromedp.Navigate("http://" + watched.MonitoredAt()))
 	harness.AwaitLeaderShown(t, nodes, overview, "Healthy")
 	b.expect("window.loadedOnce = 'yes'", "yes")
@@ -166,7 +167,8 @@ func browseKeys(b *browser, p *harness.Node) {
 func TestConsoleWork(t *testing.T) { harness.Loopback(t, testConsoleWork) }
 
 func testConsoleWork(t *harness.T) {
-	b, old := startBrowser(t), t.StartRedis("--repl-diskless-sync-delay", "0")
+	b := startBrowser(t)
+	old := t.StartRedis("--repl-diskless-sync-delay", "0")
 	c := &harness.SpreadCluster{T: t, Nodes: t.MonitoredCluster(harness.AvoidElections()...)}
 	b.do(chromedp.Navigate("http://" + c.Nodes[0].MonitoredAt()))
 	b.click("#nodes a[href*='" + c.Nodes[2].MonitoredAt() + "']")

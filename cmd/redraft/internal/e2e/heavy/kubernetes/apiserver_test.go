@@ -25,12 +25,14 @@ type apiServer struct {
 }
 
 func newAPIServer() http.Handler {
-	s, mux := &apiServer{objects: map[string]json.RawMessage{}}, http.NewServeMux()
+	s := &apiServer{objects: map[string]json.RawMessage{}}
+	mux := http.NewServeMux()
 	var groups metav1.APIGroupList
 	for group, kinds := range map[string][]string{
 		"": {"Secret", "Service"}, "apps": {"StatefulSet"}, "policy": {"PodDisruptionBudget"}, "monitoring.coreos.com": {"ServiceMonitor"},
 	} {
-		prefix, list := "/api/v1", metav1.APIResourceList{GroupVersion: path.Join(group, "v1")}
+		prefix := "/api/v1"
+		list := metav1.APIResourceList{GroupVersion: path.Join(group, "v1")}
 		if group != "" {
 			prefix = "/apis/" + list.GroupVersion
 			versions := []metav1.GroupVersionForDiscovery{{GroupVersion: list.GroupVersion, Version: "v1"}}

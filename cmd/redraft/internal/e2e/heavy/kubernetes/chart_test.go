@@ -36,7 +36,8 @@ func testChartDefaults(t *harness.T) {
 	h := newHelm(t)
 	h.must("", "lint", "--strict", chart)
 	h.must("{enabled: true, resources: {limits: {memory: 0.5Gi}}}", "lint", "--strict", chart)
-	o, other := h.apply(""), decodeObjects(t, h.must("", "template", "other", chart))
+	o := h.apply("")
+	other := decodeObjects(t, h.must("", "template", "other", chart))
 	c := o.verify()
 	expectAll(t, map[string]bool{
 		"the Secret shows the password":     len(o.password()) == 32 && c.Get("requirepass") == o.password(),
@@ -56,7 +57,8 @@ func testChartValues(t *harness.T) {
 	if len(o.secrets) > 0 {
 		t.Error("the chart has created a Secret beside the operator's")
 	}
-	o.secrets["own"], o.secrets["certificate"] = ownSecret(), tlsSecret(t, authority.New(t))
+	o.secrets["own"] = ownSecret()
+	o.secrets["certificate"] = tlsSecret(t, authority.New(t))
 	c := o.verify()
 	for name, want := range map[string]string{
 		"port": "0", "tls-cluster": "yes", "http-tls": "yes", "tls-auth-clients": "no", "sentinel-master-name": "orders",

@@ -103,7 +103,8 @@ func (p *pod) hostname() string {
 // start creates the pod's container, and waits until its liveness probe succeeds.
 func (p *pod) start(o *objects) {
 	k := p.kubelet
-	p.objects, k.last = o, k.last.Next()
+	p.objects = o
+	k.last = k.last.Next()
 	args := []string{"run", "--detach", "--name", p.container, "--no-healthcheck", "--network", k.name, "--ip", k.last.String(),
 		"--dns", "127.0.0.1", "--network-alias", o.set.Spec.ServiceName, "--network-alias", p.hostname()}
 	for name, value := range o.environment(p.name) {
@@ -118,7 +119,8 @@ func (p *pod) start(o *objects) {
 
 // limitFlags returns Docker's flags for the memory limit and the security contexts.
 func (p *pod) limitFlags() []string {
-	c, user := p.objects.container(), p.objects.set.Spec.Template.Spec.SecurityContext
+	c := p.objects.container()
+	user := p.objects.set.Spec.Template.Spec.SecurityContext
 	return []string{
 		fmt.Sprint("--memory=", c.Resources.Limits.Memory().Value()),
 		fmt.Sprintf("--user=%d:%d", *user.RunAsUser, *user.RunAsGroup),
@@ -131,7 +133,8 @@ func (p *pod) limitFlags() []string {
 
 // mountFlags prepares the volumes, and returns Docker's flags for them. As in Kubernetes, they belong to root and to fsGroup.
 func (p *pod) mountFlags() (flags []string) {
-	dirs, group := p.objects.volumes(p.claim), *p.objects.set.Spec.Template.Spec.SecurityContext.FSGroup
+	dirs := p.objects.volumes(p.claim)
+	group := *p.objects.set.Spec.Template.Spec.SecurityContext.FSGroup
 	for _, m := range p.objects.container().VolumeMounts {
 		check(p.t, exec.Command("chgrp", "-R", fmt.Sprint(group), dirs[m.Name]).Run())
 		check(p.t, os.Chmod(dirs[m.Name], os.ModeSetgid|0o770))
@@ -190,7 +193,8 @@ func (p *pod) get(scheme, port, path string, timeout time.Duration) (string, err
 // DialContext connects to a port at the present address of the pod, from within its network namespace. It ignores the host in addr.
 func (p *pod) DialContext(ctx context.Context, _, addr string) (conn net.Conn, err error) {
 	_, port, _ := net.SplitHostPort(addr)
-	network, done := p.network.Load(), make(chan struct{})
+	network := p.network.Load()
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine

@@ -139,7 +139,8 @@ func (o *objects) target(service, name string) string {
 
 // environment returns the variables of a pod.
 func (o *objects) environment(pod string) map[string]string {
-	env, fields := map[string]string{}, map[string]string{"metadata.name": pod, "metadata.namespace": namespace}
+	env := map[string]string{}
+	fields := map[string]string{"metadata.name": pod, "metadata.namespace": namespace}
 	for _, e := range o.container().Env {
 		if ref := e.ValueFrom.SecretKeyRef; ref == nil {
 			env[e.Name] = fields[e.ValueFrom.FieldRef.FieldPath]
