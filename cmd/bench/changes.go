@@ -68,8 +68,8 @@ func printConsumed(rounds []feedSample) {
 	writes := 0
 	longest := time.Duration(0)
 	for _, s := range rounds {
-		received = received + s.changes
-		writes = writes + s.total
+		received += s.changes
+		writes += s.total
 		longest = max(longest, s.lag)
 	}
 	fmt.Printf("    the consumer got %d changes for %d writes, and was current %.1f ms after the last reply (at most %.1f ms)\n",

@@ -81,7 +81,7 @@ func (c *consumer) fetch(options ...string) (current bool) {
 	}
 	current = string(c.line('+')) == "current"
 	if count > 0 {
-		c.changes = c.changes + count
+		c.changes += count
 		c.last = time.Now()
 	}
 	for range probes {

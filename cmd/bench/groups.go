@@ -72,9 +72,9 @@ func nodeMemory(o *options, names []string) error {
 		for _, n := range c.nodes {
 			all, errResident := resident(n)
 			data, errData := dataBytes(n)
-			sum = sum + data
+			sum += data
 			most = max(most, data)
-			residents = residents + all
+			residents += all
 			err = errors.Join(err, errResident, errData)
 		}
 		c.stop()

@@ -179,7 +179,8 @@ func probe(addr, name string, args ...string) (stop func() (time.Duration, error
 		from := bufio.NewReader(conn)
 		for ; err == nil && ctx.Err() == nil; time.Sleep(2 * time.Millisecond) {
 			began := time.Now()
-			if _, err = conn.Write(request); err == nil {
+			_, err = conn.Write(request)
+			if err == nil {
 				err = skipReplies(from, 1)
 			}
 			longest = max(longest, time.Since(began))

@@ -298,12 +298,12 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 	good := 0
 	switch {
 	case c.failed && isWait:
-		c.open = c.open - c.answered
+		c.open -= c.answered
 		c.answered = 0
 		c.failed = false
 	case !a.endsCommand:
 	case c.failed:
-		c.open = c.open - 1
+		c.open--
 		c.failed = false
 	case a.completes:
 		good = 1
@@ -311,7 +311,7 @@ func (l *loop) count(c *connection, a awaitedReply, reply []byte, now time.Time)
 		c.answered++
 	}
 	if a.endsBatch {
-		good = good + c.answered
+		good += c.answered
 		c.answered = 0
 	}
 	c.open -= good

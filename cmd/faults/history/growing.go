@@ -192,7 +192,8 @@ func (g *monotonicValue) checkSessions() {
 			continue
 		}
 		_, aged := maxStaleness(e.Level)
-		if e.reads() && (e.Level == "session" || aged && !strings.HasPrefix(e.Level, "bounded")) && size < last[e.Conn] {
+		hasSession := e.Level == "session" || aged && !strings.HasPrefix(e.Level, "bounded")
+		if e.reads() && hasSession && size < last[e.Conn] {
 			g.fault("its own connection had seen %d before %v", last[e.Conn], e)
 		}
 		last[e.Conn] = max(last[e.Conn], size)

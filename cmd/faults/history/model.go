@@ -235,7 +235,7 @@ func operations(events []*Event) []porcupine.Operation {
 	for _, e := range events {
 		end := int64(e.Returned)
 		switch {
-		case !e.linear() || e.Outcome == NotApplied || e.Outcome == Unknown && e.reads():
+		case !e.linear(), e.Outcome == NotApplied, e.Outcome == Unknown && e.reads():
 			continue
 		case e.Outcome == Unknown:
 			end = math.MaxInt64 // it may still be applied

@@ -108,7 +108,8 @@ func applyDocument(s keyState, e *Event) (string, keyState) {
 func (h *History) checkSearches() (violations []string) {
 	written := map[string]bool{}
 	for _, e := range h.events {
-		if isDocument(e.key()) && (e.Verb() == "HSET" || e.Verb() == "JSON.SET") && e.Outcome != NotApplied {
+		writesDocument := isDocument(e.key()) && (e.Verb() == "HSET" || e.Verb() == "JSON.SET")
+		if writesDocument && e.Outcome != NotApplied {
 			written[e.key()+"="+e.Words[2]] = true
 		}
 	}

@@ -144,7 +144,8 @@ func (n *Namespaces) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked: the thread is in the other namespace, and ends with this goroutine
-		if err = linux.EnterNetwork(n.inside); err == nil {
+		err = linux.EnterNetwork(n.inside)
+		if err == nil {
 			conn, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
 	}()

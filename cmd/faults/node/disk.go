@@ -62,7 +62,8 @@ func (n *Node) FillDisk(leave int64) error {
 	defer func() { _ = f.Close() }()
 	piece := make([]byte, 64<<10)
 	for err == nil && (leave == 0 || space.Bfree > least) {
-		if _, err = f.Write(piece); err == nil {
+		_, err = f.Write(piece)
+		if err == nil {
 			err = syscall.Statfs(n.Dir, &space)
 		}
 	}

@@ -89,7 +89,8 @@ func (n *Node) LosePower(rnd *rand.Rand) error {
 	n.Kill()
 	n.mounts = n.mounts[:len(n.mounts)-1]
 	for till := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
-		if err = syscall.Unmount(n.Dir, 0); !errors.Is(err, syscall.EBUSY) || time.Now().After(till) {
+		err = syscall.Unmount(n.Dir, 0)
+		if !errors.Is(err, syscall.EBUSY) || time.Now().After(till) {
 			break
 		}
 	}

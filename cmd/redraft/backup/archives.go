@@ -152,7 +152,9 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 	}
 	needsBase := func() bool {
 		unconnected := r.newest.Path == "" || r.newest.Index+1 < entries.First
-		return entries.First != 0 && last > r.newest.Index && (unconnected || now.Sub(r.newest.began) >= baseInterval)
+		old := now.Sub(r.newest.began) >= baseInterval
+		hasNewEntries := entries.First != 0 && last > r.newest.Index
+		return hasNewEntries && (unconnected || old)
 	}
 	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that only fails may need the space
 		return
@@ -186,8 +188,12 @@ func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
 			continue
 		}
 		files, err := archive.List(a.bases.dir)
-		if err != nil || i == 0 && !slices.ContainsFunc(files, func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }) {
-			return err // nothing precedes it, so it need not be read
+		if err != nil {
+			return err
+		}
+		precedesBase := func(f archive.File) bool { return max(f.First, f.Last) <= base.Index }
+		if i == 0 && !slices.ContainsFunc(files, precedesBase) {
+			return nil // nothing precedes it, so it need not be read
 		}
 		if err := verify(base.Path); err != nil {
 			log.Warn("a base of the archive is damaged, so the files before it stay", "file", base.Path, "error", err)

@@ -122,7 +122,7 @@ func (l *labeled) Read(p []byte) (int, error) {
 	if l.left > 0 {
 		n, err := l.body.Read(p)
 		l.sum = snapshot.Checksum(l.sum, p[:n])
-		l.left = l.left - int64(n)
+		l.left -= int64(n)
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
@@ -183,7 +183,8 @@ func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name 
 			_ = disk.Remove(temporary.Name()) // the first error is the cause
 		}
 	}()
-	if _, err = io.Copy(temporary, from); err == nil {
+	_, err = io.Copy(temporary, from)
+	if err == nil {
 		err = temporary.Sync()
 	}
 	if err = errors.Join(err, temporary.Close()); err != nil {
@@ -212,5 +213,6 @@ func verify(path string) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(snapshot.Verify(f), f.Close())
+	err = snapshot.Verify(f)
+	return errors.Join(err, f.Close())
 }

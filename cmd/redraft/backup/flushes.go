@@ -89,7 +89,7 @@ func (s *flushStep) continues(f *Flush) bool {
 func (f *Flush) add(s *flushStep) {
 	f.steps = append(f.steps, s)
 	f.Entries = append(f.Entries, EntryName(s.group, s.Index))
-	f.Keys = f.Keys + s.Keys
+	f.Keys += s.Keys
 	f.slots = f.slots.Union(s.Slots)
 }
 
@@ -117,7 +117,8 @@ func (f *Flush) Caveats(all []*Flush) (caveats []string) {
 // mayBeMistakenFor reports whether another flush came first and hit more keys, or was so close that their steps may be mixed up.
 func (f *Flush) mayBeMistakenFor(other *Flush) bool {
 	isClose := f.steps[0].Part && other.steps[0].Part && f.Time.Sub(other.Time).Abs() <= maxStepGap
-	return other != f && other.Keys > 0 && (isClose || other.Keys > f.Keys && !other.Time.After(f.Time))
+	isEarlierAndLarger := other.Keys > f.Keys && !other.Time.After(f.Time)
+	return other != f && other.Keys > 0 && (isClose || isEarlierAndLarger)
 }
 
 // beforeFlush is a Machine that leaves out a flush, and the rest of its entry. The writes before it in the same entry were acknowledged

@@ -186,7 +186,8 @@ func writeSnapshot(m *fsm.Machine, dir string) (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return file.Name(), errors.Join(write(file), file.Close())
+	err = write(file)
+	return file.Name(), errors.Join(err, file.Close())
 }
 
 // addMovingSlots adds the slots that a source has given, and that their target has not taken.
@@ -209,7 +210,11 @@ func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
 // mayHaveTaken reports whether the target of an attempt may have taken its slots. It remembers only the last attempt of each source.
 func mayHaveTaken(target *fsm.Ownership, a fsm.Attempt) bool {
 	last := target.ArrivalFrom(a.From)
-	return last != nil && (last.Number > a.Number || last.Number == a.Number && last.Outcome == ownership.Taken)
+	if last == nil {
+		return false
+	}
+	taken := last.Number == a.Number && last.Outcome == ownership.Taken
+	return taken || last.Number > a.Number
 }
 
 // dropOutdated removes the groups whose files end long before those of the others. It returns an error if a backup is newer than all.

@@ -106,7 +106,9 @@ func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
 		index--
 	}
 	for _, base := range bases {
-		if base.Index > index || base.Time.UnixMilli() > timestamp || base.Groups > 0 && r.Catalog.hasLogsOfGroups() {
+		afterTarget := base.Index > index || base.Time.UnixMilli() > timestamp
+		superseded := base.Groups > 0 && r.Catalog.hasLogsOfGroups()
+		if afterTarget || superseded {
 			continue
 		}
 		err := r.load(ctx, base)

@@ -115,7 +115,8 @@ func (r *series) list(own bool) ([]seriesFile, error) {
 	for _, name := range names {
 		rest, isRDB := strings.CutSuffix(name.Name(), ".rdb")
 		words := strings.SplitN(rest, "-", 4)
-		if !isRDB || len(words) < 4 || words[0] != r.kind || own && words[3] != r.node || !name.Type().IsRegular() {
+		inSeries := isRDB && len(words) == 4 && words[0] == r.kind && name.Type().IsRegular()
+		if !inSeries || own && words[3] != r.node {
 			continue
 		}
 		began, badTime := time.Parse(nameTime, words[1])

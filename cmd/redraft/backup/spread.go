@@ -308,7 +308,11 @@ func (p *part) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err
 		case e.Op == snapshot.OpAux && kept: // it belongs to the key before it
 			out.Aux(string(e.Key), e.Value)
 		case e.Op == snapshot.OpKey:
-			kept = db != 0 && isRoot || db == 0 && p.used.Has(int(command.Slot(e.Key)))
+			if db == 0 {
+				kept = p.used.Has(int(command.Slot(e.Key)))
+			} else {
+				kept = isRoot
+			}
 			if kept {
 				err = p.in.CopyKey(e, out)
 			} else {

@@ -94,7 +94,8 @@ func (s *State) Merge() (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	err = errors.Join(s.write(file), file.Close())
+	err = s.write(file)
+	err = errors.Join(err, file.Close())
 	for _, g := range s.groups {
 		err = errors.Join(err, os.Remove(g.path))
 	}

@@ -49,7 +49,8 @@ func beginChange(r *http.Request, p *page, conn *observe.Conn, step string) (err
 	if r.Form.Has("element") {
 		p.Change.Target.Element = new(r.Form.Get("element"))
 	}
-	if err = fillSummary(p, conn); err == nil {
+	err = fillSummary(p, conn)
+	if err == nil {
 		err = useCurrentData(conn, p.Query.DB)
 	}
 	if err == nil {

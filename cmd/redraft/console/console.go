@@ -168,7 +168,8 @@ func (c *console) servePage(fill filler) responder {
 			return err
 		}
 		defer conn.Close()
-		if err = p.parse(w, r); err == nil {
+		err = p.parse(w, r)
+		if err == nil {
 			err = fill(r, p, conn)
 		}
 		if err == nil {

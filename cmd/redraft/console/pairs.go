@@ -52,7 +52,8 @@ func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.C
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
-	_, _ = near.Close(), far.Close()
+	_ = near.Close()
+	_ = far.Close()
 	return nil, err
 }
 

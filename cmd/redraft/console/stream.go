@@ -24,7 +24,8 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	if err = c.streams.enter("Too many pages of this console are open. This one goes on when another is closed."); err == nil {
+	err = c.streams.enter("Too many pages of this console are open. This one goes on when another is closed.")
+	if err == nil {
 		defer c.streams.leave()
 	}
 	tick := time.NewTicker(observe.Interval)
@@ -41,7 +42,8 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 			return nil
 		case <-tick.C:
 		}
-		if err = c.admit(r); err == nil {
+		err = c.admit(r)
+		if err == nil {
 			err = conn.CheckLogin()
 		}
 	}

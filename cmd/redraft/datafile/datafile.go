@@ -147,7 +147,7 @@ func (fs *Files) add(path string) error {
 	}
 	size, err := f.Seek(0, io.SeekEnd)
 	fs.files = append(fs.files, file{f, size})
-	fs.size = fs.size + size
+	fs.size += size
 	return err
 }
 

@@ -129,7 +129,9 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 	replies, err := c.pipeline(itemBytes, commands...)
 	if len(replies) > 0 {
 		// An ACL may deny the settings; that is no error. A node that refuses a client says why, and then closes the connection.
-		if first := replies[0].err; first != nil && (err != nil || login != Login{} || NeedsLogin(first)) {
+		first := replies[0].err
+		firstMatters := err != nil || login != Login{} || NeedsLogin(first)
+		if first != nil && firstMatters {
 			err = first
 		}
 	}

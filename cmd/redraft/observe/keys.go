@@ -203,8 +203,8 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 		keys, err := c.measure(names)
 		for _, k := range keys {
 			biggest = append(biggest, k)
-			seen = seen + 1
-			total = total + k.memory.number()
+			seen++
+			total += k.memory.number()
 		}
 		slices.SortStableFunc(biggest, func(a, b keyInfo) int { return cmp.Compare(b.memory.number(), a.memory.number()) })
 		biggest = biggest[:min(len(biggest), bigRows)]
@@ -227,5 +227,8 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 
 // isKeyDenied reports whether the user may run a command, but not on this key.
 func isKeyDenied(err error) bool {
-	return Refused(err, "NOPERM") && (strings.Contains(err.Error(), " keys ") || strings.HasSuffix(err.Error(), " a key"))
+	if !Refused(err, "NOPERM") {
+		return false
+	}
+	return strings.Contains(err.Error(), " keys ") || strings.HasSuffix(err.Error(), " a key")
 }

@@ -36,7 +36,8 @@ func (c *Conn) Sample() (*Sample, error) {
 	if withPast {
 		c.past = parsePast(s.info, now)
 	}
-	s.past, c.starting = c.past, s.info["raft_joined"] == "0"
+	s.past = c.past
+	c.starting = s.info["raft_joined"] == "0"
 	s.cluster, err = overview.Parse(info.text)
 	if errors.Is(err, overview.ErrNoOverview) {
 		s.cluster, err = c.earlierOverview()

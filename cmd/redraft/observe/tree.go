@@ -105,8 +105,8 @@ func (t tree) rows(parent branch, limit, levels int) (rows []Row) {
 			row.Children = t.rows(b, nestedRows, levels-1)
 		}
 		rows = append(rows, row)
-		restKeys = restKeys - len(b.names)
-		restBytes = restBytes - b.bytes
+		restKeys -= len(b.names)
+		restBytes -= b.bytes
 	}
 	if restKeys > 0 {
 		rows = append(rows, t.row(Cell{formatCount(int64(len(branches)-limit)) + " more", Faint}, restKeys, restBytes))

@@ -124,6 +124,7 @@ func (p plot) connect(from, to observe.Point, colour string) {
 		x := dot(from.X+(to.X-from.X)*step/steps, right)
 		y := dot(1-from.Y-(to.Y-from.Y)*step/steps, bottom)
 		cell := &p[y/4][x/2]
-		cell.dots, cell.colour = cell.dots|bits[y%4][x%2], colour
+		cell.dots |= bits[y%4][x%2]
+		cell.colour = colour
 	}
 }

@@ -34,7 +34,8 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	if _, err = tea.NewProgram(m, tea.WithContext(ctx), tea.WithFPS(20)).Run(); errors.Is(err, tea.ErrInterrupted) {
+	_, err = tea.NewProgram(m, tea.WithContext(ctx), tea.WithFPS(20)).Run()
+	if errors.Is(err, tea.ErrInterrupted) {
 		return nil
 	}
 	return err
@@ -63,10 +64,11 @@ func (w *watcher) sample(ctx context.Context) (s *observe.Sample, err error) {
 	if err == nil {
 		s, err = w.conn.Sample()
 	}
+	stillUsable := w.conn != nil && observe.Refused(err) && !observe.NeedsLogin(err)
 	switch {
 	case err == nil && len(s.Others()) > 0: // a node that starts does not know them yet
 		w.others = s.Others()
-	case err != nil && (w.conn == nil || !observe.Refused(err) || observe.NeedsLogin(err)):
+	case err != nil && !stillUsable:
 		w.moveOn()
 	}
 	return s, err

@@ -111,7 +111,8 @@ func (a *adder) run(ctx context.Context, from source, keepExisting bool) (r Adde
 	r.Skipped = a.skipped.len()
 	r.Bytes = a.progress.bytes.Load()
 	r.FirstKept = a.firstKept
-	if err = a.checkEvictions(ctx, evicted); keepExisting && errors.Is(err, errEvicted) {
+	err = a.checkEvictions(ctx, evicted)
+	if keepExisting && errors.Is(err, errEvicted) {
 		a.progress.say("warning: %v", err) // a cache that is in use evicts all the time
 		return r, nil
 	}

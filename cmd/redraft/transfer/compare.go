@@ -122,7 +122,10 @@ func (c *comparer) visit(ctx context.Context, p pair, keys []string) error {
 	for _, d := range found {
 		if d.unsupported && c.SkipUnsupported {
 			c.skipped.add(p.to.number, d.key)
-		} else if c.differing.add(p.to.number, d.key) {
+			continue
+		}
+		isNew := c.differing.add(p.to.number, d.key)
+		if isNew {
 			c.report(describe(p.to.number, d.key) + ": " + d.what)
 		}
 	}
@@ -194,10 +197,13 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 
 // compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's deadline was calculated.
 func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
-	switch deadline := max(from.deadline, to.deadline); {
+	deadline := max(from.deadline, to.deadline)
+	oneIsMissing := from.typ == "" || to.typ == ""
+	expired := deadline != 0 && deadline <= now+clockSlack
+	switch {
 	case from == to:
 		return ""
-	case (from.typ == "" || to.typ == "") && deadline != 0 && deadline <= now+clockSlack: // it has expired on one side first
+	case oneIsMissing && expired: // it has expired on one side first
 		return ""
 	case from.typ != to.typ:
 		return missingOr(from.typ != "", to.typ != "", "the type is "+to.typ+" in redraft, and "+resp.OneLine(from.typ)+" at the other server")

@@ -45,7 +45,7 @@ func (s *keySet) add(db int, key string) {
 		s.keys[db] = map[string]bool{}
 	}
 	s.keys[db][key] = true
-	s.bytes = s.bytes + len(key) + keyOverhead
+	s.bytes += len(key) + keyOverhead
 }
 
 // take removes all keys, and returns them.
@@ -183,7 +183,8 @@ func parseEvent(channel, payload string) (db int, key string, ok bool) {
 		key = payload
 	}
 	db, err := strconv.Atoi(number)
-	return db, key, err == nil && db >= 0 && (kind == "__keyevent" || kind == "__keyspace")
+	isEvent := kind == "__keyevent" || kind == "__keyspace"
+	return db, key, isEvent && err == nil && db >= 0
 }
 
 func (w *watcher) unsubscribe() {
@@ -242,7 +243,8 @@ func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 		reason = "a database was flushed or swapped, or the configuration has changed"
 		w.fingerprint = fingerprint
 	}
-	if w.changed.takeOverflow() {
+	overflowed := w.changed.takeOverflow()
+	if overflowed {
 		reason = "too many keys have changed"
 	}
 	return reason, err

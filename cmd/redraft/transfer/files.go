@@ -103,7 +103,8 @@ func (s *fileSource) addKeys(ctx context.Context) error {
 			}
 			s.progress.visited(1)
 			key := string(k.Name)
-			if seen.check(k.DB, key, i < len(s.files)-1) {
+			duplicate := seen.check(k.DB, key, i < len(s.files)-1)
+			if duplicate {
 				return nil
 			}
 			if payload := k.Payload(s.now()); payload == nil {
@@ -135,7 +136,7 @@ func (b *batcher) add(db int, key string, d dump) {
 	b.next.to = b.writer.target.database(db)
 	b.next.keys = append(b.next.keys, key)
 	b.next.dumps = append(b.next.dumps, d)
-	b.bytes = b.bytes + size
+	b.bytes += size
 	if size > batchBytes {
 		b.flush()
 		b.workers.running.Wait()

@@ -271,7 +271,10 @@ func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 				w.changed.add(db, key)
 			}
 		}
-		im.mustCompare = w.streams.takeOverflow() || im.mustCompare
+		overflowed := w.streams.takeOverflow()
+		if overflowed {
+			im.mustCompare = true
+		}
 		if w.trusted && !w.heard.Load() {
 			im.progress.say("%s has sent no keyspace event; in case they are off, all keys are compared", m.addr)
 			im.mustCompare = true

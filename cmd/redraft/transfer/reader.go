@@ -25,7 +25,12 @@ type reader struct {
 // askAll sends commands one right after the other, and returns their replies.
 func (r *reader) askAll(commands ...command) []any {
 	values := make([]any, len(commands))
-	r.stopped = r.stopped || r.failed != nil || !r.yield(commands)
+	if r.failed != nil {
+		r.stopped = true
+	}
+	if !r.stopped {
+		r.stopped = !r.yield(commands)
+	}
 	if r.stopped {
 		return values
 	}
@@ -107,7 +112,8 @@ func resumeAll(ctx context.Context, d database, running []coroutine) error {
 		for _, c := range running {
 			if asked, more := c.next(); more {
 				c.asked = len(asked)
-				commands, waiting = append(commands, asked...), append(waiting, c)
+				commands = append(commands, asked...)
+				waiting = append(waiting, c)
 			}
 		}
 		running = waiting

@@ -54,7 +54,8 @@ func (s *server) reroute(addr string, err error) {
 	defer s.mu.Unlock()
 	r := &s.routes
 	r.leader = s.movedTo(err)
-	if len(r.members) > 0 && r.members[0] == addr && (!isReply(err) || hasCode(err, "CLUSTERDOWN", "LOADING")) {
+	unavailable := !isReply(err) || hasCode(err, "CLUSTERDOWN", "LOADING")
+	if unavailable && len(r.members) > 0 && r.members[0] == addr {
 		r.members = append(r.members[1:], addr)
 	}
 }
@@ -123,7 +124,11 @@ func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
 		}
 		writes = failed
 		moved := slices.ContainsFunc(failed, func(w *keyWrite) bool { return hasCode(w.err, "MOVED") })
-		if pause := attempt > 0 || !moved; time.Now().After(giveUp) || pause && !sleep(ctx, retryPause) {
+		retry := !time.Now().After(giveUp)
+		if retry && (attempt > 0 || !moved) { // the first redirection is followed without a pause
+			retry = sleep(ctx, retryPause)
+		}
+		if !retry {
 			return cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, failed[0].err))
 		}
 		if moved || d.slotOwners() != nil {

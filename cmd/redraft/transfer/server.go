@@ -43,8 +43,9 @@ func (e Endpoint) advise(err error) error {
 // ParseURL parses redis://[[user]:password@]host[:port], or the same with rediss:// for TLS. Errors do not contain the password.
 func ParseURL(text string) (Endpoint, error) {
 	u, err := url.Parse(text)
+	isRedisURL := err == nil && (u.Scheme == "redis" || u.Scheme == "rediss")
 	switch {
-	case err != nil || u.Scheme != "redis" && u.Scheme != "rediss" || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
+	case !isRedisURL || u.Hostname() == "" || u.RawQuery != "" || u.Fragment != "":
 		return Endpoint{}, errors.New("write the address as redis://user:password@host:port, or with rediss:// for TLS; " +
 			"user, password and port may be left out, and special characters are written as %XX")
 	case u.Path != "" && u.Path != "/" && u.Path != "/0":
@@ -278,7 +279,11 @@ func (d database) pipeline(ctx context.Context, commands []command) ([]result, e
 			giveUp = time.Now().Add(retryFor)
 		}
 		d.reroute(addr, err)
-		if !d.connected || !d.isRepeatable(err) || time.Now().After(giveUp) || !sleep(ctx, retryPause) {
+		retry := d.connected && d.isRepeatable(err) && !time.Now().After(giveUp)
+		if retry {
+			retry = sleep(ctx, retryPause)
+		}
+		if !retry {
 			return nil, cmp.Or(context.Cause(ctx), fmt.Errorf("%s: %w", d.addr, err))
 		}
 	}

@@ -57,7 +57,8 @@ func open(ctx context.Context, o Options) (*sides, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = s.openSource(ctx); err == nil {
+	err = s.openSource(ctx)
+	if err == nil {
 		err = checkAllKeys(ctx, s.target)
 	}
 	if err != nil {

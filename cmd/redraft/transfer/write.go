@@ -123,7 +123,8 @@ func (w *writer) skipRefused(ctx context.Context, p pair, key string, refusal er
 
 // countSkipped counts a key that is left out, and reports whether it should be named.
 func (w *writer) countSkipped(db int, key string) bool {
-	return w.skipped.add(db, key) && w.skipped.len() <= shownSkips
+	isNew := w.skipped.add(db, key)
+	return isNew && w.skipped.len() <= shownSkips
 }
 
 var errEvicted = errors.New("redraft has evicted keys during the import, so they are missing")

@@ -63,7 +63,9 @@ func awaitLeaderless(nodes []*testbed.Node) error {
 	return testbed.AwaitFor(3*time.Second, 20*time.Millisecond, "a group may have a leader", func() error {
 		for _, n := range nodes {
 			answer, err := n.Ask(time.Second, "INFO", "raft", "groups")
-			if text := fmt.Sprint(answer); err == nil && (strings.Contains(text, "raft_state:leader") || strings.Contains(text, "role=leader")) {
+			text := fmt.Sprint(answer)
+			leads := strings.Contains(text, "raft_state:leader") || strings.Contains(text, "role=leader")
+			if err == nil && leads {
 				err = errors.New(n.ID + " leads")
 			}
 			if err != nil {

@@ -78,7 +78,8 @@ func (i *Injector) Change(verb string, n *testbed.Node) bool {
 		if at == nil {
 			continue
 		}
-		if _, err = at.Ask(testbed.Timeout, "RAFT", verb, n.ID); err == nil {
+		_, err = at.Ask(testbed.Timeout, "RAFT", verb, n.ID)
+		if err == nil {
 			i.Note("%s %s at %s", verb, n.ID, at.ID)
 			return true
 		}

@@ -183,7 +183,8 @@ func (d database) use(f func(*node.Client) error) error {
 	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
 		conn, err := connect(d.dial, d.addr)
 		if err == nil {
-			if _, err = conn.Do(selectDB(d.number)...); err == nil {
+			_, err = conn.Do(selectDB(d.number)...)
+			if err == nil {
 				err = f(conn)
 			}
 			conn.Close()

@@ -101,7 +101,8 @@ func (b *Batch) play(ctx context.Context, seed uint64) (o Outcome) {
 	}
 	defer func() { fail(os.RemoveAll(dir)) }()
 	fail(o.run(b.Command(ctx, seed, dir), dir))
-	if b.Keep != "" && ctx.Err() == nil && (o.Failed() || b.KeepAll) {
+	worthKeeping := o.Failed() || b.KeepAll
+	if b.Keep != "" && ctx.Err() == nil && worthKeeping {
 		kept := filepath.Join(b.Keep, filepath.Base(dir))
 		err := keep(dir, kept)
 		fail(err)

@@ -35,7 +35,8 @@ func drawCrashPoint(i *inject.Injector) *trap {
 // isRareChange reports whether an event changes the disk, and is not one that happens all the time.
 func isRareChange(e event) bool {
 	name := filepath.Base(e.path)
-	isAppend := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData) || name == "log.db"
+	appendsToWAL := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData)
+	isAppend := appendsToWAL || name == "log.db"
 	return e.op != "" && e.op != simdisk.Read && !isAppend && !strings.HasPrefix(name, "applied.json")
 }
 

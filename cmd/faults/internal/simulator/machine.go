@@ -199,7 +199,8 @@ func (m *machine) FreeDisk() error {
 
 // changeFiles lets an operator change the files of a machine whose node has ended, and syncs them.
 func (m *machine) changeFiles(change func() error) error {
-	return errors.Join(change(), m.disk.Rescan())
+	changeErr := change()
+	return errors.Join(changeErr, m.disk.Rescan())
 }
 
 func (m *machine) Copy() error { return m.changeFiles(m.files.Copy) }

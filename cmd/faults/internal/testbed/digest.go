@@ -45,7 +45,8 @@ func DigestedGroups(info string) []int {
 func CompareDigests(group int, copies []Digests) error {
 	for i, a := range copies {
 		for _, b := range copies[:i] {
-			if a.Data != b.Data || a.State != b.State && a.State != "" && b.State != "" {
+			bothHaveState := a.State != "" && b.State != ""
+			if a.Data != b.Data || bothHaveState && a.State != b.State {
 				return fmt.Errorf("the copies of group %d have different digests: %+v and %+v", group, b, a)
 			}
 		}

@@ -121,7 +121,9 @@ func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 			if err != nil {
 				return nil, nil, err
 			}
-			if len(one.Voters) < min(len(g.Members), mostVoters) || g.Number > 0 && !slices.Equal(one.Voters, g.Members) {
+			tooFewVoters := len(one.Voters) < min(len(g.Members), mostVoters)
+			wrongVoters := g.Number > 0 && !slices.Equal(one.Voters, g.Members)
+			if tooFewVoters || wrongVoters {
 				return nil, nil, fmt.Errorf("group %d has the members %v, and on %s the voters %v", g.Number, g.Members, n.ID, one.Voters)
 			}
 			copies[at] = append(copies[at], one)

@@ -107,5 +107,8 @@ func (c *worker) rebuildIndex() (builds int) {
 // lacksIndex reports whether a search was rightly told that its index does not exist. The second index may be missing at any time. At a
 // weak consistency level all may, because a node that catches up can answer from the state before their creation.
 func lacksIndex(e *history.Event) bool {
-	return strings.HasPrefix(e.Answer, "No such index") && (e.Words[1] == secondIndex || !strings.HasPrefix(e.Level, "linearizable"))
+	if !strings.HasPrefix(e.Answer, "No such index") {
+		return false
+	}
+	return e.Words[1] == secondIndex || !strings.HasPrefix(e.Level, "linearizable")
 }

@@ -38,7 +38,8 @@ func openCursorFile(path string) (*cursorFile, error) {
 	if err != nil {
 		return nil, fmt.Errorf("locking the cursor file: %w", err)
 	}
-	switch err = syscall.Flock(int(f.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); {
+	err = syscall.Flock(int(f.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		err = fmt.Errorf("another process uses %s; each one needs its own cursor file", path)
 	case err != nil:

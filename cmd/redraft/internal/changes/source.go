@@ -49,7 +49,8 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	reported := map[string]time.Time{} // when the failure of each node was last reported
 	for refusals, shortages := 0, 0; ; {
 		addr := s.contacts.current()
-		if err = s.connect(ctx, addr); err == nil {
+		err = s.connect(ctx, addr)
+		if err == nil {
 			b, err = s.requestInDatabase(cursor)
 			if isRefusal(err) {
 				return b, err

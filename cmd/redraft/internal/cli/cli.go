@@ -151,7 +151,7 @@ func (c Command) missingSubcommand(args []string) error {
 	switch {
 	case len(args) == 0:
 		return errors.New("no subcommand given; " + choices)
-	case args[0] == "--help" || len(args) == 1 && (args[0] == "-h" || args[0] == "help"):
+	case args[0] == "--help", len(args) == 1 && (args[0] == "-h" || args[0] == "help"):
 		return pflag.ErrHelp
 	case strings.HasPrefix(args[0], "-"):
 		return errors.New("the subcommand comes before the flags; " + choices)

@@ -163,10 +163,11 @@ func (l *Line) withoutUnknown(args []string, flags *pflag.FlagSet) []string {
 // load reads the configuration file.
 func (l *Line) load(reader *config.Reader, path string) error {
 	err := reader.File(path)
+	namedLikeData := filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof"
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return &MissingFileError{path}
-	case errors.Is(err, config.ErrNotText) || (filepath.Ext(path) == ".rdb" || filepath.Ext(path) == ".aof") && reader.Classify().Err() != nil:
+	case errors.Is(err, config.ErrNotText), namedLikeData && reader.Classify().Err() != nil:
 		return fmt.Errorf("%s is not a configuration file; to create a cluster from its data, use --restore %s", path, path)
 	case err != nil:
 		return err
@@ -206,7 +207,8 @@ func joinWords(args []string, c *config.Config) []string {
 // valueWords returns the words after a flag that are its value.
 func valueWords(p *parameter.Spec, name string, rest []string) []string {
 	most := 1
-	if p.Line != nil || p.Is(parameter.MultiArg) || p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name)) {
+	isMultiArgAlias := p.Is(parameter.AliasMultiArg) && slices.Contains(p.Aliases, strings.ToLower(name))
+	if p.Line != nil || p.Is(parameter.MultiArg) || isMultiArgAlias {
 		most = len(rest)
 	}
 	n := 0

@@ -92,8 +92,10 @@ func (cs *contacts) lookAt(ctx context.Context, addr string) (*overview.Cluster,
 		}
 	}
 	migrates := slices.ContainsFunc(c.Work, func(w overview.Work) bool { return w.Kind == overview.Migration })
-	switch code, _ := splitReply(unready); {
-	case unready != nil && code != "NOPERM" && (code != "LOADING" || !migrates): // no node is ready while a migration lacks its snapshot
+	code, _ := splitReply(unready)
+	awaitsSnapshot := code == "LOADING" && migrates // no node is ready while a migration lacks its snapshot
+	switch {
+	case unready != nil && code != "NOPERM" && !awaitsSnapshot:
 		return nil, unready
 	case c.Groups[0].Leader == "":
 		return nil, errors.New("it knows no leader")

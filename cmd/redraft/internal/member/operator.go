@@ -73,11 +73,12 @@ func (o *Operator) reachOne(ctx context.Context, g goal) error {
 		}
 		_, waits := errors.AsType[waiting](err)
 		_, refuses := errors.AsType[refusal](err)
+		refusedFor := refused.while(refuses)
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil: // err is probably only its consequence
-		case refused.while(refuses) >= refusalPatience, !waits && !refuses:
+		case refusedFor >= refusalPatience, !waits && !refuses:
 			return err
 		default:
 			last = err

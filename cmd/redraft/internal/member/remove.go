@@ -19,7 +19,8 @@ func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) 
 		if err != nil {
 			return "", err
 		}
-		ids, removed = append(ids, n.ID), append(removed, n.Name())
+		ids = append(ids, n.ID)
+		removed = append(removed, n.Name())
 	}
 	return o.finish(ctx, "Removed "+strings.Join(removed, ", "), o.removed(ctx, ids...), placed())
 }

@@ -16,14 +16,17 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 	if err != nil {
 		return "", err
 	}
-	if n, err := find(o.cluster, successor); successor == "" || successor == name || err == nil && n.ID == old.ID {
+	n, err := find(o.cluster, successor)
+	namesOldNode := successor == name || err == nil && n.ID == old.ID
+	if successor == "" || namesOldNode {
 		return o.replaceInPlace(ctx, old)
 	}
 	next, err := o.awaitSuccessor(ctx, successor, "start it with an empty directory and `join`")
 	if err != nil {
 		return "", err
 	}
-	if next.Draining || next.Role == overview.Replica && old.ID != "" && (old.Voter || len(groupsOf(o.cluster, old.ID)) > 0) {
+	needsVoter := old.ID != "" && (old.Voter || len(groupsOf(o.cluster, old.ID)) > 0)
+	if next.Draining || needsVoter && next.Role == overview.Replica {
 		return "", fmt.Errorf("refused: %s is drained or a read-only replica, and cannot take the place of %s", next.Name(), old.Name())
 	}
 	// The successor comes first, so that it gets the slots, and the cluster never has fewer copies.

@@ -63,7 +63,11 @@ func homesAdded() goal {
 				return catchingUp(c, &n)
 			}
 		}
-		if spread && len(fresh) > 0 && homeless.while(true) < homePatience {
+		if !spread || len(fresh) == 0 {
+			return nil
+		}
+		waited := homeless.while(true)
+		if waited < homePatience {
 			return waitFor("%s to add its home group", fresh[0].Name())
 		}
 		return nil

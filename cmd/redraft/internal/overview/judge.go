@@ -24,7 +24,8 @@ func (f *facts) judge() Cluster {
 		j.Nodes = append(j.Nodes, newNode(j, r))
 	}
 	slices.SortStableFunc(j.Nodes, func(a, b Node) int { return compareAddrs(a.Name(), b.Name()) })
-	if checkMembership(j) {
+	isMember := checkMembership(j)
+	if isMember {
 		j.MayFail = mayFail(j.Groups)
 		checkLeaders(j)
 		checkMigration(j)

@@ -93,7 +93,10 @@ func (n *Node) isDiskFull() bool { return n.DiskReserved > 0 && n.DiskFree <= n.
 // isBehind reports whether a node lags in group 0, or in a data group that counts on it.
 func isBehind(j *judgement, n *Node) bool {
 	for _, g := range j.Groups {
-		lags := func(m Member) bool { return m.ID == n.ID && !m.CaughtUp && !m.Leaving && (m.Voter || g.Number == 0) }
+		lags := func(m Member) bool {
+			counts := !m.Leaving && (m.Voter || g.Number == 0)
+			return m.ID == n.ID && counts && !m.CaughtUp
+		}
 		if g.isNeeded() && g.Leader != "" && slices.ContainsFunc(g.Members, lags) {
 			return true
 		}

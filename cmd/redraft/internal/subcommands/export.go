@@ -94,7 +94,8 @@ func (e *export) run(args []string) error {
 	}
 	ctx, stop := e.program.Interruptible()
 	defer stop()
-	if err = e.write(ctx, catalog, args[0]); err != nil && ctx.Err() != nil {
+	err = e.write(ctx, catalog, args[0])
+	if err != nil && ctx.Err() != nil {
 		return errInterrupted
 	}
 	return err

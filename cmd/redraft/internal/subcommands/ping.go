@@ -74,7 +74,8 @@ func (p *pinger) repeat() error {
 			return err
 		}
 		if isPasswordError(err) && !p.mayHaveOldPassword() {
-			if err = p.attempt(); err == nil || isPasswordError(err) { // the node may have caught up since the first attempt
+			err = p.attempt()
+			if err == nil || isPasswordError(err) { // the node may have caught up since the first attempt
 				return err
 			}
 		}
@@ -127,7 +128,8 @@ func (p *pinger) attempt() error {
 			return err
 		}
 	}
-	if _, err = c.Do("RAFT", "SAFETOSTOP"); err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
+	_, err = c.Do("RAFT", "SAFETOSTOP")
+	if err != nil && strings.HasPrefix(err.Error(), "ERR unknown subcommand") {
 		err = p.checkPrevious(ctx, c)
 	}
 	if isPasswordError(err) {

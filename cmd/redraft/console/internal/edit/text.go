@@ -20,7 +20,11 @@ type Draft struct {
 
 // DraftOf returns a Draft whose Value is value, also after it has passed through a browser.
 func DraftOf(value string) Draft {
-	if strings.ContainsFunc(value, func(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) && r != '\n' && r != '\t' }) {
+	needsEscape := func(r rune) bool {
+		isPlain := strconv.IsPrint(r) || r == '\n' || r == '\t'
+		return !isPlain || r == utf8.RuneError
+	}
+	if strings.ContainsFunc(value, needsEscape) {
 		return Draft{observe.Printable(value), true}
 	}
 	return Draft{value, false}

@@ -46,7 +46,7 @@ func EffectOf(spec *command.Spec) Effect {
 		return NeedsConnection
 	case spec.Flags&changing != 0 || spec.Script != 0:
 		return Changes
-	case spec.IsRead() && !spec.Is(command.Admin) || spec.IsHelp() || among(inspections):
+	case spec.IsRead() && !spec.Is(command.Admin), spec.IsHelp(), among(inspections):
 		return Looks
 	}
 	return Changes

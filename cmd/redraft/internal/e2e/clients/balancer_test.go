@@ -185,7 +185,8 @@ func answering(addr string) net.Conn {
 	}
 	_ = conn.SetDeadline(time.Now().Add(time.Second))
 	answer := make([]byte, len("+PONG\r\n"))
-	if _, err = io.WriteString(conn, "PING\r\n"); err == nil {
+	_, err = io.WriteString(conn, "PING\r\n")
+	if err == nil {
 		_, err = io.ReadFull(conn, answer)
 	}
 	if err != nil || string(answer) != "+PONG\r\n" {

@@ -164,7 +164,8 @@ func goSender(c redis.UniversalClient, newPipeline func() redis.Pipeliner) sende
 			err = c.Process(ctx, all[0])
 		} else {
 			p := newPipeline()
-			if err = p.BatchProcess(ctx, all...); err == nil {
+			err = p.BatchProcess(ctx, all...)
+			if err == nil {
 				_, err = p.Exec(ctx)
 			}
 		}

@@ -187,7 +187,8 @@ func testOperationsRedisSentinel(t *harness.T) {
 			nodes[0].Kill()
 			redistest.Eventually(t, "Redis Sentinel to send its transaction", func() (err error) {
 				for _, p := range nodes[1:] {
-					if _, err = p.InfoField("cmdstat_exec"); err == nil {
+					_, err = p.InfoField("cmdstat_exec")
+					if err == nil {
 						break
 					}
 				}

@@ -126,7 +126,8 @@ func testQueueWorkers(t *harness.T) {
 		case err != nil:
 			time.Sleep(10 * time.Millisecond)
 		default:
-			if _, err = c.Do("RPUSH", "queue", fmt.Sprint(pushed)); err == nil || !harness.CertainlyNotApplied(err) {
+			_, err = c.Do("RPUSH", "queue", fmt.Sprint(pushed))
+			if err == nil || !harness.CertainlyNotApplied(err) {
 				pushed++ // a push with an unknown outcome may have been applied, so it is not repeated
 			}
 			if err != nil && !harness.CertainlyNotApplied(err) {

@@ -44,7 +44,7 @@ func (c *SpreadCluster) EachKey(p *Node, n int, request func(key, value string) 
 			_ = conn.SetDeadline(time.Now().Add(redistest.Timeout))
 			switch got, err := conn.Do(words...); {
 			case err == nil && got == want:
-				i = i + clients
+				i += clients
 				began = time.Now()
 			case err == nil || time.Since(began) > redistest.Timeout:
 				return fmt.Errorf("%s: %q: got %v and error %v, want %v", p.Name, words, got, err, want)

@@ -78,7 +78,7 @@ func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
 		case len(g.Leaving) > 0 || !slices.Equal(g.Members, g.Voters) || len(g.Members) < min(3, usable),
 			slices.ContainsFunc(g.Members, func(addr string) bool { return !isUsable(c.Node(addr)) }):
 			return fmt.Errorf("the members of %v are changing", g)
-		case !runs(g.Leader) || g.Home == "" || runs(g.Home) && g.Leader != g.Home:
+		case !runs(g.Leader), g.Home == "", runs(g.Home) && g.Leader != g.Home:
 			return fmt.Errorf("%v is not led by its home", g)
 		case slices.Contains(g.Members, p.Addr) != (g.Applied >= 0):
 			return fmt.Errorf("the copy of %v is yet to catch up, or to be dropped", g)

@@ -203,7 +203,7 @@ func testMemberReplace(t *harness.T, c *harness.SpreadCluster) {
 		check(next, old)
 		term.says(whole)(term.at(next).Replace(ctx, old.Addr, next.Addr))
 
-		contact := c.Nodes[0]
+		contact = c.Nodes[0]
 		id := nodeID(next)
 		if dead {
 			harness.Emptied(next)

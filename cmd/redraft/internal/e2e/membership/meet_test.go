@@ -82,7 +82,7 @@ func testMeetSecure(t *harness.T) {
 	say(meet, "different values of requirepass")
 	say("CLUSTER INFO", "cluster_known_nodes:1")
 
-	say := same.Ready().Talk()
+	say = same.Ready().Talk()
 	stranger := same.Talk()
 	stranger("DBSIZE", "NOAUTH")
 	say("AUTH right", "OK")

@@ -115,7 +115,7 @@ func testDashboard(t *harness.T) {
 		x += p.GridPos.W
 		if x == columns {
 			x = 0
-			y = y + p.GridPos.H
+			y += p.GridPos.H
 		}
 		if p.Type != "row" && len(p.Targets) == 0 {
 			t.Errorf("the panel %q has no query", p.Title)

@@ -83,7 +83,7 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 		_, err := c.Do("SET", prefix+strconv.Itoa(i), megabyte(i))
 		switch {
 		case err == nil:
-			i = i + 1
+			i++
 			since = time.Time{}
 		case since.IsZero() && refusedForSpace(err):
 			since = time.Now()

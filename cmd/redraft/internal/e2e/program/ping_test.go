@@ -80,7 +80,8 @@ func askWithPassword(t *harness.T, p *harness.Node, password string, words ...st
 			return err
 		}
 		defer c.Close()
-		if err = c.Auth(password); err == nil {
+		err = c.Auth(password)
+		if err == nil {
 			_, err = c.Do(words...)
 		}
 		return err

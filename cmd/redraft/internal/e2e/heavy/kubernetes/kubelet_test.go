@@ -198,7 +198,8 @@ func (p *pod) DialContext(ctx context.Context, _, addr string) (conn net.Conn, e
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked, so the thread ends with the goroutine
-		if err = unix.Setns(int(network.namespace.Fd()), unix.CLONE_NEWNET); err == nil {
+		err = unix.Setns(int(network.namespace.Fd()), unix.CLONE_NEWNET)
+		if err == nil {
 			conn, err = new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort(network.addr.String(), port))
 		}
 		runtime.KeepAlive(network)
