@@ -22,15 +22,6 @@ func messageTimeouts() []time.Duration {
 	return []time.Duration{10 * time.Second, 10400 * time.Millisecond}
 }
 
-// around returns a random duration just below or above one of some timeouts, and sometimes any duration up to 30 s.
-func (i *Injector) around(timeouts []time.Duration) time.Duration {
-	if i.Chance(20) {
-		return i.Between(100*time.Millisecond, 30*time.Second)
-	}
-	d := timeouts[i.Rand.IntN(len(timeouts))]
-	return i.Between(d*98/100, d*107/100)
-}
-
 // Stop kills a node. The end of the fault starts it again.
 func (i *Injector) Stop(n *testbed.Node) Active {
 	n.Kill()
@@ -76,18 +67,6 @@ func (i *Injector) loseEach(n *testbed.Node, from, to network.Loss) Active {
 		i.Note("the network of %s works again", n.ID)
 		set(network.Loss{}, network.Loss{})
 	}}
-}
-
-// drawLoss chooses which packets are lost: all, a random part, or only long ones, as on a path whose MTU is smaller than
-// its ends assume.
-func (i *Injector) drawLoss() network.Loss {
-	switch {
-	case i.Chance(40):
-		return network.Cut()
-	case i.Chance(60):
-		return longPackets()
-	}
-	return network.Loss{Percent: 20 + i.Rand.IntN(60)}
 }
 
 // longPackets returns the loss that lets heartbeats and votes pass, but no batch of entries and no snapshot.

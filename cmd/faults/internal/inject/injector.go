@@ -49,7 +49,7 @@ type Tally struct {
 // Injector injects faults into a cluster, and records what it does in the cluster's journal.
 type Injector struct {
 	*testbed.Cluster
-	Rand  *rand.Rand // of the present fault
+	Dice  // seeded again for each fault
 	Tally Tally
 
 	options   Options
@@ -112,22 +112,6 @@ func (i *Injector) isOver() bool { return !time.Now().Before(i.until) }
 // Wait sleeps for d, stretched, but not beyond the end of the run.
 func (i *Injector) Wait(d time.Duration) {
 	time.Sleep(min(d*time.Duration(i.options.Stretch), time.Until(i.until)))
-}
-
-// Between returns a random duration from least to most.
-func (i *Injector) Between(least, most time.Duration) time.Duration {
-	return least + time.Duration(i.Rand.Int64N(int64(most-least)))
-}
-
-// Chance returns true with a probability of p percent.
-func (i *Injector) Chance(p int) bool { return i.Rand.IntN(100) < p }
-
-// FaultDuration returns the random duration of a pause or a partition: 0.2 to 10 s, mostly up to 3 s.
-func (i *Injector) FaultDuration() time.Duration {
-	if i.Chance(80) {
-		return i.Between(200*time.Millisecond, 3*time.Second)
-	}
-	return i.Between(3*time.Second, 10*time.Second)
 }
 
 // Minority returns random nodes for a fault: mostly the leader, with or without followers. Of three or more nodes, the others are always a

@@ -32,14 +32,14 @@ type export struct {
 	point   *pointFlags
 }
 
-func exportCommand(program *Program) cli.Command {
+func (p *Program) exportCommand() cli.Command {
 	return cli.Command{
 		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE", MaxArgs: 1, Files: true,
 		Summary: "write an earlier state to an RDB file, such as that before a FLUSHALL",
 		Details: "It reads the files of a node, which may be running, and needs as much memory as the data took. " +
 			"`redraft import --keep-existing FILE` then brings back the keys that are missing. " +
 			"The exit status is 2 if the file lacks some groups of a spread cluster.",
-		Define: (&export{program: program}).define,
+		Define: (&export{program: p}).define,
 	}
 }
 

@@ -28,12 +28,12 @@ type pointInTime struct {
 	nodeArgs []string // the file and the flags with which the new node runs
 }
 
-func restoreCommand(program *Program) cli.Command {
+func (p *Program) restoreCommand() cli.Command {
 	return cli.Command{
 		Name: "restore", Usage: "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]", Files: true,
 		Summary: "create a new cluster from backups and archives, at a point in time",
 		Details: "It also takes the file and the flags with which the new node runs. docs/backups.md describes the steps.",
-		Define:  (&pointInTime{program: program}).define, PassOn: cmdline.Flags,
+		Define:  (&pointInTime{program: p}).define, PassOn: cmdline.Flags,
 	}
 }
 

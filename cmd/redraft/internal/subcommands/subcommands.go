@@ -46,9 +46,9 @@ func (p *Program) Commands() []cli.Command {
 
 		// Data.
 		backupCommand(p.Env),
-		restoreCommand(p),
+		p.restoreCommand(),
 		checkCommand(p.Env),
-		exportCommand(p),
+		p.exportCommand(),
 		importCommand(p.Env),
 		compareCommand(p.Env),
 		changes.Command(p.Env, p.UntilSignal),

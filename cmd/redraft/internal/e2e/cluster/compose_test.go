@@ -157,7 +157,7 @@ func (c *composition) awaitHealthy(container string) {
 // awaitMembers waits until a node knows n members, all of them voters.
 func (c *composition) awaitMembers(p *harness.Node, n int) {
 	c.await(fmt.Sprintf("%s to know %d members", p.Name, n), func() error {
-		ids, voters, err := harness.MemberIDs(p)
+		ids, voters, err := p.MemberIDs()
 		if err == nil && (len(ids) != n || voters != n) {
 			err = fmt.Errorf("there are %d, and %d voters", len(ids), voters)
 		}
@@ -198,7 +198,7 @@ func (c *composition) replace(i int, w *harness.Writers) {
 	w.Await(c.t, w.Count()+200)
 	c.compose("up", "-d", name)
 	c.await("the old member to be removed", func() error {
-		ids, voters, err := harness.MemberIDs(other)
+		ids, voters, err := other.MemberIDs()
 		if voters > len(c.nodes) {
 			c.t.Fatalf("there are %d voters while %s is replaced", voters, name)
 		}

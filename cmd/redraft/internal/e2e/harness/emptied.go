@@ -9,20 +9,20 @@ import (
 )
 
 // AsInProduction lets a node wait at its first start for as long as it does outside of tests.
-func AsInProduction(p *Node) *Node {
+func (p *Node) AsInProduction() *Node {
 	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=")
 	return p
 }
 
 // Emptied kills a node, and removes its directory.
-func Emptied(p *Node) *Node {
+func (p *Node) Emptied() *Node {
 	p.T.Helper()
 	p.Kill()
-	return AsInProduction(p.RemoveDir())
+	return p.RemoveDir().AsInProduction()
 }
 
 // FirstReply sends a command as soon as the port of a starting node is open, and returns the reply.
-func FirstReply(p *Node, words ...string) (any, error) {
+func (p *Node) FirstReply(words ...string) (any, error) {
 	p.T.Helper()
 	var c *client.Conn
 	redistest.Eventually(p.T, p.Name+" to listen", func() (err error) {
@@ -37,7 +37,7 @@ func FirstReply(p *Node, words ...string) (any, error) {
 // must reach another node.
 func ExpectNoWriteAlone(p, other *Node) {
 	p.T.Helper()
-	_, err := FirstReply(p, "SET", "early", p.Name)
+	_, err := p.FirstReply("SET", "early", p.Name)
 	if err != nil && !strings.HasPrefix(err.Error(), "LOADING") {
 		p.T.Errorf("the first write: %v", err)
 	}

@@ -93,7 +93,7 @@ func (p *Node) AwaitArchived() {
 }
 
 // MemberIDs returns the ids of the members that a node knows, and how many of them are voters.
-func MemberIDs(p *Node) (ids []string, voters int, err error) {
+func (p *Node) MemberIDs() (ids []string, voters int, err error) {
 	answer, err := p.Ask("RAFT", "MEMBERS")
 	members, _ := answer.([]any)
 	for _, m := range members {

@@ -19,7 +19,7 @@ func StartWatched(t *T) []*Node {
 	var load sync.WaitGroup
 	t.Cleanup(load.Wait)
 	for range 4 {
-		load.Go(func() { lightLoad(t.Context(), nodes[2]) })
+		load.Go(func() { nodes[2].lightLoad(t.Context()) })
 	}
 	return nodes
 }
@@ -49,7 +49,7 @@ func AwaitLeaderShown(t *T, running []*Node, overview func() string, want ...str
 }
 
 // lightLoad reads and writes at a rate that slowly changes, until ctx ends.
-func lightLoad(ctx context.Context, p *Node) {
+func (p *Node) lightLoad(ctx context.Context) {
 	for began := time.Now(); ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 		c, err := p.Connect()
 		if err != nil {

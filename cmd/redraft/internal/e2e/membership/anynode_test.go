@@ -14,7 +14,7 @@ import (
 // expectMembers checks how many members and voters a node sees at this moment.
 func expectMembers(p *harness.Node, members, voters int) {
 	p.T.Helper()
-	if ids, got, err := harness.MemberIDs(p); len(ids) != members || got != voters {
+	if ids, got, err := p.MemberIDs(); len(ids) != members || got != voters {
 		p.T.Fatalf("%s sees %d members and %d voters (error %v), want %d and %d", p.Name, len(ids), got, err, members, voters)
 	}
 }

@@ -206,11 +206,11 @@ func testMemberReplace(t *harness.T, c *harness.SpreadCluster) {
 		contact = c.Nodes[0]
 		id := nodeID(next)
 		if dead {
-			harness.Emptied(next)
+			next.Emptied()
 		}
 		term.fails("run the command again")(term.at(contact).Replace(term.interruptAt(ctx, "waiting for a new node"), id, ""))
 		if !dead {
-			harness.Emptied(next)
+			next.Emptied()
 		}
 		next.Args = append(next.Args, "--join", contact.Addr)
 		term.when("waiting for a new node", func() { next.Start() })

@@ -49,12 +49,12 @@ func testBootstrapExpect(t *harness.T) {
 		if err := errors.Join(err, swap()); err != nil {
 			t.Fatal(err)
 		}
-		harness.AsInProduction(p).Start()
+		p.AsInProduction().Start()
 		if i == 0 {
 			harness.ExpectNoWriteAlone(p, nodes[0])
 		}
 		p.Ready().Expect([]string{"key"}, []string{"value"})
-		if ids, voters, err := harness.MemberIDs(p); err != nil || len(ids) != 3 || voters != 3 || slices.Contains(ids, old) {
+		if ids, voters, err := p.MemberIDs(); err != nil || len(ids) != 3 || voters != 3 || slices.Contains(ids, old) {
 			t.Fatalf("after %s was replaced, the members are %q, with %d voters (%v)", old, ids, voters, err)
 		}
 		harness.LogOnce(t, nodes, `the earlier node at `+p.Addr+` \(id `+old+`\) was removed from the cluster`)

@@ -142,7 +142,7 @@ func testWrongPasswordGetsNoVote(t *harness.T) {
 	first.Must("SET", "k", "v")
 	second := withUsualClusterPort(t, t.NewNode("second"))
 	second.RefusedWith([]string{"--join", first.Addr, "--bootstrap-expect", "2", "--requirepass", "PASSWORD"}, "has no such password")
-	if _, voters, err := harness.MemberIDs(first); voters != 1 {
+	if _, voters, err := first.MemberIDs(); voters != 1 {
 		t.Fatalf("there are %d voters (%v)", voters, err)
 	}
 	first.Must("SET", "k", "w")

@@ -26,7 +26,7 @@ func expectReturn(t *harness.T, nodes []*harness.Node) {
 	first := nodes[0]
 	first.Must("SET", "k", "before")
 	id, _ := first.Status("node_id")
-	harness.ExpectNoWriteAlone(harness.Emptied(first).Start(), nodes[1])
+	harness.ExpectNoWriteAlone(first.Emptied().Start(), nodes[1])
 	if got := first.Must("GET", "k"); got != "before" {
 		t.Fatalf("k is %v on the emptied node", got)
 	}
@@ -65,7 +65,7 @@ func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
 	}
 	nodes[1].Kill()
 	nodes[2].Kill()
-	harness.Emptied(nodes[0])
+	nodes[0].Emptied()
 	for _, p := range nodes {
 		p.Start()
 	}
@@ -113,7 +113,7 @@ func testRestoreBesideCluster(t *harness.T) {
 	usual := first.Args
 
 	first.Args = slices.Concat(usual, []string{"--restore", file})
-	if answer, err := harness.FirstReply(harness.Emptied(first).Start(), "SET", "k", "lost"); err == nil ||
+	if answer, err := first.Emptied().Start().FirstReply("SET", "k", "lost"); err == nil ||
 		!strings.HasPrefix(err.Error(), "LOADING") {
 		t.Fatalf("a write to the restored node: %v, %v, want LOADING", answer, err)
 	}

@@ -80,7 +80,7 @@ func emptyFirstOfDev(t *harness.T, dev *harness.Node, nodes []*harness.Node) {
 	first := nodes[0]
 	first.RemoveDir()
 	dev.Args = append(dev.Args, "--http-port", "0") // another test may take the default port while the node is down
-	harness.AsInProduction(dev).Start()
+	dev.AsInProduction().Start()
 	harness.ExpectNoWriteAlone(first, nodes[1])
 	first.Expect([]string{"key"}, []string{"value"})
 	harness.AwaitVoters(t, first, 3)
@@ -95,7 +95,7 @@ func emptyFirstOfDev(t *harness.T, dev *harness.Node, nodes []*harness.Node) {
 	line, _, _ = strings.Cut(line, "\n")
 	first.RemoveDir()
 	first.Args = strings.Fields(line)
-	harness.ExpectNoWriteAlone(harness.AsInProduction(first).Start(), nodes[1])
+	harness.ExpectNoWriteAlone(first.AsInProduction().Start(), nodes[1])
 	first.Expect([]string{"key"}, []string{"value"})
 	harness.AwaitVoters(t, first, 3)
 	dev.Stop()

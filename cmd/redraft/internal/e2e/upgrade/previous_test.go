@@ -43,7 +43,7 @@ func testEmptiedNodeOfPreviousVersion(t *harness.T) {
 		p.Start().Ready()
 		p.Bin = ""
 		p.Args = usual
-		harness.Emptied(p).Start().Ready().Expect([]string{"k"}, []string{"v"})
+		p.Emptied().Start().Ready().Expect([]string{"k"}, []string{"v"})
 	}
 }
 
