@@ -163,10 +163,10 @@ func TestDump(t *testing.T) {
 // testNode is a Node and its archive.Log.
 type testNode struct {
 	archive.Log
-	id    string
-	index uint64
-	err   error // of WaitLinearizable
-	part  error // of Options.CheckNotLoading
+	id      string
+	index   uint64
+	err     error // of WaitLinearizable
+	loadErr error // of Options.CheckNotLoading
 }
 
 func (n *testNode) ID() string                                        { return n.id }
@@ -184,7 +184,7 @@ func (n *testNode) OpenSnapshot(context.Context, int) (io.ReadCloser, int64, err
 func newTestService(t *testing.T, dir string, n *testNode) *Service {
 	s := NewService(Options{Log: slog.New(slog.DiscardHandler), KeepBackups: func() int { return 2 },
 		Map:             clustermap.New,
-		CheckNotLoading: func() error { return n.part },
+		CheckNotLoading: func() error { return n.loadErr },
 		LastDue:         func(now time.Time) time.Time { return now.Truncate(time.Hour) },
 		KeepArchive:     func() time.Duration { return 48 * time.Hour }})
 	must(t, s.Start(n))
@@ -207,14 +207,14 @@ func wantIndexes(t *testing.T, r *series, want ...uint64) {
 	}
 }
 
-// TestNoBackupOfAPart: a backup that cannot be restored must not take the place of one that can. The archive needs its base nevertheless.
-func TestNoBackupOfAPart(t *testing.T) {
-	n := &testNode{id: "a", index: 5, part: errors.New("only a part")}
+// TestNoBackupWhileLoading: a backup that cannot be restored must not take the place of one that can. The archive needs its base nevertheless.
+func TestNoBackupWhileLoading(t *testing.T) {
+	n := &testNode{id: "a", index: 5, loadErr: errors.New("only a part")}
 	now := time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
 	s := newTestService(t, t.TempDir(), n)
 	s.backUpIfDue(now)
 	wantIndexes(t, &s.backups)
-	if !errors.Is(s.Status().Backups.Err, n.part) {
+	if !errors.Is(s.Status().Backups.Err, n.loadErr) {
 		t.Errorf("the status is %+v", s.Status())
 	}
 	s.archives[0].maintain(now, archive.Status{First: 1})

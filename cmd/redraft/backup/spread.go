@@ -31,17 +31,17 @@ import (
 //  3. Each slot is copied from one part: the newest that owns it. A part also has hidden keys of slots that it does not own.
 
 const (
-	// partRounds is how often groups are asked for parts, and partFailures how many of these rounds may end with an error.
-	partRounds   = 20
-	partFailures = 3
-	// partPause is the pause after the first round. It grows with each round.
-	partPause = 50 * time.Millisecond
-	// partBuffer is how many bytes of a part are read at once while it is copied.
-	partBuffer = 1 << 20
+	// collectRounds is how often groups are asked for parts, and collectFailures how many of these rounds may end with an error.
+	collectRounds   = 20
+	collectFailures = 3
+	// collectPause is the pause after the first round. It grows with each round.
+	collectPause = 50 * time.Millisecond
+	// copyBuffer is how many bytes of a part are read at once while it is copied.
+	copyBuffer = 1 << 20
 )
 
-// A part is a snapshot of one group, whose first auxiliary fields have been read.
-type part struct {
+// A groupSnapshot is a snapshot of one group, whose first auxiliary fields have been read.
+type groupSnapshot struct {
 	file   io.Closer
 	size   int64
 	source struct{ io.Reader } // of in
@@ -56,8 +56,8 @@ type part struct {
 }
 
 // readHead reads the auxiliary fields at the beginning of a snapshot.
-func readHead(r io.Reader) (p *part, err error) {
-	p = &part{owned: slots.All()}
+func readHead(r io.Reader) (p *groupSnapshot, err error) {
+	p = &groupSnapshot{owned: slots.All()}
 	p.source.Reader = r
 	p.in = snapshot.NewReader(&p.source, snapshot.Limits{String: math.MaxInt})
 	p.in.AcceptModules(func(snapshot.ModuleID) bool { return true }) // their values are only copied
@@ -104,17 +104,17 @@ func IsOfOneGroup(path string) bool {
 	return p.group != 0 || p.owned != slots.All()
 }
 
-// parts are the parts of one backup, the newest first.
-type parts []*part
+// groupSnapshots are the snapshots of one backup, the newest first.
+type groupSnapshots []*groupSnapshot
 
-func (all parts) close() {
+func (all groupSnapshots) close() {
 	for _, p := range all {
 		_ = p.file.Close() // it was only read
 	}
 }
 
 // assign gives each slot to a part, and returns the slots that no part owns.
-func (all parts) assign() (missing slots.Set) {
+func (all groupSnapshots) assign() (missing slots.Set) {
 	missing = slots.All()
 	for _, p := range all {
 		p.used = p.owned.Intersect(missing)
@@ -124,8 +124,8 @@ func (all parts) assign() (missing slots.Set) {
 }
 
 // root returns the newest part of group 0, or nil.
-func (all parts) root() *part {
-	if i := slices.IndexFunc(all, func(p *part) bool { return p.group == 0 }); i >= 0 {
+func (all groupSnapshots) root() *groupSnapshot {
+	if i := slices.IndexFunc(all, func(p *groupSnapshot) bool { return p.group == 0 }); i >= 0 {
 		return all[i]
 	}
 	return nil
@@ -168,21 +168,21 @@ func (m merged) Close() error {
 }
 
 // collect opens parts until they have all slots. The caller closes them, also after an error.
-func (s *Service) collect(ctx context.Context) (all parts, err error) {
+func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 	missing := slots.All()
 	for round, failures := 1, 0; ; round++ {
 		m := s.options.Map()
 		if lost := m.Unsalvaged(); len(lost) > 0 {
 			return all, fmt.Errorf("the groups %v are abandoned: finish with RAFT SALVAGE first", lost)
 		}
-		fresh, err := s.openParts(ctx, groupsToAsk(m, missing, all.root() == nil))
+		fresh, err := s.openSnapshots(ctx, groupsToAsk(m, missing, all.root() == nil))
 		all = append(fresh, all...)
 		missing = all.assign()
 		root := all.root()
-		all = slices.DeleteFunc(all, func(p *part) bool {
+		all = slices.DeleteFunc(all, func(p *groupSnapshot) bool {
 			unused := p.used.IsEmpty() && p != root
 			if unused {
-				parts{p}.close()
+				groupSnapshots{p}.close()
 			}
 			return unused
 		})
@@ -192,13 +192,13 @@ func (s *Service) collect(ctx context.Context) (all parts, err error) {
 		switch {
 		case missing.IsEmpty() && root != nil:
 			return all, nil
-		case failures == partFailures:
+		case failures == collectFailures:
 			return all, err
-		case round == partRounds:
+		case round == collectRounds:
 			return all, fmt.Errorf("no group has owned the slots %s for some time: see RAFT MOVES", missing.String())
 		}
 		select {
-		case <-time.After(time.Duration(round) * partPause):
+		case <-time.After(time.Duration(round) * collectPause):
 		case <-ctx.Done():
 			return all, ctx.Err()
 		}
@@ -215,24 +215,24 @@ func groupsToAsk(m *clustermap.Map, wanted slots.Set, root bool) (numbers []int)
 	return numbers
 }
 
-// openParts asks groups for parts, all at the same time. It returns those that it has got, also after an error.
-func (s *Service) openParts(ctx context.Context, numbers []int) (parts, error) {
-	opened, errs := make(parts, len(numbers)), make([]error, len(numbers))
+// openSnapshots asks groups for parts, all at the same time. It returns those that it has got, also after an error.
+func (s *Service) openSnapshots(ctx context.Context, numbers []int) (groupSnapshots, error) {
+	opened, errs := make(groupSnapshots, len(numbers)), make([]error, len(numbers))
 	var running sync.WaitGroup
 	for i, number := range numbers {
 		running.Go(func() {
 			defer panics.Catch(s.options.Fatal, &errs[i])
-			opened[i], errs[i] = s.openPart(ctx, number)
+			opened[i], errs[i] = s.openSnapshot(ctx, number)
 			if errs[i] != nil {
 				errs[i] = fmt.Errorf("group %d gives no snapshot: %v", number, errs[i])
 			}
 		})
 	}
 	running.Wait()
-	return slices.DeleteFunc(opened, func(p *part) bool { return p == nil }), errors.Join(errs...)
+	return slices.DeleteFunc(opened, func(p *groupSnapshot) bool { return p == nil }), errors.Join(errs...)
 }
 
-func (s *Service) openPart(ctx context.Context, number int) (*part, error) {
+func (s *Service) openSnapshot(ctx context.Context, number int) (*groupSnapshot, error) {
 	file, size, err := s.options.OpenGroup(ctx, number)
 	if err != nil {
 		return nil, err
@@ -250,7 +250,7 @@ func (s *Service) openPart(ctx context.Context, number int) (*part, error) {
 
 // write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts. Without group
 // 0, the first part takes its place. more are further fields.
-func (all parts) write(w io.Writer, cluster string, more ...[2]string) error {
+func (all groupSnapshots) write(w io.Writer, cluster string, more ...[2]string) error {
 	root := cmp.Or(all.root(), all[0])
 	clock := int64(0)
 	groups := map[int]bool{}
@@ -269,8 +269,8 @@ func (all parts) write(w io.Writer, cluster string, more ...[2]string) error {
 		}
 		out.Aux(field[0], []byte(field[1]))
 	}
-	others := slices.DeleteFunc(slices.Clone(all), func(p *part) bool { return p == root })
-	for _, p := range append(parts{root}, others...) {
+	others := slices.DeleteFunc(slices.Clone(all), func(p *groupSnapshot) bool { return p == root })
+	for _, p := range append(groupSnapshots{root}, others...) {
 		if err := p.copyTo(out, p == root, checked); err != nil {
 			return fmt.Errorf("the snapshot of group %d: %v", p.group, err) // without %w, so that it does not look like the end
 		}
@@ -291,8 +291,8 @@ func (c *checkedWriter) Write(p []byte) (n int, err error) {
 
 // copyTo copies the keys of the slots that are used. With isRoot it also copies the functions and the databases other than 0. It stops
 // when to, which is below out, has failed.
-func (p *part) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
-	p.source.Reader = bufio.NewReaderSize(p.source.Reader, partBuffer)
+func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
+	p.source.Reader = bufio.NewReaderSize(p.source.Reader, copyBuffer)
 	defer func() { p.source.Reader = nil }()
 	db := 0
 	kept := false

@@ -117,7 +117,7 @@ func (s *State) Export(ctx context.Context, path string) (Info, error) {
 
 // write writes the state like the backup of a spread cluster, with further auxiliary fields.
 func (s *State) write(w io.Writer, fields ...[2]string) error {
-	var all parts
+	var all groupSnapshots
 	defer func() { all.close() }()
 	for _, g := range s.used() {
 		file, err := os.Open(g.path)

@@ -12,7 +12,7 @@ import (
 type PairListener struct {
 	accepted chan net.Conn
 	closed   chan struct{}
-	once     sync.Once
+	closing  sync.Once
 }
 
 // NewPairListener returns a listener.
@@ -32,7 +32,7 @@ func (p *PairListener) Accept() (net.Conn, error) {
 
 // Close implements net.Listener.
 func (p *PairListener) Close() error {
-	p.once.Do(func() { close(p.closed) })
+	p.closing.Do(func() { close(p.closed) })
 	return nil
 }
 

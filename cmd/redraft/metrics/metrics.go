@@ -29,7 +29,7 @@ const (
 
 	machineWait   = time.Second     // how long a scrape waits for the machine's lock
 	scrapeTimeout = 8 * time.Second // below the default of Prometheus, so that it gets an answer
-	scrapesAtOnce = 8
+	maxScrapes    = 8
 )
 
 // Metrics are the metrics of one node. Its methods may be called from any goroutine. Observe and Attach do nothing on a nil Metrics.
@@ -100,7 +100,7 @@ func (m *Metrics) Handler() http.Handler {
 		ErrorLog:            slog.NewLogLogger(m.log.Handler(), slog.LevelDebug), // most errors are about clients that have gone
 		ErrorHandling:       promhttp.ContinueOnError,
 		Timeout:             scrapeTimeout,
-		MaxRequestsInFlight: scrapesAtOnce,
+		MaxRequestsInFlight: maxScrapes,
 	})
 }
 

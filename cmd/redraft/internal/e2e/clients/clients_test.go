@@ -70,22 +70,22 @@ func startClientCluster(t *harness.T) *clientCluster {
 	return c
 }
 
-// userPart is a typical use of a client library. on has one client for each node.
-type userPart struct {
+// useCase is a typical use of a client library. on has one client for each node.
+type useCase struct {
 	name string
 	run  func(t *harness.T, ctx context.Context, on []*redis.Client)
 }
 
-func userParts() []userPart {
-	return []userPart{
-		{"pool", poolPart},
-		{"pipeline", pipelinePart},
-		{"transaction", transactionPart},
-		{"stream", streamPart},
-		{"blocking", blockingPart},
-		{"scan", scanPart},
-		{"script", scriptPart},
-		{"publish", publishPart},
+func useCases() []useCase {
+	return []useCase{
+		{"pool", poolUseCase},
+		{"pipeline", pipelineUseCase},
+		{"transaction", transactionUseCase},
+		{"stream", streamUseCase},
+		{"blocking", blockingUseCase},
+		{"scan", scanUseCase},
+		{"script", scriptUseCase},
+		{"publish", publishUseCase},
 	}
 }
 
@@ -107,8 +107,8 @@ func (c *clientCluster) useGo(t *harness.T) {
 			}
 			on = append(on, redis.NewClient(o))
 		}
-		for _, part := range userParts() {
-			name := part.name
+		for _, use := range useCases() {
+			name := use.name
 			if secure {
 				name += "-tls"
 			}
@@ -118,7 +118,7 @@ func (c *clientCluster) useGo(t *harness.T) {
 				if err := on[0].FlushAll(ctx).Err(); err != nil {
 					t.Fatal(err)
 				}
-				part.run(t, ctx, on)
+				use.run(t, ctx, on)
 			})
 		}
 		for _, client := range on {
@@ -127,7 +127,7 @@ func (c *clientCluster) useGo(t *harness.T) {
 	}
 }
 
-func poolPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+func poolUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	harness.RunConcurrently(t, 30, func(i int) error {
 		for range 20 {
 			if err := on[i%3].Incr(ctx, "count").Err(); err != nil {
@@ -149,7 +149,7 @@ func poolPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-func pipelinePart(t *harness.T, ctx context.Context, on []*redis.Client) {
+func pipelineUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	for i, client := range on {
 		commands, err := client.Pipelined(ctx, func(p redis.Pipeliner) error {
 			for k := range 500 {
@@ -183,9 +183,9 @@ func pipelinePart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-// transactionPart increments a counter with WATCH, GET and SET, on all nodes at the same time. A lost update would make the sum
+// transactionUseCase increments a counter with WATCH, GET and SET, on all nodes at the same time. A lost update would make the sum
 // too small.
-func transactionPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+func transactionUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	increment := func(tx *redis.Tx) error {
 		n, err := tx.Get(ctx, "sum").Int()
 		if err != nil && !errors.Is(err, redis.Nil) {
@@ -217,8 +217,8 @@ func transactionPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-// streamPart distributes the entries of a stream among three consumers. Each of them reads from another node.
-func streamPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+// streamUseCase distributes the entries of a stream among three consumers. Each of them reads from another node.
+func streamUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	const events = 60
 	if err := on[0].XGroupCreateMkStream(ctx, "events", "workers", "0").Err(); err != nil {
 		t.Fatal(err)
@@ -269,8 +269,8 @@ func streamPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-// blockingPart runs a job queue with a second list for jobs in progress. Jobs are added and removed through different nodes.
-func blockingPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+// blockingUseCase runs a job queue with a second list for jobs in progress. Jobs are added and removed through different nodes.
+func blockingUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	const jobs = 30
 	harness.RunConcurrently(t, 2, func(i int) error {
 		for n := range jobs {
@@ -304,7 +304,7 @@ func blockingPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-func scanPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+func scanUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	for i := range 200 {
 		if err := on[i%3].SAdd(ctx, fmt.Sprint("set:", i%50), i).Err(); err != nil {
 			t.Fatal(err)
@@ -325,8 +325,8 @@ func scanPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-// scriptPart uses a lock in the usual way: SET NX acquires it, and a script releases it if the caller still owns it.
-func scriptPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+// scriptUseCase uses a lock in the usual way: SET NX acquires it, and a script releases it if the caller still owns it.
+func scriptUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	release := redis.NewScript(`if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end`)
 	var inside, most atomic.Int32
 	harness.RunConcurrently(t, 6, func(i int) error {
@@ -369,9 +369,9 @@ func scriptPart(t *harness.T, ctx context.Context, on []*redis.Client) {
 	}
 }
 
-// publishPart subscribes on each node, and publishes on all nodes. All subscribers must receive the same messages in the same
+// publishUseCase subscribes on each node, and publishes on all nodes. All subscribers must receive the same messages in the same
 // order.
-func publishPart(t *harness.T, ctx context.Context, on []*redis.Client) {
+func publishUseCase(t *harness.T, ctx context.Context, on []*redis.Client) {
 	const messages = 50
 	var all []*redis.PubSub
 	for _, client := range on {

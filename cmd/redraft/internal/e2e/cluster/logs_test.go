@@ -61,7 +61,7 @@ func testLogTellsHistory(t *harness.T) {
 		return fmt.Errorf("another node leads: %v", err)
 	})
 	term, _ := lead.Status("term")
-	harness.LogOnce(t, nodes, lead.Addr+`( \(this node\))? is the leader in term `+term+`\b.* event=election`)
+	harness.ExpectOneLogLine(t, nodes, lead.Addr+`( \(this node\))? is the leader in term `+term+`\b.* event=election`)
 
 	added := t.NewNode("node4", append([]string{"--join", lead.Addr}, args...)...).Start().Ready()
 	harness.AwaitVoters(t, lead, 4)
@@ -69,29 +69,29 @@ func testLogTellsHistory(t *harness.T) {
 		if change[0] != "" {
 			lead.Must("RAFT", change[0], added.Addr)
 		}
-		harness.LogOnce(t, append(nodes[:3:3], added), added.Addr+`( \(this node\))? `+change[1]+`" event=membership`)
+		harness.ExpectOneLogLine(t, append(nodes[:3:3], added), added.Addr+`( \(this node\))? `+change[1]+`" event=membership`)
 	}
 	lead.Must("RAFT", "REMOVE", added.Addr)
-	harness.LogOnce(t, nodes, added.Addr+` was removed from the cluster" event=membership members=3 voters=3`)
-	harness.LogOnce(t, []*harness.Node{added}, `this node was removed from the cluster: .* event=membership`)
+	harness.ExpectOneLogLine(t, nodes, added.Addr+` was removed from the cluster" event=membership members=3 voters=3`)
+	harness.ExpectOneLogLine(t, []*harness.Node{added}, `this node was removed from the cluster: .* event=membership`)
 	checkHistory(t, lost)
 
 	lost.Kill()
-	harness.LogOnce(t, []*harness.Node{lead}, `level=warning msg="`+lost.Addr+` does not answer`)
+	harness.ExpectOneLogLine(t, []*harness.Node{lead}, `level=warning msg="`+lost.Addr+` does not answer`)
 	for i := range 20 {
 		lead.Must("SET", "key", strings.Repeat(strconv.Itoa(i), 8<<10))
 	}
 	for _, p := range nodes[:2] {
 		p.Must("RAFT", "SNAPSHOT")
 	}
-	harness.LogOnce(t, nodes[:2], `this node has taken a snapshot .* event=snapshot`)
+	harness.ExpectOneLogLine(t, nodes[:2], `this node has taken a snapshot .* event=snapshot`)
 	if err := os.RemoveAll(filepath.Join(lost.Dir(), "group-0/log")); err != nil {
 		t.Fatal(err)
 	}
 	lost.Start().Ready()
-	harness.LogOnce(t, []*harness.Node{lost}, `this node has lost data that .* event=recovery`, `takes part again.* event=recovery`,
+	harness.ExpectOneLogLine(t, []*harness.Node{lost}, `this node has lost data that .* event=recovery`, `takes part again.* event=recovery`,
 		`has installed the leader's snapshot .* event=snapshot`)
-	harness.LogOnce(t, []*harness.Node{lead}, lost.Addr+` has lost data .* event=recovery`,
+	harness.ExpectOneLogLine(t, []*harness.Node{lead}, lost.Addr+` has lost data .* event=recovery`,
 		`has sent a snapshot to `+lost.Addr+` .* event=snapshot`,
 		lost.Addr+` answers again`, lost.Addr+` does not answer`)
 	if strings.Contains(lost.LogText(), "event=membership") {

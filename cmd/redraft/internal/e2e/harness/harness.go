@@ -36,7 +36,7 @@ type T struct {
 	embedded   bool         // nodes run in the process of the test
 	simulation *simulation  // nil in real time
 	env        []string     // for the nodes and programs that the test starts, in addition to the variables of this process
-	part       *part        // nil unless this is a subtest in simulated time
+	subtest    *subtest     // nil unless this is a subtest in simulated time
 	justified  *atomic.Bool // the test or a subtest has shown that it needs real time; nil if it does not have to
 }
 
@@ -46,8 +46,8 @@ type simulation struct {
 	nextPort int
 }
 
-// part takes the place of a subtest, which synctest does not allow.
-type part struct {
+// subtest takes the place of a subtest, which synctest does not allow.
+type subtest struct {
 	name     string
 	cleanups []func()
 }
@@ -158,9 +158,9 @@ func (t *T) Run(name string, test func(*T)) bool {
 			test(&sub)
 		})
 	}
-	sub.part = &part{name: t.Name() + "/" + strings.ReplaceAll(name, " ", "-")}
+	sub.subtest = &subtest{name: t.Name() + "/" + strings.ReplaceAll(name, " ", "-")}
 	defer func() {
-		for _, cleanup := range slices.Backward(sub.part.cleanups) {
+		for _, cleanup := range slices.Backward(sub.subtest.cleanups) {
 			cleanup()
 		}
 	}()
@@ -171,16 +171,16 @@ func (t *T) Run(name string, test func(*T)) bool {
 
 // Name returns the name of the test or subtest.
 func (t *T) Name() string {
-	if t.part != nil {
-		return t.part.name
+	if t.subtest != nil {
+		return t.subtest.name
 	}
 	return t.T.Name()
 }
 
 // Cleanup registers a function for the end of the test or subtest.
 func (t *T) Cleanup(f func()) {
-	if t.part != nil {
-		t.part.cleanups = append(t.part.cleanups, f)
+	if t.subtest != nil {
+		t.subtest.cleanups = append(t.subtest.cleanups, f)
 		return
 	}
 	t.T.Cleanup(f)

@@ -49,8 +49,8 @@ func (p *Node) AwaitOutput(text string, times int) {
 	})
 }
 
-// LogOnce waits until the log of each node has a line for each pattern, and checks that there is only one.
-func LogOnce(t *T, nodes []*Node, patterns ...string) {
+// ExpectOneLogLine waits until the log of each node has a line for each pattern, and checks that there is only one.
+func ExpectOneLogLine(t *T, nodes []*Node, patterns ...string) {
 	t.Helper()
 	for _, p := range nodes {
 		for _, pattern := range patterns {

@@ -57,7 +57,7 @@ func testBootstrapExpect(t *harness.T) {
 		if ids, voters, err := p.MemberIDs(); err != nil || len(ids) != 3 || voters != 3 || slices.Contains(ids, old) {
 			t.Fatalf("after %s was replaced, the members are %q, with %d voters (%v)", old, ids, voters, err)
 		}
-		harness.LogOnce(t, nodes, `the earlier node at `+p.Addr+` \(id `+old+`\) was removed from the cluster`)
+		harness.ExpectOneLogLine(t, nodes, `the earlier node at `+p.Addr+` \(id `+old+`\) was removed from the cluster`)
 	}
 	if !strings.Contains(p.LogText(), "joins it again as a new member") {
 		t.Errorf("the log does not say that the node was removed:\n%s", p.LogText())

@@ -54,7 +54,7 @@ func testCertificateWarning(t *harness.T) {
 	awaitOverview(nodes[1], "Healthy")
 	time.Sleep(20 * time.Second)
 	awaitProblems(nodes[1], "certificate-expiring")
-	harness.LogOnce(t, nodes[:1], "a TLS certificate expires soon")
+	harness.ExpectOneLogLine(t, nodes[:1], "a TLS certificate expires soon")
 	nodes[0].AwaitMetrics(harness.Metrics{`tls_certificate_expiry_timestamp_seconds{parameter="tls-cert-file"}`: float64(expiry.Unix())})
 	nodes[0].AwaitPath("/safe-to-stop", http.StatusOK, "safe to stop")
 }
@@ -87,7 +87,7 @@ func testCertificateExpiry(t *harness.T) {
 	nodes[2].Stop()
 	nodes[2].Start().Ready()
 	time.Sleep(3 * time.Second)
-	harness.LogOnce(t, nodes[:1], "a TLS certificate has expired", "the TLS files cannot be reloaded", "the TLS files were reloaded")
+	harness.ExpectOneLogLine(t, nodes[:1], "a TLS certificate has expired", "the TLS files cannot be reloaded", "the TLS files were reloaded")
 }
 
 // TestUntrustedCertificate: a node is not safe to stop while it has a certificate from an unknown CA on its disk. Once CONFIG SET has
@@ -116,7 +116,7 @@ func testUntrustedCertificate(t *harness.T) {
 		p.AwaitPath("/safe-to-stop", http.StatusServiceUnavailable, "certificate")
 	}
 	time.Sleep(3 * time.Second)
-	harness.LogOnce(t, nodes[:1], "a TLS certificate is invalid")
+	harness.ExpectOneLogLine(t, nodes[:1], "a TLS certificate is invalid")
 
 	ca.Issue(authority.Leaf{Name: "node0", Until: until})
 	awaitProblems(nodes[1])

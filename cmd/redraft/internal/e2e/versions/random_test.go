@@ -27,7 +27,7 @@ type randomWriter struct {
 	rnd   *rand.Rand
 	specs []*command.Spec
 
-	partial   bool // also send the commands for which replicatesInPart is true
+	partial   bool // also send the commands for which replicatesPartially is true
 	undefined bool // the same for storesUndefinedOrder and hasUndefinedRange
 }
 
@@ -62,7 +62,7 @@ func (w *randomWriter) write(n int) {
 			words = append(words, string(arg))
 		}
 		switch how := w.rnd.IntN(10); {
-		case redistest.Breaks86(words), !w.partial && replicatesInPart(words):
+		case redistest.Breaks86(words), !w.partial && replicatesPartially(words):
 		case !w.undefined && (w.storesUndefinedOrder(words) || w.hasUndefinedRange(words)):
 		case how == 0 || spec.Is(command.Blocking): // in a transaction nothing blocks
 			w.wire.Do("MULTI")
@@ -77,8 +77,8 @@ func (w *randomWriter) write(n int) {
 	}
 }
 
-// replicatesInPart reports whether a command may change something that the real servers do not send even to their own replicas.
-func replicatesInPart(words []string) bool {
+// replicatesPartially reports whether a command may change something that the real servers do not send even to their own replicas.
+func replicatesPartially(words []string) bool {
 	has := func(word string) bool { return slices.Contains(words, word) }
 	return words[0] == "bitfield" && has("FAIL") || words[0] == "xdelex" && has("DELREF") || has("~") && (has("DELREF") || has("ACKED"))
 }
