@@ -253,7 +253,8 @@ func (sum *summary) describeCategory(c command.Categories) {
 			continue
 		}
 		for j := i; j <= i+sum.specs[i].subs; j++ {
-			sum.specs[j].remaining, sum.specs[j].described = sum.base, !sum.base
+			sum.specs[j].remaining = sum.base
+			sum.specs[j].described = !sum.base
 		}
 	}
 }

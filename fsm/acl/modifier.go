@@ -41,18 +41,21 @@ func (u *User) setOne(modifier string, table *command.Table, channels bool) ([]s
 // discards the selector that is open, as in Redis 7.0.
 func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	var merged []string
-	open, selector := false, []string(nil)
+	open := false
+	var selector []string
 	for _, a := range args {
 		ends := strings.HasSuffix(a, ")")
 		switch {
 		case strings.HasPrefix(a, "(") && !ends && (reopens || !open):
-			open, selector = true, []string{a}
+			open = true
+			selector = []string{a}
 		case !open:
 			merged = append(merged, a)
 		default:
 			selector = append(selector, a)
 			if ends {
-				merged, open = append(merged, strings.Join(selector, " ")), false
+				merged = append(merged, strings.Join(selector, " "))
+				open = false
 			}
 		}
 	}
@@ -139,7 +142,8 @@ func translateCommand(word string, table *command.Table) (string, error) {
 		}
 		return "", errUnknown
 	}
-	spec, arg := publicCommand(table, name[:at]), name[at+1:]
+	spec := publicCommand(table, name[:at])
+	arg := name[at+1:]
 	switch {
 	case spec == nil:
 		return "", errUnknown

@@ -90,7 +90,8 @@ func (s *selector) addKeys(word string) error {
 	places := s.keyIndex().keyPositions
 	if i, there := places[p.text]; there {
 		k := &s.keys[i]
-		k.read, k.write = k.read || p.read, k.write || p.write
+		k.read = k.read || p.read
+		k.write = k.write || p.write
 		return nil
 	}
 	places[p.text] = len(s.keys)
@@ -169,7 +170,8 @@ func (s *selector) addNamed(allow bool, name string) error {
 // addCommand appends a rule and removes those that it overrides.
 func (s *selector) addCommand(r rule) {
 	if r.name == all {
-		s.commands, s.getIndex().rulePositions = []rule{r}, nil
+		s.commands = []rule{r}
+		s.getIndex().rulePositions = nil
 		return
 	}
 	x := s.commandIndex()

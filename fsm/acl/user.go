@@ -82,7 +82,8 @@ func (u *User) Unrestricted() bool { return u.unrestricted }
 // CheckPassword reports whether a client with this password may authenticate as the user. It takes the same time
 // for all passwords.
 func (u *User) CheckPassword(password []byte) bool {
-	given, found := []byte(Hash(password)), 0
+	given := []byte(Hash(password))
+	found := 0
 	for _, p := range u.passwords {
 		found |= subtle.ConstantTimeCompare(given, []byte(p))
 	}
@@ -93,7 +94,8 @@ func (u *User) CheckPassword(password []byte) bool {
 // default user that is the effect of the parameter requirepass.
 func (u *User) WithPassword(password string) *User {
 	next := u.clone()
-	next.passwords, next.nopass = nil, password == ""
+	next.passwords = nil
+	next.nopass = password == ""
 	if password != "" {
 		next.passwords = []string{Hash([]byte(password))}
 	}
@@ -127,7 +129,8 @@ func (u *User) clone() *User {
 func (u *User) finishChanges() {
 	u.passwords = slices.DeleteFunc(u.passwords, func(p string) bool { return p == "" })
 	u.passwordPositions = nil
-	u.rules, u.bytes = len(u.passwords), len(u.passwords)*2*sha256.Size
+	u.rules = len(u.passwords)
+	u.bytes = len(u.passwords) * 2 * sha256.Size
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		s.finishChanges()

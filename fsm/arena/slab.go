@@ -99,7 +99,8 @@ func (a *Arena) link(c *class, id uint32, f fill) {
 	if f == full {
 		return
 	}
-	s, head := a.slab(id), c.heads[f]
+	s := a.slab(id)
+	head := c.heads[f]
 	if f == sparse && head != 0 {
 		s.prev, s.next = head, a.slab(head).next
 		a.slab(head).next = id

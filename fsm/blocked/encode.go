@@ -72,7 +72,8 @@ func Read(b []byte, databases int) (*Command, error) {
 		return nil, ErrFormat
 	}
 	for range keys {
-		db, name := r.Uvarint(), string(r.Bytes())
+		db := r.Uvarint()
+		name := string(r.Bytes())
 		if db >= uint64(databases) {
 			return nil, ErrFormat
 		}

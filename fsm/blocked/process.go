@@ -64,7 +64,8 @@ func (l *Commands) process(node string, incarnation uint64) *process {
 func (l *Commands) MarkAway(node string) {
 	for _, p := range l.processes {
 		if !p.away && (node == "" || p.node == node) {
-			p.away, p.since = true, 0
+			p.away = true
+			p.since = 0
 		}
 	}
 }
@@ -86,7 +87,8 @@ func (l *Commands) Return(node string, incarnation uint64) []*Command {
 	if p == nil || !p.away {
 		return nil
 	}
-	p.away, p.since = false, 0
+	p.away = false
+	p.since = 0
 	return l.Select(func(o *logitem.Origin) bool { return o.Node == node && o.Incarnation == incarnation })
 }
 

@@ -92,7 +92,8 @@ func (w *Writer) WriteStreamed(r *Record, rest func(emit func([]byte))) {
 // add appends bytes to the record, and begins further frames as needed.
 func (w *Writer) add(b []byte) {
 	for room := w.start + MaxFrame - len(w.Frames); len(b) > room; room = maxPiece {
-		w.Frames, b = append(w.Frames, b[:room]...), b[room:]
+		w.Frames = append(w.Frames, b[:room]...)
+		b = b[room:]
 		w.flags |= notLast
 		w.seal()
 		w.begin(notFirst)
@@ -105,7 +106,8 @@ func (w *Writer) begin(flags uint16) {
 	if cap(w.Frames)-len(w.Frames) < MaxFrame {
 		w.Frames = bigcopy.Grow(w.Frames, MaxFrame)
 	}
-	w.start, w.flags = len(w.Frames), flags
+	w.start = len(w.Frames)
+	w.flags = flags
 	w.Frames = w.Frames[:w.start+frameHeader]
 }
 
@@ -124,6 +126,7 @@ func (w *Writer) seal() {
 func (w *Writer) Flush() {
 	if w.Spill != nil && len(w.Frames) > 0 {
 		w.Spill(w.Offset, w.Frames)
-		w.Offset, w.Frames = w.End(), w.Frames[:0]
+		w.Offset = w.End()
+		w.Frames = w.Frames[:0]
 	}
 }

@@ -94,11 +94,14 @@ func (r *Record) Decode(b []byte) bool {
 		}
 		return in.Done() && r.Kind <= Dropped
 	}
-	r.Back, r.Time, r.DB = in.Uvarint(), int64(in.Uvarint()), number()
+	r.Back = in.Uvarint()
+	r.Time = int64(in.Uvarint())
+	r.DB = number()
 	if r.Kind == Swap {
 		r.OtherDB = number()
 	}
-	r.Key, r.Commands = in.Bytes(), in.Rest()
+	r.Key = in.Bytes()
+	r.Commands = in.Rest()
 	return in.Done() && r.Kind >= Write
 }
 

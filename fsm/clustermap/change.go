@@ -144,7 +144,8 @@ func (m *Map) Apply(c Change) (*Map, error) {
 	}
 	next := *m
 	next.Epoch++
-	next.Groups, next.Roles = slices.Clone(m.Groups), slices.Clone(m.Roles)
+	next.Groups = slices.Clone(m.Groups)
+	next.Roles = slices.Clone(m.Roles)
 	for _, s := range c.Steps {
 		if err := next.step(s); err != nil {
 			return nil, err
@@ -200,7 +201,8 @@ func (m *Map) setMode(mode Mode) error {
 	case mode == Single && len(m.Groups) > 1:
 		return errHasData
 	case mode == Single:
-		m.Roles, m.Balancing = nil, false
+		m.Roles = nil
+		m.Balancing = false
 	}
 	m.Mode = mode
 	return nil
@@ -259,12 +261,15 @@ func (m *Map) abandon(number int) error {
 		m.Abandoned = append(slices.Clip(m.Abandoned), number)
 	}
 	m.cancelMove(&CancelMove{Slots: g.Slots.Union(g.Incoming)})
-	g.Home, g.Founder, g.Status.Leader = "", 0, ""
+	g.Home = ""
+	g.Founder = 0
+	g.Status.Leader = ""
 	return nil
 }
 
 func (m *Map) setMembers(s *SetMembers) error {
-	g, other := m.dataGroup(s.Group), m.HomeGroup(s.Home)
+	g := m.dataGroup(s.Group)
+	other := m.HomeGroup(s.Home)
 	switch {
 	case g == nil:
 		return ErrNoGroup
@@ -274,7 +279,8 @@ func (m *Map) setMembers(s *SetMembers) error {
 		return errHasHome
 	}
 	g.Leaving = slices.DeleteFunc(slices.Concat(g.Leaving, g.Members), func(id string) bool { return slices.Contains(s.Members, id) })
-	g.Home, g.Members = s.Home, s.Members
+	g.Home = s.Home
+	g.Members = s.Members
 	g.trimVacated()
 	return nil
 }
@@ -317,7 +323,8 @@ func (m *Map) report(r *Report) error {
 		return ErrNoGroup
 	}
 	if r.Status.Term >= g.Status.Term {
-		g.Status, g.Founder = r.Status, 0
+		g.Status = r.Status
+		g.Founder = 0
 	}
 	return nil
 }
@@ -351,7 +358,10 @@ func (m *Map) moved(mv *Moved) error {
 	case from == to || !mv.Slots.Minus(from.Slots).IsEmpty():
 		return errStep
 	}
-	from.Slots, from.LastAttempt = from.Slots.Minus(mv.Slots), mv.Attempt
-	to.Slots, to.Incoming, to.TakenAt = to.Slots.Union(mv.Slots), to.Incoming.Minus(mv.Slots), max(to.TakenAt, mv.TakenAt)
+	from.Slots = from.Slots.Minus(mv.Slots)
+	from.LastAttempt = mv.Attempt
+	to.Slots = to.Slots.Union(mv.Slots)
+	to.Incoming = to.Incoming.Minus(mv.Slots)
+	to.TakenAt = max(to.TakenAt, mv.TakenAt)
 	return nil
 }

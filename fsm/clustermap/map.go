@@ -207,7 +207,8 @@ func Decode(b []byte) (*Map, error) {
 		if g.Number > m.LastGroup || i > 0 && g.Number <= m.Groups[i-1].Number {
 			return nil, errInvalid
 		}
-		all, count = all.Union(g.Slots), count+g.Slots.Len()
+		all = all.Union(g.Slots)
+		count += g.Slots.Len()
 	}
 	if all != slots.All() || count != slots.Count || m.Groups[0].Number != 0 || len(m.Groups) > MaxGroups {
 		return nil, errInvalid

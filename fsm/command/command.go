@@ -180,7 +180,8 @@ func (s *Spec) compute(parent *Spec) (*derived, error) {
 	}
 	line, err := usage.Parse(s.Usage)
 	if err == nil {
-		d.args, d.syntax = line.Args, line.Syntax
+		d.args = line.Args
+		d.syntax = line.Syntax
 		assignKeySpecs(d.args, s.Keys)
 	}
 	d.arity = arity(words, d.args)

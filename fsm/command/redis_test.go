@@ -149,9 +149,13 @@ func keySpecReply(k KeySpec) map[string]any {
 	find := map[string]any{}
 	switch k.Find.Kind {
 	case FindRange:
-		find["lastkey"], find["keystep"], find["limit"] = k.Find.Last, k.Find.Step, k.Find.Limit
+		find["lastkey"] = k.Find.Last
+		find["keystep"] = k.Find.Step
+		find["limit"] = k.Find.Limit
 	case FindKeyNum:
-		find["keynumidx"], find["firstkey"], find["keystep"] = k.Find.NumIndex, k.Find.First, k.Find.Step
+		find["keynumidx"] = k.Find.NumIndex
+		find["firstkey"] = k.Find.First
+		find["keystep"] = k.Find.Step
 	}
 	return map[string]any{
 		"flags": list(k.Flags.Words()),

@@ -58,7 +58,8 @@ func splitQuoted(text, line []byte, i int, quote byte) (quoted []byte, end int, 
 		case c == '\\' && quote == '"' && i+1 < len(line):
 			c, i = unescape(line, i+1)
 		case c == '\\' && quote == '\'' && i+1 < len(line) && line[i+1] == '\'':
-			c, i = '\'', i+2
+			c = '\''
+			i += 2
 		default:
 			i++
 		}

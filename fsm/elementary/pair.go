@@ -74,7 +74,8 @@ func series(x pair, first []pair, rest []float64) pair {
 	}
 	s := pair{hi: tail}
 	for i := len(first) - 1; i >= 0; i-- { // s = s·x + c, with s.lo a little larger than in a pair
-		c, p := first[i], product(s.hi, x.hi)
+		c := first[i]
+		p := product(s.hi, x.hi)
 		lo := p.lo + (float64(s.hi*x.lo) + float64(s.lo*x.hi))
 		s = quickSum(c.hi, p.hi)
 		s.lo += c.lo + lo

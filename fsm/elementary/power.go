@@ -193,7 +193,8 @@ func exponential(x pair) (m pair, n int) {
 func logarithm(x float64) pair {
 	m, n := math.Frexp(x)
 	if m < math.Sqrt2/2 {
-		m, n = float64(2*m), n-1
+		m = float64(2 * m)
+		n--
 	}
 	// With t = (m-1)/(m+1), the logarithm of m is twice the number whose hyperbolic tangent is t.
 	t := pair{hi: m - 1}.over(sum(m, 1))

@@ -116,7 +116,9 @@ func reduceFar(x float64) (rest pair, quarters int) {
 	if past {
 		quarters++
 		turns[0] ^= 1<<62 - 1
-		turns[1], turns[2], turns[3] = ^turns[1], ^turns[2], ^turns[3]
+		turns[1] = ^turns[1]
+		turns[2] = ^turns[2]
+		turns[3] = ^turns[3]
 	}
 	for i := 3; i >= 0; i-- {
 		unit := -62 - 64*i

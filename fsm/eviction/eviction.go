@@ -63,7 +63,8 @@ func (c *Chooser) Choose(databases []*keyspace.Database, config Config, now int6
 		return nil
 	}
 	if c.policy != config.Policy {
-		c.policy, c.pool = config.Policy, nil
+		c.policy = config.Policy
+		c.pool = nil
 	}
 	s := sampling{config, c, databases, random.Source(seed), now}
 	for len(victims) < maxVictims && need > 0 {
@@ -222,7 +223,8 @@ func (s *sampling) soonest(number int, db *keyspace.Database) {
 
 // consider adds a key to the pool if there is room, or if it is better to evict than the worst in the pool.
 func (s *sampling) consider(number int, db *keyspace.Database, ref keyspace.Ref) {
-	score, key := s.score(ref), db.Key(ref)
+	score := s.score(ref)
+	key := db.Key(ref)
 	if len(s.pool) == poolSize && score <= s.pool[0].score || db.Paused(ref) || s.has(number, key) || s.pooled(number, key) {
 		return
 	}

@@ -29,9 +29,9 @@ func meanDirection(points []Point) Point {
 	for _, p := range points {
 		around, up := radians(p.Longitude), radians(p.Latitude)
 		fromAxis := elementary.Cos(up)
-		x = x + float64(fromAxis*elementary.Cos(around))
-		y = y + float64(fromAxis*elementary.Sin(around))
-		z = z + elementary.Sin(up)
+		x += float64(fromAxis * elementary.Cos(around))
+		y += float64(fromAxis * elementary.Sin(around))
+		z += elementary.Sin(up)
 	}
 	return Point{degrees(elementary.Atan2(y, x)), degrees(elementary.Atan2(z, math.Sqrt(float64(x*x)+float64(y*y))))}
 }

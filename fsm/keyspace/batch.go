@@ -70,8 +70,10 @@ func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOpt
 			err = db.deleteIn(allowed, e.Value)
 			changed(e.Value)
 		case e.Op == snapshot.OpKey && len(access) >= 4:
-			last, stored = bigcopy.Append(last[:0], e.Key), true
-			if err = db.deleteIn(allowed, last); err == nil {
+			last = bigcopy.Append(last[:0], e.Key)
+			stored = true
+			err = db.deleteIn(allowed, last)
+			if err == nil {
 				err = db.ReadKey(rd, e, o)
 			}
 			changed(last)

@@ -64,7 +64,8 @@ func New(seed uint64) *Database {
 	db := new(Database)
 	db.mem = value.NewMemory(arena.New(), seed)
 	db.deadlines = db.newIndex()
-	db.fields, db.producers = newFieldIndex(db), newFieldIndex(db)
+	db.fields = newFieldIndex(db)
+	db.producers = newFieldIndex(db)
 	return db
 }
 

@@ -126,7 +126,8 @@ func (db *Database) AverageTTL(now int64) int64 {
 	for i := range samples {
 		// Which deadline a sample is must not matter among those that have passed, because some of them may be parked.
 		if d := db.nthDeadline(i * (n - 1) / (samples - 1)); d.at <= now || !db.hides(int(d.slot)) {
-			sum, counted = sum+max(0, d.at-now), counted+1
+			sum += max(0, d.at-now)
+			counted++
 		}
 	}
 	return sum / max(1, counted)

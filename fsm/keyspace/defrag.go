@@ -52,7 +52,8 @@ func (db *Database) Compact(limit int) (more bool) {
 		return false
 	}
 	if st, c := db.mem.Arena.Stats(), &db.defrag; st.Mapped-st.Live >= c.unused+st.Live/8+defragSlack {
-		c.unused, c.slotsLeft = st.Mapped-st.Live, slotCount+1
+		c.unused = st.Mapped - st.Live
+		c.slotsLeft = slotCount + 1
 	}
 	db.Defragment(limit)
 	return db.defrag.slotsLeft > 0
@@ -116,7 +117,8 @@ func (db *Database) defragInside(ref Ref, limit int) int {
 
 // fork leaves the record at ref and its large value to the views that see them, and returns a copy that may be changed.
 func (db *Database) fork(ref Ref, l value.Large) Ref {
-	n, moved := ref.object(), db.move(ref)
+	n := ref.object()
+	moved := db.move(ref)
 	fork := db.objects.add(object{key: db.objects.items[n].key, value: l.Fork(&db.mem)})
 	db.objects.drop(&db.mem, n, moved.born())
 	putUint32(moved.record, db.mem.Epoch)

@@ -151,7 +151,8 @@ func writeFieldDeadlines(out *snapshot.Writer, v content, cells value.Cells) {
 	add := func(field []byte, at int64) bool {
 		if v.large != nil && len(b) > 0 && len(b)+len(field) > fieldsChunk {
 			out.Aux(AuxFields, b)
-			b, written = b[:0], true
+			b = b[:0]
+			written = true
 		}
 		b = binary.AppendUvarint(b, uint64(at))
 		b = binary.AppendUvarint(b, uint64(len(field)))

@@ -132,7 +132,8 @@ func (db *Database) FreeSome(cells int) (values int) {
 	}
 	for cells > 0 && len(f.values) > 0 {
 		last := len(f.values) - 1
-		l, before := f.values[last], db.cellBytes()
+		l := f.values[last]
+		before := db.cellBytes()
 		freed, done := l.FreeSome(&db.mem, cells)
 		cells -= freed + 1
 		f.cells -= freed
@@ -146,7 +147,9 @@ func (db *Database) FreeSome(cells int) (values int) {
 		}
 	}
 	if len(f.values) == 0 {
-		f.cells, f.bytes = 0, 0 // a value that was cloned has counted cells that belong to the clone
+		// A value that was cloned has counted cells that belong to the clone.
+		f.cells = 0
+		f.bytes = 0
 	}
 	f.live = db.cellBytes()
 	return values

@@ -36,7 +36,8 @@ func (db *Database) Restrict(visible, active slots.Set) {
 		db.Partition()
 	}
 	p := db.part
-	hidden, paused := slots.All().Minus(visible), slots.All().Minus(active)
+	hidden := slots.All().Minus(visible)
+	paused := slots.All().Minus(active)
 	for slot := range hidden.Minus(p.hidden).Slots() {
 		db.countHidden(slot, 1)
 	}
@@ -58,7 +59,8 @@ func (db *Database) Partition() {
 		return
 	}
 	db.part = &partition{parked: db.newIndex()}
-	db.fields.parked, db.fields.bySlot = db.newIndex(), new([slotCount]int32)
+	db.fields.parked = db.newIndex()
+	db.fields.bySlot = new([slotCount]int32)
 	db.fields.order.Scan(func(d deadline) bool {
 		db.fields.count(d.slot, 1)
 		return true
@@ -196,7 +198,8 @@ func (db *Database) nearActive(d deadline) deadline {
 	left := 1024
 	db.deadlines.Ascend(d, func(next deadline) bool {
 		if !db.pauses(next.slot) {
-			d, left = next, 0
+			d = next
+			left = 0
 		}
 		left--
 		return left > 0

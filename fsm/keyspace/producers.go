@@ -35,7 +35,8 @@ func (db *Database) ExpireProducers(now int64, limit int, changed func(key []byt
 			continue
 		}
 		ref := db.refOf(d)
-		key, records := bigcopy.Clone(db.Key(ref)), 0
+		key := bigcopy.Clone(db.Key(ref))
+		records := 0
 		s := db.changeStream(key, ref, func(s *stream.Stream) { records = s.Producers.Expire(now) })
 		n += records + s.Groups()
 		changed(key, s, records)

@@ -5,7 +5,8 @@ import "github.com/redraftdb/redraft/fsm/slots"
 // Rename gives the value at ref another key, which may exist already, and deletes the old one. The deadline and the access
 // word move with the value. An object stays one; see Inline.
 func (db *Database) Rename(ref Ref, to []byte) {
-	at, used := ref.Deadline(), ref.Access()
+	at := ref.Deadline()
+	used := ref.Access()
 	if ref.has(flagObject) {
 		db.putObject(to, ref.Encoding(), db.takeObject(ref), at)
 	} else {

@@ -22,7 +22,8 @@ func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 
 // changeStream calls change with the stream at ref in a writable state, and returns that. It does not count as a use of the key.
 func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
-	old, used := db.StreamAt(ref), ref.Access()
+	old := db.StreamAt(ref)
+	used := ref.Access()
 	s := old.Writable(&db.mem)
 	change(s)
 	if s == old {

@@ -82,10 +82,12 @@ func (e *encoder) item(d *Draft) {
 func (e *encoder) write(b []byte) {
 	for !e.stopped {
 		n := min(len(b), e.limit-len(e.buf))
-		e.buf, b = bigcopy.Append(e.buf, b[:n]), b[n:]
+		e.buf = bigcopy.Append(e.buf, b[:n])
+		b = b[n:]
 		if len(b) == 0 {
 			return
 		}
-		e.stopped, e.buf = !e.yield(e.buf), e.buf[:0]
+		e.stopped = !e.yield(e.buf)
+		e.buf = e.buf[:0]
 	}
 }

@@ -146,7 +146,8 @@ func baseIpairs(e *Engine, L *lua.LState) int {
 // nextIndex is the iterator of ipairs.
 func nextIndex(e *Engine, L *lua.LState) int {
 	e.countStepsLevel1(L, stepsOfCall)
-	t, i := checkTable(L, 1), checkInt(L, 2)+1
+	t := checkTable(L, 1)
+	i := checkInt(L, 2) + 1
 	v := vm.Get(t, lua.LNumber(i))
 	if v == lua.LNil {
 		return 0
@@ -213,7 +214,8 @@ func baseLoadString(e *Engine, L *lua.LState) int {
 }
 
 func baseLoad(e *Engine, L *lua.LState) int {
-	fn, name := checkFunction(L, 1), optString(L, 2, "=(load)")
+	fn := checkFunction(L, 1)
+	name := optString(L, 2, "=(load)")
 	source := e.newBuilder()
 	defer source.release()
 	for {
@@ -278,7 +280,8 @@ func basePCall(e *Engine, L *lua.LState) int {
 }
 
 func baseXPCall(e *Engine, L *lua.LState) int {
-	fn, handler := checkAny(L, 1), L.Get(2)
+	fn := checkAny(L, 1)
+	handler := L.Get(2)
 	L.SetTop(0)
 	L.Push(fn)
 	failed := e.protect(L, 0)
@@ -301,14 +304,16 @@ func baseXPCall(e *Engine, L *lua.LState) int {
 }
 
 func baseRawEqual(e *Engine, L *lua.LState) int {
-	a, b := checkAny(L, 1), checkAny(L, 2)
+	a := checkAny(L, 1)
+	b := checkAny(L, 2)
 	e.countEquality(L, a, b)
 	L.Push(lua.LBool(L.RawEqual(a, b)))
 	return 1
 }
 
 func baseRawGet(e *Engine, L *lua.LState) int {
-	t, key := checkTable(L, 1), checkAny(L, 2)
+	t := checkTable(L, 1)
+	key := checkAny(L, 2)
 	e.countHashing(L, key)
 	L.Push(vm.Get(t, key))
 	return 1
@@ -415,7 +420,8 @@ func baseType(_ *Engine, L *lua.LState) int {
 
 func baseUnpack(e *Engine, L *lua.LState) int {
 	t := checkTable(L, 1)
-	from, to := optInt(L, 2, 1), 0
+	from := optInt(L, 2, 1)
+	to := 0
 	if L.Get(3) == lua.LNil {
 		to = e.length(L, t)
 	} else {

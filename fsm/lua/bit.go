@@ -74,7 +74,8 @@ func bitToHex(e *Engine, L *lua.LState) int {
 	}
 	digits := "0123456789abcdef"
 	if count < 0 {
-		count, digits = -count, "0123456789ABCDEF"
+		count = -count
+		digits = "0123456789ABCDEF"
 	}
 	text := make([]byte, min(count, 8))
 	for i := len(text) - 1; i >= 0; i-- {

@@ -63,7 +63,8 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 		for _, e := range w.costlyLiterals {
 			hidden.Hide(e)
 		}
-		w.lookups, w.costlyLiterals = 0, nil
+		w.lookups = 0
+		w.costlyLiterals = nil
 		w.body(&statements)
 	}
 	if w.err == nil && pay != nil {
@@ -84,7 +85,8 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 func (w *syntaxWalk) generate(statements []ast.Stmt, name string, hidden chunk.Literals) (code *lua.FunctionProto, err error) {
 	defer func() {
 		if recover() != nil { // it would stop all nodes
-			code, err = nil, errors.New("chunk is too complex")
+			code = nil
+			err = errors.New("chunk is too complex")
 		}
 	}()
 	code, err = lua.Compile(statements, name)

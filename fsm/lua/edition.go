@@ -38,7 +38,8 @@ func (e *Engine) useEdition(ed Edition) {
 	if e.editionTables == nil {
 		e.editionTables = &editionTables{edition: ed, dialect: ed.version().Dialect()}
 		e.editions[ed] = e.editionTables
-		e.redis, e.cjson = openRedis(e), openJSON(e)
+		e.redis = openRedis(e)
+		e.cjson = openJSON(e)
 		e.protectTable(e.redis)
 		e.protectTable(e.cjson)
 		e.openLoadingGlobals()

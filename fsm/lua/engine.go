@@ -148,7 +148,8 @@ func NewEngine() *Engine {
 	})
 	e.newThread(e.main)
 	e.globals = e.main.Get(lua.GlobalsIndex).(*lua.LTable)
-	e.readOnlyMark, e.globalsMark = e.main.NewTable(), e.main.NewTable()
+	e.readOnlyMark = e.main.NewTable()
+	e.globalsMark = e.main.NewTable()
 	e.protectedCall = e.main.NewFunction(e.callProtected)
 	e.nextIndex = e.function(nextIndex)
 	e.removeLimits()
@@ -166,7 +167,8 @@ func (e *Engine) reset(registers int) {
 	t := threadOf(e.main)
 	t.inside.Reset(registers)
 	t.countedRegisters = registers
-	e.metatables, e.lastMetatables = 0, [uncountedMetatables]*lua.LTable{}
+	e.metatables = 0
+	e.lastMetatables = [uncountedMetatables]*lua.LTable{}
 }
 
 // removeLimits prepares the Engine for its own work, such as opening libraries.
@@ -179,19 +181,23 @@ func (e *Engine) begin(host Host, limits Limits) {
 	if limits.Edition != e.edition {
 		e.useEdition(limits.Edition)
 	}
-	e.host, e.limits = host, limits
+	e.host = host
+	e.limits = limits
 	e.steps = limits.Steps
 	e.memory = limits.Memory
 	e.libraryStepsUsed = 0
 	e.checkpoint = max(0, e.steps-checkInterval)
-	e.halted, e.panicked, e.protocol = running, nil, 2
+	e.halted = running
+	e.panicked = nil
+	e.protocol = 2
 	e.heldBytes = 0
 	e.temporaryBytes = 0
 	e.newTables = nil
 	e.addresses = nil
 	e.addressed = nil
 	e.ownError = nil
-	e.errorPlace, e.usedServer = codePlace{}, false
+	e.errorPlace = codePlace{}
+	e.usedServer = false
 	e.json.defaults()
 }
 
@@ -270,7 +276,8 @@ func (e *Engine) execute(fn *lua.LFunction, name string, out reply.Sink, args ..
 // end releases what belongs to the run.
 func (e *Engine) end() {
 	e.journal.Undo()
-	e.room.keys, e.room.args = vm.Reusable{}, vm.Reusable{}
+	e.room.keys = vm.Reusable{}
+	e.room.args = vm.Reusable{}
 	e.main.SetTop(0)
 	e.host = noHost{}
 	e.addresses = nil

@@ -13,7 +13,8 @@ func stringMatch(e *Engine, L *lua.LState) int { return e.find(L, false) }
 
 // find is string.find and, with places false, string.match.
 func (e *Engine) find(L *lua.LState, places bool) int {
-	s, pattern := checkString(L, 1), checkString(L, 2)
+	s := checkString(L, 1)
+	pattern := checkString(L, 2)
 	e.countScanning(L, pattern)
 	from := min(max(position(optInt(L, 3, 1), len(s))-1, 0), len(s))
 	if places && (lua.LVAsBool(L.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-")) {
@@ -74,7 +75,8 @@ func stringGFind(e *Engine, L *lua.LState) int {
 
 // stringGMatch returns a function that returns the next match at each call.
 func stringGMatch(e *Engine, L *lua.LState) int {
-	s, pattern := checkString(L, 1), checkString(L, 2)
+	s := checkString(L, 1)
+	pattern := checkString(L, 2)
 	e.countMemory(L, closureSize)
 	from := 0
 	next := func(L *lua.LState) int {

@@ -68,7 +68,8 @@ func (e *Engine) parseDirective(L *lua.LState, s string) (d clib.Conversion, n i
 		}
 		return value
 	}
-	d.Width, d.Precision = digits(), -1
+	d.Width = digits()
+	d.Precision = -1
 	if n < len(s) && s[n] == '.' {
 		n++
 		d.Precision = digits()
@@ -125,7 +126,8 @@ func quote(s string, limits Limits) string {
 	out := []byte{'"'}
 	for s != "" && (!limits.Large || 2*int64(len(out)) <= limits.Memory) {
 		n := min(len(s), pieceSize)
-		out, s = bigcopy.Append(out, quoter.Replace(s[:n])), s[n:]
+		out = bigcopy.Append(out, quoter.Replace(s[:n]))
+		s = s[n:]
 	}
 	return vm.StringOf(bigcopy.Append(out, `"`))
 }

@@ -81,7 +81,8 @@ func ParseHeader(source []byte) (h Header, err error) {
 		case named:
 			return h, errors.New(errMetadataName)
 		}
-		h.Name, named = word[len("name="):], true
+		h.Name = word[len("name="):]
+		named = true
 	}
 	engine := words[0][min(len("#!"), len(words[0])):]
 	switch {
@@ -92,7 +93,8 @@ func ParseHeader(source []byte) (h Header, err error) {
 	case !strings.EqualFold(engine, "lua"):
 		return h, fmt.Errorf("Engine '%s' not found", engine) //nolint:staticcheck // Redis' words
 	}
-	h.Source, h.body = text, text[end:]
+	h.Source = text
+	h.body = text[end:]
 	return h, nil
 }
 
@@ -146,7 +148,8 @@ func (e *Engine) CallFunction(l *Library, name string, c Call, out reply.Sink) O
 	}
 	defer e.end()
 	keys, args := e.beginCall(&c)
-	e.libraryStepsUsed, e.journal.Shared = in.steps, in.shared
+	e.libraryStepsUsed = in.steps
+	e.journal.Shared = in.shared
 	e.reset(in.registers)
 	threadOf(e.main).countedRegisters = in.countedRegisters
 	e.runningCode = l.code.forLimits(c.Limits)
@@ -224,13 +227,15 @@ func (e *Engine) openLoadingGlobals() {
 	}
 	e.loadingGlobals = e.main.NewTable()
 	e.loadingGlobals.RawSetString("redis", api)
-	api.Metatable, e.loadingGlobals.Metatable = e.globalsMark, e.globalsMark
+	api.Metatable = e.globalsMark
+	e.loadingGlobals.Metatable = e.globalsMark
 	e.loadingConstants = constantsOf(api, vm.Field(e.globals, "string").(*lua.LTable))
 }
 
 // openFunctions creates the environment of the functions of all libraries.
 func (e *Engine) openFunctions() {
-	e.libraryGlobals, e.libraryMark = e.main.NewTable(), e.main.NewTable()
+	e.libraryGlobals = e.main.NewTable()
+	e.libraryMark = e.main.NewTable()
 	e.libraryGlobals.Metatable = e.libraryMark
 	e.libraryMark.Metatable = e.readOnlyMark
 	e.setLibraryGlobals(e.globals)

@@ -59,7 +59,8 @@ func (e *Engine) instantiate(l *Library, limits Limits) (in *instance, problem s
 	}
 	roots := make([]lua.LValue, len(registered))
 	for i, r := range registered {
-		in.callbacks[r.Name], roots[i] = r.callback, r.callback
+		in.callbacks[r.Name] = r.callback
+		roots[i] = r.callback
 	}
 	var reusable bool
 	in.shared, reusable = vm.Share(roots, func(v lua.LValue) bool { return e.loadingConstants[v] })

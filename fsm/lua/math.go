@@ -62,7 +62,8 @@ func binary(plain, portable func(a, b float64) float64) function {
 }
 
 func mathMod(e *Engine, L *lua.LState) int {
-	a, b := checkNumber(L, 1), checkNumber(L, 2)
+	a := checkNumber(L, 1)
+	b := checkNumber(L, 2)
 	e.countModulo(L, a, b)
 	L.Push(lua.LNumber(math.Mod(a, b)))
 	return 1

@@ -185,7 +185,8 @@ func (s *memoryWalk) visit(object lua.LValue) {
 }
 
 func (s *memoryWalk) visitTable(t *lua.LTable) {
-	e, in := s.engine, vm.TableOf(t)
+	e := s.engine
+	in := vm.TableOf(t)
 	// Libraries do not belong to the script. But it can give the metatable of the globals to a table of its own.
 	if e.isReadOnly(t) && (!e.limits.Large || t == e.globals || t.Metatable != e.globalsMark) {
 		return
@@ -236,7 +237,8 @@ func (e *Engine) recountMemory(L *lua.LState, n int64) {
 	bytes, steps := e.reachableMemory(L)
 	e.memory = e.limits.Memory - bytes - n
 	if e.memory < e.limits.Memory/4 {
-		e.halted, e.neededBytes = tooLarge, bytes+n
+		e.halted = tooLarge
+		e.neededBytes = bytes + n
 		e.unwind(L)
 	}
 	e.countSteps(L, int(steps))

@@ -112,7 +112,8 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 func (e *Engine) callHost(words [][]byte, out *commandReply) (goOn bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			e.halted, e.panicked = broken, p
+			e.halted = broken
+			e.panicked = p
 			panic(p)
 		}
 	}()

@@ -32,7 +32,8 @@ func (e *Engine) countReplyPart(steps, bytes int) bool {
 	e.steps -= int64(steps)
 	e.temporaryBytes += int64(bytes)
 	if e.temporaryBytes > e.limits.Memory {
-		e.halted, e.neededBytes = tooLarge, e.temporaryBytes
+		e.halted = tooLarge
+		e.neededBytes = e.temporaryBytes
 		return false
 	}
 	return e.steps >= e.checkpoint || e.mayContinue()

@@ -33,7 +33,8 @@ func tableSort(e *Engine, L *lua.LState) int {
 func (s *sorter) at(i int) lua.LValue { return vm.Get(s.t, lua.LNumber(i)) }
 
 func (s *sorter) swap(i, j int) {
-	a, b := s.at(i), s.at(j)
+	a := s.at(i)
+	b := s.at(j)
 	rawSet(s.t, lua.LNumber(i), b, s.e.limits.Large)
 	rawSet(s.t, lua.LNumber(j), a, s.e.limits.Large)
 }

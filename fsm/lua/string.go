@@ -116,7 +116,8 @@ func (e *Engine) mapBytes(L *lua.LState, f func(byte) byte) int {
 }
 
 func stringRep(e *Engine, L *lua.LState) int {
-	s, n := checkString(L, 1), max(0, checkInt(L, 2))
+	s := checkString(L, 1)
+	n := max(0, checkInt(L, 2))
 	if len(s) == 0 {
 		n = 0
 	}
@@ -142,7 +143,8 @@ func repeatString(s string, n int) string {
 	if size <= pieceSize || n == 1 {
 		return strings.Repeat(s, n)
 	}
-	text, piece := bigcopy.Reserve(size), strings.Repeat(s, max(1, 8<<10/len(s)))
+	text := bigcopy.Reserve(size)
+	piece := strings.Repeat(s, max(1, 8<<10/len(s)))
 	for len(text) < size {
 		text = bigcopy.Append(text, piece[:min(len(piece), size-len(text))])
 	}

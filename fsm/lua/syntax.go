@@ -155,7 +155,8 @@ func (w *syntaxWalk) statement(s ast.Stmt) {
 	case *ast.GotoStmt:
 		w.countLookup(s.Label)
 	case *ast.LabelStmt:
-		w.labels, w.longLoop = w.labels+1, true
+		w.labels++
+		w.longLoop = true
 		w.countLookup(s.Name)
 		w.locals++ // each goto searches the labels
 	case *ast.FuncCallStmt:
@@ -204,15 +205,16 @@ func (w *syntaxWalk) expression(list ...*ast.Expr) {
 		if w.enter() {
 			w.children(*e)
 		}
-		w.depth, w.operators = w.depth-1, operators
+		w.depth--
+		w.operators = operators
 	}
 }
 
 // countNode counts what only Limits.Large needs to know of an expression.
 func (w *syntaxWalk) countNode(e *ast.Expr) {
 	operators := w.operators
-	w.nodes = w.nodes + 1
-	w.lookups = w.lookups + lookupsPerStep*operators
+	w.nodes++
+	w.lookups += lookupsPerStep * operators
 	w.operators = 0
 	switch node := (*e).(type) {
 	case *ast.NumberExpr, *ast.StringExpr:

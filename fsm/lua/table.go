@@ -16,8 +16,10 @@ func openTable(e *Engine) *lua.LTable {
 }
 
 func tableConcat(e *Engine, L *lua.LState) int {
-	t, separator := checkTable(L, 1), optString(L, 2, "")
-	from, to := optInt(L, 3, 1), 0
+	t := checkTable(L, 1)
+	separator := optString(L, 2, "")
+	from := optInt(L, 3, 1)
+	to := 0
 	if L.Get(4) == lua.LNil {
 		to = e.length(L, t)
 	} else {
@@ -41,7 +43,8 @@ func tableConcat(e *Engine, L *lua.LState) int {
 }
 
 func tableForEach(e *Engine, L *lua.LState) int {
-	t, fn := checkTable(L, 1), checkFunction(L, 2)
+	t := checkTable(L, 1)
+	fn := checkFunction(L, 2)
 	for k, v := e.next(L, t, lua.LNil); k != lua.LNil; k, v = e.next(L, t, k) {
 		e.call(L, fn, 1, k, v)
 		if L.Get(-1) != lua.LNil {
@@ -53,7 +56,8 @@ func tableForEach(e *Engine, L *lua.LState) int {
 }
 
 func tableForEachI(e *Engine, L *lua.LState) int {
-	t, fn := checkTable(L, 1), checkFunction(L, 2)
+	t := checkTable(L, 1)
+	fn := checkFunction(L, 2)
 	for i, n := 1, e.length(L, t); i <= n; i++ {
 		e.call(L, fn, 1, lua.LNumber(i), vm.Get(t, lua.LNumber(i)))
 		if L.Get(-1) != lua.LNil {
@@ -76,7 +80,8 @@ func tableSetN(e *Engine, L *lua.LState) int {
 }
 
 func tableMaxN(e *Engine, L *lua.LState) int {
-	t, most := checkTable(L, 1), 0.0
+	t := checkTable(L, 1)
+	most := 0.0
 	for k, _ := e.next(L, t, lua.LNil); k != lua.LNil; k, _ = e.next(L, t, k) {
 		if n, ok := k.(lua.LNumber); ok {
 			most = max(most, float64(n))

@@ -177,7 +177,8 @@ func (t *thread) registryGrown(size int) {
 // beforeSetTable counts the steps and the memory of an assignment to a field.
 func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
 	if table, ok := t.register(f, inst>>18&0xff).(*lua.LTable); ok {
-		e, key := t.engine, t.operand(f, inst&0x1ff)
+		e := t.engine
+		key := t.operand(f, inst&0x1ff)
 		if vm.IsLong(key) || e.metatables > uncountedMetatables {
 			e.countLookup(t.L, table, key, "__newindex")
 		}

@@ -13,14 +13,16 @@ func splitWords(line string) (words []string, ok bool) {
 		var word []byte
 		for line != "" && clib.SkipSpace(line) == 0 {
 			if c := line[0]; c != '"' && c != '\'' {
-				word, line = append(word, c), line[1:]
+				word = append(word, c)
+				line = line[1:]
 				continue
 			}
 			part, rest, closed := unquoteWord(line)
 			if !closed || rest != "" && clib.SkipSpace(rest) == 0 {
 				return nil, false
 			}
-			word, line = append(word, part...), rest
+			word = append(word, part...)
+			line = rest
 		}
 		words = append(words, string(word))
 	}

@@ -36,7 +36,8 @@ func EncodeStep(a Attempt, r Receipt) []byte { return appendReceipt(appendAttemp
 // DecodeStep reads what EncodeStep has returned. ok is false if it is damaged.
 func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	d := decoder{Reader: wire.NewReader(b)}
-	a, r = d.attempt(), d.receipt()
+	a = d.attempt()
+	r = d.receipt()
 	return a, r, d.Done() && !d.invalid && a.valid()
 }
 
@@ -65,7 +66,8 @@ func Decode(b []byte) (*State, error) {
 	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(sealedStage))), LastAttempt: d.Uvarint(), Owned: d.set(),
 		Leftover: d.set(), Outgoing: d.attempt(), Receipt: d.receipt()}
 	if s.Stage == sealedStage {
-		s.Stage, s.Sealed = None, true
+		s.Stage = None
+		s.Sealed = true
 	}
 	for previous := -1; d.Len() > 0; {
 		a := Arrival{Attempt: d.attempt(), Outcome: Answer(d.atMost(uint64(Refused))),
@@ -73,7 +75,8 @@ func Decode(b []byte) (*State, error) {
 		if !a.valid() || a.From <= previous || a.Outcome == Invalid {
 			return nil, errFormat
 		}
-		s.Arrivals, previous = append(s.Arrivals, a), a.From
+		s.Arrivals = append(s.Arrivals, a)
+		previous = a.From
 	}
 	if !d.Done() || d.invalid || s.Outgoing.valid() != (s.Stage != None) || overlap(s.Owned, s.Leftover) || s.Sealed && !s.Owned.IsEmpty() {
 		return nil, errFormat

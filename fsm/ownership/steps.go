@@ -58,7 +58,9 @@ func (s *State) Give(a Attempt, r Receipt) Answer {
 	case !s.at(a, Frozen):
 		return Outdated
 	}
-	s.Stage, s.Receipt, s.Owned = Given, r, s.Owned.Minus(a.Slots)
+	s.Stage = Given
+	s.Receipt = r
+	s.Owned = s.Owned.Minus(a.Slots)
 	return OK
 }
 
@@ -66,7 +68,8 @@ func (s *State) Give(a Attempt, r Receipt) Answer {
 func (s *State) Drop(a Attempt) Answer {
 	switch {
 	case s.at(a, Given):
-		s.Stage, s.Leftover = Dropping, s.Leftover.Union(a.Slots)
+		s.Stage = Dropping
+		s.Leftover = s.Leftover.Union(a.Slots)
 	case s.at(a, Leaving, Frozen):
 		return Refused
 	case !s.at(a, Dropping):
@@ -93,7 +96,11 @@ func (s *State) at(a Attempt, stages ...Stage) bool {
 	return slices.Contains(stages, s.Stage) && s.Outgoing == a
 }
 
-func (s *State) end() { s.Outgoing, s.Stage, s.Receipt = Attempt{}, None, Receipt{} }
+func (s *State) end() {
+	s.Outgoing = Attempt{}
+	s.Stage = None
+	s.Receipt = Receipt{}
+}
 
 // Arrive prepares the target for the keys of an attempt. It refuses pending arrivals that have the same source or one of the slots.
 // The answer is Busy while the slots still have keys here. It is Refused if the group owns one of them, has refused the attempt, or is
@@ -141,7 +148,8 @@ func (s *State) Receive(source int, number, sequence, before, after uint64) (ans
 	case sequence != last.Items+1 || before != last.Digest:
 		return Refused, false
 	}
-	last.Items, last.Digest = sequence, after
+	last.Items = sequence
+	last.Digest = after
 	return OK, true
 }
 
@@ -233,6 +241,7 @@ func (s *State) record(a Attempt, outcome Answer) {
 // cancel refuses an arrival if it is pending.
 func (s *State) cancel(a *Arrival) {
 	if a.Outcome == Pending {
-		a.Outcome, s.Leftover = Refused, s.Leftover.Union(a.Slots)
+		a.Outcome = Refused
+		s.Leftover = s.Leftover.Union(a.Slots)
 	}
 }

@@ -87,7 +87,8 @@ func bind(family int, addr syscall.Sockaddr) (fd int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	if err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err == nil {
+	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	if err == nil {
 		err = syscall.Bind(fd, addr)
 	}
 	if err != nil {

@@ -83,8 +83,10 @@ func (s *Stream) Stop() { *s = Stream{at: Position{Offset: s.at.Offset}} }
 // Break gives the stream a new id, if it is on, so that no replica can go on with it. The id depends only on the old one and on reason.
 func (s *Stream) Break(reason string) {
 	if s.On() {
-		s.at.ID, s.selected = idOf(s.at.ID+reason), AnyDB
-		s.pending, s.effects = nil, 0
+		s.at.ID = idOf(s.at.ID + reason)
+		s.selected = AnyDB
+		s.pending = nil
+		s.effects = 0
 	}
 }
 
@@ -113,7 +115,8 @@ func (s *Stream) Begin(db int, name string, arguments int) {
 	}
 	s.effects++
 	if s.effects == 1 {
-		s.selectStart, s.itemStart = start, len(s.pending)
+		s.selectStart = start
+		s.itemStart = len(s.pending)
 	}
 	s.pending = appendBulk(appendHeader(s.pending, '*', 1+arguments), name)
 }
@@ -153,9 +156,11 @@ func (s *Stream) EndItemWithSelect() {
 // Take ends an entry. It returns the entry's bytes, and the position of the first one. They are valid until the next command is added.
 func (s *Stream) Take() (from Position, data []byte) {
 	s.EndItem()
-	from, data = s.at, s.pending
+	from = s.at
+	data = s.pending
 	s.at.Offset += int64(len(data))
-	s.pending, s.overflowed = data[:0], false
+	s.pending = data[:0]
+	s.overflowed = false
 	if cap(data) > keptBytes {
 		s.pending = nil
 	}

@@ -215,7 +215,8 @@ func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error)
 		if len(all) > 0 && all[len(all)-1].Name >= l.Name {
 			return nil, errStored
 		}
-		all, functions = append(all, l), functions+len(l.Functions)
+		all = append(all, l)
+		functions += len(l.Functions)
 	}
 	if slices.Equal(all, ls.All()) {
 		return ls, nil

@@ -91,7 +91,8 @@ func (t *Table) split(frag uint32, epoch uint32) {
 	bit := uint32(1) << (31 - depth)
 	upper := frag&^(bit<<1-1) | bit // the smallest fragment of the upper half
 	lower := upper ^ bit
-	p, middle := s.all(), s.seek(depth, upper)
+	p := s.all()
+	middle := s.seek(depth, upper)
 	depth++
 	left := &branch{build(depth, epoch, 1, p[:middle]), depth}
 	right := &branch{build(depth, epoch, 1, p[middle:]), depth}
@@ -137,7 +138,8 @@ func (t *Table) merge(frag uint32, left, right *branch, epoch uint32) {
 	depth := left.depth - 1
 	s := build(depth, epoch, 0, left.all(), right.all())
 	if depth == 0 {
-		t.root, t.dir = s, nil
+		t.root = s
+		t.dir = nil
 		return
 	}
 	t.writableDirectory(epoch)

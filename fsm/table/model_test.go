@@ -314,9 +314,9 @@ func scanDuringChanges(t *testing.T, spread func(*rand.Rand) uint32) {
 		}
 		grow = grow != (r.IntN(20) == 0)
 		for range r.IntN(60) {
-			if i := 0; grow {
+			if grow {
 				m.insert(spread(r), r.Uint32())
-			} else if i = r.IntN(len(m.want)); !stay[uint32(m.want[i])] {
+			} else if i := r.IntN(len(m.want)); !stay[uint32(m.want[i])] {
 				m.remove(i)
 			}
 		}

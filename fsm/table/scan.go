@@ -21,7 +21,8 @@ func (t *Table) Scan(from uint32, visit func(frag, ref uint32) bool) (next uint3
 				return frag, true
 			}
 			if !visit(frag, uint32(p[i])) {
-				stopped, last = true, frag
+				stopped = true
+				last = frag
 			}
 		}
 		from = 0 // later segments are visited from their beginning

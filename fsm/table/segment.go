@@ -51,7 +51,8 @@ func (s *segment) seek(depth uint8, frag uint32) int {
 		// Entries that are inserted in order form long runs. No gap lies before a smaller entry, so they can be skipped.
 		i++
 		if step > 8 && i+step < len(p) && p[i+step]-1 < bound {
-			i, step = i+step, 2*step
+			i += step
+			step = 2 * step
 		} else if step > 8 {
 			step /= 2
 		}

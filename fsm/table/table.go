@@ -132,7 +132,8 @@ func (t *Table) Map(replace func(ref uint32) uint32, epoch uint32) Table {
 		return Table{root: t.root.mapped(replace, epoch)}
 	}
 	d := *t.dir
-	d.slots, d.epoch = make([]*branch, len(d.slots)), epoch
+	d.slots = make([]*branch, len(d.slots))
+	d.epoch = epoch
 	for i, b := range t.dir.slots {
 		if i > 0 && b == t.dir.slots[i-1] {
 			d.slots[i] = d.slots[i-1]

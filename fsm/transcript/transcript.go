@@ -77,7 +77,8 @@ func split(line string) ([]string, error) {
 				return nil, err
 			}
 		}
-		args, line = append(args, word), rest
+		args = append(args, word)
+		line = rest
 	}
 	if len(args) == 0 {
 		return nil, fmt.Errorf("no command")

@@ -67,7 +67,8 @@ func (u *upload) append(b []byte) {
 	if need := len(u.data) + len(b); need > cap(u.data) {
 		u.data = bigcopy.Append(bigcopy.Reserve(int(min(u.size, ahead*int64(need)))), u.data)
 	}
-	u.data, u.checksum = append(u.data, b...), crc32.Update(u.checksum, crc32.IEEETable, b)
+	u.data = append(u.data, b...)
+	u.checksum = crc32.Update(u.checksum, crc32.IEEETable, b)
 }
 
 // A Set holds the uploads that have begun. The zero value is empty.

@@ -32,9 +32,11 @@ func (op BitOp) Combine(sources [][]byte) []byte {
 
 // CombineStrings is Combine for strings in either form.
 func (op BitOp) CombineStrings(sources []String) []byte {
-	longest, shortest := 0, sources[0].Len()
+	longest := 0
+	shortest := sources[0].Len()
 	for _, s := range sources {
-		longest, shortest = max(longest, s.Len()), min(shortest, s.Len())
+		longest = max(longest, s.Len())
+		shortest = min(shortest, s.Len())
 	}
 	out := make([]byte, longest)
 	switch first := sources[0]; op {
@@ -106,7 +108,8 @@ func markBits(seen, repeated, s []byte) {
 	word := binary.LittleEndian
 	i := 0
 	for ; i+8 <= len(s); i += 8 {
-		before, added := word.Uint64(seen[i:]), word.Uint64(s[i:])
+		before := word.Uint64(seen[i:])
+		added := word.Uint64(s[i:])
 		word.PutUint64(repeated[i:], word.Uint64(repeated[i:])|before&added)
 		word.PutUint64(seen[i:], before|added)
 	}

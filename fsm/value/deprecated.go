@@ -150,9 +150,12 @@ func (z *ZSet) Type() snapshot.Type { return z.SnapshotType() }
 //
 // Deprecated: Use [List.Each] and [Matcher].
 func (l *List) Find(v []byte) int {
-	i, found, same := -1, false, Matcher(v)
+	i := -1
+	found := false
+	same := Matcher(v)
 	l.Each(0, false, func(e Value) bool {
-		i, found = i+1, same(e)
+		i++
+		found = same(e)
 		return !found
 	})
 	if !found {

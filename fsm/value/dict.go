@@ -196,7 +196,8 @@ func (d *Dict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 		freed++
 		return freed < limit
 	})
-	d.freeNext, d.cellsReleased = next, !more
+	d.freeNext = next
+	d.cellsReleased = !more
 	return freed, !more
 }
 

@@ -144,7 +144,9 @@ func (l *longStrings) makeWritable(m *Memory) {
 	if m.Private(l.born) {
 		return
 	}
-	l.strings, l.free, l.born = slices.Clone(l.strings), slices.Clone(l.free), m.Epoch
+	l.strings = slices.Clone(l.strings)
+	l.free = slices.Clone(l.free)
+	l.born = m.Epoch
 }
 
 // add stores a copy of b and returns its index.

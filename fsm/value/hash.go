@@ -284,14 +284,16 @@ func (h *Hash) convertToLarge() {
 			t.setDeadline(h.m, field.Bytes(a[:]), deadlineIn(at))
 			return true
 		})
-		h.expiring, h.expiringPack = t, false
+		h.expiring = t
+		h.expiringPack = false
 	} else {
 		h.Each(func(field, v Value) bool {
 			d.Set(h.m, field.Bytes(a[:]), v.Bytes(b[:]))
 			return true
 		})
 	}
-	h.dict, h.pack = d, nil
+	h.dict = d
+	h.pack = nil
 }
 
 // ConvertForm converts a hash from another server's snapshot to the form that it has on this server: small if it

@@ -103,7 +103,8 @@ func (h *Hash) NextDeadline(after int64) (next int64) {
 
 // Deadline returns the deadline of a field, or 0 if it has none. ok is false if the field does not exist.
 func (h *Hash) Deadline(field []byte) (at int64, ok bool) {
-	if _, ok = h.Get(field); ok {
+	_, ok = h.Get(field)
+	if ok {
 		at = h.deadlineOf(field)
 	}
 	return at, ok
@@ -196,7 +197,8 @@ func (h *Hash) widenPack(all []FieldDeadline) {
 	h.Each(func(field, v Value) bool {
 		at := int64(0)
 		if len(all) > 0 && field.Equal(all[0].Field) {
-			at, all = all[0].At, all[1:]
+			at = all[0].At
+			all = all[1:]
 		}
 		pack = pack.Append(pack, field.Bytes(a[:]), v.Bytes(b[:]), strconv.AppendInt(digits[:0], at, 10))
 		return true

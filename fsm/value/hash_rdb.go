@@ -134,7 +134,8 @@ func (t *ExpiringDict) EncodeKey(w *snapshot.Writer, key []byte, cells Cells) bo
 		var at int64
 		if len(rest) > 0 {
 			if name, score := timed.pair(cells.Bytes(rest[0])); bytes.Equal(name, field) {
-				at, rest = int64(scoreOf(score)), rest[1:]
+				at = int64(scoreOf(score))
+				rest = rest[1:]
 			}
 		}
 		w.ExpiringField(h, field, v, at)

@@ -35,7 +35,8 @@ func ParseScoreInterval(low, high []byte) (in ScoreInterval, ok bool) {
 
 func parseScoreBound(b []byte) (f float64, open, ok bool) {
 	if len(b) > 0 && b[0] == '(' {
-		open, b = true, b[1:]
+		open = true
+		b = b[1:]
 	}
 	f, ok = number.Strtod(b)
 	return f, open, ok

@@ -195,7 +195,9 @@ func (l *List) writableQuicklist() *Quicklist {
 	if n := l.pack.Count(); n > 0 {
 		q.addNode(l.m, 0, listChild{elements: n, bytes: append([]byte(nil), l.pack...)})
 	}
-	l.large, l.pack, l.isListpack = q, nil, false
+	l.large = q
+	l.pack = nil
+	l.isListpack = false
 	return q
 }
 
@@ -203,10 +205,12 @@ func (l *List) writableQuicklist() *Quicklist {
 func (l *List) convertIfSmall() {
 	switch l.large.Nodes() {
 	case 0:
-		l.pack, l.large = listpack.New(nil), nil
+		l.pack = listpack.New(nil)
+		l.large = nil
 	case 1:
 		if p := l.large.root.at(0); !p.plain && len(p.bytes) <= maxSmallList {
-			l.pack, l.large = p.pack(), nil
+			l.pack = p.pack()
+			l.large = nil
 		}
 	}
 }

@@ -93,7 +93,9 @@ func (l *List) convertToListpack(divisor int) bool {
 		fits = len(pack) <= maxListpackList && l.Len() <= max(l.limits.Fill, 1)/divisor
 	}
 	if fits {
-		l.pack, l.large, l.isListpack = pack, nil, true
+		l.pack = pack
+		l.large = nil
+		l.isListpack = true
 	}
 	return fits
 }

@@ -72,7 +72,8 @@ func (p *PagedString) Splice(m *Memory, offset int, v []byte) {
 			copy(p.stored(i), old)
 		}
 		copy(p.stored(i)[at:], v[:n])
-		offset, v = offset+n, v[n:]
+		offset += n
+		v = v[n:]
 	}
 }
 

@@ -37,7 +37,8 @@ func (p *Pin) pop() retired {
 	r := (*last)[len(*last)-1]
 	*last = (*last)[:len(*last)-1]
 	if len(*last) == 0 {
-		*last, p.kept = nil, p.kept[:len(p.kept)-1]
+		*last = nil
+		p.kept = p.kept[:len(p.kept)-1]
 	}
 	return r
 }
@@ -66,7 +67,8 @@ func (m *Memory) RetireObject(id, born uint32) { m.pins[len(m.pins)-1].push(reti
 func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) {
 	older, found := slices.BinarySearchFunc(m.pins, p, func(a, b *Pin) int { return cmp.Compare(a.epoch, b.epoch) })
 	if found {
-		m.pins, m.privateFrom = slices.Delete(m.pins, older, older+1), 0
+		m.pins = slices.Delete(m.pins, older, older+1)
+		m.privateFrom = 0
 		m.Frozen = len(m.pins) > 0
 		if m.Frozen {
 			m.privateFrom = m.pins[len(m.pins)-1].epoch
@@ -102,6 +104,7 @@ func (m *Memory) Release(limit int) (more bool) {
 		m.Retired = m.Retired[:max(0, len(m.Retired)-max(0, limit))]
 		return true
 	}
-	m.only, m.Retired = nil, nil
+	m.only = nil
+	m.Retired = nil
 	return false
 }

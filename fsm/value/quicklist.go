@@ -146,7 +146,8 @@ func (q *Quicklist) writableRoot(m *Memory) *listBranch {
 
 // addNode inserts a node before node k, or appends it if k is the number of nodes.
 func (q *Quicklist) addNode(m *Memory, k int, p listChild) {
-	p.nodes, p.born = 1, m.Epoch
+	p.nodes = 1
+	p.born = m.Epoch
 	root := q.writableRoot(m)
 	if right := root.insert(m, k, p); right != nil {
 		q.root = &listBranch{children: []listChild{root.asChild(), right.asChild()}, born: m.Epoch}
@@ -184,7 +185,8 @@ func (q *Quicklist) editNode(m *Memory, k, elements int, change func(lp listpack
 	if !m.Private(p.born) {
 		p.bytes = bigcopy.Clone(p.bytes)
 	}
-	p.bytes, p.born = change(p.pack()), m.Epoch
+	p.bytes = change(p.pack())
+	p.born = m.Epoch
 	if len(p.bytes) < cap(p.bytes)/2 {
 		p.bytes = bigcopy.Clone(p.bytes) // release unused capacity
 	}

@@ -10,9 +10,12 @@ import (
 // Push adds an element at the front or at the back.
 func (q *Quicklist) Push(m *Memory, v []byte, front bool, limits ListLimits) {
 	n := q.Nodes()
-	end, at, fresh := n-1, 0, n
+	end := n - 1
+	at := 0
+	fresh := n
 	if front {
-		end, fresh = 0, 0
+		end = 0
+		fresh = 0
 	}
 	if n == 0 || !limits.accepts(q.root.at(end), len(v)) {
 		q.releaseCapacity(m, end)
@@ -43,7 +46,8 @@ func (q *Quicklist) Insert(m *Memory, i int, after bool, v []byte, limits ListLi
 	edge := at == 0
 	if after {
 		at++
-		beside, fresh = k+1, k+1
+		beside = k + 1
+		fresh = k + 1
 		edge = at == p.elements
 	}
 	switch {
@@ -80,7 +84,8 @@ func (q *Quicklist) insertSplitting(m *Memory, k, at int, after bool, v []byte, 
 // splitNode splits node k before one of its elements, which must not be the first.
 func (q *Quicklist) splitNode(m *Memory, k, at int) {
 	p := q.root.at(k)
-	lp, n := p.pack(), p.elements
+	lp := p.pack()
+	n := p.elements
 	where := lp.OffsetOf(at)
 	right := listpack.Close(append(listpack.New(nil).Open(), lp[where:lp.End()]...), n-at)
 	q.editNode(m, k, at-n, func(lp listpack.Listpack) listpack.Listpack { return lp.SpliceInPlace(where, len(lp)-1, at-n) })
@@ -152,7 +157,8 @@ func (q *Quicklist) Delete(m *Memory, i, n int) {
 func (q *Quicklist) Remove(m *Memory, v []byte, limit int, backwards bool) (removed int) {
 	k, step := 0, 1
 	if backwards {
-		k, step = q.Nodes()-1, -1
+		k = q.Nodes() - 1
+		step = -1
 	}
 	for removed < limit && k >= 0 && k < q.Nodes() {
 		gone := q.root.at(k).find(v, limit-removed, backwards)
@@ -194,7 +200,8 @@ func (p *listChild) each(from int, backwards bool, visit func(e listpack.Element
 	if p.plain {
 		return from > 0 || visit(listpack.Element{Value: Text(p.bytes)})
 	}
-	lp, next := p.pack(), listpack.Listpack.Next
+	lp := p.pack()
+	next := listpack.Listpack.Next
 	e, ok := lp.Index(from)
 	if backwards {
 		next = listpack.Listpack.Prev

@@ -196,7 +196,9 @@ func (s *Set) Remove(v Value) bool {
 // setInts makes an Intset that was built in Memory.nextScratch the contents of the set.
 func (s *Set) setInts(ints Intset) {
 	s.m.setScratch(ints)
-	s.ints, s.pack, s.dict = ints, nil, nil
+	s.ints = ints
+	s.pack = nil
+	s.dict = nil
 }
 
 // convertToLarge converts a small set to the large form.
@@ -207,5 +209,7 @@ func (s *Set) convertToLarge() {
 		d.Set(s.m, v.Bytes(digits[:]), nil)
 		return true
 	})
-	s.ints, s.pack, s.dict = nil, nil, d
+	s.ints = nil
+	s.pack = nil
+	s.dict = d
 }

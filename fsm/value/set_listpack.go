@@ -92,7 +92,8 @@ func (s *Set) Compact() {
 
 // convertIntset converts an Intset to a form that takes any member.
 func (s *Set) convertIntset() {
-	n, longest := s.ints.Len(), 0
+	n := s.ints.Len()
+	longest := 0
 	if n > 0 {
 		longest = max(s.Nth(0).Len(), s.Nth(n-1).Len())
 	}
@@ -113,7 +114,8 @@ func (s *Set) beginListpack() { s.setPack(listpack.New(s.m.nextScratch(nil, 0)))
 // setPack makes a listpack that was built in Memory.nextScratch the contents of the set.
 func (s *Set) setPack(pack listpack.Listpack) {
 	s.m.setScratch(pack)
-	s.ints, s.pack = nil, pack
+	s.ints = nil
+	s.pack = pack
 }
 
 func (s *Set) findPacked(v Value) (listpack.Element, bool) {

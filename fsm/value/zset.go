@@ -150,7 +150,8 @@ func (z *ZSet) Rank(member []byte) (rank int, ok bool) {
 		return z.sorted.Rank(z.m, member)
 	}
 	z.Range(0, z.Len(), false, func(other Value, _ float64) bool {
-		if ok = other.Equal(member); !ok {
+		ok = other.Equal(member)
+		if !ok {
 			rank++
 		}
 		return !ok
@@ -318,5 +319,6 @@ func (z *ZSet) MakeLarge() {
 		r.Set(z.m, member.Bytes(digits[:]), score)
 		return true
 	})
-	z.sorted, z.pack = r, nil
+	z.sorted = r
+	z.pack = nil
 }

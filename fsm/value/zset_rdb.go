@@ -81,7 +81,8 @@ func checkOrder(pack listpack.Listpack) error {
 			score == last && bytes.Compare(before.Bytes(digits[0][:]), e.Bytes(digits[1][:])) > 0) {
 			return fmt.Errorf("%w: a sorted set that is not sorted", snapshot.ErrFormat)
 		}
-		before, last = e, score
+		before = e
+		last = score
 		e, ok = pack.Next(next)
 	}
 	return nil

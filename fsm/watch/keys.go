@@ -75,7 +75,8 @@ func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
 	r := wire.NewReader(b)
 	k.index = r.Uvarint()
 	for r.Len() > 0 {
-		head, name := r.Uvarint(), r.Bytes()
+		head := r.Uvarint()
+		name := r.Bytes()
 		db := head >> flagBits
 		if db >= uint64(databases) {
 			return k, false

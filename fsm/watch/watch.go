@@ -152,12 +152,16 @@ func (l *Watchers) unlink(k *watching) {
 	if k.next != nil {
 		k.next.prev = k.prev
 	}
-	k.by, k.next, k.prev = nil, nil, nil
+	k.by = nil
+	k.next = nil
+	k.prev = nil
 }
 
 func (l *Watchers) removeUnmarked(w *Watcher) {
 	last := len(l.unmarked) - 1
-	l.unmarked[w.place], l.unmarked[last].place = l.unmarked[last], w.place
+	moved := l.unmarked[last]
+	l.unmarked[w.place] = moved
+	moved.place = w.place
 	l.unmarked[last] = nil
 	l.unmarked = l.unmarked[:last]
 }

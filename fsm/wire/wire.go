@@ -87,4 +87,7 @@ func (r *Reader) Failed() bool { return r.failed }
 // Done reports whether everything was there, and nothing is left.
 func (r *Reader) Done() bool { return !r.failed && len(r.rest) == 0 }
 
-func (r *Reader) fail() { r.rest, r.failed = nil, true }
+func (r *Reader) fail() {
+	r.rest = nil
+	r.failed = true
+}

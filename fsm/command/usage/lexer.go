@@ -74,7 +74,8 @@ func (s *scanner) sequence(closing byte, depth int) (alts [][]node, repeat bool,
 				return nil, false, s.fail("something is missing here")
 			}
 			s.at++
-			alts, row = append(alts, row), nil
+			alts = append(alts, row)
+			row = nil
 			if c == closing {
 				return alts, repeat, nil
 			}
@@ -106,7 +107,8 @@ func (s *scanner) node(depth int) (node, error) {
 		if !labelled || name == "" {
 			return n.finish(), nil
 		}
-		n.label, n.text = name, rest
+		n.label = name
+		n.text = rest
 		if IsToken(name) || rest != "=" && strings.Contains(rest, "=") {
 			return n, s.fail("a name must be one lower-case word")
 		}
@@ -150,7 +152,8 @@ func (n node) finish() node {
 	if i := strings.LastIndexByte(n.text, ':'); i > 0 {
 		switch t := Type(n.text[i+1:]); t {
 		case String, Integer, Double, Key, Pattern, UnixTime:
-			n.text, n.typ = n.text[:i], t
+			n.text = n.text[:i]
+			n.typ = t
 		}
 	}
 	n.written = n.text

@@ -91,6 +91,7 @@ func repeated(row []node, k int) []node {
 		return row
 	}
 	run := node{open: '*', alts: [][]node{append([]node(nil), row[at:]...)}, multiple: true}
-	run.at, run.written = row[at].at, written(row[at:])
+	run.at = row[at].at
+	run.written = written(row[at:])
 	return append(row[:at], run)
 }

@@ -97,7 +97,8 @@ func (g *generator) argument(a *Argument, paired bool) {
 	switch {
 	case !a.Multiple:
 	case g.count > 0:
-		n, g.count = g.count, 0
+		n = g.count
+		g.count = 0
 	case keys, a.counted(), paired, a.Type == Block && a.Args[0].Type == Key:
 		n = g.keys
 		if !a.Optional {

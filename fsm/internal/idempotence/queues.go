@@ -49,7 +49,8 @@ func (q *queues) fork() *queues {
 
 func (q *queues) clone() *queues {
 	c := newQueues()
-	c.pushed, c.nameBytes = q.pushed, q.nameBytes
+	c.pushed = q.pushed
+	c.nameBytes = q.nameBytes
 	fill(c.byName, q.byName)
 	fill(c.byAge, q.byAge)
 	fill(c.byMessage, q.byMessage)

@@ -63,7 +63,8 @@ func (t *Table) SetRetention(r Retention) (changed bool) {
 	if r == t.retention {
 		return false
 	}
-	t.retention, t.queues = r, nil
+	t.retention = r
+	t.queues = nil
 	return true
 }
 
@@ -179,7 +180,8 @@ func (t *Table) Next(from string) (name string, records []Record) {
 		return "", nil
 	}
 	t.queues.byName.Ascend(producer{name: from}, func(p producer) bool {
-		name, records = p.name, t.queues.recordsOf(p)
+		name = p.name
+		records = t.queues.recordsOf(p)
 		return false
 	})
 	return name, records

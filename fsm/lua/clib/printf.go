@@ -65,7 +65,8 @@ func (d Conversion) minDigits(digits string) string {
 // Uint formats an unsigned integer for the conversions o, u, x and X.
 func (d Conversion) Uint(n uint64) string {
 	base := map[byte]int{'o': 8, 'u': 10, 'x': 16, 'X': 16}[d.Letter]
-	digits, prefix := d.minDigits(strconv.FormatUint(n, base)), ""
+	digits := d.minDigits(strconv.FormatUint(n, base))
+	prefix := ""
 	switch {
 	case !d.Alternate || d.Letter == 'u' || n == 0 && d.Letter != 'o':
 	case d.Letter == 'o' && !strings.HasPrefix(digits, "0"):
@@ -74,7 +75,8 @@ func (d Conversion) Uint(n uint64) string {
 		prefix = "0x"
 	}
 	if d.Letter == 'X' {
-		digits, prefix = strings.ToUpper(digits), strings.ToUpper(prefix)
+		digits = strings.ToUpper(digits)
+		prefix = strings.ToUpper(prefix)
 	}
 	return d.padNumber(prefix, digits, d.Zero && d.Precision < 0)
 }
@@ -85,7 +87,8 @@ func (d Conversion) Float(f float64) string {
 	if math.IsNaN(f) || math.IsInf(f, 0) {
 		word := "inf"
 		if math.IsNaN(f) {
-			word, negative = "nan", true // as FormatG
+			word = "nan"
+			negative = true // as FormatG
 		}
 		if d.Letter < 'a' {
 			word = strings.ToUpper(word)

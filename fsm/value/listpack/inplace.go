@@ -47,7 +47,8 @@ func (lp Listpack) SetIntsInPlace(offset int, numbers ...int64) Listpack {
 	var room [32]byte
 	elements, end := room[:0], offset
 	for _, n := range numbers {
-		elements, end = AppendInt(elements, n), lp.Skip(end)
+		elements = AppendInt(elements, n)
+		end = lp.Skip(end)
 	}
 	if offset+len(elements) == end {
 		copy(lp[offset:], elements)

@@ -74,7 +74,8 @@ func (v Value) Len() int {
 	}
 	n, u := 1, uint64(v.number)
 	if v.number < 0 {
-		n, u = 2, -u
+		n = 2
+		u = -u
 	}
 	for ; u >= 10; u /= 10 {
 		n++

@@ -49,16 +49,22 @@ func coarsestDecimal(low, exact, high uint64, places int) (n uint64, power int) 
 	target := high - exact
 	width := high - low
 	for n >= 10 && gap+n%10*spacing <= width {
-		n, gap, spacing, power = n/10, gap+n%10*spacing, spacing*10, power+1
+		gap += n % 10 * spacing
+		n /= 10
+		spacing *= 10
+		power++
 	}
 	for gap > width || gap == width && power < 0 {
-		gap, target, width = gap*10, target*10, width*10
+		gap *= 10
+		target *= 10
+		width *= 10
 		n = n*10 + gap>>places
-		gap = gap & (spacing - 1)
-		power = power - 1
+		gap &= (spacing - 1)
+		power--
 	}
 	for gap < target && target-gap > spacing/2 && width-gap >= spacing {
-		n, gap = n-1, gap+spacing
+		n--
+		gap += spacing
 	}
 	return n, power
 }

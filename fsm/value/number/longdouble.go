@@ -143,7 +143,8 @@ func (n *numeral) nearLongRange() bool {
 func (n *numeral) round(z *big.Float) {
 	base, exponent := 10, n.exponent-len(n.fraction)
 	if n.hex {
-		base, exponent = 16, n.exponent-4*len(n.fraction)
+		base = 16
+		exponent = n.exponent - 4*len(n.fraction)
 	}
 	m, _ := new(big.Int).SetString(string(slices.Concat(n.whole, n.fraction)), base)
 	exact := new(big.Float).SetInt(m) // its precision is large enough for all digits

@@ -58,7 +58,9 @@ func scan(b []byte) (n numeral, ok bool) {
 	}
 	exponentMark := byte('e')
 	if len(b) > 2 && b[0] == '0' && b[1]|0x20 == 'x' {
-		n.hex, exponentMark, b = true, 'p', b[2:]
+		n.hex = true
+		exponentMark = 'p'
+		b = b[2:]
 	}
 	n.whole, b = n.scanDigits(b)
 	if len(b) > 0 && b[0] == '.' {
@@ -89,7 +91,8 @@ func (n *numeral) scanDigits(b []byte) (digits, rest []byte) {
 func scanExponent(b []byte) (exponent int, rest []byte, ok bool) {
 	negative := false
 	if len(b) > 0 && (b[0] == '-' || b[0] == '+') {
-		negative, b = b[0] == '-', b[1:]
+		negative = b[0] == '-'
+		b = b[1:]
 	}
 	for ; len(b) > 0 && b[0]-'0' <= 9; b = b[1:] {
 		exponent = min(exponent*10+int(b[0]-'0'), maxExponent)

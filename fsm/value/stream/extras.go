@@ -49,7 +49,8 @@ func (x *Extras) Append(dst []byte, size int) []byte {
 		switch t := &x.s.Producers; {
 		case x.totals:
 			body := appendNumbers(nil, uint64(t.Retention().Seconds), uint64(t.Retention().Records), t.Added, t.Duplicates)
-			dst, x.totals = appendSection(dst, sectionTotals, "", body), false
+			dst = appendSection(dst, sectionTotals, "", body)
+			x.totals = false
 		case len(x.records) > 0:
 			dst = x.appendRecords(dst, end-len(dst))
 		default:
@@ -117,7 +118,8 @@ func readSection(s *Stream, m *value.Memory, kind byte, name []byte, body *wire.
 		retention, ok := idempotence.NewRetention(body.Uvarint(), body.Uvarint())
 		if ok {
 			s.Producers.SetRetention(retention)
-			s.Producers.Added, s.Producers.Duplicates = body.Uvarint(), body.Uvarint()
+			s.Producers.Added = body.Uvarint()
+			s.Producers.Duplicates = body.Uvarint()
 		}
 		return ok
 	case sectionRecords:

@@ -117,7 +117,8 @@ func (g *Group) copyTo(m *value.Memory) *Group {
 	c.pending = g.pending.copyTo(m)
 	g.consumers.Scan(func(member *Consumer) bool {
 		copied := *member
-		copied.pending, copied.born = member.pending.copyTo(m), m.Epoch
+		copied.pending = member.pending.copyTo(m)
+		copied.born = m.Epoch
 		c.consumers.Load(&copied)
 		return true
 	})

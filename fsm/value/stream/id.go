@@ -79,7 +79,8 @@ func parseUint(b []byte) (uint64, bool) {
 	b = bytes.TrimLeft(b, " \t\n\v\f\r")
 	negative := false
 	if len(b) > 0 && (b[0] == '+' || b[0] == '-') {
-		negative, b = b[0] == '-', b[1:]
+		negative = b[0] == '-'
+		b = b[1:]
 	}
 	n, err := strconv.ParseUint(string(b), 10, 64)
 	if negative {

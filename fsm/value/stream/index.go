@@ -95,7 +95,8 @@ func (x *index[T]) set(m *value.Memory, item T) (old T, replaced bool) {
 	i, found := x.search(b, x.id(&item))
 	if found {
 		b = x.writableBlock(m, b)
-		old, b.items[i] = b.items[i], item
+		old = b.items[i]
+		b.items[i] = item
 		return old, true
 	}
 	if len(b.items) == blockItems {

@@ -24,7 +24,8 @@ func (s *Stream) hasDeletedSince(from ID) bool {
 // Position returns the number of entries that were ever added with IDs up to id, or ReadUnknown if deletions make
 // it impossible to tell.
 func (s *Stream) Position(id ID) int64 {
-	added, behind := int64(s.EntriesAdded), id.Compare(s.LastID)
+	added := int64(s.EntriesAdded)
+	behind := id.Compare(s.LastID)
 	switch {
 	case added == 0:
 		return 0

@@ -115,7 +115,8 @@ func (e *Entry) Each(visit func(field, v value.Value)) {
 		}
 		v := e.pack.At(at)
 		visit(e.pack.At(name).Value, v.Value)
-		name, at = e.pack.Skip(name), v.End
+		name = e.pack.Skip(name)
+		at = v.End
 	}
 }
 
@@ -204,7 +205,8 @@ func (n *node) append(id ID, pairs [][]byte) {
 	h.setCounts(h.live+1, h.deleted)
 	flags, added := int64(flagSameFields), 4+len(pairs)/2
 	if !same {
-		flags, added = 0, 5+len(pairs)
+		flags = 0
+		added = 5 + len(pairs)
 	}
 	b := listpack.AppendInt(n.pack.Open(), flags)
 	b = listpack.AppendInt(b, int64(id.MS-n.id.MS))

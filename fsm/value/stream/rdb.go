@@ -111,7 +111,8 @@ func (b *builder) Group(name []byte, last ID, read int64) error {
 	if !b.s.CreateGroup(b.m, name, last, read) {
 		return formatError("two groups of the same name")
 	}
-	b.group, b.owned = b.s.Group(name), 0
+	b.group = b.s.Group(name)
+	b.owned = 0
 	return nil
 }
 

@@ -63,7 +63,8 @@ func (b *laterBuilder) Retention(seconds, messages uint64) error {
 
 func (b *laterBuilder) Producer(name []byte) {
 	b.s.Producers.Append(b.producer, b.records...)
-	b.producer, b.records = bigcopy.String(name), b.records[:0]
+	b.producer = bigcopy.String(name)
+	b.records = b.records[:0]
 }
 
 func (b *laterBuilder) Message(name []byte, id ID) {
@@ -72,5 +73,6 @@ func (b *laterBuilder) Message(name []byte, id ID) {
 
 func (b *laterBuilder) EndProducers(added, duplicates uint64) {
 	b.s.Producers.Append(b.producer, b.records...)
-	b.s.Producers.Added, b.s.Producers.Duplicates = added, duplicates
+	b.s.Producers.Added = added
+	b.s.Producers.Duplicates = duplicates
 }

@@ -32,7 +32,8 @@ func (s *Stream) HasActiveTimes() bool {
 // nextWithActiveTime returns the first consumer with an active time of its own, in the groups from a name on. c is nil if there is none.
 func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
 	s.groups.Ascend(&Group{name: from}, func(next *Group) bool {
-		g, c = next, next.nextWithActiveTime("")
+		g = next
+		c = next.nextWithActiveTime("")
 		return c == nil
 	})
 	return g, c

@@ -34,9 +34,11 @@ func (b *bitmap) page(number uint64) []byte {
 // writablePage returns the page with a number. No view sees it.
 func (b *bitmap) writablePage(m *value.Memory, number uint64) []byte {
 	if b.pages == nil {
-		b.pages, b.born = make([]page, (b.size+pageSize-1)/pageSize), m.Epoch
+		b.pages = make([]page, (b.size+pageSize-1)/pageSize)
+		b.born = m.Epoch
 	} else if !m.Private(b.born) {
-		b.pages, b.born = slices.Clone(b.pages), m.Epoch
+		b.pages = slices.Clone(b.pages)
+		b.born = m.Epoch
 	}
 	p := &b.pages[number]
 	if old := p.bytes; old == nil || !m.Private(p.born) {
@@ -62,7 +64,8 @@ func (b *bitmap) set(m *value.Memory, bit uint64) {
 func (b *bitmap) write(m *value.Memory, offset uint64, data []byte) {
 	for len(data) > 0 {
 		n := copy(b.writablePage(m, offset/pageSize)[offset%pageSize:], data)
-		offset, data = offset+uint64(n), data[n:]
+		offset += uint64(n)
+		data = data[n:]
 	}
 }
 

@@ -20,11 +20,13 @@ func scandumpCommand(ctx *call.Context) {
 	var chunk []byte
 	if iterator == 0 {
 		ctx.Spend(call.WorkCopy * int64(f.Len()))
-		next, chunk = firstIterator, f.header()
+		next = firstIterator
+		chunk = f.header()
 	} else if b, offset := f.seek(iterator); b != nil {
 		size := min(maxChunk, b.size-offset)
 		ctx.SpendGrowth(0, int(size))
-		next, chunk = iterator+int64(size), make([]byte, 0, size)
+		next = iterator + int64(size)
+		chunk = make([]byte, 0, size)
 		for piece := range b.pieces(offset, offset+size) {
 			chunk = append(chunk, piece...)
 		}

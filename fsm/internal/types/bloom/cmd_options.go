@@ -60,7 +60,8 @@ func (s *settings) setExpansion(arg []byte) (problem string) {
 
 // parseReserve reads the arguments of BF.RESERVE. An option counts at any position, and other words are ignored.
 func parseReserve(ctx *call.Context) (s settings, problem string) {
-	s, args := defaultSettings(), ctx.Args
+	s = defaultSettings()
+	args := ctx.Args
 	if len(args) > 7 {
 		return s, call.ErrArity(ctx.Name())
 	}

@@ -117,7 +117,8 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 			missing++
 		}
 	}
-	last, size := *f.last(), f.Bytes()
+	last := *f.last()
+	size := f.Bytes()
 	for room < missing && len(f.layers)+len(planned) < maxLayers && f.expansion <= maxItems/last.capacity {
 		next, ok := newLayer(last.capacity*f.expansion, last.errorRate/2, f.options)
 		size += layerBytes + int64(next.bitmap.size)
@@ -126,7 +127,7 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 		}
 		planned = append(planned, next)
 		last = next
-		room = room + next.capacity
+		room += next.capacity
 	}
 	return planned
 }
@@ -144,7 +145,8 @@ const (
 // add adds items, and appends their outcomes to dst. It stops after the outcome full. planned is the result of plan for these items.
 func (f *filter) add(dst []outcome, m *value.Memory, items [][]byte, planned []layer) []outcome {
 	for _, item := range items {
-		h, result := f.hash(item), added
+		h := f.hash(item)
+		result := added
 		switch {
 		case f.has(h):
 			result = present
@@ -155,7 +157,8 @@ func (f *filter) add(dst []outcome, m *value.Memory, items [][]byte, planned []l
 		case len(planned) == 0:
 			result = tooLarge
 		default:
-			f.layers, planned = append(f.layers, planned[0]), planned[1:]
+			f.layers = append(f.layers, planned[0])
+			planned = planned[1:]
 			f.last().add(m, h)
 		}
 		dst = append(dst, result)

@@ -34,10 +34,12 @@ func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) 
 	bits := max(1, uint64(needed))
 	if o&exactSize == 0 {
 		_, power := math.Frexp(float64(bits))
-		l.power, bits = uint64(power), 1<<power
+		l.power = uint64(power)
+		bits = 1 << power
 		l.capacity += uint64(math.Floor(float64(bits)-needed) / l.bitsPerItem)
 	}
-	l.hashes, l.bits = uint64(math.Ceil(ln2*l.bitsPerItem)), (bits+63)&^63
+	l.hashes = uint64(math.Ceil(ln2 * l.bitsPerItem))
+	l.bits = (bits + 63) &^ 63
 	l.bitmap.size = l.bits / 8
 	return l, l.valid()
 }

@@ -44,7 +44,8 @@ func (f *filter) Save(w *snapshot.ModuleWriter) {
 
 func load(r *snapshot.ModuleReader, m *value.Memory) (module.Value, error) {
 	f := &filter{expansion: 2}
-	items, layers := r.Signed(), r.Unsigned()
+	items := r.Signed()
+	layers := r.Unsigned()
 	if r.ID().Version >= versionOptions {
 		f.options = options(r.Unsigned())
 	}
@@ -66,7 +67,8 @@ func load(r *snapshot.ModuleReader, m *value.Memory) (module.Value, error) {
 func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 	l := layer{capacity: r.Unsigned(), errorRate: r.Double(), hashes: r.Unsigned(), bitsPerItem: r.Double()}
 	if r.ID().Version >= versionBits {
-		l.bits, l.power = r.Unsigned(), r.Unsigned()
+		l.bits = r.Unsigned()
+		l.power = r.Unsigned()
 	} else if bits := float64(l.capacity) * l.bitsPerItem; 0 < bits && bits <= 8*maxBytes { // processors convert other numbers differently
 		l.bits = uint64(bits)
 	}

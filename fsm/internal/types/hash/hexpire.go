@@ -70,7 +70,8 @@ func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, li
 		return h, ref, nil, false
 	}
 	list, problem := fieldList(ctx, ctx.Args[2:], errNumFields)
-	if ok = accepted(ctx, problem); ok {
+	ok = accepted(ctx, problem)
+	if ok {
 		ctx.Out.Array(len(list))
 	}
 	return h, ref, list, ok

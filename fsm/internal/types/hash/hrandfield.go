@@ -70,11 +70,13 @@ func randomFields(ctx *call.Context) {
 		ctx.Out.Array(0)
 		return
 	}
-	n, live := h.LiveLen(), listLive(ctx, &h)
+	n := h.LiveLen()
+	live := listLive(ctx, &h)
 	if count < 0 {
 		each := call.WorkNth(n)
 		if call.DrawsFromList(ctx, n, int(-count)) {
-			live, each = listFields(ctx, &h), call.WorkFind
+			live = listFields(ctx, &h)
+			each = call.WorkFind
 		}
 		ctx.SpendElements(ref, int(-count), h.Len(), each)
 		show := beginFields(ctx, int(-count), with)

@@ -23,7 +23,8 @@ func asDeletedFields(ctx *call.Context) {
 
 // asFieldDeadlines sends the deadlines of the fields that the command names after FIELDS, or that the fields were deleted.
 func asFieldDeadlines(ctx *call.Context) {
-	h, fields := storedHash(ctx), afterFieldCount(ctx, 1)
+	h := storedHash(ctx)
+	fields := afterFieldCount(ctx, 1)
 	sendFieldDeadlines(ctx, &h, fields, true)
 	sendMissingFields(ctx, &h, fields)
 }
@@ -31,7 +32,8 @@ func asFieldDeadlines(ctx *call.Context) {
 // asFields sends the fields of HSETEX. It sends HSET before HDEL. Otherwise the hash could become empty on the replica, which would delete
 // the key and lose its deadline.
 func asFields(ctx *call.Context) {
-	h, fields := storedHash(ctx), namesOf(afterFieldCount(ctx, 2))
+	h := storedHash(ctx)
+	fields := namesOf(afterFieldCount(ctx, 2))
 	sendFieldValues(ctx, &h, fields)
 	sendFieldDeadlines(ctx, &h, fields, false)
 	sendMissingFields(ctx, &h, fields)

@@ -185,7 +185,8 @@ func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (p
 	case ofHsetex:
 		return r.parseFixedPairs(ctx, args)
 	case ofHexpire:
-		allowed, badCount = s.known(), errNumFieldsExpire
+		allowed = s.known()
+		badCount = errNumFieldsExpire
 	}
 	if o := optionOf(args[0]); o&allowed != 0 {
 		args, problem = r.parseOption(ctx, s, o, args)

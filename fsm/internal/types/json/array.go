@@ -66,7 +66,8 @@ func arrinsertCommand(ctx *call.Context) error {
 
 // insert adds values to each array, at the index that place returns.
 func insert(ctx *call.Context, texts [][]byte, place func(length int) int, answer func(*call.Context, outcome) error) (err error) {
-	values, deepest := make([]document.Node, len(texts)), 0
+	values := make([]document.Node, len(texts))
+	deepest := 0
 	for i, text := range texts {
 		values[i], err = document.Parse(text, ctx)
 		if err != nil {
@@ -113,7 +114,8 @@ func asPlainPop(ctx *call.Context) {
 func arrpopCommand(ctx *call.Context) error {
 	word, args := popArguments(ctx)
 	format, err := parseReplyFormat(word, "STRINGS")
-	path, index := pathIn(args), -1
+	path := pathIn(args)
+	index := -1
 	switch {
 	case err != nil:
 		return err

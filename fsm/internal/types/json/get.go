@@ -62,7 +62,8 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 		case command.IsWord(args[0], "SPACE"):
 			option = &o.style.Space
 		case command.IsWord(args[0], "FORMAT"):
-			option, o.hasFormat = &format, true
+			option = &format
+			o.hasFormat = true
 		case command.IsWord(args[0], "NOESCAPE"): // asks for what is done anyway: characters beyond ASCII stay as they are
 			continue
 		default:

@@ -56,7 +56,8 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 		if q.compute != nil {
 			n = q.compute(ctx, n)
 		}
-		results[i], work = result{n, true}, work+workOfReply(ctx, n)
+		results[i] = result{n, true}
+		work += workOfReply(ctx, n)
 		memory.grow(ctx, matchBytes+n.Size())
 	}
 	ctx.Spend(work)

@@ -106,7 +106,8 @@ func (a *assignment) parseValue(ctx *call.Context, m module.Meter) (err error) {
 // valid, and NX and XX make no difference.
 func asPlainSet(ctx *call.Context) {
 	var a assignment
-	if _ = a.parseOptions(ctx); !a.rounds {
+	_ = a.parseOptions(ctx)
+	if !a.rounds {
 		call.AsIs(ctx)
 		return
 	}
@@ -233,14 +234,16 @@ func (b *batch) assign(ctx *call.Context, key, path, text []byte) (err error) {
 		if err != nil {
 			return err
 		}
-		b.byKey[string(key)], b.drafts = d, append(b.drafts, d)
+		b.byKey[string(key)] = d
+		b.drafts = append(b.drafts, d)
 	}
 	a, before := assignment{path: path}, d.changes
 	a.value, err = document.Parse(text, ctx)
 	if err != nil {
 		return err
 	}
-	if err = a.apply(d); d.changes > before {
+	err = a.apply(d)
+	if d.changes > before {
 		b.changed = append(b.changed, d)
 	}
 	return err

@@ -158,7 +158,8 @@ func rename(ctx *call.Context, replace bool) bool {
 	if same {
 		return true
 	}
-	old, raw := ctx.OldValueOf(to), ctx.Parameters.RawByKey(ctx.DB, ref)
+	old := ctx.OldValueOf(to)
+	raw := ctx.Parameters.RawByKey(ctx.DB, ref)
 	ctx.DB.Rename(ref, to)
 	if raw {
 		keepRaw(ctx.DB, to)

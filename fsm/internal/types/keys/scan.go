@@ -125,9 +125,11 @@ func keysCommand(ctx *call.Context) {
 	ctx.DB.Each(func(ref keyspace.Ref) {
 		key := ctx.DB.Key(ref)
 		if (all || call.Matches(ctx, pattern, key)) && !ctx.HasExpired(ref) {
-			last, size = append(last, key), size+len(key)
+			last = append(last, key)
+			size += len(key)
 			if len(last) == blockLen {
-				full, last = append(full, last), make([][]byte, 0, blockLen)
+				full = append(full, last)
+				last = make([][]byte, 0, blockLen)
 			}
 		}
 	})

@@ -54,11 +54,14 @@ func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok
 		used := 2
 		switch word, more := args[0], len(args)-1; {
 		case command.IsWord(word, "ASC"):
-			o.desc, used = false, 1
+			o.desc = false
+			used = 1
 		case command.IsWord(word, "DESC"):
-			o.desc, used = true, 1
+			o.desc = true
+			used = 1
 		case command.IsWord(word, "ALPHA"):
-			o.alpha, used = true, 1
+			o.alpha = true
+			used = 1
 		case command.IsWord(word, "LIMIT") && more >= 2:
 			o.offset, ok = ctx.Integer(args[1])
 			if !ok {
@@ -73,7 +76,8 @@ func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok
 			o.store = args[1]
 		case command.IsWord(word, "BY") && more >= 1:
 			p := parseSortPattern(args[1])
-			o.by, o.constant = &p, o.constant || !p.star
+			o.by = &p
+			o.constant = o.constant || !p.star
 		case command.IsWord(word, "GET") && more >= 1:
 			o.get = append(o.get, parseSortPattern(args[1]))
 		default:
@@ -105,7 +109,10 @@ func runSort(ctx *call.Context, stores bool) {
 		return
 	}
 	if o.constant && !elements.ordered && (o.store != nil || ctx.Scripted) {
-		o.constant, o.alpha, o.by = false, true, nil // so that the order depends on nothing but the members
+		// Sort by name, so that the order depends only on the members.
+		o.constant = false
+		o.alpha = true
+		o.by = nil
 	}
 	from, to := o.window(elements.n)
 	if n := (to - from) * len(o.get); len(o.get) > 1 && n > mostSortParts && ctx.TakesAllSizes() {
@@ -339,7 +346,8 @@ func parseSortPattern(b []byte) (p sortPattern) {
 		return p
 	}
 	if key, field, ok := bytes.Cut(p.behind, []byte("->")); ok && len(field) > 0 {
-		p.behind, p.field = key, field
+		p.behind = key
+		p.field = field
 	}
 	return p
 }

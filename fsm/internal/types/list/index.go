@@ -344,9 +344,13 @@ func lposCommand(ctx *call.Context) {
 
 // find returns the indexes of the elements that equal v, as the options select them.
 func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
-	skip, at, step := p.rank-1, 0, 1
+	skip := p.rank - 1
+	at := 0
+	step := 1
 	if p.rank < 0 {
-		skip, at, step = -(p.rank + 1), l.Len()-1, -1
+		skip = -(p.rank + 1)
+		at = l.Len() - 1
+		step = -1
 	}
 	if p.rank == math.MinInt64 {
 		skip = 0 // the negation of the least integer overflows; Redis returns the last match

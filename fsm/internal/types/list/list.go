@@ -162,7 +162,8 @@ func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 		ctx.Out.Error(call.ErrSyntax)
 		return p, false
 	}
-	p.keys, p.count = args[1:n+1], 1
+	p.keys = args[1 : n+1]
+	p.count = 1
 	p.front, ok = parseSide(ctx, args[n+1])
 	if !ok {
 		return p, false

@@ -131,7 +131,8 @@ func othersAreCheaper(sets []*value.Set) bool {
 	lookups, members := 0, 0
 	for _, s := range sets {
 		if s != nil {
-			lookups, members = lookups+sets[0].Len(), members+s.Len()
+			lookups += sets[0].Len()
+			members += s.Len()
 		}
 	}
 	return lookups/2 > members

@@ -174,7 +174,8 @@ func randomMembers(ctx *call.Context) {
 
 // drawMembers answers with count random members, which may repeat.
 func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
-	nth, each := s.Nth, call.WorkNth(s.Len())
+	nth := s.Nth
+	each := call.WorkNth(s.Len())
 	if s.IsListpack() || call.DrawsFromList(ctx, s.Len(), count) {
 		ctx.Spend(int64(s.Len()) * call.WorkVisit)
 		all := make([]value.Value, 0, s.Len())
@@ -182,7 +183,8 @@ func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 			all = append(all, v)
 			return true
 		})
-		nth, each = func(i int) value.Value { return all[i] }, call.WorkFind
+		nth = func(i int) value.Value { return all[i] }
+		each = call.WorkFind
 	}
 	ctx.SpendElements(ref, count, s.Len(), each)
 	ctx.Out.Array(count)

@@ -58,7 +58,8 @@ func saddCommand(ctx *call.Context) {
 	if !ok {
 		return
 	}
-	added, converted := 0, s.Reserve(ctx.Args[2:])
+	added := 0
+	converted := s.Reserve(ctx.Args[2:])
 	for _, member := range ctx.Args[2:] {
 		spendSearches(ctx, &s, 1)
 		if s.Add(value.Text(member)) {

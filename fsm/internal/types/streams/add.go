@@ -141,7 +141,8 @@ func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 		case len(rest) > 0 && (command.IsWord(arg, "MAXLEN") || command.IsWord(arg, "MINID")):
 			at, ok = parseThreshold(ctx, &o, at)
 		case len(rest) > 0 && command.IsWord(arg, "LIMIT"):
-			at, ok = at+1, parseLimit(ctx, &o, rest[0])
+			at++
+			ok = parseLimit(ctx, &o, rest[0])
 		case ctx.HasRedis8() && o.policy.parse(arg):
 		case !add:
 			ctx.Out.Error(call.ErrSyntax)
@@ -149,9 +150,11 @@ func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 		case command.IsWord(arg, "NOMKSTREAM"):
 			o.existing = true
 		case ctx.HasRedis8() && len(rest) > 0 && command.IsWord(arg, "IDMPAUTO"):
-			at, ok = at+1, o.message.parse(ctx, "IDMPAUTO", rest[:1])
+			at++
+			ok = o.message.parse(ctx, "IDMPAUTO", rest[:1])
 		case ctx.HasRedis8() && len(rest) > 1 && command.IsWord(arg, "IDMP"):
-			at, ok = at+2, o.message.parse(ctx, "IDMP", rest[:2])
+			at += 2
+			ok = o.message.parse(ctx, "IDMP", rest[:2])
 		default:
 			ok = parseGivenID(ctx, &o, arg) && finishTrim(ctx, &o, add)
 			return o, at, ok
@@ -190,7 +193,8 @@ func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool
 		ctx.Out.Error(errTrimTwice)
 		return at, false
 	}
-	o.trims, o.trim.ByID = true, command.IsWord(ctx.Args[at], "MINID")
+	o.trims = true
+	o.trim.ByID = command.IsWord(ctx.Args[at], "MINID")
 	at++
 	if word := bigcopy.String(ctx.Args[at]); at+1 < len(ctx.Args) && (word == "~" || word == "=") {
 		o.trim.Approx = word == "~"

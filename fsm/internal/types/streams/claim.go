@@ -47,7 +47,8 @@ type claim struct {
 
 // beginClaim looks up the group of the command's first arguments, or answers with an error.
 func beginClaim(ctx *call.Context, c *claim) bool {
-	c.key, c.name = ctx.Args[1], ctx.Args[3]
+	c.key = ctx.Args[1]
+	c.name = ctx.Args[3]
 	s, ok := sourceStream(ctx, c.key)
 	if !ok {
 		return false
@@ -147,7 +148,8 @@ func xclaimCommand(ctx *call.Context) {
 	}
 	spendEntries(ctx, c.stream, ids, workDeliver)
 	noteAttempt(ctx, c.key, c.stream, ctx.Args[2], c.name)
-	moved, before := last.Compare(c.group.LastID) > 0, ctx.Result.Changes
+	moved := last.Compare(c.group.LastID) > 0
+	before := ctx.Result.Changes
 	if moved {
 		c.group.LastID = last
 		sendGroupPosition(ctx, c.key, ctx.Args[2], c.group)

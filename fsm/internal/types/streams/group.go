@@ -182,7 +182,8 @@ func xgroupSetidCommand(ctx *call.Context) {
 			return
 		}
 	}
-	g.LastID, g.EntriesRead = id, o.entriesRead(ctx, s)
+	g.LastID = id
+	g.EntriesRead = o.entriesRead(ctx, s)
 	countChange(ctx)
 	ctx.Event(call.EventStream, "xgroup-setid", ctx.Args[2])
 	ctx.Out.Status("OK")

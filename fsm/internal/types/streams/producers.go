@@ -133,7 +133,8 @@ func xcfgsetCommand(ctx *call.Context) {
 	}
 	s = writableStream(ctx, ctx.Args[1], s)
 	old := s.Producers.Retention()
-	r.Seconds, r.Records = cmp.Or(r.Seconds, old.Seconds), cmp.Or(r.Records, old.Records)
+	r.Seconds = cmp.Or(r.Seconds, old.Seconds)
+	r.Records = cmp.Or(r.Records, old.Records)
 	if s.Producers.SetRetention(r) {
 		countChange(ctx)
 		sendRetention(ctx, ctx.Args[1], r)

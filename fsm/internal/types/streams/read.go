@@ -208,7 +208,8 @@ func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) 
 	if ctx.Result.Effects.Wanted {
 		q.stateEffect(ctx, i)
 	}
-	s, a = writableStream(ctx, key, s), streamResult{key: key, claims: q.claims(i)}
+	s = writableStream(ctx, key, s)
+	a = streamResult{key: key, claims: q.claims(i)}
 	if again {
 		a.items = deliverAgain(ctx, q, key, s, after)
 		return a, true

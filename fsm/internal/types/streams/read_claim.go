@@ -43,7 +43,8 @@ func claimIdle(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream)
 	for i := range items {
 		p, _ := g.PendingEntry(items[i].ID)
 		items[i].earlier = p.DeliveryCount
-		p.DeliveryTime, p.DeliveryCount = ctx.Now, p.DeliveryCount+1
+		p.DeliveryTime = ctx.Now
+		p.DeliveryCount++
 		g.Assign(ctx.DB.Memory(), c, p)
 		sendPending(ctx, key, q.group, q.consumer, p)
 	}

@@ -56,9 +56,11 @@ func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 		ctx.Out.Error(errReadNoGroup)
 		return nil, false
 	}
-	q.keys, q.after = words[:len(words)/2], make([]stream.ID, len(words)/2)
+	q.keys = words[:len(words)/2]
+	q.after = make([]stream.ID, len(words)/2)
 	if q.minIdle >= 0 {
-		q.claiming, q.retry = len(q.keys), blocked.NoRetry
+		q.claiming = len(q.keys)
+		q.retry = blocked.NoRetry
 	}
 	return q, true
 }
@@ -85,7 +87,8 @@ func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (
 			ctx.Out.Error(errReadOption("GROUP"))
 			return at, false
 		}
-		q.group, q.consumer = ctx.Args[at+1], ctx.Args[at+2]
+		q.group = ctx.Args[at+1]
+		q.consumer = ctx.Args[at+2]
 		return at + 2, true
 	case command.IsWord(arg, "CLAIM") && more > 0 && ctx.HasRedis8():
 		return at + 1, parseMinIdle(ctx, q, ctx.Args[at+1], group)

@@ -43,7 +43,8 @@ func bitCommands() []*command.Spec {
 func bitOffset(ctx *call.Context, arg []byte, unit uint64) (uint64, bool) {
 	factor := int64(1)
 	if unit > 0 && len(arg) > 0 && arg[0] == '#' {
-		arg, factor = arg[1:], int64(unit)
+		arg = arg[1:]
+		factor = int64(unit)
 	}
 	n, ok := number.ParseInt(arg)
 	if !ok || n < 0 || n > math.MaxInt64/factor || n*factor>>3 >= ctx.Parameters.ProtoMaxBulk {
@@ -135,11 +136,13 @@ func bitopCommand(ctx *call.Context) {
 		if ref, found := ctx.DB.Find(key); found {
 			sources[i] = ctx.DB.TextAt(ref, nil)
 		}
-		size, longest = size+sources[i].Len(), max(longest, sources[i].Len())
+		size += sources[i].Len()
+		longest = max(longest, sources[i].Len())
 	}
 	ctx.SpendBytes(size)
 	ctx.SpendGrowth(0, longest)
-	result, to := op.CombineStrings(sources), ctx.Args[2]
+	result := op.CombineStrings(sources)
+	to := ctx.Args[2]
 	ref, found := ctx.LookupWrite(to)
 	switch {
 	case len(result) > 0:

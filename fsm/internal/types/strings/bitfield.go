@@ -73,9 +73,11 @@ func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 		case command.IsWord(args[0], "GET") && len(args) > 2:
 			used = 3
 		case command.IsWord(args[0], "SET") && len(args) > 3:
-			op.set, writes = true, true
+			op.set = true
+			writes = true
 		case command.IsWord(args[0], "INCRBY") && len(args) > 3:
-			op.add, writes = true, true
+			op.add = true
+			writes = true
 		default:
 			ctx.Out.Error(call.ErrSyntax)
 			return nil, false, false
@@ -83,7 +85,8 @@ func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 		if !parseField(ctx, &op, args[1:used]) {
 			return nil, false, false
 		}
-		ops, args = append(ops, op), args[used:]
+		ops = append(ops, op)
+		args = args[used:]
 	}
 	return ops, writes, true
 }
@@ -178,7 +181,8 @@ func changeField(ctx *call.Context, key []byte, op fieldOp) (wrote, changed bool
 	old := s.Field(op.field, op.offset)
 	base, by := old, op.n
 	if op.set {
-		base, by = op.n, 0
+		base = op.n
+		by = 0
 	}
 	next, fits := op.field.Add(base, by, op.overflow)
 	switch {

@@ -298,7 +298,8 @@ func pfdebugCommand(ctx *call.Context) {
 		ctx.Out.Status(map[bool]string{true: "dense", false: "sparse"}[hll.IsDense(b)])
 	case command.IsWord(word, "TODENSE"):
 		was := hll.IsDense(b)
-		if _, ok = makeDense(ctx, key, b); ok {
+		_, ok = makeDense(ctx, key, b)
+		if ok {
 			ctx.Out.Int(map[bool]int64{true: 0, false: 1}[was])
 		}
 	default:

@@ -62,13 +62,15 @@ func (o *increxOptions) parseValued(word []byte, v operand) bool {
 	case command.IsWord(word, "BYINT") && !o.by.given:
 		o.by = v
 	case command.IsWord(word, "BYFLOAT") && !o.by.given:
-		o.by, o.float = v, true
+		o.by = v
+		o.float = true
 	case command.IsWord(word, "LBOUND") && !o.lower.given:
 		o.lower = v
 	case command.IsWord(word, "UBOUND") && !o.upper.given:
 		o.upper = v
 	case o.unit == "":
-		o.unit, o.time = call.TimeUnit(word), v.text
+		o.unit = call.TimeUnit(word)
+		o.time = v.text
 		return o.unit != ""
 	default:
 		return false
@@ -161,7 +163,8 @@ func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], p
 	if problem == "" && kind.infinite(s.by) {
 		problem = errInfiniteIncrement
 	}
-	s.lower, s.upper = parse("LBOUND", o.lower, s.lower), parse("UBOUND", o.upper, s.upper)
+	s.lower = parse("LBOUND", o.lower, s.lower)
+	s.upper = parse("UBOUND", o.upper, s.upper)
 	if problem == "" && kind.less(s.upper, s.lower) {
 		problem = errBounds
 	}

@@ -80,10 +80,12 @@ func (o *setOptions) parse(args [][]byte, g grammar) bool {
 func (o *setOptions) parseValued(word, operand []byte, g grammar) bool {
 	if unit := call.TimeUnit(word); unit != "" {
 		conflicts := o.unit != "" && o.unit != unit && !g.has(takesRewritten)
-		o.unit, o.time = unit, operand
+		o.unit = unit
+		o.time = operand
 		return !conflicts && !o.keepTTL && !o.persist
 	}
-	earlier, how := o.condition.how, comparisonOf(word)
+	earlier := o.condition.how
+	how := comparisonOf(word)
 	o.condition = condition{how, operand}
 	return how != always && g.has(takesCondition) && !o.nx && !o.xx && (earlier == always || earlier == how)
 }

@@ -95,7 +95,8 @@ func georadiusbymember(ctx *call.Context, canStore bool) {
 // error.
 func geoSource(ctx *call.Context, q *geosearch) bool {
 	z, ref, ok := sourceZSet(ctx, q.source)
-	q.zset, q.found = z, ref.Found()
+	q.zset = z
+	q.found = ref.Found()
 	return ok
 }
 
@@ -191,7 +192,8 @@ func (q *geosearch) flag(args [][]byte) (words int) {
 	case command.IsWord(word, "DESC"):
 		q.order = -1
 	case q.canStore && len(args) > 1 && (command.IsWord(word, "STORE") || command.IsWord(word, "STOREDIST")):
-		q.store, q.storeDist = args[1], command.IsWord(word, "STOREDIST")
+		q.store = args[1]
+		q.storeDist = command.IsWord(word, "STOREDIST")
 		return 2
 	case q.modern && q.store != nil && command.IsWord(word, "STOREDIST"):
 		q.storeDist = true
@@ -227,7 +229,8 @@ func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bo
 		q.byRadius = true
 		return 3, geoRadius(ctx, q, args[1:])
 	case command.IsWord(word, "BYBOX") && len(args) > 3 && !q.byRadius:
-		q.byBox, q.Box = true, true
+		q.byBox = true
+		q.Box = true
 		return 4, geoBox(ctx, q, args[1:])
 	}
 	ctx.Out.Error(call.ErrSyntax)
@@ -276,7 +279,8 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 		return
 	}
 	// A client can choose places for which Redis' quicksort needs a quadratic number of comparisons.
-	compared, counts := 0, ctx.CountsAll()
+	compared := 0
+	counts := ctx.CountsAll()
 	partialSort(found, func(a, b *geoPoint) int {
 		compared++
 		if compared%geoCompares == 0 && counts {

@@ -17,7 +17,9 @@ func partialSort[E any](s []E, compare func(a, b *E) int, first, last int) {
 		if greater < 2 || !overlaps(from, len(s), first, last) {
 			return
 		}
-		s, first, last = s[from:], first-from, last-from
+		s = s[from:]
+		first -= from
+		last -= from
 	}
 }
 

@@ -56,7 +56,8 @@ func zpopFrom(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, p z
 	n := min(p.count, z.Len())
 	from, event := 0, "zpopmin"
 	if p.max {
-		from, event = z.Len()-n, "zpopmax"
+		from = z.Len() - n
+		event = "zpopmax"
 	}
 	ctx.SpendElements(ref, n, z.Len(), call.WorkFind)
 	switch {
@@ -106,7 +107,8 @@ func zpopKey(ctx *call.Context, highest bool) {
 			ctx.Out.Error(call.ErrNotPositive)
 			return
 		}
-		p.count, p.nested = int(n), ctx.Out.RESP3()
+		p.count = int(n)
+		p.nested = ctx.Out.RESP3()
 	}
 	key := ctx.Args[1]
 	z, ref, ok := lookupZSet(ctx, key)

@@ -131,7 +131,8 @@ func zrangestoreCommand(ctx *call.Context) {
 // storeZSet stores a result, or deletes the key if the result is empty, and answers with the number of members.
 func storeZSet(ctx *call.Context, key []byte, z value.ZSet, event string) {
 	_, found := ctx.LookupWrite(key)
-	n, old := z.Len(), ctx.OldValueOf(key)
+	n := z.Len()
+	old := ctx.OldValueOf(key)
 	ctx.DB.PutZSet(key, z, 0)
 	if n > 0 {
 		ctx.Touched(key)

@@ -32,8 +32,12 @@ func Functions(p *lua.FunctionProto) []*lua.FunctionProto {
 
 // Compact frees the unused room in a function, which is 16 KB for a small one.
 func Compact(p *lua.FunctionProto) {
-	p.Code, p.Constants, p.FunctionPrototypes = exact(p.Code), exact(p.Constants), exact(p.FunctionPrototypes)
-	p.DbgSourcePositions, p.DbgLocals, p.DbgCalls = exact(p.DbgSourcePositions), exact(p.DbgLocals), exact(p.DbgCalls)
+	p.Code = exact(p.Code)
+	p.Constants = exact(p.Constants)
+	p.FunctionPrototypes = exact(p.FunctionPrototypes)
+	p.DbgSourcePositions = exact(p.DbgSourcePositions)
+	p.DbgLocals = exact(p.DbgLocals)
+	p.DbgCalls = exact(p.DbgCalls)
 	p.DbgUpvalues = exact(p.DbgUpvalues)
 }
 
@@ -53,13 +57,15 @@ func NumberBlocks(p *lua.FunctionProto) {
 		if opcode(inst) != lua.OP_SETLIST {
 			continue
 		}
-		table, before := registerOf(inst), p.Code[pc-1]
+		table := registerOf(inst)
+		before := p.Code[pc-1]
 		afterKey := registerOf(before) == table && (opcode(before) == lua.OP_SETTABLE || opcode(before) == lua.OP_SETTABLEKS)
 		switch block := inst >> 9 & 0x1ff; {
 		case block != 0:
 			last[table] = block
 		case afterKey && inst&0x1ff == blockFields: // the compiler stores the last block again, from registers that may have changed
-			p.Code[pc], p.Code[pc+1] = uint32(lua.OP_NOP)<<26, uint32(lua.OP_NOP)<<26
+			p.Code[pc] = uint32(lua.OP_NOP) << 26
+			p.Code[pc+1] = uint32(lua.OP_NOP) << 26
 		default:
 			last[table]++
 			p.Code[pc+1] = last[table]

@@ -40,7 +40,8 @@ func (l *Literals) Hide(e *ast.Expr) {
 	variable := &ast.IdentExpr{Value: placeholder}
 	variable.SetLine(firstLine + len(*l))
 	variable.SetLastLine((*e).LastLine())
-	*l, *e = append(*l, literal{value, (*e).Line()}), variable
+	*l = append(*l, literal{value, (*e).Line()})
+	*e = variable
 }
 
 // Line returns the line of the source for a line that the compiler reports.
@@ -67,7 +68,8 @@ func (l Literals) Restore(p *lua.FunctionProto) error {
 			if index > maxConstants {
 				return fmt.Errorf("function has more than %d constants at line %d", maxConstants, l.Line(line))
 			}
-			indexes[value], p.Constants = index, append(p.Constants, value)
+			indexes[value] = index
+			p.Constants = append(p.Constants, value)
 		}
 		p.Code[pc] = uint32(lua.OP_LOADK)<<26 | registerOf(inst)<<18 | uint32(index)
 	}

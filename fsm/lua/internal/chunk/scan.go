@@ -65,14 +65,17 @@ func (n *nesting) add(token int) {
 	afterOperand := n.afterOperand
 	n.afterOperand = false
 	if afterOperand && beginsStatement(token) {
-		n.concats, n.unary = 0, 0
+		n.concats = 0
+		n.unary = 0
 	}
 	switch token {
 	case '(', '[', '{', parse.TFunction, parse.TDo, parse.TIf, parse.TRepeat:
-		n.outer, n.level = append(n.outer, n.level), level{base: n.depth() + 1}
+		n.outer = append(n.outer, n.level)
+		n.level = level{base: n.depth() + 1}
 	case ')', ']', '}', parse.TEnd, parse.TUntil:
 		if last := len(n.outer) - 1; last >= 0 {
-			n.outer, n.level = n.outer[:last], n.outer[last]
+			n.level = n.outer[last]
+			n.outer = n.outer[:last]
 		}
 		n.afterOperand = token != parse.TUntil
 	case parse.TIdent, parse.TNumber, parse.TString, parse.TNil, parse.TTrue, parse.TFalse, parse.T3Comma:
@@ -86,9 +89,11 @@ func (n *nesting) add(token int) {
 			n.unary = 0
 		}
 	case parse.T2Comma:
-		n.concats, n.unary = n.concats+1, 0
+		n.concats++
+		n.unary = 0
 	default:
-		n.concats, n.unary = 0, 0
+		n.concats = 0
+		n.unary = 0
 	}
 }
 

@@ -75,7 +75,10 @@ func (j *Journal) Save(table *lua.LTable) {
 	t := TableOf(table)
 	before := *t
 	j.undo = append(j.undo, func() { *t = before })
-	t.keys, t.k2i, t.dict, t.strdict = slices.Clone(t.keys), maps.Clone(t.k2i), maps.Clone(t.dict), maps.Clone(t.strdict)
+	t.keys = slices.Clone(t.keys)
+	t.k2i = maps.Clone(t.k2i)
+	t.dict = maps.Clone(t.dict)
+	t.strdict = maps.Clone(t.strdict)
 	if t.Array != nil { // with the same capacity, which may count as memory
 		t.Array = append(make([]lua.LValue, 0, cap(t.Array)), t.Array...)
 	}

@@ -103,7 +103,8 @@ func (s *State) CloseUpvalues(from int) {
 // Reset empties the registry of a thread that has no open calls, and sets its size. A run can leave values above the top. If it ends
 // with a panic of gopher-lua, it also leaves open upvalues.
 func (s *State) Reset(registers int) {
-	s.Upvalues, s.Registry.Top = nil, 0
+	s.Upvalues = nil
+	s.Registry.Top = 0
 	if cap(s.Registry.Array) == registers {
 		clear(s.Registry.Array)
 	} else {
@@ -133,7 +134,8 @@ func Store(L *lua.LState, index int, v lua.LValue) {
 		L.Insert(v, index-f.LocalBase+1) // above the top, this moves nothing
 		return
 	}
-	r.Array[index], r.Top = v, max(r.Top, index+1)
+	r.Array[index] = v
+	r.Top = max(r.Top, index+1)
 }
 
 // Numbers converts numbers to values with one allocation for many. The zero Numbers is ready for use.
@@ -148,7 +150,8 @@ const numbersPerBlock = 32
 // Value returns lua.LValue(f).
 func (n *Numbers) Value(f lua.LNumber) lua.LValue {
 	if n.free == 0 {
-		n.block, n.free = new([numbersPerBlock]lua.LNumber), numbersPerBlock
+		n.block = new([numbersPerBlock]lua.LNumber)
+		n.free = numbersPerBlock
 	}
 	n.free--
 	p := &n.block[n.free%numbersPerBlock]

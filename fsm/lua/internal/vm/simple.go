@@ -75,7 +75,8 @@ loop:
 			if ok1 && ok2 && ok3 && (step > 0 && i <= last || step <= 0 && i >= last) {
 				v = numbers.Value(i + 0)
 				regs[a] = v
-				a, pc = a+3, pc+int(inst&0x3ffff)-jumpBias
+				a += 3
+				pc = pc + int(inst&0x3ffff) - jumpBias
 			}
 		}
 		if v == nil {

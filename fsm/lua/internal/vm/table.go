@@ -221,13 +221,15 @@ func Index(table *lua.LTable) {
 	if t.k2i != nil {
 		return
 	}
-	pairs, n := t.keys, t.Keys()
+	pairs := t.keys
+	n := t.Keys()
 	t.keys = make([]lua.LValue, n)
 	t.k2i = make(map[lua.LValue]int, n)
 	t.strdict = make(map[string]lua.LValue, n)
 	for i := range n {
 		key := pairs[2*i]
-		t.keys[i], t.k2i[key] = key, i
+		t.keys[i] = key
+		t.k2i[key] = i
 		table.RawSetH(key, pairs[2*i+1])
 	}
 }

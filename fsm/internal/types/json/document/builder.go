@@ -56,7 +56,8 @@ func (b *builder) repeatsName(r run) bool {
 	var seen [256]bool // by a hash of the name; it spares most searches
 	for rest := r; rest.more(); {
 		earlier := r.before(rest)
-		name, hash := rest.next(members).name.Text(), byte(0)
+		name := rest.next(members).name.Text()
+		hash := byte(0)
 		for _, c := range name {
 			hash = 31*hash + c
 		}
@@ -76,10 +77,12 @@ func (b *builder) repeatsName(r run) bool {
 func (b *builder) sortByName(r run) []*entry {
 	count := r.count(members)
 	b.meter.Spend(workPages + workMember*int64(count))
-	entries, sorted := make([]entry, count), make([]*entry, count)
+	entries := make([]entry, count)
+	sorted := make([]*entry, count)
 	for i := range entries {
 		entries[i] = r.next(members)
-		entries[i].order, sorted[i] = uint64(i), &entries[i]
+		sorted[i] = &entries[i]
+		entries[i].order = uint64(i)
 	}
 	slices.SortFunc(sorted, func(x, y *entry) int {
 		return cmp.Or(bytes.Compare(x.name.packed[1:], y.name.packed[1:]), cmp.Compare(x.order, y.order))
@@ -100,7 +103,8 @@ func newObject(sorted []*entry) Node {
 	var r run
 	size := 1
 	for _, e := range sorted {
-		r, size = r.append(sortedMembers, *e), size+e.size()
+		r = r.append(sortedMembers, *e)
+		size += e.size()
 	}
 	if size > maxPacked {
 		return newTree(tagObject, r)

@@ -51,7 +51,8 @@ func (p *cborParser) head() (h cborHead, ok bool) {
 	if !ok || b[0]&31 > 27 {
 		return h, false
 	}
-	h.major, h.argument = b[0]>>5, uint64(b[0]&31)
+	h.major = b[0] >> 5
+	h.argument = uint64(b[0] & 31)
 	if h.argument >= 24 {
 		h.width = 1 << (h.argument - 24)
 		b, ok = p.take(uint64(h.width))

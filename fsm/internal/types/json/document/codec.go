@@ -57,7 +57,8 @@ func readRoot(r *snapshot.ModuleReader, m Meter) (Node, error) {
 	case versionIndexed:
 		root, err := Parse(r.String(), m)
 		if r.Unsigned() > 0 {
-			_, _ = r.String(), r.String()
+			_ = r.String()
+			_ = r.String()
 		}
 		return root, err
 	case versionText:

@@ -147,7 +147,8 @@ func (n Node) spliced(s splice, m Meter) Node {
 		}
 		b := builder{meter: m}
 		b.begin(n.tag())
-		b.data, b.large = append(b.data, r.data[1:]...), r.large
+		b.data = append(b.data, r.data[1:]...)
+		b.large = r.large
 		m.Spend(maxPacked)
 		b.end(mark{})
 		return b.result()

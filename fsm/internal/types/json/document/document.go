@@ -111,7 +111,8 @@ func (d *Document) CopyTo(*value.Memory, value.Cells) value.Large { return New(d
 func (n Node) deepCopy() Node {
 	if n.tree != nil {
 		n.tree = new(*n.tree)
-		n.tree.root, n.tree.owner = n.tree.root.deepCopy(), 0
+		n.tree.root = n.tree.root.deepCopy()
+		n.tree.owner = 0
 	}
 	return n
 }

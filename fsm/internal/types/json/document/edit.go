@@ -14,7 +14,8 @@ func (ed Editor) Set(root Node, at Location, v Node) Node {
 	s := splice{position: root.position(at[0]), removed: &old, added: &added}
 	if !found {
 		ed.Meter.Spend(int64(len(at[0].Name) / writtenPerUnit))
-		s.removed, added.name = nil, NewString(at[0].Name)
+		s.removed = nil
+		added.name = NewString(at[0].Name)
 		if root.tree != nil {
 			added.order = root.tree.nextOrder
 		}
@@ -40,7 +41,8 @@ func (ed Editor) Insert(array Node, index int, v Node) Node {
 
 // Slice returns array[from:to]. It removes the other elements or copies these, whichever is less work.
 func (ed Editor) Slice(array Node, from, to int) Node {
-	kept, length := to-from, array.Len()
+	kept := to - from
+	length := array.Len()
 	if length-kept <= kept/(workPages/workValue) {
 		for range length - to {
 			array = ed.Remove(array, Step{Index: to})

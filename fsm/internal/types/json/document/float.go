@@ -108,7 +108,8 @@ func (b *builder) rounded(n Node, ff FloatFormat) (fits bool) {
 		b.run = b.appendField(n)
 		return true
 	}
-	at, typed := b.begin(n.tag()), n.Kind() == Array
+	at := b.begin(n.tag())
+	typed := n.Kind() == Array
 	for e := range n.ordered {
 		if n.Kind() == Object {
 			b.run = b.appendField(e.name)

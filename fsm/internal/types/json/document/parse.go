@@ -167,7 +167,8 @@ func (p *parser) string() error {
 	at := p.begin(tagString)
 	for p.at++; ; {
 		plain := p.text[p.at:][:plainPrefix(p.text[p.at:])]
-		p.data, p.at = append(p.data, plain...), p.at+len(plain)
+		p.data = append(p.data, plain...)
+		p.at += len(plain)
 		if p.accept('"') {
 			p.end(at)
 			return nil

@@ -69,7 +69,8 @@ func (c *cutter) Next(dst []byte, room int64) (_ []byte, work int64, more bool) 
 	for len(c.path) > 0 {
 		switch last := &c.path[len(c.path)-1]; {
 		case last.done():
-			w.data, c.path = append(w.data, opLeave), c.path[:len(c.path)-1]
+			w.data = append(w.data, opLeave)
+			c.path = c.path[:len(c.path)-1]
 		case w.cost() >= room:
 			return w.data, w.work, true
 		default:
@@ -113,7 +114,8 @@ func (w *pieceWriter) operation(op byte, name Node) {
 func (w *pieceWriter) add(name, v Node) {
 	w.operation(opAdd, name)
 	w.text = v.AppendJSON(w.text[:0])
-	w.data, w.work = wire.AppendBytes(w.data, w.text), w.work+v.workOfLoading()
+	w.data = wire.AppendBytes(w.data, w.text)
+	w.work += v.workOfLoading()
 }
 
 func addPiece(v module.Value, piece []byte, _ *value.Memory, work Meter) (_ module.Value, ok bool) {

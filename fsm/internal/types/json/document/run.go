@@ -72,7 +72,8 @@ func (r *run) next(l layout) (e entry) {
 	e.value = r.field()
 	if l == sortedMembers {
 		order, size := binary.Uvarint(r.data)
-		e.order, r.data = order, r.data[size:]
+		e.order = order
+		r.data = r.data[size:]
 	}
 	return e
 }
@@ -98,14 +99,17 @@ func (r *run) skip(l layout, n int) (skipped int) {
 			to = skipUvarint(data, to)
 		}
 	}
-	r.data, r.large = data[to:], r.large[large:]
+	r.data = data[to:]
+	r.large = r.large[large:]
 	return skipped
 }
 
 // seek passes over the members before the one with a name, or over all if there is none, and returns their number. It is the inner loop
 // of most commands, and so uses offsets instead of next.
 func (r *run) seek(l layout, name []byte) (skipped int) {
-	data, offset, large := r.data, 0, 0
+	data := r.data
+	offset := 0
+	large := 0
 	for ; offset < len(data); skipped++ {
 		from, to := fieldAt(data, offset)
 		if from == to {
@@ -124,7 +128,8 @@ func (r *run) seek(l layout, name []byte) (skipped int) {
 			offset = skipUvarint(data, offset)
 		}
 	}
-	r.data, r.large = data[offset:], r.large[large:]
+	r.data = data[offset:]
+	r.large = r.large[large:]
 	return skipped
 }
 

@@ -66,7 +66,8 @@ func leaves(l layout, r run) (pages []*page) {
 		for goal := r.weight() - r.weight()/max(1, r.weight()/usualWeight); rest.weight() > goal; count++ {
 			rest.skip(l, 1)
 		}
-		pages, r = append(pages, &page{run: r.before(rest).clone(), count: count}), rest
+		pages = append(pages, &page{run: r.before(rest).clone(), count: count})
+		r = rest
 	}
 	return pages
 }
@@ -78,7 +79,8 @@ func parents(children []*page) (pages []*page) {
 		for _, child := range p.children {
 			p.count += child.count
 		}
-		pages, children = append(pages, p), children[len(p.children):]
+		pages = append(pages, p)
+		children = children[len(p.children):]
 	}
 	return pages
 }
@@ -94,7 +96,8 @@ func rootOf(level []*page) *page {
 func redistribute(l layout, pages ...*page) []*page {
 	var all page
 	for _, p := range pages {
-		all.data, all.large = append(all.data, p.data...), append(all.large, p.large...)
+		all.data = append(all.data, p.data...)
+		all.large = append(all.large, p.large...)
 		all.children = append(all.children, p.children...)
 	}
 	if all.children != nil {

@@ -82,7 +82,9 @@ func (p *parser) bracket() selector {
 	steps := union{step}
 	for ok && p.accept(",") {
 		step, ok = p.step()
-		steps, ok = append(steps, step), ok && (step.Name == nil) == (steps[0].Name == nil)
+		sameKind := (step.Name == nil) == (steps[0].Name == nil)
+		ok = ok && sameKind
+		steps = append(steps, step)
 	}
 	if !ok {
 		p.expected(wantBracket)

@@ -88,7 +88,9 @@ func (s *scanner) quoted() []byte {
 // integer reads an integer without leading zeros. It limits the value to 32 bits, which is beyond the end of every array.
 func (s *scanner) integer() (_ int, ok bool) {
 	s.skipSpace()
-	from, sign, n := s.at, 1, int64(0)
+	from := s.at
+	sign := 1
+	n := int64(0)
 	if s.accept("-") {
 		sign = -1
 	}

@@ -91,7 +91,8 @@ func toNumber(_ *evaluation, args []Value) (Value, error) {
 
 // matchedTerms gets the property MatchedTerms, and then the optional limit.
 func matchedTerms(_ *evaluation, args []Value) (Value, error) {
-	terms, limit := args[0].Elements(), 100.0
+	terms := args[0].Elements()
+	limit := 100.0
 	if len(terms) == 0 {
 		return Null(), nil
 	}

@@ -122,7 +122,8 @@ func (p *parser) expression(least int) node {
 func (p *parser) operand() node {
 	t := p.advance()
 	if (t.text == "-" || t.text == "+") && p.next.kind == tokenNumber {
-		t.kind, t.text = tokenNumber, t.text+p.advance().text
+		t.kind = tokenNumber
+		t.text += p.advance().text
 	}
 	switch {
 	case t.kind == tokenNumber:
@@ -152,7 +153,8 @@ func (p *parser) property(name string) property {
 	position, ok := p.positions[name]
 	if !ok {
 		position = len(p.properties)
-		p.positions[name], p.properties = position, append(p.properties, name)
+		p.positions[name] = position
+		p.properties = append(p.properties, name)
 	}
 	return property{name: name, position: position}
 }

@@ -55,7 +55,8 @@ func (r *timeReader) dateVerb(verb byte) (known bool) {
 	case 'd', 'e':
 		r.day = r.number(1, 31)
 	case 'j':
-		r.month, r.day = 1, r.number(1, 366)
+		r.month = 1
+		r.day = r.number(1, 366)
 	case 'a', 'A':
 		r.name(7, func(i int) string { return time.Weekday(i).String() })
 	default:
@@ -67,9 +68,11 @@ func (r *timeReader) dateVerb(verb byte) (known bool) {
 func (r *timeReader) clockVerb(verb byte) (known bool) {
 	switch verb {
 	case 'H', 'k':
-		r.hour, r.twelveHours = r.number(0, 23), false
+		r.hour = r.number(0, 23)
+		r.twelveHours = false
 	case 'I', 'l':
-		r.hour, r.twelveHours = r.number(1, 12)%12, true
+		r.hour = r.number(1, 12) % 12
+		r.twelveHours = true
 	case 'p':
 		r.afternoon = r.name(2, func(i int) string { return [...]string{"AM", "PM"}[i] }) == 1
 	case 'M':
@@ -77,7 +80,12 @@ func (r *timeReader) clockVerb(verb byte) (known bool) {
 	case 'S':
 		r.second = r.number(0, 61)
 	case 's':
-		r.year, r.month, r.day, r.hour, r.minute, r.second = 1970, 1, 1, 0, 0, r.number(0, maxSeconds)
+		r.year = 1970
+		r.month = 1
+		r.day = 1
+		r.hour = 0
+		r.minute = 0
+		r.second = r.number(0, maxSeconds)
 	case 'z', 'Z': // timegm ignores the zone
 		r.skip(func(c byte) bool { return isWord(c) || c == '+' || c == '-' || c == ':' })
 	case '%':
@@ -96,7 +104,8 @@ func (r *timeReader) number(least, most int) int {
 		n = 10*n + int(r.rest[i]-'0')
 		i++
 	}
-	r.rest, r.failed = r.rest[i:], r.failed || i == 0 || n < least || n > most
+	r.rest = r.rest[i:]
+	r.failed = r.failed || i == 0 || n < least || n > most
 	return n
 }
 

@@ -41,7 +41,8 @@ func (d decoder) field() []string {
 	if d.version >= versionPaths && d.Unsigned() == 1 {
 		path = d.text()
 	}
-	typ, options := d.Unsigned(), d.Unsigned()
+	typ := d.Unsigned()
+	options := d.Unsigned()
 	d.skip(1) // its position among the sortable fields
 	return slices.Concat([]string{path, "AS", name}, d.fieldType(typ), wordsOf(options,
 		flag{noStem, "NOSTEM"}, flag{phonetic, "PHONETIC dm:en"}, flag{suffixTrie, "WITHSUFFIXTRIE"}, flag{indexEmpty, "INDEXEMPTY"},

@@ -68,7 +68,8 @@ type decoder struct {
 }
 
 func (d decoder) index() Index {
-	name, flags := d.text(), d.Unsigned()
+	name := d.text()
+	flags := d.Unsigned()
 	var fields []string
 	for range d.elements {
 		fields = append(fields, d.field()...)
@@ -145,7 +146,8 @@ func (d decoder) double() string { return strconv.FormatFloat(d.Double(), 'g', -
 
 // choice reads a position in a list of words, and returns the word. An unknown position stays a number, which FT.CREATE refuses.
 func (d decoder) choice(words string) string {
-	n, list := d.Unsigned(), strings.Fields(words)
+	n := d.Unsigned()
+	list := strings.Fields(words)
 	if n < uint64(len(list)) {
 		return list[n]
 	}

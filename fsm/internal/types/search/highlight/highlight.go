@@ -85,7 +85,8 @@ func (o Summary) choose(matches []Span) []fragment {
 		for n < min(len(matches), o.Words) && matches[n].Start-matches[n-1].End <= maxGap {
 			n++
 		}
-		all, matches = append(all, matches[:n]), matches[n:]
+		all = append(all, matches[:n])
+		matches = matches[n:]
 	}
 	slices.SortFunc(all, func(a, b fragment) int { return cmp.Or(len(b)-len(a), a.start()-b.start()) })
 	all = all[:min(len(all), o.Fragments)]

@@ -112,8 +112,8 @@ func (d *documents) replace(id uint32, old, now *record) (work int64) {
 	var from, to int64 // deadlines
 	if old != nil {
 		from = old.deadline
-		d.length = d.length - old.length
-		d.bytes = d.bytes - old.bytes()
+		d.length -= old.length
+		d.bytes -= old.bytes()
 		d.words -= old.words()
 	} else {
 		d.ids.Set(now.key, id)
@@ -121,8 +121,8 @@ func (d *documents) replace(id uint32, old, now *record) (work int64) {
 	}
 	if now != nil {
 		to = now.deadline
-		d.length = d.length + now.length
-		d.bytes = d.bytes + now.bytes()
+		d.length += now.length
+		d.bytes += now.bytes()
 		d.words += now.words()
 	} else {
 		d.ids.Delete(old.key)
@@ -162,6 +162,7 @@ func (f *failures) set(key string, err error) {
 	f.reasons.Set(key, reason)
 	f.bytes += int64(perFailure + len(key) + len(reason))
 	if reason != old {
-		f.lastKey, f.lastReason = key, reason
+		f.lastKey = key
+		f.lastReason = reason
 	}
 }

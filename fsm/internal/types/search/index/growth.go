@@ -27,7 +27,8 @@ func (r *reader) recordWithin(key string, old *record, room int64) (now *record,
 	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
 	var oldTerms, oldBytes int64
 	if old != nil {
-		room, oldBytes = max(room, smallChange), old.bytes()
+		room = max(room, smallChange)
+		oldBytes = old.bytes()
 		for _, c := range old.cells {
 			oldTerms += int64(c.terms.Len())
 		}

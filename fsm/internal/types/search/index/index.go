@@ -65,7 +65,8 @@ func (x *Index) Extend(def *schema.Definition) {
 		}
 		x.columns = append(x.columns, c)
 	}
-	x.def, x.texts = def, def.TextFields()
+	x.def = def
+	x.texts = def.TextFields()
 }
 
 // Definition returns the definition of the index.
@@ -94,7 +95,8 @@ func (x *Index) Freeze() *Index {
 	frozen.failures.reasons = x.failures.reasons.Copy()
 	for i := range frozen.columns {
 		c := &frozen.columns[i]
-		c.terms, c.missing = c.terms.Freeze(), c.missing.Freeze()
+		c.terms = c.terms.Freeze()
+		c.missing = c.missing.Freeze()
 		if c.vectors != nil {
 			c.vectors = c.vectors.Freeze()
 		}

@@ -55,7 +55,8 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	case query.Not:
 		m.docs = s.without(s.all(within), s.match(n.Children[0], within).docs)
 	case query.Optional:
-		m.docs, m.parts = s.all(within), []*match{s.match(n.Children[0], within)}
+		m.docs = s.all(within)
+		m.parts = []*match{s.match(n.Children[0], within)}
 	case query.Words, query.Tags:
 		s.matchTerms(m, within)
 	case query.Numbers:
@@ -114,7 +115,8 @@ func (s *search) missing(f *schema.Field) *roaring.Bitmap {
 func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 	m.words = slices.Clone(m.Terms)
 	for _, f := range m.Fields {
-		table, docs := s.columns[f.Position].terms, roaring.New()
+		table := s.columns[f.Position].terms
+		docs := roaring.New()
 		for _, term := range m.Terms {
 			s.meter.Spend(int64(len(term) / call.DigitsPerUnit))
 			s.addBlocks(docs, table.Between(term, term))
@@ -176,7 +178,8 @@ func numberIntervals(r query.Range) intervals {
 // matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a wide
 // range beside a rare tag costs at most about twice as much as the better of the two ways.
 func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.Bitmap) *roaring.Bitmap {
-	table, docs := s.columns[f.Position].terms, roaring.New()
+	table := s.columns[f.Position].terms
+	docs := roaring.New()
 	var seen, candidates uint64
 	if within != nil {
 		candidates = within.GetCardinality()

@@ -129,7 +129,8 @@ func (c candidate) spread(m *match) float64 {
 	if c.def.NoOffsets || len(m.parts) < 2 {
 		return 1
 	}
-	lists, squares := c.positions(m), 0.0
+	lists := c.positions(m)
+	squares := 0.0
 	for i := 1; i < len(lists); i++ {
 		width, _ := narrowest([][]int{lists[i-1], lists[i]}, false, c.meter)
 		squares += float64(width * width)

@@ -122,14 +122,16 @@ func (r *reader) record(key string, fields int, old *record) (complete *record, 
 				vectors[i] = v.vectors
 			}
 		}
-		complete, r.vectors = rec, vectors
+		complete = rec
+		r.vectors = vectors
 	})
 	return complete, err
 }
 
 // readProperties sets the language, score and payload of a record. As in Redis, a value that makes no sense stands for the default.
 func (r *reader) readProperties(rec *record) {
-	rec.language, rec.score = r.def.Language, float32(r.def.Score)
+	rec.language = r.def.Language
+	rec.score = float32(r.def.Score)
 	rec.payload = r.property(r.def.PayloadField, false).Text()
 	if name := r.property(r.def.LanguageField, false).Text(); name != "" {
 		if l, ok := text.ParseLanguage(name); ok {

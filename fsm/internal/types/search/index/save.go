@@ -42,7 +42,7 @@ func (x *Index) Save(emit func(piece []byte)) {
 	for id, left := uint32(0), x.Len(); left > 0; id++ {
 		if rec := x.documents.records.Get(id); rec != nil {
 			piece = wire.AppendBytes(binary.AppendUvarint(piece, uint64(len(rec.cells))), rec.key)
-			left = left - 1
+			left--
 		} else {
 			piece = append(piece, 0)
 		}
@@ -149,7 +149,8 @@ func (l *loader) piece(r wire.Reader) error {
 // document reads the item of the next id, and indexes its key. FILTER is not checked again: FT.ALTER may have changed what a name in
 // it means.
 func (l *loader) document(piece *wire.Reader) error {
-	id, fields := uint32(l.documents.records.Len()), piece.Uvarint()
+	id := uint32(l.documents.records.Len())
+	fields := piece.Uvarint()
 	if fields == 0 {
 		l.documents.records.Set(id, nil)
 		l.documents.free.Add(id)

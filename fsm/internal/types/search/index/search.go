@@ -135,7 +135,8 @@ func (s *search) vectorQuery(similarity *query.Similarity, within *roaring.Bitma
 // keep returns the documents of the neighbors, and notes their distances if the query yields them.
 func (s *search) keep(similarity *query.Similarity, neighbors []vector.Neighbor) *roaring.Bitmap {
 	s.meter.Spend(int64(len(neighbors)) * call.WorkFind)
-	docs, byID := roaring.New(), make(map[uint32]float64, len(neighbors))
+	docs := roaring.New()
+	byID := make(map[uint32]float64, len(neighbors))
 	for _, n := range neighbors {
 		docs.Add(n.Doc)
 		byID[n.Doc] = n.Distance

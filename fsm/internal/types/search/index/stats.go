@@ -25,10 +25,12 @@ type Stats struct {
 // Stats returns the figures of the index. ctx.DB must be its database.
 func (x *Index) Stats(ctx *call.Context) Stats {
 	ctx.Spend(int64(len(x.columns)))
-	s, v := x.sizes(), x.view(ctx)
+	s := x.sizes()
+	v := x.view(ctx)
 	s.Documents = int64(x.Len()) - int64(v.expired.GetCardinality())
 	s.Failures = int64(x.failures.reasons.Len())
-	s.LastError, s.LastErrorKey = x.failures.lastReason, x.failures.lastKey
+	s.LastError = x.failures.lastReason
+	s.LastErrorKey = x.failures.lastKey
 	s.Positions = x.documents.words
 	all := v.all(nil)
 	if !all.IsEmpty() {

@@ -120,7 +120,8 @@ func splitTags(f *schema.Field, s string, add func(tag string)) {
 func (r *reader) textCell(f *schema.Field, texts []string, language text.Language) (c cell) {
 	v := vocabulary{reader: r, language: language, stems: !f.NoStem, known: map[string]knownTerm{}}
 	add := func(term string) {
-		c.words, c.span = c.words+1, c.span+1
+		c.words++
+		c.span++
 		v.add(term, c.span)
 	}
 	for i, s := range texts {

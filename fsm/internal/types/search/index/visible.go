@@ -33,7 +33,8 @@ func (x *Index) view(ctx *call.Context) *view {
 	if x.documents.deadlines.Size().Postings == 0 || ctx.FindsExpired() {
 		return v
 	}
-	v.expiredFields, v.reduced = map[int]*roaring.Bitmap{}, map[uint32]*record{}
+	v.expiredFields = map[int]*roaring.Bitmap{}
+	v.reduced = map[uint32]*record{}
 	for id := range roaring.Values(v.union(x.documents.deadlines.Between("", deadlineTerm(ctx.Now)))) {
 		key := v.record(id).key
 		ctx.Spend(call.WorkKey + ctx.WorkFinding(len(key)))
@@ -47,7 +48,8 @@ func (x *Index) view(ctx *call.Context) *view {
 }
 
 func (v *view) expireFields(ctx *call.Context, id uint32, ref keyspace.Ref) {
-	hash, rec := ctx.DB.HashAt(ref), *v.record(id)
+	hash := ctx.DB.HashAt(ref)
+	rec := *v.record(id)
 	hash.HideExpired(ctx.FieldExpiryTime())
 	if hash.Deadlines() == hash.Len() && hash.NextDeadline(ctx.FieldExpiryTime()) == 0 {
 		v.expired.Add(id) // no field is left

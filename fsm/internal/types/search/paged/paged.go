@@ -39,7 +39,8 @@ func (a *Array[T]) Get(i uint32) (element T) {
 // Set stores an element at position i. The array grows if necessary.
 func (a *Array[T]) Set(i uint32, element T) {
 	if a.listed != a.generation {
-		a.pages, a.listed = slices.Clone(a.pages), a.generation
+		a.pages = slices.Clone(a.pages)
+		a.listed = a.generation
 	}
 	n := int(i / pageLen)
 	if n >= len(a.pages) {

@@ -58,7 +58,8 @@ func appendValue(dst []byte, v expr.Value) []byte {
 func (p *Plan) ReadTable(r *wire.Reader, b *Budget) (Table, error) {
 	d := decoder{Reader: r, budget: b}
 	d.check(string(r.Bytes()) == string(p.signature()))
-	total, n := r.Uvarint(), r.Uvarint()
+	total := r.Uvarint()
+	n := r.Uvarint()
 	d.check(n <= total && total <= maxTotal)
 	t := Table{Total: int(total)}
 	for ; n > 0 && d.err == nil; n-- {

@@ -77,8 +77,11 @@ func (p *partition) join(r *Row) error {
 	if !ok {
 		row := Row{Values: make([]expr.Value, len(p.output.columns))}
 		copy(row.Values, p.values)
-		n, size = len(p.rows), size+row.Size()+sizeOf(p.values)
-		p.numbers[string(p.identity)], p.rows, p.members = n, append(p.rows, row), append(p.members, nil)
+		n = len(p.rows)
+		size = size + row.Size() + sizeOf(p.values)
+		p.numbers[string(p.identity)] = n
+		p.rows = append(p.rows, row)
+		p.members = append(p.members, nil)
 	}
 	p.members[n] = append(p.members[n], r)
 	return p.budget.Reserve(size)

@@ -109,7 +109,8 @@ func (p *Plan) Add(c Column) int {
 	p.origins[c.Origin] = true
 	i := p.define(p.input, c)
 	if earlier := &p.input.columns[i]; earlier.Origin == Implied || earlier.Origin == Operand {
-		earlier.Path, earlier.Origin = c.Path, c.Origin
+		earlier.Path = c.Path
+		earlier.Origin = c.Origin
 	}
 	return i
 }
@@ -224,6 +225,7 @@ func (p *Plan) Group(properties []string, reductions []Reduction) {
 		g.reducers = append(g.reducers, p.reducer(r))
 		yield(r.name())
 	}
-	p.output, p.window = g.output, nil
+	p.output = g.output
+	p.window = nil
 	p.push(g)
 }

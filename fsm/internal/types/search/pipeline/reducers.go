@@ -142,7 +142,8 @@ func deviation(xs []float64) float64 {
 	if len(xs) == 1 {
 		return 0
 	}
-	centre, squares := mean(xs), 0.0
+	centre := mean(xs)
+	squares := 0.0
 	for _, x := range xs {
 		squares += float64((x - centre) * (x - centre)) // the conversion prevents a fused multiply-add
 	}
@@ -157,7 +158,8 @@ func distinct(values []expr.Value, b *Budget) (first []expr.Value) {
 	for _, v := range values {
 		identity = appendIdentity(identity[:0], v)
 		if !seen[string(identity)] {
-			seen[string(identity)], first = true, append(first, v)
+			seen[string(identity)] = true
+			first = append(first, v)
 		}
 	}
 	return first
@@ -195,7 +197,8 @@ func (p *Plan) sample(arg string) summary {
 		drawn := make([]expr.Value, min(size, len(values)))
 		for i := range drawn {
 			j := source.IntN(len(values))
-			drawn[i], values[j] = values[j], values[0]
+			drawn[i] = values[j]
+			values[j] = values[0]
 			values = values[1:]
 		}
 		return expr.List(drawn)

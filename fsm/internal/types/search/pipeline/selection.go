@@ -22,7 +22,8 @@ func (p *Plan) Select(b *Budget) *Selection {
 	s := &Selection{budget: b, formulas: formulas, needed: math.MaxInt}
 	if len(rest) > 0 {
 		if w, ok := rest[0].(*window); ok {
-			s.keys, s.needed = w.keys, w.offset+w.count
+			s.keys = w.keys
+			s.needed = w.offset + w.count
 		}
 	}
 	return s
@@ -59,7 +60,8 @@ func (s *Selection) trim() {
 	if rows := s.table.Rows; len(rows) > s.needed {
 		s.budget.Sort(rows, s.keys...)
 		s.budget.release(rows[s.needed:]...)
-		s.table.Rows, s.trimmed = slices.Delete(rows, s.needed, len(rows)), true
+		s.table.Rows = slices.Delete(rows, s.needed, len(rows))
+		s.trimmed = true
 	}
 }
 

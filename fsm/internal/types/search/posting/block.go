@@ -90,7 +90,8 @@ func (b *Block) remove(doc uint32, generation uint64) {
 	docs := b.writable(generation)
 	docs.Remove(doc)
 	if b.Len() == maxFew {
-		b.many, b.count = nil, 0
+		b.many = nil
+		b.count = 0
 		for _, left := range docs.ToArray() {
 			b.add(left, generation)
 		}

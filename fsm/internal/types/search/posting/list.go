@@ -91,7 +91,8 @@ func NewList(items []Item) List {
 		b = binary.AppendUvarint(b, uint64(len(item.Positions)))
 		var previous int32
 		for _, p := range item.Positions {
-			b, previous = binary.AppendUvarint(b, uint64(p-previous)), p
+			b = binary.AppendUvarint(b, uint64(p-previous))
+			previous = p
 		}
 	}
 	return List(b)

@@ -60,7 +60,8 @@ func (t *Table) Add(term string, doc uint32) {
 		}
 		b = emptyBlock(strings.Clone(term), doc)
 	}
-	old, bytes := b, b.bytes()
+	old := b
+	bytes := b.bytes()
 	b.add(doc, t.generation)
 	if b != old {
 		t.blocks.Set(b)
@@ -72,7 +73,8 @@ func (t *Table) Add(term string, doc uint32) {
 // Remove undoes Add.
 func (t *Table) Remove(term string, doc uint32) {
 	b, _ := t.blocks.Get(emptyBlock(term, doc))
-	old, bytes := b, b.bytes()
+	old := b
+	bytes := b.bytes()
 	b.remove(doc, t.generation)
 	if b.Len() == 0 {
 		t.blocks.Delete(b)
@@ -95,12 +97,16 @@ func (t *Table) Replace(doc uint32, from, to List) (work int64) {
 		switch {
 		case j == to.Len() || i < from.Len() && from.Term(i) < to.Term(j):
 			t.Remove(from.Term(i), doc)
-			i, work = i+1, work+WorkChange
+			i++
+			work += WorkChange
 		case i == from.Len() || from.Term(i) > to.Term(j):
 			t.Add(to.Term(j), doc)
-			j, work = j+1, work+WorkChange
+			j++
+			work += WorkChange
 		default:
-			i, j, work = i+1, j+1, work+2
+			i++
+			j++
+			work += 2
 		}
 	}
 	return work

@@ -81,7 +81,8 @@ func (p *parser) missing() *Node {
 // tags reads what stands between braces.
 func (p *parser) tags(name token) *Node {
 	f := p.field(name, schema.Tag)
-	n, fold := fieldNode(Tags, f), text.Lower
+	n := fieldNode(Tags, f)
+	fold := text.Lower
 	if f != nil {
 		fold = f.FoldTag
 	}

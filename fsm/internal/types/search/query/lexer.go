@@ -54,7 +54,8 @@ type lexer struct {
 func (l *lexer) next() token {
 	for ; l.offset < len(l.input); l.offset++ {
 		if t, size := l.scan(l.input[l.offset:]); size > 0 {
-			t.offset, l.previous = l.offset, t.kind
+			t.offset = l.offset
+			l.previous = t.kind
 			l.offset += size
 			return t
 		}
@@ -140,7 +141,8 @@ func (l *lexer) numberSize(s string) int {
 	}
 	if fraction, ok := strings.CutPrefix(rest, "."); ok {
 		if after := strings.TrimLeft(fraction, digits); len(after) < len(fraction) || valid && !l.dialect1 {
-			rest, valid = after, true
+			rest = after
+			valid = true
 		}
 	}
 	if !valid {

@@ -246,7 +246,8 @@ func (p *parser) setAttribute(n *Node, name, value string) {
 		ok = ok && n.Weight >= 0 && !math.IsInf(n.Weight, 0)
 	case keyword == "SLOP":
 		slop, err := strconv.Atoi(value)
-		if ok = err == nil && slop >= AnySlop; !n.Proximity.Phrase {
+		ok = err == nil && slop >= AnySlop
+		if !n.Proximity.Phrase {
 			n.Proximity.Slop = slop
 		}
 	case keyword == "INORDER":

@@ -56,7 +56,8 @@ func (s *tokens) advance() token {
 	if t.text != "" {
 		s.lastText = t.text
 	}
-	s.token, s.following = s.following, s.next()
+	s.token = s.following
+	s.following = s.next()
 	s.countToken()
 	return t
 }
@@ -141,7 +142,8 @@ func (s *tokens) pattern() text.Pattern {
 
 // bound reads an end of a range. The "(" of an exclusive one may also be part of a parameter.
 func (s *tokens) bound() Bound {
-	exclusive, sign := s.accept('('), 1.0
+	exclusive := s.accept('(')
+	sign := 1.0
 	for s.accept('-') {
 		sign = -sign
 	}

@@ -18,7 +18,8 @@ func (p *parser) knn() *Similarity {
 	if p.err != nil {
 		return nil
 	}
-	s.K, s.knn = k, true
+	s.K = k
+	s.knn = true
 	for p.token.kind == word {
 		if t := p.expect(word); t.is("AS") {
 			p.yieldDistance(s, p.term())
@@ -45,7 +46,8 @@ func (p *parser) vectorRange(name token) *Node {
 	}
 	s := p.similarity(name)
 	n := fieldNode(Vectors, s.Field)
-	n.Similarity, s.Radius = s, radius
+	n.Similarity = s
+	s.Radius = radius
 	return n
 }
 
@@ -81,7 +83,8 @@ func (p *parser) setVectorOption(s *Similarity, name, value string) {
 		p.yieldDistance(s, value)
 		return
 	case name == efRuntime && graph && (s.knn || vamana):
-		s.Query.EF, ok = int(min(x, math.MaxInt32)), ok && x == math.Trunc(x)
+		s.Query.EF = int(min(x, math.MaxInt32))
+		ok = ok && x == math.Trunc(x)
 	case name == "EPSILON" && graph && !s.knn:
 		s.Query.Epsilon = x
 	case name == "HYBRID_POLICY" && s.knn:
@@ -114,6 +117,7 @@ func (p *parser) yieldDistance(s *Similarity, name string) {
 	case len(q.distances) == MaxDistances:
 		p.fail(errLimit.With(MaxDistances, "named distances"))
 	default:
-		s.Distance, q.distances = len(q.distances), append(q.distances, name)
+		s.Distance = len(q.distances)
+		q.distances = append(q.distances, name)
 	}
 }

@@ -141,7 +141,8 @@ func (u *union) addBest(q *query.Query, o index.SearchOptions, r ranking) error 
 	best := pipeline.Best(r.size, l.budget, pipeline.SortKey{Descending: r.key.Descending})
 	values := make([]expr.Value, 2)
 	for i, hit := range hits {
-		values[0], values[1] = expr.Number(hit.Score), expr.Number(float64(i))
+		values[0] = expr.Number(hit.Score)
+		values[1] = expr.Number(float64(i))
 		if !o.Scores {
 			values[0] = expr.Number(hit.Distances[0])
 		}

@@ -94,7 +94,8 @@ func (h *hybrid) parseVector(a *arguments) {
 	if a.accept("KNN") {
 		a.within("KNN", h.parseVectorOption)
 	} else if a.accept("RANGE") {
-		v.k, v.radius = 0, -1
+		v.k = 0
+		v.radius = -1
 		a.within("RANGE", h.parseVectorOption)
 		if v.radius < 0 {
 			a.fail(errExpected.With("RADIUS"))

@@ -74,7 +74,8 @@ func (n *info) readPart(r *wire.Reader) error {
 	}
 	// Groups have no common time, so the failure with the greatest key counts as the last.
 	if problem, key := string(r.Bytes()), string(r.Bytes()); problem != "" && key >= n.stats.LastErrorKey {
-		n.stats.LastError, n.stats.LastErrorKey = problem, key
+		n.stats.LastError = problem
+		n.stats.LastErrorKey = key
 	}
 	return nil
 }

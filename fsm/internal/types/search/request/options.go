@@ -82,7 +82,8 @@ func (r *retrieval) parseParams(a *arguments) {
 }
 
 func parseLimit(a *arguments) (offset, count int) {
-	offset, count = a.rows("LIMIT"), a.rows("LIMIT")
+	offset = a.rows("LIMIT")
+	count = a.rows("LIMIT")
 	if count == 0 && offset > 0 {
 		a.fail(errLimitOffset)
 	}

@@ -87,7 +87,8 @@ func (r *retrieval) readPart(in *wire.Reader) error {
 	}
 	t, err := r.plan.ReadTable(in, r.budget)
 	r.gathered = pipeline.Table{Rows: append(r.gathered.Rows, t.Rows...), Total: r.gathered.Total + t.Total}
-	r.nearest, r.parts = int(nearest), r.parts+1
+	r.nearest = int(nearest)
+	r.parts++
 	return err
 }
 
@@ -109,7 +110,8 @@ func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	columns, names := r.plan.Output(), 0
+	columns := r.plan.Output()
+	names := 0
 	for _, c := range columns {
 		names += len(c.Name)
 	}

@@ -75,7 +75,8 @@ func (s *spelling) gather(ctx *call.Context, t Target, _ bool) error {
 	if err != nil {
 		return err
 	}
-	s.query, s.documents = q, uint64(t.Index.Stats(ctx).Documents)
+	s.query = q
+	s.documents = uint64(t.Index.Stats(ctx).Documents)
 	return s.checkTree(ctx, t, q.Root, map[string]bool{})
 }
 
@@ -99,7 +100,8 @@ func (s *spelling) checkTree(ctx *call.Context, t Target, n *query.Node, checked
 // queryFor returns a query of the same index that consists of one node.
 func (s *spelling) queryFor(n query.Node) *query.Query {
 	q := *s.query
-	q.Root, q.Nearest = &n, nil
+	q.Root = &n
+	q.Nearest = nil
 	return &q
 }
 
@@ -146,13 +148,15 @@ func (s *spelling) appendPart(dst []byte) []byte {
 }
 
 func (s *spelling) readPart(r *wire.Reader) error {
-	documents, n := r.Uvarint(), r.Uvarint()
+	documents := r.Uvarint()
+	n := r.Uvarint()
 	s.documents += documents
 	if documents > math.MaxUint32 || n > query.MaxTokens {
 		return pipeline.ErrDamaged
 	}
 	for i := range int(n) {
-		term, known := string(r.Bytes()), r.Byte()
+		term := string(r.Bytes())
+		known := r.Byte()
 		if i == len(s.words) {
 			s.words = append(s.words, newCheckedWord(term))
 		}

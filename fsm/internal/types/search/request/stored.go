@@ -30,7 +30,11 @@ type storedKey struct {
 	made   int // bytes that were allocated for the value that is being read, and that the budget does not know yet
 }
 
-func (s *storedKey) moveTo(key string) { s.key, s.opened, s.made = key, false, 0 }
+func (s *storedKey) moveTo(key string) {
+	s.key = key
+	s.opened = false
+	s.made = 0
+}
 
 func (s *storedKey) open() {
 	if s.opened {
@@ -38,7 +42,8 @@ func (s *storedKey) open() {
 	}
 	s.budget.Spend(call.WorkKey + s.ctx.WorkFinding(len(s.key)))
 	ref, found := s.ctx.DB.Find([]byte(s.key))
-	s.opened, s.isHash = true, found && ref.Type() == keyspace.TypeHash
+	s.opened = true
+	s.isHash = found && ref.Type() == keyspace.TypeHash
 	s.json, _ = datatype.At[*document.Document](s.ctx.DB, ref)
 	if s.isHash {
 		s.hash = s.ctx.DB.HashAt(ref)
@@ -167,7 +172,8 @@ func (s *storedKey) matchedTerms(q *query.Query, fields []*schema.Field) (terms 
 		s.eachText(f.Source, func(content string) {
 			for _, w := range q.MatchingWords(f, content, s.budget) {
 				if !seen[w.Term] {
-					seen[w.Term], terms = true, append(terms, expr.String(strings.Clone(w.Term)))
+					seen[w.Term] = true
+					terms = append(terms, expr.String(strings.Clone(w.Term)))
 				}
 			}
 		})

@@ -26,7 +26,8 @@ func newArguments(args [][]byte) *arguments {
 
 func (a *arguments) fail(err error) {
 	if a.err == nil {
-		a.rest, a.err = nil, err
+		a.rest = nil
+		a.err = err
 	}
 }
 

@@ -35,7 +35,8 @@ func (d *Definition) parseField(a *arguments) Field {
 	case !a.more():
 		a.fail(errNoType.With(f.Name))
 	case a.accept("TEXT"):
-		f.Kind, f.Weight = Text, 1
+		f.Kind = Text
+		f.Weight = 1
 	case a.accept("TAG"):
 		f.Kind = Tag
 		if !d.OnJSON {

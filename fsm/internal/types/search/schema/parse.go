@@ -25,7 +25,8 @@ func Parse(args [][]byte) (*Definition, error) {
 
 // Alter returns the definition after FT.ALTER, given the arguments that follow the name of the index. The old fields keep their positions.
 func (d *Definition) Alter(args [][]byte) (*Definition, error) {
-	a, altered := newArguments(args), *d
+	a := newArguments(args)
+	altered := *d
 	altered.Fields = slices.Clone(d.Fields)
 	altered.SkipInitialScan = a.accept("SKIPINITIALSCAN")
 	if !a.accept("SCHEMA") {

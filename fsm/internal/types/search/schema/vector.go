@@ -82,7 +82,8 @@ func (f *Field) compressionSettings() []setting {
 }
 
 func (f *Field) parseVectorOption(a *arguments) {
-	o, written := &f.Vector, a.next("vector similarity")
+	o := &f.Vector
+	written := a.next("vector similarity")
 	name := text.Keyword(written)
 	option := "vector similarity " + o.Algorithm.String() + " index `" + name + "`"
 	for _, s := range append(f.graphSettings(), f.compressionSettings()...) {
@@ -103,7 +104,8 @@ func (f *Field) parseVectorOption(a *arguments) {
 	case name == "EPSILON" && o.Algorithm != vector.Flat:
 		o.Epsilon = a.number(option)
 	case name == "COMPRESSION" && o.Algorithm == vector.Vamana:
-		f.Compression.Name, o.Compressed = choice(a, option, parseCompression), true
+		f.Compression.Name = choice(a, option, parseCompression)
+		o.Compressed = true
 	default:
 		a.fail(errVectorOption.With(o.Algorithm, written))
 	}

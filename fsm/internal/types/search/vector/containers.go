@@ -34,7 +34,9 @@ func (q *queue) push(c candidate) {
 
 func (q *queue) pop() candidate {
 	h, n := *q, len(*q)-1
-	top, last, i := h[0], h[n], 0
+	top := h[0]
+	last := h[n]
+	i := 0
 	for child := 1; child < n; child = 2*i + 1 {
 		if child+1 < n && h[child+1].distance < h[child].distance {
 			child++
@@ -42,9 +44,11 @@ func (q *queue) pop() candidate {
 		if last.distance <= h[child].distance {
 			break
 		}
-		h[i], i = h[child], child
+		h[i] = h[child]
+		i = child
 	}
-	h[i], *q = last, h[:n]
+	*q = h[:n]
+	h[i] = last
 	return top
 }
 
@@ -58,7 +62,8 @@ type idSet struct {
 // reset empties the set, and makes room for n ids.
 func (s *idSet) reset(n int) {
 	size := 2 << bits.Len(uint(n))
-	s.slots, s.count = slices.Grow(s.slots[:0], size)[:size], 0
+	s.slots = slices.Grow(s.slots[:0], size)[:size]
+	s.count = 0
 	clear(s.slots)
 }
 

@@ -93,7 +93,8 @@ func (e *editor) surroundings(v Vector, height int) [][]candidate {
 	}
 	layers := make([][]candidate, min(height, e.height(e.entry)))
 	share := e.walk.left / int64(len(layers)+1) // one is left for choosing links
-	e.walk.target, e.walk.left = v, share
+	e.walk.target = v
+	e.walk.left = share
 	near := e.walk.descend(len(layers) - 1)
 	for layer := range slices.Backward(layers) {
 		near = e.walk.search(near, layer, e.ef)
@@ -148,7 +149,8 @@ func (e *editor) rank(id uint32) pair { return pairOf(^uint32(e.height(id)), id)
 
 func (e *editor) nodesChanged() {
 	highest, _ := e.byHeight.Min()
-	e.entry, e.size = highest.second(), e.byHeight.Len()
+	e.entry = highest.second()
+	e.size = e.byHeight.Len()
 }
 
 // bypass gives a node a substitute for its link to a deleted node, which had links to targets. That is the nearest target that its
@@ -277,7 +279,8 @@ func (e *editor) covered(c candidate, targets []uint32) bool {
 // byDistance returns nodes with their distances from origin, the nearest first.
 func (e *editor) byDistance(origin uint32, ids []uint32) []candidate {
 	e.walk.spend(int64(len(ids)) * (e.space.work + 2))
-	v, sorted := e.vector(origin), make([]candidate, len(ids))
+	v := e.vector(origin)
+	sorted := make([]candidate, len(ids))
 	for i, id := range ids {
 		next := e.vector(ids[min(i+1, len(ids)-1)])
 		sorted[i] = candidate{e.space.distance(v, e.vector(id), next.blob), id}

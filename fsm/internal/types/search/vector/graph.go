@@ -95,10 +95,12 @@ func (g *graph) canLink(from, to uint32, layer int) bool {
 func (g *graph) setLink(from, to uint32, layer int, present bool) {
 	change, count := withoutID, -1
 	if present {
-		change, count = withID, 1
+		change = withID
+		count = 1
 	}
 	source, target := slices.Clone(g.links.Get(from)), slices.Clone(g.links.Get(to))
-	source[layer].out, target[layer].in = change(source[layer].out, to), change(target[layer].in, from)
+	source[layer].out = change(source[layer].out, to)
+	target[layer].in = change(target[layer].in, from)
 	g.links.Set(from, source)
 	g.links.Set(to, target)
 	g.linkCount += count

@@ -99,7 +99,8 @@ func without(a, b []Vector) []Vector {
 // Freeze returns a copy that later changes of x do not affect, in constant time. Set must not be called on the copy.
 func (x *Index) Freeze() *Index {
 	frozen := *x
-	frozen.documents, frozen.editor = x.documents.Freeze(), nil
+	frozen.documents = x.documents.Freeze()
+	frozen.editor = nil
 	if x.graph != nil {
 		frozen.graph = x.graph.freeze()
 	}

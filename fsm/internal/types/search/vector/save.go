@@ -126,7 +126,8 @@ func (g *graph) loadLinks(r *reader) bool {
 	for id := range uint32(g.nodes.Len()) {
 		source := g.links.Get(id)
 		for layer := range source {
-			out, lowest := make([]uint32, r.below(g.maxOut(layer)+1)), uint32(0)
+			out := make([]uint32, r.below(g.maxOut(layer)+1))
+			lowest := uint32(0)
 			for i := range out {
 				to := lowest + r.below(g.nodes.Len()-int(lowest))
 				target := g.links.Get(to)
@@ -134,7 +135,8 @@ func (g *graph) loadLinks(r *reader) bool {
 					return false
 				}
 				target[layer].in = append(target[layer].in, id)
-				out[i], lowest = to, to+1
+				out[i] = to
+				lowest = to + 1
 			}
 			source[layer].out = out
 			g.linkCount += len(out)

@@ -119,7 +119,8 @@ func (x *Index) scan(q Query, k int, radius float64, m module.Meter) []Neighbor 
 		if vectors != nil {
 			best.add(Neighbor{doc, x.shortest(q.Vector, vectors, following[0].blob)})
 		}
-		doc, vectors = id, following
+		doc = id
+		vectors = following
 	}
 	if vectors != nil {
 		best.add(Neighbor{doc, x.shortest(q.Vector, vectors, "")})
@@ -181,6 +182,7 @@ func (r *ranking) trim() {
 		return cmp.Or(order, cmp.Compare(a.Doc, b.Doc))
 	})
 	if count > r.k {
-		r.neighbors, r.radius = r.neighbors[:r.k], r.neighbors[r.k-1].Distance
+		r.radius = r.neighbors[r.k-1].Distance
+		r.neighbors = r.neighbors[:r.k]
 	}
 }

@@ -19,7 +19,8 @@ func (o Options) FromBlob(b []byte) (Vector, error) {
 	if len(b) != o.BlobSize() {
 		return Vector{}, errBlobSize(len(b), o.BlobSize())
 	}
-	format, blob := kernel.Format(o.Element), string(b)
+	format := kernel.Format(o.Element)
+	blob := string(b)
 	v := Vector{blob, ordered(kernel.Sum(format, kernel.Product, blob, blob, ""))}
 	if o.Compressed {
 		v = compress(v, format)

@@ -62,7 +62,8 @@ func (w *walk) descend(layer int) []candidate {
 // It walks through nodes that the filter does not allow, but does not return them.
 func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 	w.begin(starts, ef)
-	w.open, w.best = w.open[:0], w.best[:0] // best has negated distances, so that the farthest is on top
+	w.open = w.open[:0]
+	w.best = w.best[:0] // best has negated distances, so that the farthest is on top
 	limit := math.Inf(1)
 	for fresh := starts; ; fresh = w.expand(w.open.pop().id, layer) {
 		for _, c := range fresh {
@@ -122,8 +123,10 @@ func (w *walk) begin(starts []candidate, ef int) {
 // while an earlier one is measured (BenchmarkNearest).
 func (w *walk) expand(id uint32, layer int) []candidate {
 	const ahead = 2
-	g, out := w.graph, w.graph.out(id, layer)
-	w.fresh, w.vectors = slices.Grow(w.fresh[:0], len(out)), slices.Grow(w.vectors[:0], len(out)+ahead)
+	g := w.graph
+	out := w.graph.out(id, layer)
+	w.fresh = slices.Grow(w.fresh[:0], len(out))
+	w.vectors = slices.Grow(w.vectors[:0], len(out)+ahead)
 	for _, to := range out {
 		if w.visited.add(to) {
 			w.fresh = append(w.fresh, candidate{id: to})

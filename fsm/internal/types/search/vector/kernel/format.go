@@ -112,7 +112,8 @@ func fromFloat16(h uint16) float32 {
 }
 
 func toFloat16(x float32) uint16 {
-	sign, size := uint16(math.Float32bits(x)>>16)&sign16, math.Abs(float64(x))
+	sign := uint16(math.Float32bits(x)>>16) & sign16
+	size := math.Abs(float64(x))
 	if size >= 0x1p16 {
 		return sign | infinity16
 	}
