@@ -154,11 +154,16 @@ func keyAccess(flags command.KeyFlags) (read, write bool) {
 	return flags&command.Access != 0, flags&(command.Insert|command.Delete|command.Update) != 0
 }
 
+// grants reports whether the pattern allows each kind of access that is needed.
+func (p *pattern) grants(read, write bool) bool {
+	return (p.read || !read) && (p.write || !write)
+}
+
 func (s *selector) allowsKey(key []byte, flags command.KeyFlags, left *Budget) bool {
 	read, write := keyAccess(flags)
 	for i := 0; i < len(s.keys) && *left >= 0 && !s.allKeys; i++ {
 		p := &s.keys[i]
-		if (p.read || !read) && (p.write || !write) && left.match(p.text, key) {
+		if p.grants(read, write) && left.match(p.text, key) {
 			return true
 		}
 	}

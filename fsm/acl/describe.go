@@ -235,7 +235,8 @@ func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 				off++
 			}
 		}
-		if on > off && (!ok || off < leastOff || off == leastOff && on > mostOn) {
+		better := off < leastOff || off == leastOff && on > mostOn
+		if on > off && (!ok || better) {
 			best = c
 			leastOff = off
 			mostOn = on

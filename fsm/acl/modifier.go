@@ -45,8 +45,9 @@ func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	var selector []string
 	for _, a := range args {
 		ends := strings.HasSuffix(a, ")")
+		opens := strings.HasPrefix(a, "(") && !ends
 		switch {
-		case strings.HasPrefix(a, "(") && !ends && (reopens || !open):
+		case opens && (reopens || !open):
 			open = true
 			selector = []string{a}
 		case !open:

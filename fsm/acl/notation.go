@@ -113,7 +113,11 @@ func (n Notation) beyondSummary(s *selector) (words []string) {
 	done := map[string]bool{}
 	for _, r := range s.commands {
 		spec := n.commandOf(r.name)
-		if spec == nil || done[spec.FullName()] || spec.Level <= n.Level && n.Table.Named(spec.FullName()) != nil {
+		if spec == nil || done[spec.FullName()] {
+			continue
+		}
+		inSummary := spec.Level <= n.Level && n.Table.Named(spec.FullName()) != nil
+		if inSummary {
 			continue
 		}
 		done[spec.FullName()] = true

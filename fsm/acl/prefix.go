@@ -56,7 +56,7 @@ func (s *selector) allowsPrefix(prefix string, use command.KeyFlags, left *Budge
 	for i := 0; i < len(s.keys) && *left >= 0 && !s.allKeys; i++ {
 		p := &s.keys[i]
 		matches := left.match(p.text, []byte(prefix)) || p.text == "*" // as in Redis, a star does not match an empty string
-		if matches && (p.read || !read) && (p.write || !write) && endsWithStar(p.text) {
+		if matches && p.grants(read, write) && endsWithStar(p.text) {
 			return true
 		}
 	}

@@ -200,7 +200,8 @@ func (r *rule) covers(spec *command.Spec) bool {
 	case r.name == all:
 		return true
 	case r.isCategory():
-		return (spec.AllCategories()|parentCategories(parent))&r.category != 0 || spec.InModule() && spec.Group == r.name[1:]
+		inCategory := (spec.AllCategories()|parentCategories(parent))&r.category != 0
+		return inCategory || spec.InModule() && spec.Group == r.name[1:]
 	case parent != nil && r.name == parent.Name:
 		return true
 	}

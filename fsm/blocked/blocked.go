@@ -152,7 +152,11 @@ func (l *Commands) Next(key Key, after *Command) (next *Command) {
 			continue
 		}
 		from.process = p.id
-		if c := l.firstFrom(from); c != nil && c.process == p && (next == nil || c.arrival < next.arrival) {
+		c := l.firstFrom(from)
+		if c == nil || c.process != p {
+			continue
+		}
+		if next == nil || c.arrival < next.arrival {
 			next = c
 		}
 	}

@@ -68,7 +68,9 @@ func Read(b []byte, databases int) (*Command, error) {
 		c.process = &process{node: c.Origin.Node, incarnation: c.Origin.Incarnation, away: true, since: int64(r.Uvarint())}
 	}
 	keys := r.Uvarint()
-	if flags > flagNeedsKey|flagAway|flagRetry || flags&flagRetry != 0 && c.Retry <= 0 || keys > uint64(r.Len()) {
+	unknownFlags := flags > flagNeedsKey|flagAway|flagRetry
+	badRetry := flags&flagRetry != 0 && c.Retry <= 0
+	if unknownFlags || badRetry || keys > uint64(r.Len()) {
 		return nil, ErrFormat
 	}
 	for range keys {

@@ -51,7 +51,8 @@ func (c ChannelSpec) check(d *derived) error {
 		return errors.New("channels need exactly one of ChannelPublish, ChannelSubscribe and ChannelUnsubscribe")
 	}
 	_, most := usage.WordCount(d.args)
-	if c.First < 1 || most != usage.Unbounded && (c.First > most || c.Last > most) {
+	pastEnd := most != usage.Unbounded && (c.First > most || c.Last > most)
+	if c.First < 1 || pastEnd {
 		return fmt.Errorf("there are no arguments %d to %d for channels", c.First, c.Last)
 	}
 	return nil

@@ -44,7 +44,8 @@ func (s *Spec) checkText() error {
 		return errors.New("a name must have 1 to 64 bytes")
 	}
 	for _, c := range []byte(s.Name) {
-		if !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-' || c == '_' || c == '.') {
+		alphanumeric := 'a' <= c && c <= 'z' || '0' <= c && c <= '9'
+		if !alphanumeric && c != '-' && c != '_' && c != '.' {
 			return fmt.Errorf("a name must not contain %q", c)
 		}
 	}

@@ -252,7 +252,8 @@ func (f *FindKeys) lastKey(first, args int) int {
 // keyCount reads a numkeys argument. It accepts what Redis accepts as an integer, digits without a leading zero,
 // up to 9 digits.
 func keyCount(b []byte) (int, bool) {
-	if len(b) == 0 || len(b) > 9 || b[0] == '0' && len(b) > 1 {
+	leadingZero := len(b) > 1 && b[0] == '0'
+	if len(b) == 0 || len(b) > 9 || leadingZero {
 		return 0, false
 	}
 	n := 0

@@ -16,7 +16,9 @@ func tripleOf(specs []KeySpec) triple {
 	for i := range specs {
 		k := &specs[i]
 		last, ok := k.absoluteLast()
-		if !ok || len(specs) > 1 && (k.Find.Step != 1 || t.last != 0 && t.last != k.Begin.Index-1) {
+		leavesGap := t.last != 0 && t.last != k.Begin.Index-1
+		contiguous := k.Find.Step == 1 && !leavesGap
+		if !ok || len(specs) > 1 && !contiguous {
 			t.movable = true
 			continue
 		}

@@ -54,8 +54,11 @@ func (r *Renames) add(from, to []byte, table *Table) error {
 	if next.real == "" || table != nil && !exists(next.real) {
 		return fmt.Errorf("No such command in rename-command: %.64q", from)
 	}
-	if other := r.realName(to); other != "" && other != next.real && (other != next.given || table != nil && exists(other)) {
-		return fmt.Errorf("Target command name already exists, in the line for %.64s", next.real)
+	if other := r.realName(to); other != "" && other != next.real {
+		taken := other != next.given || table != nil && exists(other)
+		if taken {
+			return fmt.Errorf("Target command name already exists, in the line for %.64s", next.real)
+		}
 	}
 	r.list = slices.DeleteFunc(r.list, func(e rename) bool { return e.real == next.real })
 	if next.given != next.real {
@@ -129,7 +132,9 @@ func (r *Renames) Beyond(other *Renames) (names []string) {
 		return nil
 	}
 	for _, e := range r.list {
-		if other == nil || !slices.Contains(other.list, e) && !slices.Contains(other.list, rename{real: e.real}) {
+		disabled := rename{real: e.real}
+		restricted := other != nil && (slices.Contains(other.list, e) || slices.Contains(other.list, disabled))
+		if !restricted {
 			names = append(names, e.real)
 		}
 	}

@@ -15,7 +15,8 @@ func PlainText(text string) string {
 
 // fromUTF16 converts UTF-16 with a byte order mark. It returns any other text as it is.
 func fromUTF16(text string) string {
-	if len(text)%2 != 0 || !strings.HasPrefix(text, "\xfe\xff") && !strings.HasPrefix(text, "\xff\xfe") {
+	hasMark := strings.HasPrefix(text, "\xfe\xff") || strings.HasPrefix(text, "\xff\xfe")
+	if len(text)%2 != 0 || !hasMark {
 		return text
 	}
 	high := strings.IndexByte(text, 0xfe) // the position of the high byte in each unit

@@ -225,7 +225,8 @@ func (s *sampling) soonest(number int, db *keyspace.Database) {
 func (s *sampling) consider(number int, db *keyspace.Database, ref keyspace.Ref) {
 	score := s.score(ref)
 	key := db.Key(ref)
-	if len(s.pool) == poolSize && score <= s.pool[0].score || db.Paused(ref) || s.has(number, key) || s.pooled(number, key) {
+	noRoom := len(s.pool) == poolSize && score <= s.pool[0].score
+	if noRoom || db.Paused(ref) || s.has(number, key) || s.pooled(number, key) {
 		return
 	}
 	if len(s.pool) == poolSize {

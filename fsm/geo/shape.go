@@ -118,8 +118,9 @@ func (c cell) rangesAround(within area) []Range {
 	a := c.area()
 	all := c.step == 1 // of only four cells all are searched
 	reached := func(east, north int) bool {
-		return all || !(north < 0 && a.south < within.south || north > 0 && a.north > within.north ||
-			east < 0 && a.west < within.west || east > 0 && a.east > within.east)
+		beyondLatitude := north < 0 && a.south < within.south || north > 0 && a.north > within.north
+		beyondLongitude := east < 0 && a.west < within.west || east > 0 && a.east > within.east
+		return all || !beyondLatitude && !beyondLongitude
 	}
 	var ranges []Range
 	last := 0 // index of the last neighbour; an equal one is omitted

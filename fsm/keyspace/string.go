@@ -119,7 +119,9 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	if !ok {
 		return db.splicePages(ref, offset, v)
 	}
-	if end := offset + len(v); end > len(b) && (!ref.has(flagObject) || end >= value.LongString) || len(v) >= value.LongString {
+	end := offset + len(v)
+	canGrow := ref.has(flagObject) && end < value.LongString
+	if end > len(b) && !canGrow || len(v) >= value.LongString {
 		return false
 	}
 	b = value.Splice(b, offset, v)

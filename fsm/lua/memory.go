@@ -188,7 +188,8 @@ func (s *memoryWalk) visitTable(t *lua.LTable) {
 	e := s.engine
 	in := vm.TableOf(t)
 	// Libraries do not belong to the script. But it can give the metatable of the globals to a table of its own.
-	if e.isReadOnly(t) && (!e.limits.Large || t == e.globals || t.Metatable != e.globalsMark) {
+	disguised := e.limits.Large && t != e.globals && t.Metatable == e.globalsMark
+	if e.isReadOnly(t) && !disguised {
 		return
 	}
 	s.bytes += int64(tableBytes(in, e.limits))

@@ -18,7 +18,8 @@ func parseDigits(s string, base int) (float64, bool) {
 	if !negative {
 		digits = strings.TrimPrefix(s, "+")
 	}
-	if base == 16 && len(digits) > 2 && (digits[:2] == "0x" || digits[:2] == "0X") {
+	hasHexPrefix := len(digits) > 2 && (digits[:2] == "0x" || digits[:2] == "0X")
+	if base == 16 && hasHexPrefix {
 		digits = digits[2:]
 	}
 	n, err := strconv.ParseUint(digits, base, 64)

@@ -105,7 +105,8 @@ func tableInsert(e *Engine, L *lua.LState) int {
 			e.failReadOnly(L)
 		}
 		e.countSteps(L, (end-at)/valuesPerStep)
-		if end > at && at >= 1 && (end < maxArrayIndex || e.limits.Large) {
+		fitsArray := end < maxArrayIndex || e.limits.Large
+		if end > at && at >= 1 && fitsArray {
 			e.set(L, t, lua.LNumber(end), vm.Get(t, lua.LNumber(end-1)))
 			array := vm.TableOf(t).Array
 			copy(array[at:end-1], array[at-1:end-2])

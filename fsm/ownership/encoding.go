@@ -78,7 +78,9 @@ func Decode(b []byte) (*State, error) {
 		s.Arrivals = append(s.Arrivals, a)
 		previous = a.From
 	}
-	if !d.Done() || d.invalid || s.Outgoing.valid() != (s.Stage != None) || overlap(s.Owned, s.Leftover) || s.Sealed && !s.Owned.IsEmpty() {
+	stageFits := s.Outgoing.valid() == (s.Stage != None)
+	sealedWithSlots := s.Sealed && !s.Owned.IsEmpty()
+	if !d.Done() || d.invalid || !stageFits || overlap(s.Owned, s.Leftover) || sealedWithSlots {
 		return nil, errFormat
 	}
 	return s, nil

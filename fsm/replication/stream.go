@@ -187,7 +187,8 @@ func (s *Stream) Encode() string {
 func Decode(text string) (Stream, error) {
 	var s Stream
 	_, err := fmt.Sscanf(text, "%d %d %d %d %q", &s.at.Offset, &s.selected, &s.PingedAt, &s.NeededAt, &s.at.ID)
-	if err != nil || s.Encode() != text || s.at.Offset < 0 || s.selected < AnyDB || s.On() && len(s.at.ID) != 2*sha1.Size {
+	badID := s.On() && len(s.at.ID) != 2*sha1.Size
+	if err != nil || s.Encode() != text || s.at.Offset < 0 || s.selected < AnyDB || badID {
 		return Stream{}, errors.New("it is not the state of a replication stream")
 	}
 	return s, nil

@@ -82,7 +82,9 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 		return true
 	}
 	most, _ := byteLimits(s)
-	if c.loaded.bytes+len(s.Source) > most || limitSteps && c.loaded.compileSteps+s.CompileSteps > maxCompileSteps {
+	tooManyBytes := c.loaded.bytes+len(s.Source) > most
+	tooManySteps := limitSteps && c.loaded.compileSteps+s.CompileSteps > maxCompileSteps
+	if tooManyBytes || tooManySteps {
 		return false
 	}
 	if known.Script != nil {
@@ -110,8 +112,11 @@ func (c *Cache) AddEvaluated(s *lua.Script, limitSteps bool) {
 	c.evaluated.add(s)
 	c.index(s, false)
 	_, most := byteLimits(s)
-	for e := &c.evaluated; len(e.all) > maxEvaluated || e.bytes > most || limitSteps && e.compileSteps > maxCompileSteps; {
-		delete(c.byDigest, e.remove(0).SHA)
+	e := &c.evaluated
+	tooManySteps := func() bool { return limitSteps && e.compileSteps > maxCompileSteps }
+	for len(e.all) > maxEvaluated || e.bytes > most || tooManySteps() {
+		oldest := e.remove(0)
+		delete(c.byDigest, oldest.SHA)
 	}
 }
 

@@ -37,8 +37,9 @@ func Parse(in io.Reader) ([]Step, error) {
 	sc := bufio.NewScanner(in)
 	for n := 1; sc.Scan(); n++ {
 		line := sc.Text()
+		isComment := strings.HasPrefix(line, "#") && line != "#t" && line != "#f" // these two are booleans
 		switch {
-		case line == "" || strings.HasPrefix(line, "#") && line != "#t" && line != "#f": // these two are booleans
+		case line == "" || isComment:
 			steps = append(steps, Step{Line: n, Text: line})
 		case strings.HasPrefix(line, "> "):
 			args, err := split(line[2:])

@@ -106,7 +106,8 @@ func ParseBitField(b []byte) (f BitField, ok bool) {
 	f.Signed = b[0] == 'i'
 	n, ok := number.ParseInt(b[1:])
 	f.Bits = uint64(n)
-	return f, ok && n >= 1 && (n <= 63 || n == 64 && f.Signed)
+	fits := n <= 63 || n == 64 && f.Signed
+	return f, ok && n >= 1 && fits
 }
 
 // Span returns the range of bytes that contain the field at an offset in bits. end is not included.
@@ -168,6 +169,10 @@ func (f BitField) overflows(n, by, least, most int64) (over, under bool) {
 		over = uint64(n) > uint64(most) || by > 0 && by > up
 		return over, !over && by < 0 && by < down
 	}
-	over = n > most || f.Bits != 64 && by > up || n >= 0 && by > 0 && by > up
-	return over, !over && (n < least || f.Bits != 64 && by < down || n < 0 && by < 0 && by < down)
+	// With 64 bits, up and down are reliable only if n and by have the same sign.
+	upIsValid := f.Bits != 64 || n >= 0 && by > 0
+	downIsValid := f.Bits != 64 || n < 0 && by < 0
+	over = n > most || upIsValid && by > up
+	under = n < least || downIsValid && by < down
+	return over, under && !over
 }

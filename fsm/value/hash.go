@@ -212,8 +212,12 @@ func (h *Hash) makeWritable() {
 // setKeepingDeadline sets a field to a value, without regard to its deadline, and reports whether the field is
 // new.
 func (h *Hash) setKeepingDeadline(field, v []byte, limits HashLimits) (added bool) {
-	if h.dict == nil && (max(len(field), len(v)) > limits.Value || !h.pack.Fits(listpack.Room(field)+listpack.Room(v)+listpack.Room(nil))) {
-		h.convertToLarge()
+	if h.dict == nil {
+		tooLong := max(len(field), len(v)) > limits.Value
+		room := listpack.Room(field) + listpack.Room(v) + listpack.Room(nil)
+		if tooLong || !h.pack.Fits(room) {
+			h.convertToLarge()
+		}
 	}
 	if h.dict != nil {
 		h.makeWritable()

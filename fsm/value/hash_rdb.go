@@ -55,9 +55,13 @@ func (b *hashBuilder) add(field, v []byte, at int64) error {
 	h, at := &b.h, min(at, MaxDeadline)
 	var digits [20]byte
 	elements := [...][]byte{field, v, strconv.AppendInt(digits[:0], at, 10)}
-	if h.dict == nil && (len(b.names) >= b.limits.Entries || max(len(field), len(v)) > b.limits.Value ||
-		!h.pack.Fits(listpack.Room(field)+listpack.Room(v)+listpack.Room(elements[2]))) {
-		h.convertToLarge()
+	if h.dict == nil {
+		tooMany := len(b.names) >= b.limits.Entries
+		tooLong := max(len(field), len(v)) > b.limits.Value
+		room := listpack.Room(field) + listpack.Room(v) + listpack.Room(elements[2])
+		if tooMany || tooLong || !h.pack.Fits(room) {
+			h.convertToLarge()
+		}
 	}
 	switch {
 	case h.dict == nil && !b.names[string(field)]:

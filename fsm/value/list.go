@@ -108,7 +108,8 @@ func (l *List) Push(v []byte, front bool) {
 	if l.large == nil && len(l.pack)+listpack.Room(v) <= maxSmallList {
 		p.elements = l.pack.Count()
 	}
-	if p.elements < 0 || p.elements > 0 && !l.limits.accepts(&p, len(v)) || l.limits.isPlain(len(v)) {
+	full := p.elements > 0 && !l.limits.accepts(&p, len(v))
+	if p.elements < 0 || full || l.limits.isPlain(len(v)) {
 		q := l.writableQuicklist()
 		q.Push(l.m, v, front, l.limits)
 		l.convertIfSmall()

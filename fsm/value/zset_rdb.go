@@ -77,8 +77,12 @@ func checkOrder(pack listpack.Listpack) error {
 		if !isScore {
 			return fmt.Errorf("%w: an invalid score: %.40q", snapshot.ErrFormat, next.String())
 		}
-		if before.End > 0 && (score < last ||
-			score == last && bytes.Compare(before.Bytes(digits[0][:]), e.Bytes(digits[1][:])) > 0) {
+		hasPrevious := before.End > 0
+		outOfOrder := hasPrevious && score < last
+		if hasPrevious && score == last {
+			outOfOrder = bytes.Compare(before.Bytes(digits[0][:]), e.Bytes(digits[1][:])) > 0
+		}
+		if outOfOrder {
 			return fmt.Errorf("%w: a sorted set that is not sorted", snapshot.ErrFormat)
 		}
 		before = e

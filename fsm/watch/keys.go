@@ -134,5 +134,6 @@ func (k *Keys) hasChanged(c change) bool {
 
 // wasReplaced reports whether a change of a database is one of the key.
 func (k *hashedKey) wasReplaced(c change) bool {
-	return c.database() == uint64(k.DB) && (c.kind() == databaseSwapped || !k.expired && !k.absent)
+	existed := !k.expired && !k.absent
+	return c.database() == uint64(k.DB) && (c.kind() == databaseSwapped || existed)
 }

@@ -45,7 +45,9 @@ func (g *generator) row(args []*Argument, listing bool) {
 		}
 		if n < 2 {
 			g.argument(args[0], paired)
-			paired = paired || listing && args[0].Type == Key && args[0].Multiple
+			if listing && args[0].Type == Key && args[0].Multiple {
+				paired = true
+			}
 			args = args[1:]
 			continue
 		}
@@ -63,7 +65,11 @@ func (g *generator) row(args []*Argument, listing bool) {
 // stands.
 func (a *Argument) movable() bool {
 	_, most := a.words()
-	return a.Optional && a.announced() && (most != Unbounded || a.MultipleToken || a.Args == nil && a.counted())
+	if !a.Optional || !a.announced() {
+		return false
+	}
+	hasCount := a.Args == nil && a.counted()
+	return most != Unbounded || a.MultipleToken || hasCount
 }
 
 // announced reports whether the argument always begins with a token.
@@ -108,7 +114,8 @@ func (g *generator) argument(a *Argument, paired bool) {
 		n += g.pick(3)
 	}
 	for i := range n {
-		if a.HasToken() && (i == 0 || a.MultipleToken || a.Type == PureToken) {
+		repeatsToken := a.MultipleToken || a.Type == PureToken
+		if a.HasToken() && (i == 0 || repeatsToken) {
 			g.word(a.Token)
 		}
 		switch a.Type {

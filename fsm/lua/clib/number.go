@@ -32,8 +32,10 @@ func ToInt32(f float64) int32 {
 // FormatG formats f as "%.<digits>g" does. NaN is always "-nan", which is what x86-64 processors make of 0/0; the
 // sign of other NaNs is accidental.
 func FormatG(f float64, digits int) string {
+	smallInteger := math.Abs(f) < 1e14 && f == float64(int64(f))
+	negativeZero := f == 0 && math.Signbit(f)
 	switch {
-	case digits >= 14 && (f != 0 || !math.Signbit(f)) && math.Abs(f) < 1e14 && f == float64(int64(f)): // the same, but faster
+	case digits >= 14 && smallInteger && !negativeZero: // the same result, but faster
 		return strconv.FormatInt(int64(f), 10)
 	case math.IsNaN(f):
 		return "-nan"

@@ -68,7 +68,7 @@ func (d Conversion) Uint(n uint64) string {
 	digits := d.minDigits(strconv.FormatUint(n, base))
 	prefix := ""
 	switch {
-	case !d.Alternate || d.Letter == 'u' || n == 0 && d.Letter != 'o':
+	case !d.Alternate, d.Letter == 'u', n == 0 && d.Letter != 'o': // no prefix
 	case d.Letter == 'o' && !strings.HasPrefix(digits, "0"):
 		digits = "0" + digits
 	case d.Letter != 'o':

@@ -42,8 +42,9 @@ func AppendCompact(dst []byte, f float64) []byte {
 func appendScaled(dst, digits []byte, power int) []byte {
 	const zeros = "0000000"
 	point := len(digits) + power // how many digits precede the point
+	moderate := -2 <= point && point <= 4
 	switch {
-	case power > len(zeros) || power < -6 && (point < -2 || point > 4):
+	case power > len(zeros), power < -6 && !moderate:
 		return appendScientific(dst, digits, point-1)
 	case power >= 0:
 		return append(append(dst, digits...), zeros[:power]...)

@@ -87,7 +87,8 @@ func (g *Group) LagOverGaps(s *Stream) (lag int64, ok bool) {
 
 // countsOn reports whether the group knows how many entries it has read, and has passed all deleted ones.
 func (g *Group) countsOn(s *Stream) bool {
-	return g.EntriesRead != ReadUnknown && (s.MaxDeletedID == ID{} || s.MaxDeletedID.Compare(g.LastID) < 0)
+	passedDeleted := s.MaxDeletedID == ID{} || s.MaxDeletedID.Compare(g.LastID) < 0
+	return g.EntriesRead != ReadUnknown && passedDeleted
 }
 
 // positionAfterGaps is Position for a stream with entries, but gives up for every ID before a deleted entry.

@@ -25,10 +25,12 @@ func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
 
 // AppendSlice takes over the nodes of a slice that Decode has returned. It returns an error unless they follow those of s.
 func (s *Stream) AppendSlice(slice *Stream) error {
-	first, any := slice.nodes.Min()
+	first, hasNodes := slice.nodes.Min()
 	last, had := s.nodes.Max()
 	newest, live := s.LastEntryID()
-	if slice.LastID != s.LastID || !any || had && first.id.Compare(last.id) <= 0 || live && first.id.Compare(newest) <= 0 {
+	startsAfter := func(id ID) bool { return first.id.Compare(id) > 0 }
+	follows := hasNodes && (!had || startsAfter(last.id)) && (!live || startsAfter(newest))
+	if slice.LastID != s.LastID || !follows {
 		return formatError("slices that do not follow each other")
 	}
 	slice.nodes.Scan(s.appendNode)

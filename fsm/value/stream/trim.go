@@ -92,7 +92,9 @@ func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, remove func(ID) bool) (removed int64) {
 	h := s.writableNode(m, n).head()
 	h.each(false, func(e *Entry) bool {
-		if t.ByID && e.ID.Compare(t.Min) >= 0 || !t.ByID && s.length <= uint64(t.Max) {
+		reachedMin := t.ByID && e.ID.Compare(t.Min) >= 0
+		shortEnough := !t.ByID && s.length <= uint64(t.Max)
+		if reachedMin || shortEnough {
 			return false
 		}
 		if !e.deleted() && (remove == nil || remove(e.ID)) {

@@ -292,7 +292,9 @@ func hincrbyCommand(ctx *call.Context) {
 			return
 		}
 	}
-	if by < 0 && n < math.MinInt64-by || by > 0 && n > math.MaxInt64-by {
+	underflows := by < 0 && n < math.MinInt64-by
+	overflows := by > 0 && n > math.MaxInt64-by
+	if underflows || overflows {
 		ctx.Out.Error(call.ErrOverflow)
 		return
 	}

@@ -65,7 +65,8 @@ const (
 func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok bool) {
 	if ctx.HasRedis8() {
 		problem := r.parseAnyOrder(ctx, s, args)
-		if problem == "" || ctx.Dialect().Hashes.AnyOrderErrors || s == ofHsetex && r.has(optNX|optXX) {
+		needsAnyOrder := s == ofHsetex && r.has(optNX|optXX)
+		if problem == "" || ctx.Dialect().Hashes.AnyOrderErrors || needsAnyOrder {
 			return r, accepted(ctx, problem)
 		}
 	}

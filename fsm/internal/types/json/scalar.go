@@ -41,7 +41,10 @@ type arithmetic struct {
 func addInts(a, b int64) (int64, bool) { return a + b, (a+b > a) == (b > 0) }
 
 func multiplyInts(a, b int64) (int64, bool) {
-	return a * b, b == 0 || a*b/b == a && (a != math.MinInt64 || b != -1)
+	product := a * b
+	overflows := b != 0 && product/b != a
+	negatesMin := a == math.MinInt64 && b == -1 // the division overflows too, and hides it
+	return product, !overflows && !negatesMin
 }
 
 func (op arithmetic) run(ctx *call.Context) error {

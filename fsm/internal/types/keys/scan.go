@@ -64,7 +64,10 @@ func scanCommand(ctx *call.Context) {
 			}
 			return
 		}
-		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) || o.Type != nil && !strings.EqualFold(typ, ctx.DB.TypeName(ref)) {
+		if o.Pattern != nil && !call.Matches(ctx, o.Pattern, key) {
+			return
+		}
+		if o.Type != nil && !strings.EqualFold(typ, ctx.DB.TypeName(ref)) {
 			return
 		}
 		keys = call.Append(keys, key)

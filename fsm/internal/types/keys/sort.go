@@ -108,7 +108,8 @@ func runSort(ctx *call.Context, stores bool) {
 	if !ok {
 		return
 	}
-	if o.constant && !elements.ordered && (o.store != nil || ctx.Scripted) {
+	needsOrder := o.store != nil || ctx.Scripted
+	if o.constant && !elements.ordered && needsOrder {
 		// Sort by name, so that the order depends only on the members.
 		o.constant = false
 		o.alpha = true

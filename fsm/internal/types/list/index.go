@@ -368,7 +368,9 @@ func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
 		}
 		at += step
 		looked++
-		return (wanted == 0 || len(found) < wanted) && (p.length == 0 || looked < p.length)
+		wantsMore := wanted == 0 || len(found) < wanted
+		mayLookFurther := p.length == 0 || looked < p.length
+		return wantsMore && mayLookFurther
 	})
 	return found
 }

@@ -356,7 +356,8 @@ func moveEffects(ctx *call.Context, source *value.List, from, to []byte, fromFro
 	}
 	// On its own, the pop may delete the key with its deadline, or leave one node and convert it to a listpack.
 	q, large := source.Large().(*value.Quicklist)
-	if !large || q.Len() <= 1 || ctx.Parameters.Limits.List.Listpack && q.Nodes() <= 2 {
+	mayConvert := large && ctx.Parameters.Limits.List.Listpack && q.Nodes() <= 2
+	if !large || q.Len() <= 1 || mayConvert {
 		ctx.Result.Effects.Incomplete = true
 	}
 }

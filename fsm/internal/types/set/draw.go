@@ -85,7 +85,8 @@ func popMembers(ctx *call.Context) {
 	call.SpendSample(ctx, s.Len(), n)
 	ctx.SpendElements(ref, n, s.Len(), call.WorkStore)
 	spendSearches(ctx, &s, n)
-	renews := (s.Large() != nil || ctx.Parameters.Limits.Set.Listpack) && (s.Len()-n)*spopRebuildRatio <= n
+	fewRemain := (s.Len()-n)*spopRebuildRatio <= n
+	renews := fewRemain && (s.Large() != nil || ctx.Parameters.Limits.Set.Listpack)
 	if renews {
 		ctx.Spend(int64(s.Len()-n) * call.WorkStore) // renewSet
 	}

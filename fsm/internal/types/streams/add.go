@@ -110,7 +110,8 @@ func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool)
 // finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get one command if that can say it all.
 func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pairs [][]byte, created bool) {
 	key := ctx.Args[1]
-	inSteps := o.policy.looksAtGroups() || o.message.producer != "" || created && !s.Producers.IsZero()
+	hasNewRetention := created && !s.Producers.IsZero()
+	inSteps := o.policy.looksAtGroups() || o.message.producer != "" || hasNewRetention
 	if inSteps {
 		sendAdded(ctx, key, s, pairs, false)
 		if created {

@@ -131,8 +131,9 @@ func xinfoStreamCommand(ctx *call.Context) {
 		endOfStream(ctx, s, true)
 		return
 	}
-	if len(options) != 1 && len(options) != 3 || !command.IsWord(options[0], "FULL") ||
-		len(options) == 3 && !command.IsWord(options[1], "COUNT") {
+	hasCount := len(options) == 3 && command.IsWord(options[1], "COUNT")
+	valid := (len(options) == 1 || hasCount) && command.IsWord(options[0], "FULL")
+	if !valid {
 		ctx.Out.Error(call.ErrSubcommand(ctx))
 		return
 	}

@@ -91,7 +91,10 @@ func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
 	if q.group == nil {
 		return s.HasAfter(q.after[i])
 	}
-	return s.HasAfter(s.Group(q.group).LastID) || q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
+	if s.HasAfter(s.Group(q.group).LastID) {
+		return true
+	}
+	return q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
 }
 
 // findNewest resolves each "+" to the ID before that of its stream's last entry. It stays 0-0 while there is none.
@@ -150,8 +153,12 @@ func readReady(ctx *call.Context) {
 	s := streamOfKey(ctx, ctx.Waiting.Ready)
 	gone := s == nil || s.Group(q.group) == nil
 	ctx.Waiting.Served = true
+	reruns := ctx.Dialect().Streams.RerunsBlocked
+	if reruns && !gone {
+		reruns = len(q.keys) > 1 && q.hasEntries(ctx, i)
+	}
 	switch {
-	case ctx.Dialect().Streams.RerunsBlocked && (gone || len(q.keys) > 1 && q.hasEntries(ctx, i)):
+	case reruns:
 		q, ok = parseReader(ctx, true)
 		ctx.Waiting.Served = !ok || q.serveAll(ctx)
 	case s == nil:

@@ -59,7 +59,8 @@ func (t *trim) spendEach(ctx *call.Context, s *stream.Stream) {
 	}
 	reached := stream.MaxID()
 	s.Range(stream.ID{}, stream.MaxID(), false, func(e *stream.Entry) bool {
-		if left == 0 || e.ID.Compare(t.refs.last) > 0 || t.ByID && e.ID.Compare(t.Min) >= 0 {
+		reachedMin := t.ByID && e.ID.Compare(t.Min) >= 0
+		if left == 0 || e.ID.Compare(t.refs.last) > 0 || reachedMin {
 			reached = e.ID
 			return false
 		}

@@ -68,7 +68,9 @@ func increment(ctx *call.Context, by int64) {
 			return
 		}
 	}
-	if by < 0 && n < math.MinInt64-by || by > 0 && n > math.MaxInt64-by {
+	underflows := by < 0 && n < math.MinInt64-by
+	overflows := by > 0 && n > math.MaxInt64-by
+	if underflows || overflows {
 		ctx.Out.Error(call.ErrOverflow)
 		return
 	}

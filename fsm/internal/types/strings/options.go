@@ -87,11 +87,17 @@ func (o *setOptions) parseValued(word, operand []byte, g grammar) bool {
 	earlier := o.condition.how
 	how := comparisonOf(word)
 	o.condition = condition{how, operand}
-	return how != always && g.has(takesCondition) && !o.nx && !o.xx && (earlier == always || earlier == how)
+	conflicts := o.nx || o.xx || earlier != always && earlier != how
+	return how != always && g.has(takesCondition) && !conflicts
 }
 
 // admits reports whether NX and XX allow to write a key.
-func (o *setOptions) admits(exists bool) bool { return !(o.nx && exists || o.xx && !exists) }
+func (o *setOptions) admits(exists bool) bool {
+	if exists {
+		return !o.nx
+	}
+	return !o.xx
+}
 
 // parseDeadline returns the deadline that EX, PX, EXAT or PXAT stands for, in ms since the epoch, 0 without one. If the time is
 // invalid, it answers with an error.

@@ -19,7 +19,8 @@ func setCommand(ctx *call.Context) {
 	ref, found := ctx.LookupWrite(key)
 	writes := o.admits(found)
 	compares := o.condition.how != always && writes && !ctx.State.Foreign // another server sends only what it has written
-	if (o.get || compares) && found && ref.Type() != keyspace.TypeString {
+	readsOld := o.get || compares
+	if readsOld && found && ref.Type() != keyspace.TypeString {
 		ctx.Out.Error(call.ErrWrongType)
 		return
 	}

@@ -161,8 +161,9 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	if q.modern {
 		name = "GEOSEARCHSTORE"
 	}
+	withDetails := q.withDist || q.withHash || q.withCoord
 	switch {
-	case q.store != nil && (q.withDist || q.withHash || q.withCoord):
+	case q.store != nil && withDetails:
 		ctx.Out.Error("ERR " + name + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options")
 	case q.modern && q.polygon == nil && !q.fromMember && !q.fromPlace:
 		ctx.Out.Error("ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for " + string(ctx.Args[0]))
@@ -214,7 +215,7 @@ func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bo
 		}
 		return 2, ok
 	case !q.modern:
-	case command.IsWord(word, "BYPOLYGON") && len(args) > 2 && ctx.HasRedis8() && !(q.fromMember || q.fromPlace || q.byRadius || q.byBox):
+	case command.IsWord(word, "BYPOLYGON") && len(args) > 2 && ctx.HasRedis8() && !q.hasCenterOrShape():
 		words, ok = geoPolygon(ctx, q, args[1:])
 		return 1 + words, ok
 	case q.polygon != nil: // it takes neither a center nor another shape
@@ -360,4 +361,9 @@ func storePoints(ctx *call.Context, q *geosearch, found []geoPoint) {
 	if more := len(found) - 1; more > 0 {
 		ctx.TouchedNCompat(q.store, more) // as Redis does, each place counts as a change
 	}
+}
+
+// hasCenterOrShape reports whether FROMMEMBER, FROMLONLAT, BYRADIUS or BYBOX has been parsed.
+func (q *geosearch) hasCenterOrShape() bool {
+	return q.fromMember || q.fromPlace || q.byRadius || q.byBox
 }

@@ -104,7 +104,8 @@ func (o *zaddOptions) next(old float64, found bool, score float64) (next float64
 		score += old
 	}
 	// Only an increment can result in NaN, which passes both comparisons. The caller rejects it.
-	if o.nx || o.lt && score >= old || o.gt && score <= old {
+	wrongDirection := o.lt && score >= old || o.gt && score <= old
+	if o.nx || wrongDirection {
 		return 0, false
 	}
 	return score, true

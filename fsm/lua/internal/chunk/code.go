@@ -59,7 +59,8 @@ func NumberBlocks(p *lua.FunctionProto) {
 		}
 		table := registerOf(inst)
 		before := p.Code[pc-1]
-		afterKey := registerOf(before) == table && (opcode(before) == lua.OP_SETTABLE || opcode(before) == lua.OP_SETTABLEKS)
+		setsKey := opcode(before) == lua.OP_SETTABLE || opcode(before) == lua.OP_SETTABLEKS
+		afterKey := setsKey && registerOf(before) == table
 		switch block := inst >> 9 & 0x1ff; {
 		case block != 0:
 			last[table] = block

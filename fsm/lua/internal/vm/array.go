@@ -37,7 +37,11 @@ func Growth(table *lua.LTable, k lua.LNumber) int {
 	t := TableOf(table)
 	n := len(t.Array)
 	near := k > lua.LNumber(n) && k <= lua.LNumber(max(n+nearEnd, nearStart+nearPerKey*t.Keys()))
-	if !near || k != lua.LNumber(int(k)) || len(t.keys) > 0 && !IsNil(Get(table, k)) {
+	if !near || k != lua.LNumber(int(k)) {
+		return 0
+	}
+	alreadySet := len(t.keys) > 0 && !IsNil(Get(table, k))
+	if alreadySet {
 		return 0
 	}
 	return int(k) - n

@@ -119,8 +119,14 @@ func (p *cborParser) simple(h cborHead) error {
 func (p *cborParser) container(tag byte, count uint64, nesting int) error {
 	at := p.begin(tag)
 	for range count {
-		if tag == tagObject && (len(p.rest) == 0 || p.rest[0]>>5 != cborText || p.value(nesting) != nil) {
-			return errMalformed
+		if tag == tagObject {
+			hasName := len(p.rest) > 0 && p.rest[0]>>5 == cborText
+			if !hasName {
+				return errMalformed
+			}
+			if err := p.value(nesting); err != nil {
+				return errMalformed
+			}
 		}
 		if err := p.value(nesting); err != nil {
 			return err

@@ -32,7 +32,8 @@ func Identical(a, b Node, m Meter) bool { return equal(a, b, true, m) }
 func equal(a, b Node, sameKinds bool, m Meter) bool {
 	if !a.IsContainer() || a.Kind() != b.Kind() {
 		order, ok := Compare(a, b, m)
-		return ok && order == 0 && (!sameKinds || a.Kind() == b.Kind())
+		kindsMatch := !sameKinds || a.Kind() == b.Kind()
+		return ok && order == 0 && kindsMatch
 	}
 	m.Spend(a.WorkLen() + b.WorkLen())
 	if a.Len() != b.Len() {

@@ -135,7 +135,10 @@ func (r *run) seek(l layout, name []byte) (skipped int) {
 
 // sameName compares the last bytes first, because the names in an object often begin alike.
 func sameName(a, b []byte) bool {
-	return len(a) == len(b) && (len(a) == 0 || a[len(a)-1] == b[len(a)-1] && string(a) == string(b))
+	if len(a) != len(b) {
+		return false
+	}
+	return len(a) == 0 || a[len(a)-1] == b[len(a)-1] && string(a) == string(b)
 }
 
 func (r run) count(l layout) int { return r.skip(l, len(r.data)) }

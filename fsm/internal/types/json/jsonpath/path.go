@@ -40,7 +40,10 @@ type segment struct {
 
 // IsLegacy reports whether a path is a legacy path.
 func IsLegacy(text []byte) bool {
-	return len(text) == 0 || text[0] != '$' || len(text) > 1 && text[1] != '.' && text[1] != '['
+	if len(text) == 0 || text[0] != '$' {
+		return true
+	}
+	return len(text) > 1 && text[1] != '.' && text[1] != '['
 }
 
 // IsRoot reports whether a path is "$" or ".".

@@ -41,7 +41,8 @@ func (s *scanner) accept(token string) bool {
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
 func isNameByte(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || isDigit(c) || strings.IndexByte("_-:$#%+/^`~", c) >= 0
+	letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
+	return letter || isDigit(c) || strings.IndexByte("_-:$#%+/^`~", c) >= 0
 }
 
 // name reads a name without quotes, or returns nil.

@@ -110,7 +110,9 @@ func (n comparison) eval(ev *evaluation) (Value, error) {
 // compareOperands is the order of the operators. Beside a number the other value is converted to one, which may fail. As in Redis,
 // NaN is equal to every number.
 func compareOperands(a, b Value) (order int, ok bool) {
-	if a.kind == KindNull || b.kind == KindNull || a.kind != KindNumber && b.kind != KindNumber {
+	hasNull := a.kind == KindNull || b.kind == KindNull
+	hasNumber := a.kind == KindNumber || b.kind == KindNumber
+	if hasNull || !hasNumber {
 		return Compare(a, b), true
 	}
 	x, okX := a.Float()

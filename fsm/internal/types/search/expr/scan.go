@@ -97,7 +97,10 @@ func unescape(s string) string {
 
 // isEscape reports whether s[i] is a backslash before punctuation or white space.
 func isEscape(s string, i int) bool {
-	return s[i] == '\\' && i+1 < len(s) && (!isWord(s[i+1]) || s[i+1] == '_')
+	if s[i] != '\\' || i+1 >= len(s) {
+		return false
+	}
+	return !isWord(s[i+1]) || s[i+1] == '_'
 }
 
 func isSpace(c byte) bool { return c <= ' ' }

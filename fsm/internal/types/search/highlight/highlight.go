@@ -94,8 +94,12 @@ func (o Summary) choose(matches []Span) []fragment {
 	return all
 }
 
-func isSeparator(r rune) bool { return r <= ' ' || r < 0x80 && r != '_' && text.IsPunctuation(byte(r)) }
-func isLetter(r rune) bool    { return !isSeparator(r) }
+func isSeparator(r rune) bool {
+	punctuation := r < 0x80 && r != '_' && text.IsPunctuation(byte(r))
+	return r <= ' ' || punctuation
+}
+
+func isLetter(r rune) bool { return !isSeparator(r) }
 
 // wordsStart returns where the first whole word of s[from:to] begins.
 func wordsStart(s string, from, to int) int {

@@ -112,7 +112,8 @@ func (l *lexer) scanTerm(s string) (token, int) {
 
 // quotedSize returns the size of the quoted text with which s begins, or 0.
 func (l *lexer) quotedSize(s string) int {
-	if l.dialect1 || s == "" || s[0] != '"' && s[0] != '\'' || strings.Contains(l.unclosed, s[:1]) {
+	hasQuote := s != "" && (s[0] == '"' || s[0] == '\'')
+	if l.dialect1 || !hasQuote || strings.Contains(l.unclosed, s[:1]) {
 		return 0
 	}
 	for i := 1; i < len(s); i++ {
@@ -177,7 +178,10 @@ func wordSize(s string) (n int) {
 }
 
 func beginsWithEscape(s string) bool {
-	return len(s) > 1 && s[0] == '\\' && (text.IsPunctuation(s[1]) || strings.IndexByte(text.Spaces, s[1]) >= 0)
+	if len(s) < 2 || s[0] != '\\' {
+		return false
+	}
+	return text.IsPunctuation(s[1]) || strings.IndexByte(text.Spaces, s[1]) >= 0
 }
 
 // unescape removes the backslashes before punctuation and white space.

@@ -40,7 +40,8 @@ func (s *fieldSet) parse(option string, a *arguments) {
 
 func (s fieldSet) has(f *schema.Field) bool {
 	_, named := slices.BinarySearch(s.names, f.Name)
-	return s.given && f.Kind == schema.Text && (named || len(s.names) == 0)
+	selected := named || len(s.names) == 0
+	return s.given && f.Kind == schema.Text && selected
 }
 
 func (d *decoration) given() bool { return d.marked.given || d.shortened.given }
@@ -92,7 +93,10 @@ func (d *decoration) check(def *schema.Definition, plan *pipeline.Plan, b *pipel
 // decorate applies the options to the value of a field, which is nil if the index does not have it.
 func (l *loader) decorate(f *schema.Field, v expr.Value) expr.Value {
 	d := &l.decoration
-	if f == nil || v.Kind() != expr.KindString || !d.marked.has(f) && !d.shortened.has(f) {
+	if f == nil || v.Kind() != expr.KindString {
+		return v
+	}
+	if !d.marked.has(f) && !d.shortened.has(f) {
 		return v
 	}
 	var matches []highlight.Span

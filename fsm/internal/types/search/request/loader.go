@@ -252,8 +252,14 @@ func (l *loader) hashContent() expr.Value {
 // omits reports whether the content leaves out a field of a hash: because the row has that name already, or as Redis does with the
 // language, the score and the payload.
 func (l *loader) omits(name string) bool {
-	return l.plan.HasInput(name) || slices.Contains(l.query.Distances(), name) ||
-		name != "" && (name == l.def.LanguageField.Identifier || name == l.def.ScoreField.Identifier || name == l.def.PayloadField.Identifier)
+	if l.plan.HasInput(name) || slices.Contains(l.query.Distances(), name) {
+		return true
+	}
+	switch name {
+	case l.def.LanguageField.Identifier, l.def.ScoreField.Identifier, l.def.PayloadField.Identifier:
+		return name != ""
+	}
+	return false
 }
 
 // textField returns the first TEXT field that indexes a field of a hash, or nil.

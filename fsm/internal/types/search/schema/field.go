@@ -56,7 +56,8 @@ func (d *Definition) parseField(a *arguments) Field {
 	}
 	for f.parseOption(a) {
 	}
-	f.Unnormalized = f.Sortable && (f.Unnormalized || f.CaseSensitive || f.Kind == Numeric || d.OnJSON)
+	implied := f.CaseSensitive || f.Kind == Numeric || d.OnJSON
+	f.Unnormalized = f.Sortable && (f.Unnormalized || implied)
 	return f
 }
 

@@ -188,7 +188,11 @@ func (e *editor) rescue(id uint32, near []candidate, layer int) {
 // offer adds a link if it can. If the source then has too many, it keeps the best ones.
 func (e *editor) offer(from, to uint32, layer int) {
 	full := len(e.out(from, layer)) == e.maxOut(layer)
-	if !e.canLink(from, to, layer) || full && e.walk.exhausted() || !e.admit(from, to, layer) {
+	if !e.canLink(from, to, layer) || full && e.walk.exhausted() {
+		return
+	}
+	admitted := e.admit(from, to, layer)
+	if !admitted {
 		return
 	}
 	e.link(from, to, layer, true)

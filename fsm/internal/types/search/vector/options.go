@@ -130,8 +130,9 @@ func (o Options) WithDefaults() Options {
 func (o Options) Check() error {
 	m, efConstruction, efRuntime := o.Algorithm.OptionNames()
 	o = o.WithDefaults()
+	limitsElement := o.Algorithm == Vamana || o.Compressed
 	switch {
-	case (o.Algorithm == Vamana || o.Compressed) && o.Element != Float32 && o.Element != Float16:
+	case limitsElement && o.Element != Float32 && o.Element != Float16:
 		return errVamanaElement
 	case o.Dim < 1 || o.Dim > MaxDim:
 		return errRange(o.Algorithm, "DIM", 1, MaxDim)

@@ -70,7 +70,10 @@ func Load(o Options, pieces [][]byte, vectorsOf func(doc uint32) []Vector) (*Ind
 		}
 		x.store(doc, vectors)
 	}
-	valid := x.graph == nil || x.loadNodes(r) && x.loadOwners() && x.graph.loadLinks(r)
+	valid := true
+	if x.graph != nil {
+		valid = x.loadNodes(r) && x.loadOwners() && x.graph.loadLinks(r)
+	}
 	if !valid || r.outOfRange || !r.Done() {
 		return nil, errDamaged
 	}
