@@ -105,14 +105,15 @@ func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 		kind := r.Byte()
 		name := r.Bytes()
 		body := wire.NewReader(r.Bytes())
-		if r.Failed() || !readSection(s, m, kind, name, &body) || !body.Done() {
+		if r.Failed() || !s.readSection(m, kind, name, &body) || !body.Done() {
 			return formatError("damaged producers or active times")
 		}
 	}
 	return nil
 }
 
-func readSection(s *Stream, m *value.Memory, kind byte, name []byte, body *wire.Reader) bool {
+// readSection reads the body of one section into the stream, and reports whether it is valid.
+func (s *Stream) readSection(m *value.Memory, kind byte, name []byte, body *wire.Reader) bool {
 	switch kind {
 	case sectionTotals:
 		retention, ok := idempotence.NewRetention(body.Uvarint(), body.Uvarint())
