@@ -182,8 +182,8 @@ func (s *selector) addCommand(r rule) {
 	if there {
 		s.remove(at)
 	}
-	for _, part := range x.below[r.name] {
-		s.remove(part)
+	for _, narrower := range x.below[r.name] {
+		s.remove(narrower)
 	}
 	delete(x.below, r.name)
 	x.add(r, len(s.commands))

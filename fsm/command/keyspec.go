@@ -134,9 +134,9 @@ type FindKeys struct {
 }
 
 // Keys joins several declarations.
-func Keys(parts ...[]KeySpec) []KeySpec {
+func Keys(lists ...[]KeySpec) []KeySpec {
 	var specs []KeySpec
-	for _, p := range parts {
+	for _, p := range lists {
 		specs = append(specs, p...)
 	}
 	return specs

@@ -83,16 +83,16 @@ type area struct{ west, east, south, north float64 }
 
 // cellAt returns the cell that contains a point, in a grid of latitudes from -maxLatitude to maxLatitude.
 func cellAt(p Point, maxLatitude float64, step int) cell {
-	part := func(x, most float64) uint64 {
+	coordinate := func(x, most float64) uint64 {
 		return uint64(uint32((x + most) / (2 * most) * float64(uint64(1)<<step)))
 	}
-	return cell{interleave(part(p.Latitude, maxLatitude)) | interleave(part(p.Longitude, MaxLongitude))<<1, step}
+	return cell{interleave(coordinate(p.Latitude, maxLatitude)) | interleave(coordinate(p.Longitude, MaxLongitude))<<1, step}
 }
 
 func (c cell) area() (a area) {
 	edges := func(n uint64, most float64) (low, high float64) {
-		parts := float64(uint64(1) << c.step)
-		return -most + float64(float64(n)/parts*(2*most)), -most + float64(float64(n+1)/parts*(2*most))
+		divisions := float64(uint64(1) << c.step)
+		return -most + float64(float64(n)/divisions*(2*most)), -most + float64(float64(n+1)/divisions*(2*most))
 	}
 	a.south, a.north = edges(deinterleave(c.bits), MaxLatitude)
 	a.west, a.east = edges(deinterleave(c.bits>>1), MaxLongitude)

@@ -191,18 +191,18 @@ func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
 		return b, false, nil
 	}
 	var room [5]byte
-	parts := room[:0]
+	replacement := room[:0]
 	if head := index - first; head > 0 {
-		parts = appendRun(parts, old.value, head)
+		replacement = appendRun(replacement, old.value, head)
 	}
-	parts = appendRun(parts, n, 1)
+	replacement = appendRun(replacement, n, 1)
 	if tail := first + old.length - index - 1; tail > 0 {
-		parts = appendRun(parts, old.value, tail)
+		replacement = appendRun(replacement, old.value, tail)
 	}
-	if more := len(parts) - old.size; more > 0 && len(b)+more > most {
+	if more := len(replacement) - old.size; more > 0 && len(b)+more > most {
 		return raiseAsDense(b, index, n)
 	}
-	b = mergeRuns(slices.Replace(b, at, at+old.size, parts...), before)
+	b = mergeRuns(slices.Replace(b, at, at+old.size, replacement...), before)
 	InvalidateCount(b)
 	return b, true, nil
 }

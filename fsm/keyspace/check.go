@@ -118,7 +118,7 @@ func (db *Database) indexed(d deadline, field bool) bool {
 	if _, ok := index.Get(d); ok || !db.pauses(d.slot) {
 		return ok
 	}
-	index = db.part.parked
+	index = db.partition.parked
 	if field {
 		index = db.fields.parked
 	}

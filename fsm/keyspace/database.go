@@ -29,7 +29,7 @@ type Database struct {
 	slots     []table.Table               // by hash slot; nil before the first key
 	blocks    [slotCount / slotsBlock]int // without hidden keys
 	keys      int                         // with hidden keys
-	part      *partition                  // nil until slots are restricted
+	partition *partition                  // nil until slots are restricted
 	objects   objects
 	deadlines *btree.BTreeG[deadline] // of keys
 	fields    fieldIndex              // deadlines of fields of hashes
@@ -71,8 +71,8 @@ func New(seed uint64) *Database {
 
 // Len returns the number of keys. Keys that have expired and are not deleted yet count; hidden keys do not.
 func (db *Database) Len() int {
-	if db.part != nil {
-		return db.keys - db.part.hiddenKeys
+	if db.partition != nil {
+		return db.keys - db.partition.hiddenKeys
 	}
 	return db.keys
 }
@@ -169,10 +169,10 @@ func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
 
 // ScanToHidden is Scan, but does not pass over hidden slots. At the first one it returns the cursor of that slot.
 func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint64 {
-	if db.part == nil || cursor>>32 >= slotCount {
+	if db.partition == nil || cursor>>32 >= slotCount {
 		return db.Scan(cursor, count, visit)
 	}
-	end, found := db.part.hidden.Next(int(cursor >> 32))
+	end, found := db.partition.hidden.Next(int(cursor >> 32))
 	if !found {
 		return db.Scan(cursor, count, visit)
 	}

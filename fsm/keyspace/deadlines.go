@@ -36,8 +36,8 @@ func (db *Database) moveDeadline(ref Ref, at int64) {
 
 // Expires returns the number of keys that have a deadline, without hidden ones.
 func (db *Database) Expires() int {
-	if db.part != nil {
-		return db.storedExpires() - db.part.hiddenExpires
+	if db.partition != nil {
+		return db.storedExpires() - db.partition.hiddenExpires
 	}
 	return db.deadlines.Len()
 }
@@ -64,7 +64,7 @@ func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int 
 		}
 		if db.pauses(d.slot) {
 			db.deadlines.Delete(d)
-			db.part.parked.Set(d)
+			db.partition.parked.Set(d)
 			continue
 		}
 		ref := db.refOf(d)
@@ -103,7 +103,7 @@ func (db *Database) keyDueAfter(now int64) (at int64) {
 // NthExpiring returns the key that has n others before it in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
 // it returns a key near that share of the order, and prefers one that is not paused.
 func (db *Database) NthExpiring(n int) Ref {
-	if db.part != nil {
+	if db.partition != nil {
 		return db.refOf(db.nearActive(db.nthDeadline(int(int64(n) * int64(db.storedExpires()) / int64(db.Expires())))))
 	}
 	d, _ := db.deadlines.GetAt(n)

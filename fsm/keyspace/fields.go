@@ -57,8 +57,8 @@ func (x *fieldIndex) count(slot uint16, n int32) {
 // ExpiringHashes returns the number of hashes in which a field has a deadline, without those of hidden slots.
 func (db *Database) ExpiringHashes() int {
 	n := len(db.fields.at)
-	if n > 0 && db.part != nil && db.part.hiddenKeys > 0 {
-		for slot := range db.part.hidden.Slots() {
+	if n > 0 && db.partition != nil && db.partition.hiddenKeys > 0 {
+		for slot := range db.partition.hidden.Slots() {
 			n -= int(db.fields.bySlot[slot])
 		}
 	}

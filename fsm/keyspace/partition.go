@@ -29,13 +29,13 @@ type partition struct {
 // Restrict hides the slots that are not visible, and pauses those that are not active. The active slots must be visible. The first
 // call that restricts anything visits all deadlines.
 func (db *Database) Restrict(visible, active slots.Set) {
-	if db.part == nil {
+	if db.partition == nil {
 		if active == slots.All() {
 			return
 		}
 		db.Partition()
 	}
-	p := db.part
+	p := db.partition
 	hidden := slots.All().Minus(visible)
 	paused := slots.All().Minus(active)
 	for slot := range hidden.Minus(p.hidden).Slots() {
@@ -55,10 +55,10 @@ func (db *Database) Restrict(visible, active slots.Set) {
 
 // Partition does the work of the first Restrict in advance.
 func (db *Database) Partition() {
-	if db.part != nil {
+	if db.partition != nil {
 		return
 	}
-	db.part = &partition{parked: db.newIndex()}
+	db.partition = &partition{parked: db.newIndex()}
 	db.fields.parked = db.newIndex()
 	db.fields.bySlot = new([slotCount]int32)
 	db.fields.order.Scan(func(d deadline) bool {
@@ -67,7 +67,7 @@ func (db *Database) Partition() {
 	})
 	db.producers.parked = db.newIndex()
 	db.deadlines.Scan(func(d deadline) bool {
-		db.part.expires[d.slot]++
+		db.partition.expires[d.slot]++
 		return true
 	})
 }
@@ -80,8 +80,8 @@ func (db *Database) newIndex() *btree.BTreeG[deadline] {
 func (db *Database) countHidden(slot, sign int) {
 	n := sign * db.StoredIn(slot)
 	db.blocks[slot/slotsBlock] -= n
-	db.part.hiddenKeys += n
-	db.part.hiddenExpires += sign * int(db.part.expires[slot])
+	db.partition.hiddenKeys += n
+	db.partition.hiddenExpires += sign * int(db.partition.expires[slot])
 }
 
 func unpark(from, to *btree.BTreeG[deadline], resumed *slots.Set) {
@@ -93,19 +93,21 @@ func unpark(from, to *btree.BTreeG[deadline], resumed *slots.Set) {
 	}
 }
 
-func (db *Database) hides(slot int) bool { return db.part != nil && db.part.hidden.Has(slot) }
+func (db *Database) hides(slot int) bool { return db.partition != nil && db.partition.hidden.Has(slot) }
 
-func (db *Database) pauses(slot uint16) bool { return db.part != nil && db.part.paused.Has(int(slot)) }
+func (db *Database) pauses(slot uint16) bool {
+	return db.partition != nil && db.partition.paused.Has(int(slot))
+}
 
 // Hidden reports whether the slot of a key is hidden. ref is a result of Find, whether that has found the key or not.
 func (db *Database) Hidden(ref Ref) bool { return db.hides(int(ref.slot)) }
 
 // HiddenSlots returns the hidden slots, or nil if none of them has keys. The caller must not change the result.
 func (db *Database) HiddenSlots() *slots.Set {
-	if db.part == nil || db.part.hiddenKeys == 0 {
+	if db.partition == nil || db.partition.hiddenKeys == 0 {
 		return nil
 	}
-	return &db.part.hidden
+	return &db.partition.hidden
 }
 
 // Paused is Hidden for paused slots.
@@ -140,7 +142,7 @@ func (db *Database) ScanStored(cursor uint64, visit func(Ref)) uint64 {
 func (db *Database) countKey(slot uint16, n int) {
 	db.keys += n
 	if db.hides(int(slot)) {
-		db.part.hiddenKeys += n
+		db.partition.hiddenKeys += n
 	} else {
 		db.blocks[slot/slotsBlock] += n
 	}
@@ -149,15 +151,15 @@ func (db *Database) countKey(slot uint16, n int) {
 // addDeadline adds the deadline of a key to the index.
 func (db *Database) addDeadline(d deadline) {
 	db.deadlines.Set(d)
-	if db.part != nil {
-		db.part.countDeadline(d.slot, 1)
+	if db.partition != nil {
+		db.partition.countDeadline(d.slot, 1)
 	}
 }
 
 // removeDeadline removes the deadline of a key from the index that has it.
 func (db *Database) removeDeadline(d deadline) {
 	_, found := db.deadlines.Delete(d)
-	if p := db.part; p != nil {
+	if p := db.partition; p != nil {
 		if !found {
 			p.parked.Delete(d)
 		}
@@ -174,10 +176,10 @@ func (p *partition) countDeadline(slot uint16, n int) {
 
 // parkedLen returns the number of keys whose deadline is parked.
 func (db *Database) parkedLen() int {
-	if db.part == nil {
+	if db.partition == nil {
 		return 0
 	}
-	return db.part.parked.Len()
+	return db.partition.parked.Len()
 }
 
 // storedExpires is Expires with the hidden keys.
@@ -188,7 +190,7 @@ func (db *Database) nthDeadline(n int) (d deadline) {
 	if parked := db.parkedLen(); n >= parked {
 		d, _ = db.deadlines.GetAt(n - parked)
 	} else {
-		d, _ = db.part.parked.GetAt(n)
+		d, _ = db.partition.parked.GetAt(n)
 	}
 	return d
 }

@@ -42,8 +42,8 @@ func (db *Database) Freeze() *View {
 // FreezeVisible is Freeze for a view without the hidden slots.
 func (db *Database) FreezeVisible() *View {
 	v := db.Freeze()
-	if db.part != nil {
-		v.omitted = db.part.hidden
+	if db.partition != nil {
+		v.omitted = db.partition.hidden
 		v.keys = db.Len()
 		v.expires = db.Expires()
 	}
@@ -56,9 +56,9 @@ func (db *Database) FreezeReadable() (*View, *Database) {
 	v := db.Freeze()
 	frozen := &Database{mem: value.NewMemory(v.cells.Arena(), db.mem.Seed), slots: v.slots, blocks: db.blocks, keys: db.keys,
 		objects: v.objects, deadlines: db.deadlines.Copy()}
-	if db.part != nil {
-		frozen.part = new(*db.part)
-		frozen.part.parked = db.part.parked.Copy()
+	if db.partition != nil {
+		frozen.partition = new(*db.partition)
+		frozen.partition.parked = db.partition.parked.Copy()
 	}
 	return v, frozen
 }

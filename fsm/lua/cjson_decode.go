@@ -304,7 +304,7 @@ func (d *jsonDecoder) stringValue(s string) lua.LValue {
 		return d.engine.room.jsonKeys.Value(s)
 	}
 	d.count(stringSize + len(s))
-	return d.engine.copyPart(s)
+	return d.engine.copySubstring(s)
 }
 
 // plainLength returns the number of bytes before the first quote or backslash.

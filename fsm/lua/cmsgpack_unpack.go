@@ -164,7 +164,7 @@ func (u *msgpackReader) long(head byte) lua.LValue {
 func (u *msgpackReader) text(length int) lua.LValue {
 	s := u.take(length)
 	u.count(stringSize)
-	return u.copyPart(s)
+	return u.copySubstring(s)
 }
 
 // arrayOf decodes the elements of an array. A nil element leaves a hole.

@@ -45,7 +45,7 @@ type aggregate struct {
 // addValue adds a value as the reply or as an element of the innermost aggregate.
 func (s *commandReply) addValue(v lua.LValue, size int) {
 	s.cost += int64(size)
-	s.countPart(size)
+	s.countElement(size)
 	if len(s.open) == 0 {
 		s.result = v
 		return
@@ -58,10 +58,10 @@ func (s *commandReply) addValue(v lua.LValue, size int) {
 	s.closeComplete()
 }
 
-// countPart counts the steps of creating an element.
-func (s *commandReply) countPart(size int) {
+// countElement counts the steps of creating an element.
+func (s *commandReply) countElement(size int) {
 	if s.countAll {
-		s.steps += int64(stepsOfPart + size/bytesPerStep)
+		s.steps += int64(stepsOfElement + size/bytesPerStep)
 	}
 }
 
@@ -98,15 +98,15 @@ func (s *commandReply) closeComplete() {
 
 // beginAggregate opens an aggregate. It is stored as an element of the outer one immediately, and counted there
 // when it is complete.
-func (s *commandReply) beginAggregate(kind byte, parts int, field string) {
+func (s *commandReply) beginAggregate(kind byte, elements int, field string) {
 	room := 0
 	if kind == '*' && s.countAll { // without it, the capacity counts as memory
-		room = min(parts, int((s.maxCost-s.cost)/valueSize))
+		room = min(elements, int((s.maxCost-s.cost)/valueSize))
 	}
 	inner := vm.NewTable(room, 0)
 	outer := inner
 	s.cost += tableSize
-	s.countPart(tableSize)
+	s.countElement(tableSize)
 	if field != "" {
 		outer = vm.NewTable(0, 1)
 		vm.Set(outer, lua.LString(field), inner)
@@ -117,7 +117,7 @@ func (s *commandReply) beginAggregate(kind byte, parts int, field string) {
 	} else if s.cost <= s.maxCost {
 		s.open[len(s.open)-1].put(outer, s.large)
 	}
-	s.open = append(s.open, aggregate{table: inner, kind: kind, missing: parts})
+	s.open = append(s.open, aggregate{table: inner, kind: kind, missing: elements})
 	s.closeComplete()
 }
 

@@ -31,7 +31,7 @@ const (
 	stepsOfDirective = 8   // a conversion of string.format
 	stepsOfDigits    = 200 // a number with more digits than a float64 has, or with a large exponent
 	stepsOfNumber    = 8   // converting a number with a fraction to text
-	stepsOfPart      = 4   // an element of a reply
+	stepsOfElement   = 4   // an element of a reply
 )
 
 // Amounts that count as one step.
@@ -97,9 +97,9 @@ func (e *Engine) countOrdering(L *lua.LState, a, b lua.LValue) {
 		return
 	}
 	u, _ := b.(lua.LString)
-	const part = 1 << 12
+	const chunkSize = 1 << 12
 	for len(s) > 0 && len(u) > 0 {
-		n := min(len(s), len(u), part)
+		n := min(len(s), len(u), chunkSize)
 		if s[:n] != u[:n] {
 			n = commonPrefix(string(s[:n]), string(u[:n]))
 			e.countSteps(L, n/scannedBytesPerStep)

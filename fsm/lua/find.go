@@ -58,10 +58,10 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 }
 
 // findPlain is strings.Index in pieces.
-func findPlain(s, part string) int {
-	step := max(pieceSize, len(part))
+func findPlain(s, substring string) int {
+	step := max(pieceSize, len(substring))
 	for from := 0; from <= len(s); from += step {
-		if at := strings.Index(s[from:min(len(s), from+step+len(part))], part); at >= 0 {
+		if at := strings.Index(s[from:min(len(s), from+step+len(substring))], substring); at >= 0 {
 			return from + at
 		}
 	}

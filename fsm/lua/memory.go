@@ -27,9 +27,9 @@ type memoryWalk struct {
 // Shorter ones count for each reference, since remembering them would cost more.
 const largeString = vm.LongString
 
-// copyPart returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
+// copySubstring returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
 // feature level 2 it counts once, however often it is taken.
-func (e *Engine) copyPart(s string) lua.LValue {
+func (e *Engine) copySubstring(s string) lua.LValue {
 	if len(s) < largeString || e.limits.CountRest {
 		return vm.NewString(s)
 	}

@@ -308,10 +308,10 @@ func (m *matcher) matchBackreference(s int, digit byte) int {
 		m.e.fail(m.L, "invalid capture index")
 	}
 	c := m.captures[i]
-	part := m.subject[c.from : c.from+max(0, c.length)]
-	m.e.countSteps(m.L, len(part)/bytesPerStep)
-	if strings.HasPrefix(m.subject[s:], part) {
-		return s + len(part)
+	captured := m.subject[c.from : c.from+max(0, c.length)]
+	m.e.countSteps(m.L, len(captured)/bytesPerStep)
+	if strings.HasPrefix(m.subject[s:], captured) {
+		return s + len(captured)
 	}
 	return -1
 }
@@ -322,7 +322,7 @@ func (m *matcher) capture(i, s, end int) lua.LValue {
 		if i != 0 {
 			m.e.fail(m.L, "invalid capture index")
 		}
-		return m.copyPart(s, end)
+		return m.copySubstring(s, end)
 	}
 	switch c := m.captures[i]; c.length {
 	case captureOpen:
@@ -330,13 +330,13 @@ func (m *matcher) capture(i, s, end int) lua.LValue {
 	case capturePosition:
 		return lua.LNumber(c.from + 1)
 	default:
-		return m.copyPart(c.from, c.from+c.length)
+		return m.copySubstring(c.from, c.from+c.length)
 	}
 	return lua.LNil
 }
 
-// copyPart returns a copy of a part of the subject. A substring would keep the whole subject in memory.
-func (m *matcher) copyPart(from, to int) lua.LString {
+// copySubstring returns a copy of a part of the subject. A substring would keep the whole subject in memory.
+func (m *matcher) copySubstring(from, to int) lua.LString {
 	m.e.countMemory(m.L, stringSize+to-from)
 	m.e.countSteps(m.L, (to-from)/bytesPerStep)
 	return lua.LString(vm.Copy(m.subject[from:to]))

@@ -130,7 +130,7 @@ func redisErrorReply(e *Engine, L *lua.LState) int {
 	e.countMemoryLevel1(L, len(text))
 	line := normalizeError(strings.TrimPrefix(string(text), "-"))
 	if len(line) < len(text) {
-		line = e.copyPart(line).String()
+		line = e.copySubstring(line).String()
 	}
 	L.Push(e.errorReply(L, line))
 	return 1

@@ -27,8 +27,8 @@ func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	}
 }
 
-// countReplyPart counts a part of a reply, and reports whether the run may continue.
-func (e *Engine) countReplyPart(steps, bytes int) bool {
+// countReplyElement counts a part of a reply, and reports whether the run may continue.
+func (e *Engine) countReplyElement(steps, bytes int) bool {
 	e.steps -= int64(steps)
 	e.temporaryBytes += int64(bytes)
 	if e.temporaryBytes > e.limits.Memory {
@@ -39,12 +39,12 @@ func (e *Engine) countReplyPart(steps, bytes int) bool {
 	return e.steps >= e.checkpoint || e.mayContinue()
 }
 
-// countReplyString is countReplyPart for a string. A reply may contain the same one many times.
+// countReplyString is countReplyElement for a string. A reply may contain the same one many times.
 func (e *Engine) countReplyString(s string) bool {
 	if !e.limits.CountAll {
-		return e.countReplyPart(0, 0)
+		return e.countReplyElement(0, 0)
 	}
-	return e.countReplyPart(stepsOfPart+len(s)/bytesPerStep, stringSize+len(s))
+	return e.countReplyElement(stepsOfElement+len(s)/bytesPerStep, stringSize+len(s))
 }
 
 // countReply counts each element of a reply, and reports whether the run may continue.
@@ -58,7 +58,7 @@ func (e *Engine) countReply(v lua.LValue, depth int) bool {
 		bytes = 2 * valueSize
 	}
 	t, isTable := v.(*lua.LTable)
-	if fits := e.countReplyPart(0, bytes); !fits || !isTable || depth >= maxReplyDepth {
+	if fits := e.countReplyElement(0, bytes); !fits || !isTable || depth >= maxReplyDepth {
 		return fits
 	}
 	if !e.countReplyText(t) {
@@ -71,11 +71,11 @@ func (e *Engine) countReply(v lua.LValue, depth int) bool {
 		return e.countReplyKeys(inner, depth, false)
 	}
 	for i := 1; ; i++ {
-		part := t.RawGetInt(i)
-		if part == lua.LNil {
+		element := t.RawGetInt(i)
+		if element == lua.LNil {
 			return true
 		}
-		if !e.countReply(part, depth+1) {
+		if !e.countReply(element, depth+1) {
 			return false
 		}
 	}
@@ -86,7 +86,7 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 	if !e.limits.CountAll {
 		return true
 	}
-	e.steps -= stepsOfPart
+	e.steps -= stepsOfElement
 	if inner, ok := vm.Field(t, "verbatim_string").(*lua.LTable); ok {
 		t = inner
 	}
@@ -95,7 +95,7 @@ func (e *Engine) countReplyText(t *lua.LTable) bool {
 			return false
 		}
 	}
-	return e.countReplyPart(0, 0)
+	return e.countReplyElement(0, 0)
 }
 
 func (e *Engine) countReplyKeys(t *lua.LTable, depth int, values bool) bool {

@@ -37,8 +37,8 @@ type Script struct {
 // Digest returns the SHA-1 of a source in hexadecimal, by which EVALSHA identifies it.
 func Digest(source []byte) string {
 	sum := sha1.New()
-	for part := range slices.Chunk(source, pieceSize) {
-		sum.Write(part)
+	for piece := range slices.Chunk(source, pieceSize) {
+		sum.Write(piece)
 	}
 	return hex.EncodeToString(sum.Sum(make([]byte, 0, sha1.Size)))
 }

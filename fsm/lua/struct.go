@@ -250,7 +250,7 @@ func (u *unpacker) element() {
 			size = u.previous()
 			u.need(size)
 		}
-		u.push(u.copyPart(u.data[u.at : u.at+size]))
+		u.push(u.copySubstring(u.data[u.at : u.at+size]))
 	case letter == 's':
 		length := strings.IndexByte(u.data[u.at:], 0)
 		u.engine.countStepsLevel1(u.L, length/hashedBytesPerStep)
@@ -258,7 +258,7 @@ func (u *unpacker) element() {
 			u.engine.countStepsLevel2(u.L, (len(u.data)-int(u.at))/hashedBytesPerStep)
 			u.engine.fail(u.L, "unfinished string in data")
 		}
-		u.push(u.copyPart(u.data[u.at : u.at+uint64(length)]))
+		u.push(u.copySubstring(u.data[u.at : u.at+uint64(length)]))
 		size = uint64(length) + 1
 	case letter != 'x':
 		u.control(letter)

@@ -26,13 +26,13 @@ func (h *temporaryMemory) count(n int) {
 // release ends the counting. It is deferred, since errors unwind the stack.
 func (h *temporaryMemory) release() { h.engine.heldBytes -= h.bytes }
 
-// copyPart returns a copy of a part of a string that the function reads. Without the copy the whole string would
+// copySubstring returns a copy of a part of a string that the function reads. Without the copy the whole string would
 // stay in memory.
-func (h *temporaryMemory) copyPart(s string) lua.LValue {
+func (h *temporaryMemory) copySubstring(s string) lua.LValue {
 	if h.engine.limits.CountRest {
 		h.count(len(s))
 	}
-	return h.engine.copyPart(s)
+	return h.engine.copySubstring(s)
 }
 
 // newTable does what Engine.newTable does, for a table that the script does not have yet.

@@ -17,11 +17,11 @@ func splitWords(line string) (words []string, ok bool) {
 				line = line[1:]
 				continue
 			}
-			part, rest, closed := unquoteWord(line)
+			unquoted, rest, closed := unquoteWord(line)
 			if !closed || rest != "" && clib.SkipSpace(rest) == 0 {
 				return nil, false
 			}
-			word = append(word, part...)
+			word = append(word, unquoted...)
 			line = rest
 		}
 		words = append(words, string(word))
@@ -29,13 +29,13 @@ func splitWords(line string) (words []string, ok bool) {
 }
 
 // unquoteWord reads a quoted part at the beginning of a line.
-func unquoteWord(line string) (part []byte, rest string, closed bool) {
+func unquoteWord(line string) (unquoted []byte, rest string, closed bool) {
 	quote := line[0]
 	for i := 1; i < len(line); i++ {
 		c := line[i]
 		switch {
 		case c == quote:
-			return part, line[i+1:], true
+			return unquoted, line[i+1:], true
 		case c != '\\' || i+1 == len(line):
 		case quote == '\'':
 			if line[i+1] == '\'' {
@@ -49,7 +49,7 @@ func unquoteWord(line string) (part []byte, rest string, closed bool) {
 			i++
 			c = escapedByte(line[i])
 		}
-		part = append(part, c)
+		unquoted = append(unquoted, c)
 	}
 	return nil, "", false
 }

@@ -37,34 +37,34 @@ func (r *Recorder) Reset() {
 	r.open = r.open[:0]
 }
 
-func (r *Recorder) part(text string, parts int) {
+func (r *Recorder) record(text string, elements int) {
 	r.out.WriteString(strings.Repeat("  ", len(r.open)))
 	r.out.WriteString(text)
 	r.out.WriteByte('\n')
 	if n := len(r.open); n > 0 {
 		r.open[n-1]--
 	}
-	if parts > 0 {
-		r.open = append(r.open, parts)
+	if elements > 0 {
+		r.open = append(r.open, elements)
 	}
 	for n := len(r.open); n > 0 && r.open[n-1] == 0; n-- {
 		r.open = r.open[:n-1]
 	}
 }
 
-func (r *Recorder) Status(s string)           { r.part("+"+s, 0) }
-func (r *Recorder) Error(text string)         { r.part("-"+text, 0) }
-func (r *Recorder) Int(n int64)               { r.part(":"+strconv.FormatInt(n, 10), 0) }
+func (r *Recorder) Status(s string)           { r.record("+"+s, 0) }
+func (r *Recorder) Error(text string)         { r.record("-"+text, 0) }
+func (r *Recorder) Int(n int64)               { r.record(":"+strconv.FormatInt(n, 10), 0) }
 func (r *Recorder) Bulk(b []byte)             { r.Text(string(b)) }
-func (r *Recorder) Text(s string)             { r.part(strconv.Quote(s), 0) }
-func (r *Recorder) Double(f float64)          { r.part(","+formatDouble(f), 0) }
-func (r *Recorder) BigNumber(digits string)   { r.part("("+digits, 0) }
-func (r *Recorder) Verbatim(format, t string) { r.part("="+format+":"+strconv.Quote(t), 0) }
-func (r *Recorder) Null()                     { r.part("_", 0) }
-func (r *Recorder) Array(n int)               { r.part("*"+strconv.Itoa(n), n) }
-func (r *Recorder) Map(n int)                 { r.part("%"+strconv.Itoa(n), 2*n) }
-func (r *Recorder) Set(n int)                 { r.part("~"+strconv.Itoa(n), n) }
-func (r *Recorder) Push(n int)                { r.part(">"+strconv.Itoa(n), n) }
+func (r *Recorder) Text(s string)             { r.record(strconv.Quote(s), 0) }
+func (r *Recorder) Double(f float64)          { r.record(","+formatDouble(f), 0) }
+func (r *Recorder) BigNumber(digits string)   { r.record("("+digits, 0) }
+func (r *Recorder) Verbatim(format, t string) { r.record("="+format+":"+strconv.Quote(t), 0) }
+func (r *Recorder) Null()                     { r.record("_", 0) }
+func (r *Recorder) Array(n int)               { r.record("*"+strconv.Itoa(n), n) }
+func (r *Recorder) Map(n int)                 { r.record("%"+strconv.Itoa(n), 2*n) }
+func (r *Recorder) Set(n int)                 { r.record("~"+strconv.Itoa(n), n) }
+func (r *Recorder) Push(n int)                { r.record(">"+strconv.Itoa(n), n) }
 func (r *Recorder) RESP3() bool               { return r.Protocol3 }
 
 // NullArray records a null array, which is a null in RESP3.
@@ -72,16 +72,16 @@ func (r *Recorder) NullArray() {
 	if r.Protocol3 {
 		r.Null()
 	} else {
-		r.part("*_", 0)
+		r.record("*_", 0)
 	}
 }
 
 // Bool records a boolean.
 func (r *Recorder) Bool(b bool) {
 	if b {
-		r.part("#t", 0)
+		r.record("#t", 0)
 	} else {
-		r.part("#f", 0)
+		r.record("#f", 0)
 	}
 }
 

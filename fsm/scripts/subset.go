@@ -1,11 +1,11 @@
 package scripts
 
 // Subset returns a cache that has only the scripts with the digests, and that later changes of c do not affect. It is only for Find.
-func (c *Cache) Subset(digests [][]byte) (part Cache) {
+func (c *Cache) Subset(digests [][]byte) (subset Cache) {
 	for _, digest := range digests {
 		if s := c.Find(digest); s != nil {
-			part.index(s, true)
+			subset.index(s, true)
 		}
 	}
-	return part
+	return subset
 }

@@ -129,15 +129,15 @@ func Parse(text string) (s Set, err error) {
 		return s, nil
 	}
 	next := 0 // the lowest slot that may follow
-	for part := range strings.SplitSeq(text, ",") {
-		from, to, isRange := strings.Cut(part, "-")
+	for field := range strings.SplitSeq(text, ",") {
+		from, to, isRange := strings.Cut(field, "-")
 		if !isRange {
 			to = from
 		}
 		first, errFirst := strconv.Atoi(from)
 		last, errLast := strconv.Atoi(to)
 		if errFirst != nil || errLast != nil || first < next || last < first || last >= Count {
-			return Set{}, fmt.Errorf("invalid slots %.20q: want slots from 0 to %d in ascending order, such as 0-99,200", part, Count-1)
+			return Set{}, fmt.Errorf("invalid slots %.20q: want slots from 0 to %d in ascending order, such as 0-99,200", field, Count-1)
 		}
 		for next = first; next <= last; next++ {
 			s.Add(next)

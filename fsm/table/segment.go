@@ -174,10 +174,10 @@ func homesOf(places int) int {
 
 // build returns a new segment with the entries in parts, which are in order and may contain gaps, and with room
 // for more entries. It does not change the parts.
-func build(depth uint8, epoch uint32, more int, parts ...[]uint64) segment {
+func build(depth uint8, epoch uint32, more int, sources ...[]uint64) segment {
 	count := 0
-	for _, part := range parts {
-		count += entries(part)
+	for _, source := range sources {
+		count += entries(source)
 	}
 	room := count + more
 	if room == 0 {
@@ -186,7 +186,7 @@ func build(depth uint8, epoch uint32, more int, parts ...[]uint64) segment {
 	p := gaps(placesFor(room))
 	homes := homesOf(len(p))
 	for homes > 1 {
-		over := layOut(nil, depth, homes, parts) + more + room/32 - len(p)
+		over := layOut(nil, depth, homes, sources) + more + room/32 - len(p)
 		if over <= 0 {
 			break
 		}
@@ -195,14 +195,14 @@ func build(depth uint8, epoch uint32, more int, parts ...[]uint64) segment {
 		// room for a few more entries before this happens again.
 		homes = max(1, homes-over-homes/16)
 	}
-	layOut(p, depth, homes, parts)
+	layOut(p, depth, homes, sources)
 	return segment{p[:homes], uint32(count), epoch}
 }
 
 // layOut writes the entries of all parts to p, unless p is nil, and returns the place after the last one.
-func layOut(p []uint64, depth uint8, homes int, parts [][]uint64) (end int) {
-	for _, part := range parts {
-		for _, v := range part {
+func layOut(p []uint64, depth uint8, homes int, sources [][]uint64) (end int) {
+	for _, source := range sources {
+		for _, v := range source {
 			if v == 0 {
 				continue
 			}

@@ -45,7 +45,7 @@ func CountBits(b []byte, from, to uint64) int {
 
 // bitRange returns the bytes of b that contain the bits of a range, which must not be empty, and masks of those
 // bits in the first and the last byte.
-func bitRange(b []byte, from, to uint64) (part []byte, head, tail byte) {
+func bitRange(b []byte, from, to uint64) (covered []byte, head, tail byte) {
 	return b[from>>3 : (to+7)>>3], 0xff >> (from & 7), 0xff << (-to & 7)
 }
 
@@ -55,16 +55,16 @@ func FindBit(b []byte, want byte, from, to uint64) (at uint64, ok bool) {
 	if from >= to {
 		return 0, false
 	}
-	part, mask, tail := bitRange(b, from, to)
+	covered, mask, tail := bitRange(b, from, to)
 	none := ^(byte(0) - want) // a byte without the wanted bit
-	for i := 0; i < len(part); i++ {
+	for i := 0; i < len(covered); i++ {
 		if mask == 0xff {
-			i += countLeading(part[i:len(part)-1], none)
+			i += countLeading(covered[i:len(covered)-1], none)
 		}
-		if i == len(part)-1 {
+		if i == len(covered)-1 {
 			mask &= tail
 		}
-		if found := (part[i] ^ none) & mask; found != 0 {
+		if found := (covered[i] ^ none) & mask; found != 0 {
 			return from&^7 + uint64(i)<<3 + uint64(bits.LeadingZeros8(found)), true
 		}
 		mask = 0xff

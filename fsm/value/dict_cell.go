@@ -52,7 +52,7 @@ func codeOf(b []byte) (code, size int) {
 func (d *Dict) field(cell []byte) []byte {
 	f, at := codeAt(cell, 4)
 	_, at = codeAt(cell, at)
-	field, _ := d.part(cell, f, at)
+	field, _ := d.stringAt(cell, f, at)
 	return field
 }
 
@@ -60,13 +60,13 @@ func (d *Dict) field(cell []byte) []byte {
 func (d *Dict) pair(cell []byte) (field, v []byte) {
 	f, at := codeAt(cell, 4)
 	c, at := codeAt(cell, at)
-	field, at = d.part(cell, f, at)
-	v, _ = d.part(cell, c, at)
+	field, at = d.stringAt(cell, f, at)
+	v, _ = d.stringAt(cell, c, at)
 	return field, v
 }
 
 // part returns the string with a code that begins at an offset, and the offset after it.
-func (d *Dict) part(cell []byte, code, at int) (b []byte, next int) {
+func (d *Dict) stringAt(cell []byte, code, at int) (b []byte, next int) {
 	if code == codeLong {
 		return d.long.strings[longIndex(cell, at)], at + 4
 	}
@@ -105,7 +105,7 @@ func (d *Dict) overwriteValue(m *Memory, ref arena.Ref, v []byte) bool {
 	if old == codeLong || code == codeLong || codeSize(old) != codeSize(code) || !m.Private(bornIn(cell)) {
 		return false
 	}
-	_, at = d.part(cell, f, at)
+	_, at = d.stringAt(cell, f, at)
 	if arena.ClassSize(at+size) != len(cell) {
 		return false
 	}
@@ -123,7 +123,7 @@ func (d *Dict) freeCell(m *Memory, ref arena.Ref) {
 	if f == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}
-	_, at = d.part(cell, f, at)
+	_, at = d.stringAt(cell, f, at)
 	if c == codeLong {
 		d.long.remove(m, longIndex(cell, at))
 	}

@@ -138,7 +138,7 @@ func HasToken(args []*Argument, token string) bool {
 
 // Format returns an argument tree as one line of text, for tests and their messages.
 func Format(args []*Argument) string {
-	var parts []string
+	var texts []string
 	for _, a := range args {
 		s := a.Name + ":" + string(a.Type)
 		if a.HasToken() {
@@ -153,7 +153,7 @@ func Format(args []*Argument) string {
 		if len(a.Args) > 0 {
 			s += " (" + Format(a.Args) + ")"
 		}
-		parts = append(parts, s)
+		texts = append(texts, s)
 	}
-	return strings.Join(parts, ", ")
+	return strings.Join(texts, ", ")
 }

@@ -16,8 +16,8 @@ func NameOf(pairs [][]byte) string {
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		h.Reset()
 		binary.LittleEndian.PutUint64(length[:], uint64(len(pairs[0])))
-		for _, part := range [...][]byte{pairs[0], length[:], pairs[1]} {
-			_, _ = h.Write(part) // it never fails
+		for _, chunk := range [...][]byte{pairs[0], length[:], pairs[1]} {
+			_, _ = h.Write(chunk) // it never fails
 		}
 		pair := h.Sum128()
 		sum = xxh3.Uint128{Lo: sum.Lo + pair.Lo, Hi: sum.Hi + pair.Hi}

@@ -115,9 +115,9 @@ func (g *Group) copyTo(m *value.Memory) *Group {
 	c.name = g.name
 	c.nameBytes = g.nameBytes
 	c.pending = g.pending.copyTo(m)
-	g.consumers.Scan(func(member *Consumer) bool {
-		copied := *member
-		copied.pending = member.pending.copyTo(m)
+	g.consumers.Scan(func(consumer *Consumer) bool {
+		copied := *consumer
+		copied.pending = consumer.pending.copyTo(m)
 		copied.born = m.Epoch
 		c.consumers.Load(&copied)
 		return true

@@ -189,7 +189,7 @@ func hkeysCommand(ctx *call.Context) {
 func hvalsCommand(ctx *call.Context) { listHash(ctx, func(_, v value.Value) value.Value { return v }) }
 
 // listHash answers with the fields, the values, or both.
-func listHash(ctx *call.Context, part func(field, v value.Value) value.Value) {
+func listHash(ctx *call.Context, choose func(field, v value.Value) value.Value) {
 	h, ref, ok := lookupHash(ctx, ctx.Args[1])
 	if !ok {
 		return
@@ -201,7 +201,7 @@ func listHash(ctx *call.Context, part func(field, v value.Value) value.Value) {
 	ctx.SpendElements(ref, h.Len(), h.Len(), 2*call.WorkVisit)
 	ctx.Out.Array(h.LiveLen())
 	h.Each(func(field, v value.Value) bool {
-		ctx.Out.Bulk(part(field, v).Bytes(ctx.Digits[:]))
+		ctx.Out.Bulk(choose(field, v).Bytes(ctx.Digits[:]))
 		return true
 	})
 }

@@ -116,8 +116,8 @@ func runSort(ctx *call.Context, stores bool) {
 		o.by = nil
 	}
 	from, to := o.window(elements.n)
-	if n := (to - from) * len(o.get); len(o.get) > 1 && n > mostSortParts && ctx.TakesAllSizes() {
-		ctx.Out.Error(errSortParts(n))
+	if n := (to - from) * len(o.get); len(o.get) > 1 && n > maxSortElements && ctx.TakesAllSizes() {
+		ctx.Out.Error(errSortElements(n))
 		return
 	}
 	var items []sortItem
@@ -240,8 +240,8 @@ func orderElements(items []sortItem, o *sortOptions) {
 	}
 }
 
-// mostSortParts limits the result of a SORT with several GET patterns. Its memory would otherwise be any multiple of that of the data.
-const mostSortParts = 1 << 25
+// maxSortElements limits the result of a SORT with several GET patterns. Its memory would otherwise be any multiple of that of the data.
+const maxSortElements = 1 << 25
 
 // sorted collects the parts of the answer: the elements, or what the GET patterns lead to from each.
 func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {

@@ -30,12 +30,12 @@ func streamClaimCommands() []*command.Spec {
 
 // claim is the state of an XCLAIM or XAUTOCLAIM.
 type claim struct {
-	key    []byte
-	stream *stream.Stream
-	group  *stream.Group
-	name   []byte           // of the consumer
-	member *stream.Consumer // nil before the first entry is claimed
-	idle   int64            // ms since the last delivery, at least
+	key      []byte
+	stream   *stream.Stream
+	group    *stream.Group
+	name     []byte           // of the consumer
+	consumer *stream.Consumer // nil before the first entry is claimed
+	idle     int64            // ms since the last delivery, at least
 
 	delivered int64 // the new time of delivery
 	retries   int64 // the new number of deliveries; -1 adds one
@@ -79,9 +79,9 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	case !mayClaim(ctx, c, &p):
 		return false
 	}
-	if c.member == nil {
-		_, c.member = groupConsumer(ctx, c.key, c.stream, ctx.Args[2], c.name)
-		markActive(ctx, c.key, c.member)
+	if c.consumer == nil {
+		_, c.consumer = groupConsumer(ctx, c.key, c.stream, ctx.Args[2], c.name)
+		markActive(ctx, c.key, c.consumer)
 	}
 	p.DeliveryTime = c.delivered
 	switch {
@@ -90,7 +90,7 @@ func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	case !c.justID:
 		p.DeliveryCount++
 	}
-	c.group.Assign(ctx.DB.Memory(), c.member, p)
+	c.group.Assign(ctx.DB.Memory(), c.consumer, p)
 	sendPending(ctx, c.key, ctx.Args[2], c.name, p)
 	c.claimed = append(c.claimed, e)
 	countChange(ctx)

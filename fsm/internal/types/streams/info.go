@@ -257,11 +257,11 @@ func fullPending(ctx *call.Context, g *stream.Group, c *stream.Consumer, n int, 
 		return
 	}
 	g.EachPending(c, stream.ID{}, func(p stream.Pending) bool {
-		parts := 4
+		elements := 4
 		if c != nil {
-			parts = 3
+			elements = 3
 		}
-		ctx.Out.Array(parts)
+		ctx.Out.Array(elements)
 		streamID(ctx, p.ID)
 		if c == nil {
 			ctx.Out.Text(p.Consumer())

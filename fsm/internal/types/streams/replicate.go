@@ -53,9 +53,9 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 		return
 	}
 	const most = 1000 // in a command; Redis 6.2 limits the number of arguments
-	for part := range slices.Chunk(ids, most) {
+	for chunk := range slices.Chunk(ids, most) {
 		args := [][]byte{ctx.Args[1]}
-		for _, id := range part {
+		for _, id := range chunk {
 			args = append(args, stream.AppendID(nil, id))
 		}
 		ctx.Send("XDEL", args...)

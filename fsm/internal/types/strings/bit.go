@@ -102,10 +102,10 @@ func textIf(ctx *call.Context, ref keyspace.Ref, found bool) value.String {
 func putField(ctx *call.Context, ref keyspace.Ref, key []byte, old value.String, f value.BitField, offset uint64, n int64) {
 	var room [9]byte // a field is part of at most 9 bytes
 	first, end := f.Span(offset)
-	part := room[:end-first]
-	copy(part, old.Range(int(first), int(end)))
-	f.Put(part, offset&7, n)
-	ctx.DB.WriteAt(key, ref, int(first), part)
+	window := room[:end-first]
+	copy(window, old.Range(int(first), int(end)))
+	f.Put(window, offset&7, n)
+	ctx.DB.WriteAt(key, ref, int(first), window)
 }
 
 func getbitCommand(ctx *call.Context) {

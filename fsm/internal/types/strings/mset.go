@@ -136,7 +136,7 @@ func divideMsetex(args [][]byte) command.Division {
 		}
 		options = [][]byte{[]byte(o.unit), o.time}
 	}
-	return command.Division{Keys: pairs, Part: func(part [][]byte) [][]byte {
-		return slices.Concat([][]byte{part[0], call.Decimal(len(part) / 2)}, part[1:], options)
+	return command.Division{Keys: pairs, Part: func(nameAndPairs [][]byte) [][]byte {
+		return slices.Concat([][]byte{nameAndPairs[0], call.Decimal(len(nameAndPairs) / 2)}, nameAndPairs[1:], options)
 	}}
 }

@@ -323,14 +323,14 @@ func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
 
 // answerPoint answers with one result.
 func answerPoint(ctx *call.Context, q *geosearch, p *geoPoint) {
-	parts := 1
+	elements := 1
 	for _, with := range []bool{q.withDist, q.withHash, q.withCoord} {
 		if with {
-			parts++
+			elements++
 		}
 	}
-	if parts > 1 {
-		ctx.Out.Array(parts)
+	if elements > 1 {
+		ctx.Out.Array(elements)
 	}
 	ctx.Out.Bulk(p.member)
 	if q.withDist {

@@ -72,13 +72,13 @@ func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 		high--
 	}
 	less, greater = low-equalLow, equalHigh-high
-	swapParts(s, 0, low, min(equalLow, less))
-	swapParts(s, low, end, min(greater, end-equalHigh-1))
+	swapRanges(s, 0, low, min(equalLow, less))
+	swapRanges(s, low, end, min(greater, end-equalHigh-1))
 	return less, greater
 }
 
-// swapParts swaps the n elements from index from on with the n elements that end before index to.
-func swapParts[E any](s []E, from, to, n int) {
+// swapRanges swaps the n elements from index from on with the n elements that end before index to.
+func swapRanges[E any](s []E, from, to, n int) {
 	for i := range n {
 		s[from+i], s[to-n+i] = s[to-n+i], s[from+i]
 	}

@@ -66,14 +66,14 @@ func NewInt(i int64) Node { return Node{packed: strconv.AppendInt(nil, i, 10)} }
 func NewFloat(f float64) Node { return Node{packed: appendFloat([]byte{tagFloat}, f)} }
 
 // NewString returns the concatenation of parts, which must be valid UTF-8.
-func NewString(parts ...[]byte) Node {
+func NewString(texts ...[]byte) Node {
 	size := 1
-	for _, part := range parts {
-		size += len(part)
+	for _, text := range texts {
+		size += len(text)
 	}
 	packed := make([]byte, 1, size)
-	for _, part := range parts {
-		packed = append(packed, part...)
+	for _, text := range texts {
+		packed = append(packed, text...)
 	}
 	packed[0] = stringTag(packed[1:])
 	return Node{packed: packed}

@@ -128,7 +128,7 @@ func (d *documents) replace(id uint32, old, now *record) (work int64) {
 		d.ids.Delete(old.key)
 		d.free.Add(id)
 	}
-	return changeMember(d.all, id, old != nil, now != nil) + d.deadlines.Replace(id, deadlineTerms(from), deadlineTerms(to))
+	return changePresence(d.all, id, old != nil, now != nil) + d.deadlines.Replace(id, deadlineTerms(from), deadlineTerms(to))
 }
 
 func deadlineTerms(at int64) posting.List {

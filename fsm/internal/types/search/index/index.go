@@ -44,7 +44,7 @@ type column struct {
 }
 
 // member is the only term of a table that serves as a set.
-const member = ""
+const soleTerm = ""
 
 // New returns an index without documents.
 func New(def *schema.Definition) *Index {
@@ -160,21 +160,21 @@ func (x *Index) replace(id uint32, old, now *record) (work int64) {
 		from, to := old.cell(i), now.cell(i)
 		work += 1 + c.terms.Replace(id, from.terms, to.terms)
 		if x.def.Fields[i].IndexMissing {
-			work += changeMember(c.missing, id, from.state == absent, to.state == absent)
+			work += changePresence(c.missing, id, from.state == absent, to.state == absent)
 		}
 	}
 	return work + x.documents.replace(id, old, now)
 }
 
-// changeMember adds a document to a set or removes it, if that has changed.
-func changeMember(set *posting.Table, id uint32, was, is bool) (work int64) {
+// changePresence adds a document to a set or removes it, if that has changed.
+func changePresence(set *posting.Table, id uint32, was, is bool) (work int64) {
 	switch {
 	case was == is:
 		return 0
 	case is:
-		set.Add(member, id)
+		set.Add(soleTerm, id)
 	default:
-		set.Remove(member, id)
+		set.Remove(soleTerm, id)
 	}
 	return posting.WorkChange
 }

@@ -16,9 +16,9 @@ import (
 // A match is a node of a query with the documents that it has found.
 type match struct {
 	*query.Node
-	docs  *roaring.Bitmap // immutable
-	parts []*match        // for the Children, except under Not
-	words []string        // of Words: the terms of the index that the node stands for, sorted
+	docs     *roaring.Bitmap // immutable
+	operands []*match        // for the Children, except under Not
+	words    []string        // of Words: the terms of the index that the node stands for, sorted
 }
 
 // bytes estimates the memory of a match without its parts. A set takes two bytes for each document, or one bit for each id.
@@ -46,17 +46,17 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 		s.intersect(m, within)
 	case query.Or:
 		for _, child := range n.Children {
-			part := s.match(child, within)
-			if !part.docs.IsEmpty() {
-				m.parts = append(m.parts, part)
-				s.add(m.docs, part.docs)
+			operand := s.match(child, within)
+			if !operand.docs.IsEmpty() {
+				m.operands = append(m.operands, operand)
+				s.add(m.docs, operand.docs)
 			}
 		}
 	case query.Not:
 		m.docs = s.without(s.all(within), s.match(n.Children[0], within).docs)
 	case query.Optional:
 		m.docs = s.all(within)
-		m.parts = []*match{s.match(n.Children[0], within)}
+		m.operands = []*match{s.match(n.Children[0], within)}
 	case query.Words, query.Tags:
 		s.matchTerms(m, within)
 	case query.Numbers:
@@ -75,12 +75,12 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 
 // intersect evaluates each child within the result of those before it. Children that gain from few candidates come last.
 func (s *search) intersect(m *match, within *roaring.Bitmap) {
-	m.parts = make([]*match, len(m.Children))
+	m.operands = make([]*match, len(m.Children))
 	for pass := range passes {
 		for i, child := range m.Children {
 			if passOf(child.Op) == pass {
-				m.parts[i] = s.match(child, within)
-				within = m.parts[i].docs
+				m.operands[i] = s.match(child, within)
+				within = m.operands[i].docs
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func passOf(op query.Op) int {
 }
 
 func (s *search) missing(f *schema.Field) *roaring.Bitmap {
-	docs := s.union(s.columns[f.Position].missing.From(member))
+	docs := s.union(s.columns[f.Position].missing.From(soleTerm))
 	if expired := s.expiredFields[f.Position]; expired != nil {
 		s.add(docs, expired)
 	}

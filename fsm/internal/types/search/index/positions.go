@@ -50,8 +50,8 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 	if !c.matches(m) {
 		return dst
 	}
-	for _, part := range m.parts {
-		dst = c.appendPositions(dst, part)
+	for _, operand := range m.operands {
+		dst = c.appendPositions(dst, operand)
 	}
 	if m.Op != query.Words {
 		return dst
@@ -78,8 +78,8 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 // positions returns the sorted positions for each part of m that has any.
 func (c candidate) positions(m *match) (lists [][]int) {
 	used := c.memory.Used
-	for _, part := range m.parts {
-		if list := c.appendPositions(nil, part); len(list) > 0 {
+	for _, operand := range m.operands {
+		if list := c.appendPositions(nil, operand); len(list) > 0 {
 			c.meter.SpendSorting(len(list), 0)
 			slices.Sort(list)
 			lists = append(lists, list)
@@ -126,7 +126,7 @@ func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bo
 // spread returns the divisor by which TFIDF and BM25 prefer words that stand together. It is the Euclidean norm of the distances between
 // successive parts of m, rounded down, and at least 1.
 func (c candidate) spread(m *match) float64 {
-	if c.def.NoOffsets || len(m.parts) < 2 {
+	if c.def.NoOffsets || len(m.operands) < 2 {
 		return 1
 	}
 	lists := c.positions(m)

@@ -112,14 +112,14 @@ func (s *scoring) sum(m *match, c candidate) (sum float64) {
 			terms := c.rec.cell(f.Position).terms
 			c.eachWord(m, terms, func(i int) { sum = max(sum, s.word(terms.Term(i), c)) })
 		}
-	case m.Op == query.All, len(m.parts) == 0 && !s.Scorer.isStandardBM25():
+	case m.Op == query.All, len(m.operands) == 0 && !s.Scorer.isStandardBM25():
 		sum = s.formula(1, 1, c.rec)
 	}
-	for _, part := range m.parts {
+	for _, operand := range m.operands {
 		if m.Op == query.Or && s.Scorer == DisMax {
-			sum = max(sum, s.sum(part, c))
+			sum = max(sum, s.sum(operand, c))
 		} else {
-			sum += s.sum(part, c)
+			sum += s.sum(operand, c)
 		}
 	}
 	return float64(m.Weight * sum)

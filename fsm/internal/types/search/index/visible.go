@@ -132,7 +132,7 @@ func (v *view) all(within *roaring.Bitmap) *roaring.Bitmap {
 	if within != nil {
 		return within
 	}
-	return v.union(v.documents.all.From(member))
+	return v.union(v.documents.all.From(soleTerm))
 }
 
 func (v *view) union(blocks iter.Seq[posting.Block]) *roaring.Bitmap {

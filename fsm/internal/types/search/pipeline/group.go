@@ -5,8 +5,8 @@ import "github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 // workFind is the work of looking up a short key in a map, in units.
 const workFind = 6
 
-// memberSize is the memory that is counted for a member of a group: a pointer, and the copies of it that a growing list leaves behind.
-const memberSize = 48
+// groupedRowSize is the memory that is counted for a member of a group: a pointer, and the copies of it that a growing list leaves behind.
+const groupedRowSize = 48
 
 // A group is the stage of GROUPBY. Its rows are in the order of their first members.
 type group struct {
@@ -24,7 +24,7 @@ func (g *group) run(t Table, b *Budget) (Table, error) {
 	}
 	for i, r := range p.rows {
 		for j, reduce := range g.reducers {
-			v, err := reduce(p.members[i], b)
+			v, err := reduce(p.inputs[i], b)
 			if err == nil {
 				err = b.Set(&r.Values[len(g.by)+j], v)
 			}
@@ -41,7 +41,7 @@ type partition struct {
 	*group
 	budget  *Budget
 	rows    []Row          // one for each group
-	members [][]*Row       // of each group
+	inputs  [][]*Row       // of each group
 	numbers map[string]int // of the groups, by the identity of their values
 
 	values   []expr.Value // of the group that spread is choosing
@@ -72,7 +72,7 @@ func (p *partition) spread(r *Row, i int) error {
 func (p *partition) join(r *Row) error {
 	p.budget.Spend(workFind + int64(2*sizeOf(p.values)/bytesPerUnit))
 	p.identity = appendIdentity(p.identity[:0], p.values...)
-	size := memberSize
+	size := groupedRowSize
 	n, ok := p.numbers[string(p.identity)]
 	if !ok {
 		row := Row{Values: make([]expr.Value, len(p.output.columns))}
@@ -81,9 +81,9 @@ func (p *partition) join(r *Row) error {
 		size = size + row.Size() + sizeOf(p.values)
 		p.numbers[string(p.identity)] = n
 		p.rows = append(p.rows, row)
-		p.members = append(p.members, nil)
+		p.inputs = append(p.inputs, nil)
 	}
-	p.members[n] = append(p.members[n], r)
+	p.inputs[n] = append(p.inputs[n], r)
 	return p.budget.Reserve(size)
 }
 

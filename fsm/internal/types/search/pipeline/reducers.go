@@ -34,7 +34,7 @@ func (r Reduction) name() string {
 }
 
 // A reducer calculates one value from the members of a group. There is at least one.
-type reducer func(members []*Row, b *Budget) (expr.Value, error)
+type reducer func(rows []*Row, b *Budget) (expr.Value, error)
 
 // A summary calculates one value from those that the members have in a column. It may reorder them.
 type summary func(values []expr.Value, b *Budget) expr.Value
@@ -46,7 +46,7 @@ func (p *Plan) reducer(r Reduction) reducer {
 	case s != nil && n == 1:
 		return p.ofColumn(r.Args[0], s)
 	case name == "COUNT" && n == 0:
-		return func(members []*Row, _ *Budget) (expr.Value, error) { return expr.Number(float64(len(members))), nil }
+		return func(rows []*Row, _ *Budget) (expr.Value, error) { return expr.Number(float64(len(rows))), nil }
 	case name == "QUANTILE" && (n == 2 || n == 3): // the third is a resolution, which an exact result always has
 		return p.ofColumn(r.Args[0], p.quantile(r.Args[1]))
 	case name == "RANDOM_SAMPLE" && n == 2:
@@ -89,16 +89,16 @@ func (p *Plan) argument(property string) int { return p.Property(strings.TrimPre
 // ofColumn applies a summary to a column. It leaves out null and missing values, and replaces a list by its elements.
 func (p *Plan) ofColumn(property string, s summary) reducer {
 	column := p.argument(property)
-	return func(members []*Row, b *Budget) (expr.Value, error) {
+	return func(rows []*Row, b *Budget) (expr.Value, error) {
 		size := 0
-		for _, r := range members {
+		for _, r := range rows {
 			size += r.Values[column].Size()
 		}
 		if err := b.Reserve(size); err != nil {
 			return expr.Value{}, err
 		}
-		values := make([]expr.Value, 0, len(members))
-		for _, r := range members {
+		values := make([]expr.Value, 0, len(rows))
+		for _, r := range rows {
 			switch v := r.Values[column]; v.Kind() {
 			case expr.KindList:
 				values = append(values, v.Elements()...)
@@ -209,7 +209,7 @@ func (p *Plan) sample(arg string) summary {
 func (p *Plan) firstValue(args []string) reducer {
 	column := p.argument(args[0])
 	if len(args) == 1 {
-		return func(members []*Row, _ *Budget) (expr.Value, error) { return orNull(members[0].Values[column]), nil }
+		return func(rows []*Row, _ *Budget) (expr.Value, error) { return orNull(rows[0].Values[column]), nil }
 	}
 	direction := "ASC"
 	if len(args) == 4 {
@@ -219,9 +219,9 @@ func (p *Plan) firstValue(args []string) reducer {
 		p.fail(errReducerArguments.With("FIRST_VALUE"))
 	}
 	key := SortKey{p.argument(args[2]), direction == "DESC"}
-	return func(members []*Row, b *Budget) (expr.Value, error) {
-		best := members[0]
-		for _, r := range members[1:] {
+	return func(rows []*Row, b *Budget) (expr.Value, error) {
+		best := rows[0]
+		for _, r := range rows[1:] {
 			b.Spend(1 + int64(r.Values[key.Column].Size()/bytesPerUnit))
 			if key.compare(*r, *best) < 0 {
 				best = r

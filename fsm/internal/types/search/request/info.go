@@ -41,7 +41,7 @@ func (n *info) gather(ctx *call.Context, t Target, _ bool) error {
 	return nil
 }
 
-func (n *info) appendPart(dst []byte) []byte {
+func (n *info) appendPartial(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(appendList(dst, n.def.Args()), math.Float64bits(n.progress))
 	for _, counter := range n.counters() {
 		dst = binary.AppendUvarint(dst, uint64(*counter))
@@ -49,7 +49,7 @@ func (n *info) appendPart(dst []byte) []byte {
 	return wire.AppendBytes(wire.AppendBytes(dst, n.stats.LastError), n.stats.LastErrorKey)
 }
 
-func (n *info) readPart(r *wire.Reader) error {
+func (n *info) readPartial(r *wire.Reader) error {
 	args, err := readList[[]byte](r, n.budget)
 	if err != nil {
 		return err

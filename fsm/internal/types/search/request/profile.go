@@ -49,21 +49,21 @@ func (p *profile) gather(ctx *call.Context, t Target, whole bool) error {
 	return err
 }
 
-func (p *profile) appendPart(dst []byte) []byte {
+func (p *profile) appendPartial(dst []byte) []byte {
 	e := p.efforts[0]
 	for _, n := range [...]int64{e.work, e.matches, e.rows} {
 		dst = binary.AppendUvarint(dst, uint64(n))
 	}
-	return p.inner.appendPart(dst)
+	return p.inner.appendPartial(dst)
 }
 
-func (p *profile) readPart(r *wire.Reader) error {
+func (p *profile) readPartial(r *wire.Reader) error {
 	e := effort{int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
 	if min(e.work, e.matches, e.rows) < 0 {
 		return pipeline.ErrDamaged
 	}
 	p.efforts = append(p.efforts, e)
-	return p.inner.readPart(r)
+	return p.inner.readPartial(r)
 }
 
 func (p *profile) answer(out reply.Sink) error {

@@ -47,10 +47,10 @@ const (
 type job interface {
 	// gather reads the index and the keys. whole says that no other group has keys.
 	gather(ctx *call.Context, t Target, whole bool) error
-	// appendPart encodes what gather has found.
-	appendPart(dst []byte) []byte
-	// readPart adds what another job has gathered.
-	readPart(r *wire.Reader) error
+	// appendPartial encodes what gather has found.
+	appendPartial(dst []byte) []byte
+	// readPartial adds what another job has gathered.
+	readPartial(r *wire.Reader) error
 	// answer writes the reply, or nothing if it returns an error.
 	answer(out reply.Sink) error
 }
@@ -124,7 +124,7 @@ func (c Command) Part(ctx *call.Context, t Target) {
 	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
 		err := j.gather(ctx, t, false)
 		if err == nil {
-			ctx.Out.Bulk(j.appendPart([]byte{byte(c)}))
+			ctx.Out.Bulk(j.appendPartial([]byte{byte(c)}))
 		}
 		return err
 	})
@@ -132,17 +132,17 @@ func (c Command) Part(ctx *call.Context, t Target) {
 
 // Merge writes the reply to args. Together the parts must cover each key once. Merge answers with an error if
 // a part is malformed. It calls m only before it writes to out.
-func (c Command) Merge(args, parts [][]byte, out reply.Sink, m *call.Meter) {
-	c.run(args, out, m, func(j job) error { return c.merge(j, parts, out) })
+func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
+	c.run(args, out, m, func(j job) error { return c.merge(j, partials, out) })
 }
 
-func (c Command) merge(j job, parts [][]byte, out reply.Sink) error {
-	for _, part := range parts {
-		r := wire.NewReader(part)
+func (c Command) merge(j job, partials [][]byte, out reply.Sink) error {
+	for _, partial := range partials {
+		r := wire.NewReader(partial)
 		if r.Byte() != byte(c) {
 			return pipeline.ErrDamaged
 		}
-		if err := j.readPart(&r); err != nil {
+		if err := j.readPartial(&r); err != nil {
 			return err
 		}
 		if !r.Done() {

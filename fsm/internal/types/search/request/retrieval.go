@@ -24,8 +24,8 @@ type retrieval struct {
 	loader   *loader // set if the keys are still at hand after the plan has run. Then only the rows of the reply are completed
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
 	// because it does not know which of them are among the K nearest of all groups.
-	nearest int
-	parts   int // that were read
+	nearest  int
+	partials int // that were read
 }
 
 // newRetrieval reads the query.
@@ -76,19 +76,19 @@ func (r *retrieval) retrieve(ctx *call.Context, t Target, whole bool, s style) e
 	return l.complete(r.gathered.Rows)
 }
 
-func (r *retrieval) appendPart(dst []byte) []byte {
+func (r *retrieval) appendPartial(dst []byte) []byte {
 	return r.plan.AppendTable(binary.AppendUvarint(dst, uint64(r.nearest)), r.gathered)
 }
 
-func (r *retrieval) readPart(in *wire.Reader) error {
+func (r *retrieval) readPartial(in *wire.Reader) error {
 	nearest := in.Uvarint()
-	if nearest > pipeline.MaxLimit || r.parts > 0 && int(nearest) != r.nearest {
+	if nearest > pipeline.MaxLimit || r.partials > 0 && int(nearest) != r.nearest {
 		return pipeline.ErrDamaged
 	}
 	t, err := r.plan.ReadTable(in, r.budget)
 	r.gathered = pipeline.Table{Rows: append(r.gathered.Rows, t.Rows...), Total: r.gathered.Total + t.Total}
 	r.nearest = int(nearest)
-	r.parts++
+	r.partials++
 	return err
 }
 

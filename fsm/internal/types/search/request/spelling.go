@@ -132,7 +132,7 @@ func (s *spelling) check(ctx *call.Context, t Target, term string, fields []*sch
 	return stored.err
 }
 
-func (s *spelling) appendPart(dst []byte) []byte {
+func (s *spelling) appendPartial(dst []byte) []byte {
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, s.documents), uint64(len(s.words)))
 	for _, w := range s.words {
 		known := byte(0)
@@ -147,7 +147,7 @@ func (s *spelling) appendPart(dst []byte) []byte {
 	return dst
 }
 
-func (s *spelling) readPart(r *wire.Reader) error {
+func (s *spelling) readPartial(r *wire.Reader) error {
 	documents := r.Uvarint()
 	n := r.Uvarint()
 	s.documents += documents

@@ -23,9 +23,9 @@ func (v *tagValues) gather(ctx *call.Context, t Target, _ bool) (err error) {
 	return err
 }
 
-func (v *tagValues) appendPart(dst []byte) []byte { return appendList(dst, v.tags) }
+func (v *tagValues) appendPartial(dst []byte) []byte { return appendList(dst, v.tags) }
 
-func (v *tagValues) readPart(r *wire.Reader) error {
+func (v *tagValues) readPartial(r *wire.Reader) error {
 	tags, err := readList[string](r, v.budget)
 	v.tags = append(v.tags, tags...)
 	return err
