@@ -15,6 +15,11 @@ FUZZFLAGS ?=
 DETERMINISM_COMMANDS ?= 200000
 DIFFERENTIAL_COMMANDS ?= 1000000
 
+BASE      ?=
+ENTRIES   ?= 100000
+FSMDIGEST := cmd/internal/fsmdigest
+COMPARED  := .cache/compare-fsm
+
 REFERENCES ?= .cache/references
 SUITE      ?= redis-7.0 redis-8.6 valkey-9.1
 
@@ -222,6 +227,28 @@ race-fsm: ## the same for fsm alone
 .PHONY: determinism
 determinism: ## DETERMINISM_COMMANDS (200000) random commands on two machines, one of them restored now and then
 	$(GO_TEST) -run Determinism -timeout 60m ./fsm -determinism.commands $(DETERMINISM_COMMANDS)
+
+# Both builds use the program of the working tree, so BASE need not have it. The two runs go side by side.
+.PHONY: compare-fsm
+compare-fsm: ## check that package fsm behaves as in the commit BASE, on ENTRIES (100000) random entries at each of four feature levels
+	@test -n '$(BASE)' || { echo 'usage: make compare-fsm BASE=<commit> [ENTRIES=n]' >&2; exit 2; }
+	@set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+	  git archive -o "$$source/base.tar" '$(BASE)'; \
+	  tar -x -f "$$source/base.tar" -C "$$source"; \
+	  rm -rf "$$source/$(FSMDIGEST)"; \
+	  mkdir -p "$$source/$(FSMDIGEST)" $(COMPARED); \
+	  cp $(FSMDIGEST)/*.go "$$source/$(FSMDIGEST)"; \
+	  $(GO_SHARED) build -C "$$source" -buildvcs=false -o '$(CURDIR)/$(COMPARED)/base' ./$(FSMDIGEST)
+	@$(GO_SHARED) build -buildvcs=false -o $(COMPARED)/tree ./$(FSMDIGEST)
+	@cd $(COMPARED) || exit; status=0; \
+	  ./base -entries '$(ENTRIES)' >base.txt & base=$$!; trap 'kill $$base' INT TERM; \
+	  ./tree -entries '$(ENTRIES)' >tree.txt || status=1; \
+	  wait $$base || status=1; exit $$status
+	@cd $(COMPARED) && cmp -s base.txt tree.txt || { \
+	  diff base.txt tree.txt | awk '/^[<>]/ && !seen[$$1 $$3]++'; \
+	  echo 'fsm differs from $(BASE). The first differing episode of each level is above; see $(COMPARED).' >&2; exit 1; }
+	@grep total $(COMPARED)/tree.txt
+	@echo 'fsm behaves as in $(BASE).'
 
 # go test shows the output of a package while it runs only with -v.
 SIMULATE       := $(GO_TEST) -count 1 -v -timeout 0

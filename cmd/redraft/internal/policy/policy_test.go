@@ -378,6 +378,8 @@ func testImports() map[string][]string {
 		"cmd/faults/internal/retry":   {"cmd/faults/node"},
 		"cmd/internal/gotest":         nil,
 		"cmd/redraft/internal/policy": nil,
+		"cmd/internal/fsmdigest": {"fsm", "fsm/acl", "fsm/changefeed", "fsm/clustermap", "fsm/command", "fsm/command/usage", "fsm/logitem",
+			"fsm/ownership", "fsm/reply", "fsm/slots", "fsm/watch"}, // released packages only, so that it compiles against earlier commits
 		"cmd/redraft/internal/e2e/harness": {"cluster/storage/storagetest", "cluster/memnet", "cmd/internal/suspend", "cmd/redraft/internal/cmdline",
 			"cmd/redraft/internal/cli", "cmd/redraft/internal/subcommands",
 			"fsm", "fsm/*", "fsm/redistest", "server/identity", "server/identity/authority", "server/node", "server/resp/client", "snapshot"},

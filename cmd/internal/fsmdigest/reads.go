@@ -1,0 +1,130 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/command"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/watch"
+)
+
+// read runs a few commands without an entry, and then proposes those that turn out to need one.
+func (n *node) read() {
+	calls := n.randomCalls()
+	answered := n.machine.Read(n.Int64N(50), n.Uint64(), calls)
+	n.recordCalls(answered, calls)
+	for _, c := range calls {
+		item := logitem.Append(nil, c.DB, c.Args)
+		switch {
+		case c.Abandoned:
+			n.proposeAll(fsm.ForScript(c.User, item))
+		case c.Unfinished && c.Spec.Script == command.BySource:
+			n.proposeAll(fsm.KeepScript(c.Args[1]))
+		case c.Unfinished:
+			n.proposeAll(item)
+		}
+	}
+}
+
+// randomCalls returns reads, and scripts that may turn out to write.
+func (n *node) randomCalls() []fsm.Call {
+	calls := make([]fsm.Call, 1+n.IntN(3))
+	for i := range calls {
+		c := n.commands.read()
+		if n.oneIn(8) {
+			c = n.script(n.commands.readOrWrite(), n.oneIn(2))
+			n.inspectScript(c)
+		}
+		calls[i] = n.newCall(c)
+	}
+	return calls
+}
+
+// inspectScript records what the machine knows about a script before it runs.
+func (n *node) inspectScript(c invocation) {
+	n.record(topicCalls, "hint", n.machine.HintScript(c.spec, c.args))
+	if c.spec.Script == command.ByDigest {
+		cached := n.machine.FindScript(c.args[1])
+		n.record(topicCalls, "cached", cached, fsm.WithSource(c.spec, c.args, cached.Source))
+	}
+}
+
+// newCall returns a call with random options, whose callbacks are recorded.
+func (n *node) newCall(c invocation) fsm.Call {
+	h := n.header(c)
+	call := fsm.Call{Spec: c.spec, DB: h.DB, Args: c.args, Out: n.newSink(), User: n.randomUser()}
+	call.Partial = h.Partial
+	call.Imports = h.Imports
+	call.NoTouch = n.oneIn(10)
+	call.Then = func(c *fsm.Call) { n.record(topicCalls, "then", c.Spec.FullName(), c.Reads) }
+	call.ScriptRead = func(spec *command.Spec, args [][]byte, onView bool) {
+		n.record(topicCalls, "script-read", spec.FullName(), args, onView)
+	}
+	// A script that reads has no limit on its steps, so only its client can stop it.
+	checks := 0
+	call.Interrupted = func() bool {
+		checks++
+		return checks > 20
+	}
+	if n.oneIn(20) {
+		call.Enough = func() bool { return true }
+	}
+	return call
+}
+
+// recordCalls records the results of calls, after those of the method that has run them.
+func (n *node) recordCalls(result any, calls []fsm.Call) {
+	n.record(topicReplies, "read", result)
+	for _, c := range calls {
+		n.record(topicReplies, "call", c.DB, c.Args, c.Out.(*sink).String(), c.Unfinished, c.Abandoned, c.Refused, c.Reads)
+		n.record(topicCalls, "took", c.Took)
+	}
+}
+
+// readString runs one read, and returns its reply if that is a string.
+func (n *node) readString(call fsm.Call) (value []byte, ok bool) {
+	out := n.newSink()
+	call.Out = out
+	calls := []fsm.Call{call}
+	answered := n.machine.Read(0, n.Uint64(), calls)
+	n.recordCalls(answered, calls)
+	return out.bulk()
+}
+
+// keepPayload dumps a key, so that RESTORE has something to restore.
+func (n *node) keepPayload() {
+	c := n.expand("DUMP <generic>")
+	payload, ok := n.readString(fsm.Call{Spec: c.spec, Args: c.args})
+	if ok {
+		n.payloads = remember(n.payloads, payload)
+	}
+}
+
+// readMuch runs a read with so much work that it continues on a view: by itself, in a script, or in a transaction.
+func (n *node) readMuch() {
+	key := fmt.Sprintf("{%s}large", n.tag)
+	n.propose(n.expand("SETRANGE " + key + " 2100 x").item())
+	large := n.expand("LCS " + key + " " + key + " LEN")
+	if n.oneIn(2) {
+		large = n.script(large, true)
+	}
+	call := n.newCall(large)
+	call.DB = 0
+	if n.oneIn(2) {
+		gone := n.oneIn(3)
+		call.Gone = func(overdue bool) bool {
+			n.record(topicCalls, "gone", overdue)
+			return gone
+		}
+	}
+	calls := append([]fsm.Call{call}, n.randomCalls()...)
+	if n.oneIn(2) {
+		answered := n.machine.Read(0, n.Uint64(), calls)
+		n.recordCalls(answered, calls)
+	} else {
+		unchanged := n.machine.Consistent(new(watch.Watcher), 0, n.Uint64(), calls)
+		n.recordCalls(unchanged, calls)
+	}
+	n.propose(n.expand("DEL " + key).item())
+}

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
+	"github.com/redraftdb/redraft/fsm/slots"
+)
+
+// This file has what leaders and operators do between the commands of clients.
+
+// serveReplicas switches the replication stream on, or keeps it alive. It goes off by itself when repl-backlog-ttl is short.
+func serveReplicas(n *node) {
+	if n.oneIn(2) {
+		n.propose(fsm.StartReplication())
+	} else {
+		n.propose(fsm.PingReplicas())
+	}
+}
+
+// buildIndexes takes a step in building the incomplete search indexes, and another without the index that has stalled.
+func buildIndexes(n *node) {
+	if !n.machine.BuildsIndexes() {
+		return
+	}
+	answer := n.propose(fsm.BuildIndexes())
+	if answer != "OK" {
+		n.propose(fsm.BuildOtherIndexes([]string{answer}))
+	}
+}
+
+// evict lets the machine choose keys by its policy, and deletes them.
+func evict(n *node) {
+	victims := n.machine.Choose(&n.eviction, n.Int64N(50), n.Uint64(), 1+n.Int64N(300))
+	n.record(topicCalls, "victims", victims)
+	items := [][]byte{fsm.Evict(0, n.words("<generic>"))}
+	for _, v := range victims {
+		items = append(items, fsm.Evict(v.DB, [][]byte{v.Key}))
+	}
+	n.proposeAll(items...)
+}
+
+// flush empties or swaps databases, or empties some slots.
+func flush(n *node) {
+	h := logitem.Header{DB: n.database(), Author: n.author()}
+	c := n.expand(n.oneOf("FLUSHDB|FLUSHALL", "FLUSHDB|FLUSHALL ASYNC|OTHER", "SWAPDB 0|1 1|2", "SWAPDB 0|1|x 1|2|99|x"))
+	if n.machine.HasLevel(fsm.LevelGroups) && n.oneIn(3) {
+		h.Partial = true
+		c = n.expand("FLUSHDB|FLUSHALL " + n.oneOf(slotsOf(n.tag).String(), slots.All().String()))
+	}
+	n.proposeAll(h.Append(nil, c.args))
+	if n.oneIn(10) {
+		n.propose(pick(n.dice, [][]byte{fsm.DropIndexes(), fsm.FlushFunctions()}))
+	}
+}
+
+// maintain does one of the small things that need no activity of their own.
+func maintain(n *node) {
+	m := n.machine
+	n.doOneOf([]activity{
+		{200, func() { n.applyEntry(nil, nil) }},
+		{100, func() { n.record(topicCalls, "tidied", m.Tidy(n.IntN(200))) }},
+		{15, func() { n.propose(fsm.TakeDigest()) }},
+		{30, func() { passOn(n) }},
+		{15, func() { beginTerm(n) }},
+		{5, m.RefuseTails},
+		{1, func() { skipEntry(n) }},
+	})
+}
+
+// passOn applies a message that a data group has published.
+func passOn(n *node) {
+	p := fsm.Publication{Channel: []byte("news"), Message: []byte("passed on"), From: 1, Index: n.unique()}
+	p.Shard = n.oneIn(3)
+	p.Event = n.oneIn(3)
+	n.propose(fsm.PassOn(p))
+}
+
+// beginTerm imitates an election. The first entry of the new term may be one without items.
+func beginTerm(n *node) {
+	n.term++
+	if n.oneIn(2) {
+		n.index++
+		n.machine.Advance(n.index, n.term)
+	}
+}
+
+func skipEntry(n *node) {
+	n.index++
+	n.machine.Skip(n.index, n.term, fmt.Sprint("entry-", n.index))
+}

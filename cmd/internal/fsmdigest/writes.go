@@ -1,0 +1,180 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/logitem"
+)
+
+// write applies an entry with a few independent items of clients.
+func (n *node) write() {
+	count := 1
+	if n.oneIn(4) {
+		count += n.IntN(4)
+	}
+	items := make([][]byte, count)
+	for i := range items {
+		items[i], _ = n.clientItem()
+	}
+	n.proposeAll(items...)
+}
+
+// clientItem returns the item of a command, a script or a transaction, and the first command in it.
+func (n *node) clientItem() ([]byte, invocation) {
+	if n.oneIn(12) {
+		return n.transaction(nil)
+	}
+	return n.commandOrScript(n.commands.write())
+}
+
+// commandOrScript returns the item of a command, or sometimes of a script that runs it, and what the client has sent.
+func (n *node) commandOrScript(c invocation) ([]byte, invocation) {
+	if !n.oneIn(10) {
+		return n.header(c).Append(nil, c.args), c
+	}
+	if n.oneIn(4) {
+		c = n.commands.read()
+	}
+	c = n.script(c, false)
+	return fsm.ForScript(n.randomUser(), n.header(c).Append(nil, c.args)), c
+}
+
+// transaction returns the item of an EXEC, and its first command. watched comes from Vouch, or is nil.
+func (n *node) transaction(watched []byte) ([]byte, invocation) {
+	item, first := n.commandOrScript(n.commands.readOrWrite())
+	items := [][]byte{item}
+	for range n.IntN(3) {
+		item, _ = n.commandOrScript(n.commands.readOrWrite())
+		items = append(items, item)
+	}
+	return fsm.Transaction(n.author(), watched, items), first
+}
+
+// header returns a random header for a command, with the flags that the feature level allows.
+func (n *node) header(c invocation) logitem.Header {
+	m := n.machine
+	h := logitem.Header{DB: n.database(), Author: n.author()}
+	h.Tracked = h.Author != nil && n.oneIn(2)
+	h.Partial = m.HasLevel(fsm.LevelGroups) && n.oneIn(10)
+	h.Imports = m.HasLevel(fsm.LevelRedis8) && n.oneIn(20)
+	if fsm.IndexHooksOf(c.spec) != nil {
+		h.User = n.randomUser()
+	}
+	return h
+}
+
+// database returns the number of a database, which is usually 0.
+func (n *node) database() int {
+	if n.group == 0 && n.oneIn(5) || n.oneIn(50) {
+		return 1 + n.IntN(2)
+	}
+	return 0
+}
+
+// author returns a client, or nil.
+func (n *node) author() *logitem.Origin {
+	if n.oneIn(2) {
+		return nil
+	}
+	return &logitem.Origin{Node: n.oneOf(thisNode, otherNode), Incarnation: 1, Session: n.Uint64N(3)}
+}
+
+// writePipeline applies the pipeline of one client, in which reads travel with the writes.
+func (n *node) writePipeline() {
+	if !n.machine.HasLevel(fsm.LevelPipelines) {
+		return
+	}
+	var items [][]byte
+	for following := 1 + n.IntN(5); following >= 0; following-- {
+		c := n.commands.readOrWrite()
+		if n.oneIn(100) {
+			c = n.expand("SRANDMEMBER <set> -40000") // more work than the reads of a pipeline may do
+		}
+		h := n.header(c)
+		h.Following = following
+		h.Travels = following > 0 && fsm.MayTravel(c.spec)
+		items = append(items, h.Append(nil, c.args))
+	}
+	n.proposeAll(items...)
+}
+
+// writeManyKeys adds so many hashes that indexing, expiring or dropping them takes several entries. They all expire at the same time.
+func (n *node) writeManyKeys() {
+	expiry := n.now + 1000 + n.Int64N(3000)
+	var items [][]byte
+	for i := range 150 << n.IntN(4) {
+		key := fmt.Sprintf("{%s}many:%d", n.tag, i)
+		items = append(items, n.expand("HSET "+key+" field:0 <text> field:2 <n> v <vector>").item())
+		items = append(items, n.expand(fmt.Sprint("PEXPIREAT ", key, " ", expiry)).item())
+	}
+	n.proposeAll(items...)
+	if n.group == 0 {
+		n.propose(n.expand("FT.DROPINDEX hashes").item())
+		n.propose(n.expand(hashIndex).item())
+	}
+}
+
+// upload proposes the next item of the upload in progress, or prepares a new upload. Some parts get lost, and some come twice.
+func (n *node) upload() {
+	if len(n.parts) == 0 {
+		n.prepareUpload()
+		return
+	}
+	part := n.parts[0]
+	if !n.oneIn(30) {
+		n.proposeAll(part)
+		n.record(topicCalls, "has-part", n.machine.HasPart(part))
+	}
+	if !n.oneIn(30) {
+		n.parts = n.parts[1:]
+	}
+}
+
+func (n *node) prepareUpload() {
+	m := n.machine
+	if !m.HasLevel(fsm.LevelMigration) {
+		return
+	}
+	id := fmt.Sprint("upload-", n.unique())
+	c := n.expand(n.oneOf("SET <string> <long>", "RPUSH <list> <long>", "HSET <hash> field:0 <long>", "PUBLISH news <long>", "DEL <long>"))
+	whole := logitem.Draft{Header: n.header(c), Args: c.args}
+	switch n.IntN(6) {
+	case 0:
+		whole = fsm.DraftTransaction(n.author(), nil, []logitem.Draft{whole})
+	case 1:
+		whole.Args = n.script(c, false).args
+		whole = fsm.DraftScript(n.randomUser(), whole)
+	case 2:
+		if m.HasLevel(fsm.LevelOnce) {
+			token := n.newToken(c)
+			whole = token.Draft(n.oneIn(2), whole)
+		}
+	}
+
+	if n.oneIn(2) {
+		parts, last := fsm.Split(id, whole.Encode(), 1024<<n.IntN(3))
+		n.parts = append(slices.Collect(parts), last)
+	} else {
+		u := m.NewUpload(id, whole)
+		n.parts = slices.Collect(u.Parts)
+		watched, _ := m.Vouch(&n.clients.watcher)
+		n.parts = append(n.parts, u.Last(watched))
+		n.record(topicCalls, "incomplete", u.IsIncomplete(fsm.UploadIncomplete))
+	}
+	if n.oneIn(20) {
+		n.parts = slices.Insert(n.parts, 1, fsm.DropParts(id))
+	}
+}
+
+// proposeInParts applies an item as an upload with small parts, and returns the last reply as propose does.
+func (n *node) proposeInParts(whole []byte) (answer string) {
+	id := fmt.Sprint("upload-", n.unique())
+	err := n.machine.ProposeInParts(id, whole, max(1024, len(whole)/2), func(item []byte) error {
+		answer = n.propose(item)
+		return nil
+	})
+	must(err)
+	return answer
+}
