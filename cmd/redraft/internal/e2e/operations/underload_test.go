@@ -40,7 +40,7 @@ func operateUnderLoad(t *harness.T, firstProgram string) {
 	c.step("membership", "Replace a node")
 	c.expect(3, 1)
 	c.step("membership", "Add a node", c.hosts[4:]...)
-	c.step("sharding", "How to spread")
+	c.step("sharding", "Turn on sharding")
 	c.expect(6, 7)
 	c.step("sharding", "Drain a node")
 	before := c.expect(6, 6)
@@ -50,7 +50,7 @@ func operateUnderLoad(t *harness.T, firstProgram string) {
 			t.Errorf("%s has version %q after the upgrade", n.Addr, n.Version)
 		}
 	}
-	c.step("sharding", "Take a drain back")
+	c.step("sharding", "Undo a drain")
 	c.expect(6, 7)
 	c.step("sharding", "Go back to one group")
 	c.expect(6, 1)
