@@ -62,7 +62,7 @@ func toolRecipes() []recipe {
 		{"replicas.md", "SETUSER replica", "", replica, data},
 		{"replicas.md", "+sync", "", "SYNC, REPLCONF rdb-only 1", data},
 		{"status.md", "+info", "", "INFO overview", data},
-		{"status.md", "+raft|members", "", "RAFT MEMBERS, RAFT GROUPS, RAFT MOVES, CONFIG GET port", "RAFT REMOVE n, " + data},
+		{"reference/status.md", "+raft|members", "", "RAFT MEMBERS, RAFT GROUPS, RAFT MOVES, CONFIG GET port", "RAFT REMOVE n, " + data},
 		{"reference/member-commands.md", "+raft", "", "INFO, RAFT REMOVE n, RAFT TRANSFER, RAFT SPREAD", "RAFT ONCE t FLUSHALL, " + data},
 		{"reference/once.md", "+raft|once", "~* +incr", "RAFT ONCE t INCR k", "RAFT ONCE t DEL k"},
 		{"reference/search-indexes.md", "+@read", "~*", "FT.SEARCH i *, FT.AGGREGATE i *", "FT.DROPINDEX i, FT.DEL i k, " + changes},

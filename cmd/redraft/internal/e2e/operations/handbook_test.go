@@ -79,7 +79,7 @@ func testOperationsHandbook(t *harness.T) {
 	r.follow("docs/load-balancer.md", "Use the leader")
 	r.follow("docs/membership.md", "List the nodes", "Add a node")
 	r.awaitMembers(4)
-	r.follow("docs/membership.md", "Take or give a vote", "Remove a node")
+	r.follow("docs/membership.md", "Demote or promote a node", "Remove a node")
 	r.awaitMembers(3)
 
 	old := regexp.MustCompile(`raft_node_id:(\w+)`).FindStringSubmatch(r.cli("-h 192.0.2.3 INFO raft"))[1]

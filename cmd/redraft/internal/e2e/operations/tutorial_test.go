@@ -31,7 +31,7 @@ func testOperationsTutorial(t *harness.T) {
 	}
 	for name, sections := range map[string][]string{
 		"sample": {"2.", "3.", "4.", "5.", "6.", "7."},
-		"Debian": {"2.", "With the redis.conf of Debian", "3.", "4.", "5.", "6.", "7."},
+		"Debian": {"2.", "With Debian's redis.conf", "3.", "4.", "5.", "6.", "7."},
 	} {
 		t.Run(name, func(t *harness.T) {
 			t.Parallel()
