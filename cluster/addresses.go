@@ -49,7 +49,7 @@ func (g *group) recognizes(p link.Peer) bool {
 	switch {
 	case seeded.Bug == seeded.CopiedMember:
 		return true
-	case !g.runs() || !g.gate.IsOpen():
+	case !g.state.Runs() || !g.gate.IsOpen():
 		return false
 	case p.Addr == "" || g.follows(p):
 		return true
@@ -63,7 +63,7 @@ func (g *group) recognizes(p link.Peer) bool {
 
 // follows reports whether a peer is this node's leader. While this node catches up, its membership may have an old address for the leader.
 func (g *group) follows(p link.Peer) bool {
-	addr, id := g.leader()
+	addr, id := g.state.Leader()
 	return id == p.ID && addr == p.Addr
 }
 
@@ -73,7 +73,7 @@ func (g *group) admitsStream(p link.Peer, incoming bool) bool {
 	if !g.recognizes(p) {
 		return false
 	}
-	if _, leader := g.leader(); !incoming || leader == "" || leader == p.ID {
+	if _, leader := g.state.Leader(); !incoming || leader == "" || leader == p.ID {
 		return true
 	}
 	_, member := g.members.find(p.ID)

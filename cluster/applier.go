@@ -98,7 +98,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.items = items
 	items, outdated := prepareEntry(a.machine, &head, l.Term, items)
 	if outdated && b != nil {
-		a.group.proposer.Fail(b, a.group.notLeader())
+		a.group.proposer.Fail(b, a.group.state.NotLeader())
 		b = nil
 	}
 	began := time.Now()
@@ -123,14 +123,14 @@ func (a *applier) Apply(l *raft.Log) any {
 
 // fromDisk waits until a committed entry is on this node's disk, and returns it with its bytes. It returns nil if the node has to stop.
 func (a *applier) fromDisk(l *raft.Log) *raft.Log {
-	l, err := a.group.logs.Fill(l)
+	l, err := a.group.stores.Log.Fill(l)
 	switch {
 	case err != nil:
 		a.group.fatal(err)
 	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node
 	case seeded.Bug == seeded.EarlyAcknowledgement:
 		return l
-	case !a.group.logs.WaitDurable(l.Index): // the disk has failed
+	case !a.group.stores.Log.WaitDurable(l.Index): // the disk has failed
 		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
 	default:
 		return l
@@ -203,7 +203,7 @@ func (a *applier) fail(index uint64, name string, cause any, b *proposal.Batch) 
 
 // advance publishes that the Machine has applied the entry at index, and wakes the snapshotter if a snapshot is due.
 func (a *applier) advance(index uint64, bytes int) {
-	a.group.progress.advance(index)
+	a.group.progress.Advance(index)
 	if t := a.group.transport; t != nil { // not while a cluster is created from what is left of another
 		t.TellCommits()
 	}
@@ -225,7 +225,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 			a.fail(index, "", cause, nil)
 		}
 	}()
-	term := advanceMachine(a.machine, index, a.group.logs.Term(index))
+	term := advanceMachine(a.machine, index, a.group.stores.Log.Term(index))
 	a.membershipIndex.Store(index)
 	a.group.members.setCommitted(members.Servers)
 	a.group.members.noteVote(index, members)
@@ -233,7 +233,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	a.group.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
 	a.group.reporter.membersApplied(index, members.Servers)
-	if a.group.awaitRaft(a.group.ctx) {
+	if a.group.state.AwaitRaft(a.group.tasks.Context()) {
 		a.group.members.applied(members)
 	}
 }
@@ -276,12 +276,12 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		if err != nil && a.loadError == nil {
 			a.loadError = err
 		}
-		if err != nil && a.group.runs() {
+		if err != nil && a.group.state.Runs() {
 			a.stopped.Store(true)
 			a.group.fatal(fmt.Errorf("restoring a snapshot: %w", err))
 		}
 	}()
-	if a.group.runs() {
+	if a.group.state.Runs() {
 		a.unload()
 	}
 	about := snapshotMeta(source)
@@ -290,8 +290,8 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		_, _ = io.Copy(io.Discard, source)
 		return err
 	}
-	if !a.group.runs() && a.loadError != nil {
-		if err := a.group.stores.checkOlderSnapshot(); err != nil {
+	if !a.group.state.Runs() && a.loadError != nil {
+		if err := a.group.stores.CheckOlderSnapshot(); err != nil {
 			return err
 		}
 	}
@@ -322,7 +322,7 @@ func (a *applier) unload() {
 // restored publishes that the Machine has the state of a snapshot.
 func (a *applier) restored() {
 	index, term := a.machine.Applied()
-	if a.group.runs() {
+	if a.group.state.Runs() {
 		a.installed.Store(index)
 	}
 	a.sinceSnapshot.entries.Store(0)
@@ -332,7 +332,7 @@ func (a *applier) restored() {
 	a.lastClock.Store(&proposal.Reading{Timestamp: a.machine.Clock(), At: time.Now()})
 	a.group.proposer.SnapshotRestored(index)
 	a.group.proposer.Requests().Restored(term)
-	a.group.progress.advance(index)
+	a.group.progress.Advance(index)
 }
 
 // machineSnapshot is a snapshot of the Machine. It can be written while entries are applied.

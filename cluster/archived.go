@@ -24,14 +24,14 @@ func (n *Node) OpenSnapshot(ctx context.Context, number int) (io.ReadCloser, int
 	if err != nil {
 		return nil, 0, err
 	}
-	applied := g.progress.index()
-	if g.snapshots.Newest().Index < applied {
+	applied := g.progress.Index()
+	if g.stores.Snapshots.Newest().Index < applied {
 		// An error does not matter if the leader has sent a snapshot meanwhile.
-		if err := g.snapshotter.take(ctx); err != nil && g.snapshots.Newest().Index < applied {
+		if err := g.snapshotter.take(ctx); err != nil && g.stores.Snapshots.Newest().Index < applied {
 			return nil, 0, fmt.Errorf("taking a snapshot: %w", err)
 		}
 	}
-	return g.snapshots.OpenNewest(applied)
+	return g.stores.Snapshots.OpenNewest(applied)
 }
 
 // AppliedLog returns the entries of a group that this node has applied, as far as its log still has them.
@@ -50,8 +50,8 @@ type appliedLog struct{ group *group }
 // that snapshot. Until then the log may have entries with these indexes that were never committed.
 func (l appliedLog) Range() (first, last uint64) {
 	g := l.group
-	last = g.progress.index() // before installed, which the applier sets first
-	first, err := g.logs.FirstIndex()
+	last = g.progress.Index() // before installed, which the applier sets first
+	first, err := g.stores.Log.FirstIndex()
 	if err != nil || first == 0 {
 		first = last + 1
 	}
@@ -60,7 +60,7 @@ func (l appliedLog) Range() (first, last uint64) {
 
 func (l appliedLog) Read(index uint64) (archive.Entry, error) {
 	var e raft.Log
-	if err := l.group.logs.ReadCommitted(index, &e); err != nil {
+	if err := l.group.stores.Log.ReadCommitted(index, &e); err != nil {
 		return archive.Entry{}, err
 	}
 	return archivedEntry(&e), nil
@@ -84,7 +84,7 @@ func (l appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64,
 	g := l.group
 	timestamp = g.machine.Clock() + g.clockLag()
 	err = g.node.WaitLinearizable(ctx, g.number, false)
-	return g.progress.index(), timestamp, err
+	return g.progress.Index(), timestamp, err
 }
 
 // Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
@@ -113,7 +113,7 @@ func (g *group) openArchive() {
 func (g *group) closeArchive() {
 	const timeout = 5 * time.Second
 	if a, ok := g.options.Archive.(GroupArchive); ok {
-		ctx, cancel := context.WithTimeout(g.ctx, timeout)
+		ctx, cancel := context.WithTimeout(g.tasks.Context(), timeout)
 		defer cancel()
 		a.Close(ctx)
 	}
@@ -130,8 +130,8 @@ const (
 // between two runs of a healthy archive. The caller holds inProgress, and compacts the log next.
 func (s *snapshotter) awaitArchive() {
 	g := s.group
-	if a := g.options.Archive; a != nil && a.Archived() < g.snapshots.Newest().Index {
-		ctx, cancel := context.WithTimeout(g.ctx, archiveWait)
+	if a := g.options.Archive; a != nil && a.Archived() < g.stores.Snapshots.Newest().Index {
+		ctx, cancel := context.WithTimeout(g.tasks.Context(), archiveWait)
 		defer cancel()
 		a.Flush(ctx)
 	}
@@ -152,7 +152,7 @@ func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
 	if limit := g.node.logLimit(); limit > 0 {
 		bytes = min(bytes, limit/logShares*logShare)
 	}
-	oldest, err := g.logs.FirstToKeep(bytes, snapshot)
+	oldest, err := g.stores.Log.FirstToKeep(bytes, snapshot)
 	return min(from, max(needed, oldest)), err
 }
 

@@ -26,7 +26,7 @@ func TestAppliedLogReplays(t *testing.T) {
 		n := c.leader()
 		n.put("a=1")
 		for item, head := range map[string]entry.Head{"outdated=1": {Term: math.MaxUint32}, "old=1": {Timestamp: 1}} {
-			if err := n.groups()[0].raft.Apply(entry.Append(nil, head, [][]byte{[]byte(item)}), testWait).Error(); err != nil {
+			if err := n.groups()[0].state.Raft().Apply(entry.Append(nil, head, [][]byte{[]byte(item)}), testWait).Error(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -144,7 +144,7 @@ func TestOnSnapshot(t *testing.T) {
 		c := newTestCluster(t, 1, func(o *Options) {
 			o.OnSnapshot = func(path string) {
 				newest.Store(&path)
-				if n := node.Swap(nil); n != nil && n.groups()[0].snapshots.Newest().Index != 0 {
+				if n := node.Swap(nil); n != nil && n.groups()[0].stores.Snapshots.Newest().Index != 0 {
 					t.Error("the status shows the snapshot already")
 				}
 			}

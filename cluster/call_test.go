@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 )
 
@@ -15,10 +16,10 @@ func TestUnknownCall(t *testing.T) {
 		c := newTestCluster(t, 2, avoidElections)
 		g := c.nodes[0].groups()[0]
 		other := c.nodes[1].groups()[0]
-		if _, err := g.call(testContext(t), string(other.transport.LocalAddr()), 255, nil); !isUnknownCall(err) {
+		if _, err := g.call(testContext(t), string(other.transport.LocalAddr()), 255, nil); !protocol.IsUnknownCall(err) {
 			t.Errorf("a call of the unknown kind 255 fails with %v, which isUnknownCall does not recognise", err)
 		}
-		if _, err := g.call(testContext(t), string(other.transport.LocalAddr()), callTimeoutNow, nil); err == nil || isUnknownCall(err) {
+		if _, err := g.call(testContext(t), string(other.transport.LocalAddr()), protocol.CallTimeoutNow, nil); err == nil || protocol.IsUnknownCall(err) {
 			t.Errorf("a call with a body that is too short fails with %v, which looks like an unknown kind", err)
 		}
 	})
@@ -30,7 +31,7 @@ func TestLeaderOfPreviousVersion(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		var c *testCluster
 		tune := applyForwarded(&c)
-		c = newTestCluster(t, 2, func(o *Options) { tune(o); o.newestCall = callPositions })
+		c = newTestCluster(t, 2, func(o *Options) { tune(o); o.newestCall = protocol.CallPositions })
 		f := c.followers()[0]
 		for i := range 20 {
 			item := fmt.Sprintf("a=%d", i)
@@ -53,7 +54,7 @@ func TestAsk(t *testing.T) {
 		c := newTestCluster(t, 2, func(o *Options) {
 			o.HandleAsk = func(_ context.Context, from string, request []byte) ([]byte, error) {
 				if len(request) == 0 {
-					return nil, errMalformed
+					return nil, protocol.ErrMalformed
 				}
 				return append(request, from...), nil
 			}

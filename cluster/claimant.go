@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -65,7 +66,7 @@ func (c *claimant) becomeNewcomer() error {
 func (c *claimant) claim() fence.Claim {
 	g := c.group
 	claim := fence.Claim{Addr: g.node.addr, Newcomer: c.isNewcomer()}
-	claim.Last.Index, claim.Last.Term = g.lastEntry()
+	claim.Last.Index, claim.Last.Term = g.stores.LastEntry(g.state.Raft())
 	if confirmed := fence.Position(g.dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
 	}
@@ -85,11 +86,11 @@ func (c *claimant) claim() fence.Claim {
 func (c *claimant) advance(found []finding) {
 	g := c.group
 	for _, f := range found {
-		if (f.Leads || f.isEarlierVersion()) && c.askLeader(f) {
+		if (f.Leads || f.IsEarlierVersion()) && c.askLeader(f) {
 			return
 		}
 	}
-	if g.leadership.Load() != nil {
+	if g.state.Leadership() != nil {
 		c.confirmAsLeader()
 		return
 	}
@@ -111,7 +112,7 @@ func (c *claimant) advance(found []finding) {
 func (c *claimant) lookForOriginal(members []datadir.Member) {
 	n := c.group.node
 	for _, m := range members {
-		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(c.group.ctx, m.Addr) {
+		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(c.group.tasks.Context(), m.Addr) {
 			c.stopAsCopy(m.Addr)
 		}
 	}
@@ -126,7 +127,7 @@ func (c *claimant) followVerdicts(found []finding) {
 			c.stopAsCopy(f.Incumbent)
 			return
 		}
-		accepted = accepted || f.Verdict == fence.Accepted || f.isEarlierVersion()
+		accepted = accepted || f.Verdict == fence.Accepted || f.IsEarlierVersion()
 	}
 	if accepted && !g.gate.IsOpen() {
 		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place.AcceptedAt = g.node.addr })
@@ -137,10 +138,10 @@ func (c *claimant) followVerdicts(found []finding) {
 // askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
 func (c *claimant) askLeader(leader finding) bool {
 	g := c.group
-	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	last := c.claim().Last
-	var response memberResponse
+	var response protocol.MemberResponse
 	err := g.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
 	switch {
 	case response.Verdict == fence.Duplicate:
@@ -162,7 +163,7 @@ func (c *claimant) askLeader(leader finding) bool {
 // confirmAsLeader confirms the address of a newcomer that has been elected.
 func (c *claimant) confirmAsLeader() {
 	g := c.group
-	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	var response join.Response
 	err := memberRequests{g}.handleMove(ctx, g.joiner.NewRequest(join.KindAnnounce, 0), &response)
@@ -230,7 +231,7 @@ func (c *claimant) checkOwnAddress() {
 	if g.number != 0 || n.addr == n.options.Listen {
 		return
 	}
-	_, err := n.peerAt(g.ctx, n.addr)
+	_, err := n.peerAt(g.tasks.Context(), n.addr)
 	c.reachedSelf = errors.Is(err, link.ErrSelf)
 	if isOriginal(err) {
 		c.stopAsCopy(n.addr)

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -36,7 +37,7 @@ func newClaims(g *group) *claims {
 
 // noteLeader records whether this node has a leader now. Housekeeping calls it regularly.
 func (c *claims) noteLeader() {
-	_, leader := c.group.leader()
+	_, leader := c.group.state.Leader()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if leader != "" || c.leaderSeen.IsZero() {
@@ -122,8 +123,8 @@ func (c *claims) noteClaim(id string, claim fence.Claim) {
 // facts returns what this node knows about a member and about itself.
 func (c *claims) facts(member raft.Server) fence.Case {
 	g := c.group
-	facts := fence.Case{Current: g.address(member), Applied: g.progress.index(), HasLeader: c.hadLeaderRecently()}
-	facts.Last.Index, facts.Last.Term = g.lastEntry()
+	facts := fence.Case{Current: g.address(member), Applied: g.progress.Index(), HasLeader: c.hadLeaderRecently()}
+	facts.Last.Index, facts.Last.Term = g.stores.LastEntry(g.state.Raft())
 	if !isPlaceholder(member) {
 		facts.Listed = string(member.Address)
 		facts.Committed = g.members.isCommitted(member)
@@ -154,9 +155,9 @@ func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed 
 	if there.Addr == claimed {
 		return fence.Alias
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	if status, err := g.peers.request(ctx, member); err == nil && status.leaderID != "" {
+	if status, err := g.peers.request(ctx, member); err == nil && status.LeaderID != "" {
 		return fence.Following
 	}
 	return fence.Running
@@ -164,7 +165,7 @@ func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed 
 
 // peerAt returns the process that listens at a cluster address. After an error the Peer is zero.
 func (n *Node) peerAt(ctx context.Context, addr string) (link.Peer, error) {
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	return n.link.PeerAt(ctx, addr)
 }

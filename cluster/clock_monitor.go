@@ -65,7 +65,7 @@ func (m *clockMonitor) startIfDue(now time.Time) {
 		return
 	}
 	m.last, m.pause = now, min(2*m.pause+housekeepingInterval/2, clockInterval)
-	m.group.spawnChild(func() {
+	m.group.tasks.SpawnChild(func() {
 		defer m.busy.Store(false)
 		m.compare()
 	})
@@ -119,7 +119,7 @@ func (m *clockMonitor) checkGroups() (largest time.Duration) {
 	before := m.wrongGroups
 	m.wrongGroups = map[int]bool{}
 	for _, g := range m.group.node.groups() {
-		l := g.leadership.Load()
+		l := g.state.Leadership()
 		if l == nil {
 			continue
 		}

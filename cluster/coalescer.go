@@ -52,12 +52,12 @@ func (c *coalescer) join(ctx context.Context) (*sharedQuery, error) {
 	}
 	mine := c.next
 	if !c.running {
-		c.running = c.group.spawn(c.run)
+		c.running = c.group.tasks.Spawn(c.run)
 	}
 	running := c.running
 	c.mu.Unlock()
 	if !running { // the group stops
-		return nil, c.group.notLeader()
+		return nil, c.group.state.NotLeader()
 	}
 	select {
 	case <-mine.done:
@@ -84,7 +84,7 @@ func (c *coalescer) run() {
 			continue
 		}
 		c.inFlight.Add(1)
-		c.group.spawnChild(func() {
+		c.group.tasks.SpawnChild(func() {
 			defer c.inFlight.Add(-1)
 			c.answer(current)
 		})
@@ -97,5 +97,5 @@ func (c *coalescer) answer(q *sharedQuery) {
 	defer close(q.done)
 	defer panics.Catch(c.group.node.fatal, &q.err)
 	q.asked = c.group.options.LeaseClock()
-	q.index, q.err = c.query(c.group.ctx)
+	q.index, q.err = c.query(c.group.tasks.Context())
 }

@@ -34,7 +34,7 @@ func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 // cost to send the snapshot, within the log's limit.
 func (s *snapshotter) trailingTarget() int64 {
 	g := s.group
-	keep := max(g.node.trailing.Load(), 2*g.snapshots.Newest().Size)
+	keep := max(g.node.trailing.Load(), 2*g.stores.Snapshots.Newest().Size)
 	if limit := g.node.logLimit(); limit > 0 {
 		keep = min(keep, limit/logShares*logShare)
 	}
@@ -48,7 +48,7 @@ func (s *snapshotter) trailingBytes() int64 {
 	if spare/2 >= target {
 		return target // there is plenty of space: avoid Size, which reads the log's directory
 	}
-	return min(target, max(0, (2*spare+s.group.logs.Size())/4))
+	return min(target, max(0, (2*spare+s.group.stores.Log.Size())/4))
 }
 
 // maxLog returns about how large the log gets.
@@ -61,7 +61,7 @@ func (s *snapshotter) maxLog() int64 {
 
 // bytesLeft returns how many bytes the next snapshot will take, without those that were written already if one is being taken.
 func (s *snapshotter) bytesLeft() int64 {
-	return max(0, s.expectedSize()-s.group.snapshots.Written())
+	return max(0, s.expectedSize()-s.group.stores.Snapshots.Written())
 }
 
 // expectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because they
@@ -70,10 +70,10 @@ func (s *snapshotter) bytesLeft() int64 {
 func (s *snapshotter) expectedSize() int64 {
 	const least = 64 << 10
 	g := s.group
-	size := g.snapshots.Newest().Size + g.applier.sinceSnapshot.bytes.Load()
+	size := g.stores.Snapshots.Newest().Size + g.applier.sinceSnapshot.bytes.Load()
 	if g.options.DataBytes != nil {
 		data := g.dataBytes()
-		size = min(data, max(size, g.snapshots.Newest().Size+data-g.applier.sinceSnapshot.data.Load()))
+		size = min(data, max(size, g.stores.Snapshots.Newest().Size+data-g.applier.sinceSnapshot.data.Load()))
 	}
 	return size + size/8 + least
 }
@@ -89,7 +89,7 @@ func (g *group) dataBytes() int64 {
 // lastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. That may be an older one than the
 // newest on disk, if the newest could not be loaded.
 func (g *group) lastSnapshotIndex() uint64 {
-	index, _ := strconv.ParseUint(g.raft.Stats()["last_snapshot_index"], 10, 64) // always a number
+	index, _ := strconv.ParseUint(g.state.Raft().Stats()["last_snapshot_index"], 10, 64) // always a number
 	return index
 }
 
@@ -100,7 +100,7 @@ func (g *group) lastSnapshotIndex() uint64 {
 func (s *snapshotter) compact() {
 	g := s.group
 	snapshot := g.lastSnapshotIndex()
-	first, err := g.logs.FirstIndex()
+	first, err := g.stores.Log.FirstIndex()
 	if err != nil || first == 0 || first > snapshot {
 		return
 	}
@@ -113,7 +113,7 @@ func (s *snapshotter) compact() {
 	}
 	g.branch.Compacting(from - 1)
 	g.log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
-	_ = g.logs.DeleteRange(first, from-1)                       // an error ends the node
+	_ = g.stores.Log.DeleteRange(first, from-1)                 // an error ends the node
 }
 
 // firstToKeep returns the index of the first entry that stays in the log.
@@ -121,14 +121,14 @@ func (s *snapshotter) firstToKeep(snapshot uint64) (uint64, error) {
 	g := s.group
 	if seeded.Bug == seeded.FullDisks {
 		const entries = 1024
-		last, err := g.logs.LastIndex()
+		last, err := g.stores.Log.LastIndex()
 		return min(snapshot, last-min(last, entries)) + 1, err
 	}
 	// Less than a segment is kept only if that was asked for, not because space is short: it frees no space.
 	if wanted := s.trailingTarget(); wanted < g.space.segmentBytes() {
-		return g.logs.FirstEntryToKeep(wanted, snapshot)
+		return g.stores.Log.FirstEntryToKeep(wanted, snapshot)
 	}
-	return g.logs.FirstToKeep(s.trailingBytes(), snapshot)
+	return g.stores.Log.FirstToKeep(s.trailingBytes(), snapshot)
 }
 
 // compactIfIdle calls compact, unless a snapshot is being taken or installed. A snapshot compacts the log at its end anyway.

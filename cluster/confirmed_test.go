@@ -74,7 +74,7 @@ func TestEmptiedFounder(t *testing.T) {
 		g := first.groups()[0]
 		for range 2 * cap(g.leadershipNotices) { // as in the moment between an election and its first entry
 			g.leadershipNotices <- true
-			if g.ownStatus("other").isLeader {
+			if g.ownStatus("other").IsLeader {
 				t.Fatal("the node says that it leads, so a member that asks would take itself for removed")
 			}
 		}

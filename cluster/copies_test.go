@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -377,7 +378,7 @@ func (n *testNode) contact(context.Context, AskFunc) (string, error) { return n.
 type withoutAnnouncements struct{ caller }
 
 func (c withoutAnnouncements) Call(ctx context.Context, addr string, kind byte, group int, body []byte) ([]byte, error) {
-	if kind == callMember && bytes.Contains(body, []byte(`"`+join.KindAnnounce+`"`)) {
+	if kind == protocol.CallMember && bytes.Contains(body, []byte(`"`+join.KindAnnounce+`"`)) {
 		return nil, errors.New("the test has lost the request")
 	}
 	return c.caller.Call(ctx, addr, kind, group, body)

@@ -35,7 +35,7 @@ func (d *flippingDisk) GetLog(index uint64, l *raft.Log) error {
 // dropCachedEntries removes all entries from the node's cache, so that the node reads them from its disk.
 func (n *testNode) dropCachedEntries() {
 	for range 2 { // the first call only notes that no entry has been added since
-		n.groups()[0].logs.TrimCache()
+		n.groups()[0].stores.Log.TrimCache()
 	}
 }
 
@@ -90,7 +90,7 @@ func TestDamagedMessageIsRefused(t *testing.T) {
 		before := refused()
 		c.net.heal(away.Addr())
 		redistest.Eventually(t, "the follower to refuse a message", func() bool { return refused() > before })
-		if _, err := away.groups()[0].logs.LastIndex(); err != nil || away.Status(0).Last >= index {
+		if _, err := away.groups()[0].stores.Log.LastIndex(); err != nil || away.Status(0).Last >= index {
 			t.Errorf("the follower's log ends at %d (error %v), want an end before the damaged entry %d", away.Status(0).Last, err, index)
 		}
 		c.net.damage("")
@@ -111,7 +111,7 @@ func TestDamagedSnapshotIsReplaced(t *testing.T) {
 		c.requireSnapshot(f)
 		leader := c.leader(f)
 		leader.put("last=1")
-		list, err := leader.groups()[0].snapshots.List()
+		list, err := leader.groups()[0].stores.Snapshots.List()
 		if err != nil || len(list) == 0 {
 			t.Fatal(list, err)
 		}

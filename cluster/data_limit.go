@@ -8,7 +8,7 @@ import "time"
 // Members without a vote do not count, because the group does not depend on them.
 func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 	g, err := n.group(number)
-	if err != nil || g.leadership.Load() == nil {
+	if err != nil || g.state.Leadership() == nil {
 		return 0, ""
 	}
 	for _, v := range g.members.voters() {
@@ -16,8 +16,8 @@ func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 		if !ok || v.ID == n.raftID() || time.Since(s.requestedAt) > maxReportAge {
 			continue
 		}
-		if s.dataLimit > 0 && (bytes == 0 || s.dataLimit < bytes) {
-			bytes, voter = s.dataLimit, g.names.ofID(string(v.ID))
+		if s.DataLimit > 0 && (bytes == 0 || s.DataLimit < bytes) {
+			bytes, voter = s.DataLimit, g.names.ofID(string(v.ID))
 		}
 	}
 	return bytes, voter

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -19,32 +20,32 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 	if b.memberIDs == nil {
 		return "", errNoLeaderFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	n, ids := b.node, b.memberIDs()
-	statuses := make([]nodeStatus, len(ids))
+	statuses := make([]protocol.NodeStatus, len(ids))
 	var requests sync.WaitGroup
 	for i, id := range ids {
 		if addr, ok := n.addressOf(id); ok && id != n.id {
 			requests.Go(panics.Guard(n.fatal, func() {
-				if answer, err := n.calls.Call(ctx, link.To(id, addr), callStatus, b.number, nil); err == nil {
-					statuses[i], _ = decodeStatus(answer) // after an error it names no leader
+				if answer, err := n.calls.Call(ctx, link.To(id, addr), protocol.CallStatus, b.number, nil); err == nil {
+					statuses[i], _ = protocol.DecodeStatus(answer) // after an error it names no leader
 				}
 			}))
 		}
 	}
 	requests.Wait()
-	var newest nodeStatus
+	var newest protocol.NodeStatus
 	for _, s := range statuses {
-		if s.leaderID != "" && s.leaderID != n.id && s.term > newest.term {
+		if s.LeaderID != "" && s.LeaderID != n.id && s.Term > newest.Term {
 			newest = s
 		}
 	}
-	addr, ok := n.addressOf(newest.leaderID)
+	addr, ok := n.addressOf(newest.LeaderID)
 	if !ok {
 		return "", errNoLeaderFound
 	}
-	return link.To(newest.leaderID, addr), nil
+	return link.To(newest.LeaderID, addr), nil
 }
 
 // askIfRemoved asks the leader of a data group whether this node was removed. The members in this node's log may not be able to tell: the

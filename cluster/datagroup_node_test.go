@@ -30,7 +30,7 @@ func TestSkippedEntryOfDataGroup(t *testing.T) {
 		if err := n.fatalErrors()[0]; !strings.HasPrefix(err.Error(), "group 3: ") || !n.groups()[0].transport.Silenced() {
 			t.Errorf("the error is %q; group 0 is silenced: %v", err, n.groups()[0].transport.Silenced())
 		}
-		l, _, err := n.groups()[1].logs.LastCommand()
+		l, _, err := n.groups()[1].stores.Log.LastCommand()
 		check(t, err)
 		name := n.groups()[1].qualified(entry.Name(l.Index, l.Data))
 		n.kill()
@@ -93,7 +93,7 @@ func TestOldRemovalIsIgnored(t *testing.T) {
 					id.Confirmed.Index = 1
 				}
 			}))
-			m := &membership{library: &g.library, dir: g.dir, number: 1, self: "another", log: g.log}
+			m := &membership{state: g.state, dir: g.dir, number: 1, self: "another", log: g.log}
 			m.wasMember.Store(true)
 			m.applied(raft.Configuration{Servers: m.all()})
 			if m.removed.Load() != caughtUp {

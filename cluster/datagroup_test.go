@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -267,7 +268,7 @@ func TestDropGroupInUse(t *testing.T) {
 			waited := make(chan error)
 			go func() { waited <- n.WaitApplied(testContext(t), 1, 1<<40) }()
 			check(t, n.DropGroup(1))
-			if err := <-waited; !isNotLeader(err) || len(n.StoredGroups()) > 0 {
+			if err := <-waited; !protocol.IsNotLeader(err) || len(n.StoredGroups()) > 0 {
 				t.Errorf("the wait has ended with %v; stored groups: %v", err, n.StoredGroups())
 			}
 			g.mustOpen(n, false)
@@ -355,7 +356,7 @@ func TestForwardTo(t *testing.T) {
 		_, proposed := other.Propose(ctx, 1, [][]byte{[]byte("k=x")}, nil)
 		_, _, forwarded := other.Forward(ctx, 1, []byte("k=x"), 1, nil)
 		for i, err := range []error{toNonMember, toStranger, proposed, forwarded, other.WaitLinearizable(ctx, 1, false)} {
-			if !isNotLeader(err) || errors.As(err, &unknown) {
+			if !protocol.IsNotLeader(err) || errors.As(err, &unknown) {
 				t.Errorf("call %d returned %v", i, err)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
@@ -42,7 +43,7 @@ const (
 	waitWarning = time.Minute
 )
 
-// ownReport answers callReport.
+// ownReport answers protocol.CallReport.
 func (n *Node) ownReport() ([]byte, error) {
 	var r founding.Report
 	if id := n.dir.Identity(); id.ClusterID != "" {
@@ -58,7 +59,7 @@ func (n *Node) ownReport() ([]byte, error) {
 		}
 	}
 	if g, err := n.group(0); err == nil && !g.members.removed.Load() {
-		_, leader := g.leader()
+		_, leader := g.state.Leader()
 		r.Leads = n.Leads(0)
 		r.KnowsLeader = r.Leads || leader != "" && leader != n.id
 	}
@@ -67,20 +68,20 @@ func (n *Node) ownReport() ([]byte, error) {
 
 // askReport asks the node at an address for its report. An earlier version does not know the call, so its status is used instead.
 func (n *Node) askReport(ctx context.Context, addr string) (r founding.Report, err error) {
-	b, err := n.calls.Call(ctx, link.To("", addr), callReport, 0, nil)
+	b, err := n.calls.Call(ctx, link.To("", addr), protocol.CallReport, 0, nil)
 	if err == nil {
 		err = json.Unmarshal(b, &r)
 		return r, err
 	}
-	if !isUnknownCall(err) {
+	if !protocol.IsUnknownCall(err) {
 		return r, err
 	}
-	b, err = n.calls.Call(ctx, link.To("", addr), callStatus, 0, nil)
+	b, err = n.calls.Call(ctx, link.To("", addr), protocol.CallStatus, 0, nil)
 	if err != nil {
 		return r, err
 	}
-	s, err := decodeStatus(b)
-	return founding.Report{Member: true, Leads: s.isLeader, KnowsLeader: s.leaderID != ""}, err
+	s, err := protocol.DecodeStatus(b)
+	return founding.Report{Member: true, Leads: s.IsLeader, KnowsLeader: s.LeaderID != ""}, err
 }
 
 // askAll makes one round of requests, and returns the answers in the order of the addresses. If a leader answers, it returns

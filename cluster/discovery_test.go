@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -316,11 +317,11 @@ func TestDiscoveryEmptyNodeWithOldID(t *testing.T) {
 	})
 }
 
-// TestDiscoveryOfOlderVersion: a node joins a cluster whose members do not know callReport.
+// TestDiscoveryOfOlderVersion: a node joins a cluster whose members do not know protocol.CallReport.
 func TestDiscoveryOfOlderVersion(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		f := newFleet(t, time.Minute)
-		old := f.add(func(o *Options) { o.newestCall = callRequest })
+		old := f.add(func(o *Options) { o.newestCall = protocol.CallRequest })
 		f.list("old", old.Addr())
 		f.acknowledge("kept")
 		f.form(f.launch(nil), f.launch(nil))

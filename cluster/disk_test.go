@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 	"github.com/hashicorp/raft-wal/types"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/memnet"
@@ -66,7 +67,7 @@ func TestStopAwaitsChange(t *testing.T) {
 			t.Fatal("a change has begun after the stop")
 			return nil
 		})
-		if !isNotLeader(err) {
+		if !protocol.IsNotLeader(err) {
 			t.Errorf("a change after the stop returned %v", err)
 		}
 	})
@@ -98,7 +99,7 @@ func testSlowFollower(t *simtest.T, idleFor time.Duration) {
 		leader.put("a=1")
 	}()
 	term := leader.Status(0).Term
-	hanging := f[1].groups()[0].logs
+	hanging := f[1].groups()[0].stores.Log
 	redistest.Eventually(t, "a write to hang for several heartbeat timeouts", func() bool {
 		return hanging.Hanging() > 3*timeout
 	})
@@ -200,8 +201,8 @@ func TestFailedSync(t *testing.T) {
 			t.Errorf("fatal error %q, want the failed sync and its cause", got)
 		}
 		g := n.groups()[0]
-		last := g.raft.LastIndex()
-		if err := g.logs.StoreLogs(storagetest.Entries(last+1, last+1, 1)); err == nil || !strings.Contains(err.Error(), "failed before") {
+		last := g.state.Raft().LastIndex()
+		if err := g.stores.Log.StoreLogs(storagetest.Entries(last+1, last+1, 1)); err == nil || !strings.Contains(err.Error(), "failed before") {
 			t.Errorf("a write after the failed fsync: %v, want a refusal", err)
 		}
 		c.leader(n).put("b=1")

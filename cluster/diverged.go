@@ -21,13 +21,13 @@ func newBranchGuard(g *group) *branch.Guard {
 	return branch.New(branch.Options{
 		Disk: g.options.Disk,
 		Dir:  g.dir.Stores(),
-		Log:  g.logs,
+		Log:  g.stores.Log,
 		Snapshot: func() (index, term uint64) {
-			newest := g.snapshots.Newest()
+			newest := g.stores.Snapshots.Newest()
 			return newest.Index, newest.Term
 		},
-		CommitIndex: g.commitIndex,
-		Term:        g.currentTerm,
+		CommitIndex: g.state.CommitIndex,
+		Term:        g.state.CurrentTerm,
 		Stop:        g.stopAsDiverged,
 	})
 }

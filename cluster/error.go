@@ -1,30 +1,6 @@
 package cluster
 
-import (
-	"errors"
-	"fmt"
-
-	"github.com/redraftdb/redraft/cluster/link"
-)
-
-// notLeader refuses something that only the leader can do. Nothing was done and nothing will be done.
-type notLeader struct {
-	id, addr string // the leader's node id and cluster address; empty: none is known
-}
-
-// Error names the leader.
-func (e *notLeader) Error() string {
-	if e.id == "" {
-		return "this node is not the leader, and no leader is known"
-	}
-	return fmt.Sprintf("this node is not the leader; the leader has the cluster address %s", e.addr)
-}
-
-// NotLeader returns the leader's cluster address, empty if no leader is known.
-func (e *notLeader) NotLeader() (addr string) { return e.addr }
-
-// LeaderID returns the leader's node id, empty if no leader is known.
-func (e *notLeader) LeaderID() string { return e.id }
+import "errors"
 
 // restartNeeded is a fatal error that goes away when the node is started again from the same directory.
 type restartNeeded struct {
@@ -49,17 +25,6 @@ var (
 	errTransferStuck = errors.New("raft never ends a transfer of the leadership")
 )
 
-// noGroup refuses something because the group is not open on this node. It is a notLeader that names no leader.
-type noGroup struct{ notLeader }
-
-// Error says that the group is not here.
-func (e *noGroup) Error() string { return "no such group on this node" }
-
-// Unwrap returns the notLeader.
-func (e *noGroup) Unwrap() error { return &e.notLeader }
-
-var errNoGroup error = &noGroup{}
-
 // errIdentityMissing follows "directory PATH", like the errors of package datadir.
 var errIdentityMissing = errors.New("has a log, but its node.json is missing: put that file back, start with the --node-id that " +
 	"the node had and with --join, to fetch the data from the other nodes, or choose another --dir")
@@ -68,7 +33,6 @@ var errIdentityMissing = errors.New("has a log, but its node.json is missing: pu
 var (
 	errCopy     = errors.New("is a copy of the data directory of a running member") // follows "directory PATH"
 	errReplaced = errors.New("another process has taken this node's place")
-	errFenced   = fmt.Errorf("%w: one of the two nodes has an address that is not confirmed", link.ErrRemote)
 )
 
 // errDiverged stops a node whose log has branched off from the leader's; see package branch.
@@ -76,7 +40,6 @@ var errDiverged = errors.New("this node's data has diverged from the leader's")
 
 // Reasons why a change of the membership is refused.
 var (
-	errMemberUnknown  = errors.New("no node with this id in the cluster")
 	errMemberID       = errors.New("this id is in use by a node at another address")
 	errMemberAddr     = errors.New("this address is in use by a node with another id")
 	errMemberRunning  = errors.New("a node with this id is already running, at")

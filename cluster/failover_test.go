@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -260,7 +261,7 @@ func TestForward(t *testing.T) {
 			}
 		}
 		f := c.followers()[0]
-		if b := f.groups()[0].handleForward(testContext(t), "x", nil); len(b) == 0 || b[0] != replyNotLeader {
+		if b := f.groups()[0].handleForward(testContext(t), "x", nil); len(b) == 0 || b[0] != protocol.ReplyNotLeader {
 			t.Errorf("a follower answered a forwarded write with %q, want replyNotLeader", b)
 		}
 		var nl interface{ NotLeader() string }

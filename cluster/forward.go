@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -35,7 +36,7 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byte) (answer []byte, err error) {
 	addr, ok := n.addressOf(id)
 	if !ok {
-		return nil, &notLeader{}
+		return nil, &protocol.NotLeaderError{}
 	}
 	answer, err = n.forwardOnce(ctx, number, id, addr, frame)
 	if err == nil && len(answer) == 0 {
@@ -50,58 +51,58 @@ var errNoOutcome = errors.New("the leader could not tell the outcome")
 // this node, it handles the frame itself.
 func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, frame []byte) (b []byte, err error) {
 	if id == n.id {
-		b, err = n.handleCall(ctx, id, callForward, number, frame)
+		b, err = n.handleCall(ctx, id, protocol.CallForward, number, frame)
 	} else {
-		b, err = n.calls.Call(ctx, link.To(id, addr), callForward, number, frame)
+		b, err = n.calls.Call(ctx, link.To(id, addr), protocol.CallForward, number, frame)
 	}
 	if errors.Is(err, link.ErrNotSent) {
-		return nil, &notLeader{id: id, addr: addr}
+		return nil, &protocol.NotLeaderError{ID: id, Addr: addr}
 	} else if err != nil {
 		return nil, &proposal.UnknownError{Cause: err}
 	}
-	if len(b) == 0 || b[0] != replyOK {
-		return nil, decodeNotLeader(b)
+	if len(b) == 0 || b[0] != protocol.ReplyOK {
+		return nil, protocol.DecodeNotLeader(b)
 	}
 	return b[1:], nil
 }
 
-// requestHead is the number of bytes that precede the frame in the body of callRequest.
+// requestHead is the number of bytes that precede the frame in the body of protocol.CallRequest.
 const requestHead = 3 * 8
 
-// handleRequest answers callRequest.
+// handleRequest answers protocol.CallRequest.
 func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]byte, error) {
 	if len(body) < requestHead {
-		return nil, errMalformed
+		return nil, protocol.ErrMalformed
 	}
 	id := proposal.RequestID{
 		Term:        binary.BigEndian.Uint64(body),
 		Incarnation: binary.BigEndian.Uint64(body[8:]),
 		Number:      binary.BigEndian.Uint64(body[16:]),
 	}
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil || g.options.HandleForward == nil {
-		return g.notLeaderReply(), nil
+		return g.state.NotLeaderReply(), nil
 	}
 	select {
 	case <-l.Ready():
 	case <-ctx.Done():
 	}
 	if id.Term == 0 || l.Term() != id.Term {
-		return g.notLeaderReply(), nil
+		return g.state.NotLeaderReply(), nil
 	}
 	taken := false
-	// Use g.ctx, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
-	answer := g.options.HandleForward(proposal.WithRequest(g.ctx, id, &taken), g.number, from, body[requestHead:])
+	// Use the group's context, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
+	answer := g.options.HandleForward(proposal.WithRequest(g.tasks.Context(), id, &taken), g.number, from, body[requestHead:])
 	if answer != nil && (taken || g.proposer.Refuse(id)) {
-		return append([]byte{replyOK}, answer...), nil
+		return append([]byte{protocol.ReplyOK}, answer...), nil
 	}
-	return []byte{replyInLog}, nil // without an answer, or if another copy of the request was taken
+	return []byte{protocol.ReplyInLog}, nil // without an answer, or if another copy of the request was taken
 }
 
 // handleForward handles a frame that another node has sent to this one, which it takes for the leader.
 func (g *group) handleForward(ctx context.Context, from string, frame []byte) []byte {
-	if g.leadership.Load() == nil || g.options.HandleForward == nil {
-		return g.notLeaderReply()
+	if g.state.Leadership() == nil || g.options.HandleForward == nil {
+		return g.state.NotLeaderReply()
 	}
-	return append([]byte{replyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
+	return append([]byte{protocol.ReplyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
 }

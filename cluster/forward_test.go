@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -144,10 +145,10 @@ func TestLostRefusal(t *testing.T) {
 			return propose()
 		})
 		leader, g := c.leader(), c.followers()[0].groups()[0]
-		r, id := g.proposer.Requests().Begin(g.currentTerm(), 1, nil)
+		r, id := g.proposer.Requests().Begin(g.state.CurrentTerm(), 1, nil)
 		defer r.End()
 		for i := range 3 {
-			got, err := g.callLeader(testContext(t), leader.ID(), leader.Addr(), callRequest, appendRequest(nil, id, []byte("a=1")))
+			got, err := g.callLeader(testContext(t), leader.ID(), leader.Addr(), protocol.CallRequest, appendRequest(nil, id, []byte("a=1")))
 			if err != nil || string(got) != "\x00refused" {
 				t.Errorf("copy %d has the result %q, %v, want a refusal", i+1, got, err)
 			}
@@ -179,7 +180,7 @@ func TestLostRequest(t *testing.T) {
 		time.Sleep(10 * time.Millisecond) // the test is right, but pointless, if the request is sent later
 		hang.Store(false)
 		old.kill()
-		if err := <-failed; !isNotLeader(err) {
+		if err := <-failed; !protocol.IsNotLeader(err) {
 			t.Errorf("Forward returned %v, want a certain failure", err)
 		}
 		if err := f.write(testContext(t), "a=1"); err != nil || c.leader().times("a=1") != 1 {
@@ -220,9 +221,9 @@ func TestEntryOfAnotherTerm(t *testing.T) {
 		leader := c.leader()
 		g := leader.groups()[0]
 		for _, late := range []uint64{1, 0} {
-			term := g.leadership.Load().Term() - late
+			term := g.state.Leadership().Term() - late
 			data := entry.Append(nil, entry.Head{Origin: 1, Sequence: 1, Term: term}, [][]byte{fmt.Appendf(nil, "late%d=1", late)})
-			if err := g.raft.Apply(data, testWait).Error(); err != nil {
+			if err := g.state.Raft().Apply(data, testWait).Error(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -41,7 +42,7 @@ type forwarder struct {
 	identified bool   // the frame is sent as a request. Otherwise wait sends it once
 	frame      []byte // if not identified
 	request    proposal.Request
-	body       []byte       // of callRequest
+	body       []byte       // of protocol.CallRequest
 	copies     int          // how many copies of the request the link has accepted
 	call       link.Started // the last copy
 }
@@ -61,8 +62,8 @@ func newForwarder(ready func()) *forwarder {
 
 // start begins to forward a frame. It does not block.
 func (f *forwarder) start(g *group, frame []byte, items int, sinks []any) {
-	term := g.currentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
-	if addr, id := g.leader(); id != f.id || addr != f.addr {
+	term := g.state.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
+	if addr, id := g.state.Leader(); id != f.id || addr != f.addr {
 		f.id, f.addr, f.to = id, addr, link.To(id, addr)
 	}
 	f.group, f.copies = g, 0
@@ -78,7 +79,7 @@ func (f *forwarder) start(g *group, frame []byte, items int, sinks []any) {
 	}
 }
 
-// appendRequest appends the body of callRequest to dst.
+// appendRequest appends the body of protocol.CallRequest to dst.
 func appendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, id.Term)
 	dst = binary.BigEndian.AppendUint64(dst, id.Incarnation)
@@ -88,12 +89,12 @@ func appendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
 
 // send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group stops.
 func (f *forwarder) send() (ok bool) {
-	if f.group.ctx.Err() != nil {
+	if f.group.tasks.Stopping() {
 		return false
 	}
 	f.call.End()
 	f.copies++
-	f.call, ok = f.group.node.link.Start(f.to, callRequest, f.group.number, f.body, f.onAnswer)
+	f.call, ok = f.group.node.link.Start(f.to, protocol.CallRequest, f.group.number, f.body, f.onAnswer)
 	if !ok {
 		f.copies--
 	}
@@ -104,16 +105,16 @@ func (f *forwarder) send() (ok bool) {
 // earlier copy may have been taken, or may still arrive.
 func (f *forwarder) answered(b []byte, err error) {
 	if err == nil {
-		b, err = f.group.learnCommit(f.id, f.addr, b)
+		b, err = protocol.LearnCommit(f.group.transport, f.id, f.addr, b)
 	}
 	var r sendResult
 	switch {
-	case err == nil && len(b) > 0 && b[0] == replyOK:
+	case err == nil && len(b) > 0 && b[0] == protocol.ReplyOK:
 		r = sendResult{final: true, answer: b[1:]}
 	case errors.Is(err, link.ErrNotSent):
-		r = sendResult{final: f.copies == 1, err: &notLeader{id: f.id, addr: f.addr}}
-	case err == nil && len(b) > 0 && b[0] == replyNotLeader:
-		r = sendResult{final: f.copies == 1, err: decodeNotLeader(b)}
+		r = sendResult{final: f.copies == 1, err: &protocol.NotLeaderError{ID: f.id, Addr: f.addr}}
+	case err == nil && len(b) > 0 && b[0] == protocol.ReplyNotLeader:
+		r = sendResult{final: f.copies == 1, err: protocol.DecodeNotLeader(b)}
 	}
 	f.results <- r
 	// Ending the request here keeps the Machine away from the sinks, so wait does not block. If the Machine has them, the request calls
@@ -130,7 +131,7 @@ func (f *forwarder) wait(ctx context.Context) (answer []byte, index uint64, err 
 	case f.identified:
 		return f.awaitOutcome(ctx)
 	case f.addr == "":
-		return nil, 0, f.group.notLeader()
+		return nil, 0, f.group.state.NotLeader()
 	}
 	ctx.Done() // Options.HandleForward may block without it
 	answer, err = f.group.node.forwardOnce(ctx, f.group.number, f.id, f.addr, f.frame)
@@ -169,9 +170,9 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 			return nil, index, nil
 		case len(f.results) > 0:
 			r = <-f.results
-		case outcome == proposal.NotApplied, f.group.ctx.Err() != nil && f.copies == 0:
-			return nil, 0, f.group.notLeader()
-		case f.group.ctx.Err() != nil:
+		case outcome == proposal.NotApplied, f.group.tasks.Stopping() && f.copies == 0:
+			return nil, 0, f.group.state.NotLeader()
+		case f.group.tasks.Stopping():
 			return f.awaitLastAnswer(ctx)
 		case outcome == proposal.Unknown:
 			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
@@ -186,7 +187,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 				continue
 			case <-changed:
 				continue
-			case <-f.group.ctx.Done():
+			case <-f.group.tasks.Done():
 				continue
 			case <-ctx.Done():
 				return f.giveUp(context.Cause(ctx))
@@ -226,7 +227,7 @@ func (f *forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index u
 // of its own, because the request may be withdrawn meanwhile.
 func (f *forwarder) dial() <-chan bool {
 	g, to, dialed := f.group, f.to, make(chan bool, 1)
-	g.spawn(panics.Reply(dialed, false, func() bool { return g.node.link.Connect(g.ctx, to, callRequest) == nil }))
+	g.tasks.Spawn(panics.Reply(dialed, false, func() bool { return g.node.link.Connect(g.tasks.Context(), to, protocol.CallRequest) == nil }))
 	return dialed
 }
 
@@ -234,11 +235,11 @@ func (f *forwarder) dial() <-chan bool {
 func (f *forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	switch withdrawn := connected && isWithdrawn(ctx); {
 	case withdrawn && f.copies == 0:
-		f.results <- sendResult{final: true, err: f.group.notLeader()}
+		f.results <- sendResult{final: true, err: f.group.state.NotLeader()}
 	case withdrawn:
 		f.results <- sendResult{final: true, err: &proposal.UnknownError{Cause: errWithdrawn}}
 	case !connected || !f.send():
-		f.results <- sendResult{final: f.copies == 0, err: &notLeader{id: f.id, addr: f.addr}}
+		f.results <- sendResult{final: f.copies == 0, err: &protocol.NotLeaderError{ID: f.id, Addr: f.addr}}
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -46,19 +49,18 @@ type group struct {
 	machine Machine
 	closed  atomic.Bool // Raft has stopped, and the stores are closed or about to be
 
-	goroutines
-	stores
-	library
+	self   protocol.Self
+	tasks  *tasks.Set
+	state  *raftstate.State
+	stores *raftstate.Stores
 
 	// What surrounds Raft. They are nil until open is called.
 	transport *transport.Transport
 	voter     *lease.Voter
 	election  *electionTimer
 
-	leadership        atomic.Pointer[proposal.Leadership] // nil while this node does not lead
-	leadershipNotices chan bool                           // from Raft: whether this node leads
-	notices           leaderNotices                       // when this node learns of another leader
-	leaderTime        leaderTime
+	leadershipNotices chan bool // from Raft: whether this node leads
+	leaderTime        *raftstate.LeaderTime
 
 	// The other nodes.
 	members    *membership
@@ -79,7 +81,7 @@ type group struct {
 	proposer *proposal.Proposer
 	applier  *applier
 	skipper  *entrySkipper
-	progress *progress
+	progress *raftstate.Progress
 	reads    *reads
 	lease    *lease.Holder
 
@@ -103,13 +105,15 @@ func newGroup(base groupBase) *group {
 	g := &group{
 		groupBase:         base,
 		machine:           machine,
-		progress:          newProgress(),
+		self:              protocol.Self{ID: base.node.id, Addr: base.node.addr, Group: base.number},
+		tasks:             tasks.New(base.node.fatal),
+		state:             raftstate.New(base.node.id),
+		stores:            new(raftstate.Stores),
+		leaderTime:        new(raftstate.LeaderTime),
 		leadershipNotices: make(chan bool, 16),
 	}
-	g.goroutines.init(g.node.fatal)
-	g.progress.stopped = g.ctx.Done()
-	g.ready, g.down = make(chan struct{}), make(chan struct{})
-	g.members = &membership{library: &g.library, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
+	g.progress = raftstate.NewProgress(g.tasks.Done())
+	g.members = &membership{state: g.state, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
 		gate: &g.gate, rejoins: g.options.Discovery != nil}
 	g.changes = &memberChanges{group: g}
 	g.replacer = newReplacer(g)
@@ -137,22 +141,22 @@ func newGroup(base groupBase) *group {
 // start starts the group's goroutines.
 func (g *group) start() {
 	g.members.started()
-	g.spawn(g.reporter.run)
-	g.spawn(g.watchLeadership)
-	g.spawn(g.watchLeader)
-	g.spawn(g.proposer.Run)
-	g.spawn(g.snapshotter.run)
-	g.spawn(g.space.run)
-	g.spawn(func() { g.undo.Run(g.ctx) })
-	g.spawn(newHousekeeping(g).run)
+	g.tasks.Spawn(g.reporter.run)
+	g.tasks.Spawn(g.watchLeadership)
+	g.tasks.Spawn(g.watchLeader)
+	g.tasks.Spawn(g.proposer.Run)
+	g.tasks.Spawn(g.snapshotter.run)
+	g.tasks.Spawn(g.space.run)
+	g.tasks.Spawn(func() { g.undo.Run(g.tasks.Context()) })
+	g.tasks.Spawn(newHousekeeping(g).run)
 	if !g.options.leaseClockStops {
-		g.spawn(func() { g.lease.Run(g.ctx) })
+		g.tasks.Spawn(func() { g.lease.Run(g.tasks.Context()) })
 	}
-	g.spawn(func() { g.election.run(g.ctx) })
-	g.spawn(registration{g}.run)
-	g.spawn(g.search.run)
+	g.tasks.Spawn(func() { g.election.run(g.tasks.Context()) })
+	g.tasks.Spawn(registration{g}.run)
+	g.tasks.Spawn(g.search.run)
 	if g.replacer != nil {
-		g.spawn(g.replacer.run)
+		g.tasks.Spawn(g.replacer.run)
 	}
 }
 
@@ -164,20 +168,16 @@ func (g *group) watchLeadership() {
 	for {
 		select {
 		case leads := <-g.leadershipNotices:
-			if old := g.leadership.Swap(nil); old != nil {
-				old.End()
-			}
-			if leads && g.raft.LastIndex() >= g.dir.Identity().Confirmed.Index {
+			g.state.EndLeadership()
+			if leads && g.state.Raft().LastIndex() >= g.dir.Identity().Confirmed.Index {
 				g.space.admission.Reset() // of an earlier leadership
-				g.leadership.Store(proposal.BeginLeadership(g.node.clocks))
+				g.state.BeginLeadership(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()
 				g.space.notify()
 			}
 			g.proposer.Notify()
-		case <-g.ctx.Done():
-			if old := g.leadership.Swap(nil); old != nil {
-				old.End()
-			}
+		case <-g.tasks.Done():
+			g.state.EndLeadership()
 			return
 		}
 	}
@@ -194,24 +194,15 @@ func (g *group) fatal(err error) {
 	}
 }
 
-// notLeader returns the error for something that only the leader can do.
-func (g *group) notLeader() error {
-	addr, id := g.leader()
-	if id == g.node.id {
-		return &notLeader{} // this node is about to lead, or was just deposed
-	}
-	return &notLeader{id: id, addr: addr}
-}
-
 // clockLag returns Node.ClockLag.
 func (g *group) clockLag() int64 {
-	if l := g.leadership.Load(); l != nil {
+	if l := g.state.Leadership(); l != nil {
 		if now := l.Now(); now != 0 {
 			return max(0, now-g.machine.Clock())
 		}
 	}
 	last := g.applier.lastClock.Load()
-	if told := g.leaderTime.last(); told != nil && (last == nil || told.Timestamp > last.Timestamp) {
+	if told := g.leaderTime.Last(); told != nil && (last == nil || told.Timestamp > last.Timestamp) {
 		return max(0, told.Now()-g.machine.Clock())
 	}
 	if last != nil {
@@ -222,7 +213,7 @@ func (g *group) clockLag() int64 {
 
 // transferBeforeStop transfers the leadership to another voter, if this node leads and there is another voter.
 func (g *group) transferBeforeStop(ctx context.Context) {
-	if g.raft.State() != raft.Leader || len(g.members.voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
+	if g.state.Raft().State() != raft.Leader || len(g.members.voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
 		return
 	}
 	if err := g.changes.transfer(ctx, ""); err != nil {
@@ -235,19 +226,19 @@ func (g *group) stop() error {
 	g.proposer.Close()
 	g.changes.closed.Store(true)
 	g.drain(time.Second)
-	g.goroutines.end()
-	down := g.raft.Shutdown()
+	g.tasks.End()
+	down := g.state.Raft().Shutdown()
 	_ = g.transport.Close() // otherwise Raft could wait for answers that never come
 	err := down.Error()
 	g.closed.Store(true)
 	g.proposer.Abort()
 	g.proposer.Requests().SetAllUnknown()
-	close(g.down)
-	g.goroutines.wait()
+	g.state.SetDown()
+	g.tasks.Wait()
 	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
 	defer g.snapshotter.inProgress.Unlock()
 	g.undo.close()
-	return errors.Join(err, g.stores.close())
+	return errors.Join(err, g.stores.Close())
 }
 
 // drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.

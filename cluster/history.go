@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -28,7 +29,7 @@ const (
 	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
 	HistoryDelay = spaceInterval + 400*time.Millisecond
 	// HistoryCurrentDelay is how far History.Current is behind the time in the log, at most, on such a node.
-	HistoryCurrentDelay = statusInterval + spaceInterval + time.Second
+	HistoryCurrentDelay = protocol.StatusInterval + spaceInterval + time.Second
 )
 
 // ReadHistory describes the History in dir.

@@ -4,16 +4,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
-const (
-	// housekeepingInterval is how often housekeeping checks deadlines.
-	housekeepingInterval = 200 * time.Millisecond
-	// statusInterval is how often the leader requests the status of the other members. A node without a leader does so as well,
-	// to find out whether it is still a member.
-	statusInterval = time.Second
-)
+// housekeepingInterval is how often housekeeping checks deadlines.
+const housekeepingInterval = 200 * time.Millisecond
 
 // housekeeping is what a group does regularly. It ends proposals that take too long, notices a disk that hangs, requests the status
 // of the other nodes, compares their clocks, and finds out whether this node is still a member.
@@ -52,13 +48,13 @@ func (h *housekeeping) run() {
 		select {
 		case <-timer.C:
 			timer.Reset(periodic.UntilNextRun(housekeepingInterval))
-		case <-g.ctx.Done():
+		case <-g.tasks.Done():
 			return
 		}
 		now := time.Now()
 		g.proposer.Expire(now)
 		g.snapshotter.notifyIfDue()
-		g.members.save(g.spawnChild)
+		g.members.save(g.tasks.SpawnChild)
 		g.transport.CloseStuckPipelines()
 		g.claims.noteLeader()
 		adaptToRoundTrip(g)
@@ -66,14 +62,14 @@ func (h *housekeeping) run() {
 			g.clockMonitor.startIfDue(now)
 		}
 		h.checkDisk()
-		if now.Sub(lastStatus) >= statusInterval-housekeepingInterval/2 { // a timer may fire early
+		if now.Sub(lastStatus) >= protocol.StatusInterval-housekeepingInterval/2 { // a timer may fire early
 			lastStatus = now
 			g.peers.requestAll()
 			h.outages.check(now)
 			h.level.check()
 			g.skipper.recheck()
 			g.applier.slow.check(now)
-			g.logs.TrimCache()
+			g.stores.Log.TrimCache()
 		}
 	}
 }
@@ -81,7 +77,7 @@ func (h *housekeeping) run() {
 // checkDisk stops the node if a write has been hanging for too long while the process was awake.
 func (h *housekeeping) checkDisk() {
 	g := h.group
-	hanging := g.stores.hanging()
+	hanging := g.stores.Hanging()
 	now := time.Now() // read last, so that tick sees every pause that hanging includes
 	h.awake.tick(now)
 	if min(hanging, now.Sub(h.awake.since)) > g.options.diskTimeout {

@@ -30,7 +30,7 @@ func TestKilledWhileInstalling(t *testing.T) {
 				defer restore() // a node cannot be stopped while its machine restores a snapshot
 				installed := make(chan *raft.InstallSnapshotResponse, 1)
 				go func() { installed <- l.install(at, l.term) }()
-				redistest.Eventually(t, "the snapshot to be stored", func() bool { return l.f.groups()[0].snapshots.Newest().Index == at })
+				redistest.Eventually(t, "the snapshot to be stored", func() bool { return l.f.groups()[0].stores.Snapshots.Newest().Index == at })
 				disk := t.TempDir() + "/left"
 				redistest.Eventually(t, "a copy of the directory", func() bool { // copying fails if the node renames a file meanwhile
 					return os.RemoveAll(disk) == nil && os.CopyFS(disk, os.DirFS(l.f.options.Dir)) == nil
@@ -57,7 +57,7 @@ func (n *testNode) fill(key string, entries int) {
 	for range maxAppendEntries {
 		all.Go(func() {
 			for range entries/maxAppendEntries + 1 {
-				n.groups()[0].raft.Apply(entry.Append(nil, entry.Head{}, [][]byte{[]byte(key + "=1")}), testWait)
+				n.groups()[0].state.Raft().Apply(entry.Append(nil, entry.Head{}, [][]byte{[]byte(key + "=1")}), testWait)
 			}
 		})
 	}
@@ -79,7 +79,7 @@ func TestLongBacktrack(t *testing.T) {
 		c.net.cut(old.Addr())
 		old.fill("lost", 10000)
 		redistest.Eventually(t, "10,000 entries in the disconnected leader's log", func() bool {
-			return old.groups()[0].raft.LastIndex() >= 10000
+			return old.groups()[0].state.Raft().LastIndex() >= 10000
 		})
 		leader := c.leader(old)
 		leader.fill("kept", 11000)

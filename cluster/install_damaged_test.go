@@ -102,7 +102,7 @@ func TestWholeLogCompacted(t *testing.T) {
 			if err := leader.TakeSnapshot(testContext(t), 0); err != nil {
 				t.Fatal(err)
 			}
-			end, err := leader.groups()[0].logs.LastIndex()
+			end, err := leader.groups()[0].stores.Log.LastIndex()
 			return end == 0 && err == nil
 		})
 		f.kill()

@@ -27,13 +27,13 @@ func (n *testNode) compact() error {
 	g := n.groups()[0]
 	g.snapshotter.inProgress.Lock()
 	defer g.snapshotter.inProgress.Unlock()
-	first, err := g.logs.FirstIndex()
+	first, err := g.stores.Log.FirstIndex()
 	if err != nil {
 		return err
 	}
-	last, err := g.logs.LastIndex()
+	last, err := g.stores.Log.LastIndex()
 	if to := min(last-min(last, trailingEntries), g.lastSnapshotIndex()); err == nil && first <= to {
-		err = g.logs.DeleteRange(first, to)
+		err = g.stores.Log.DeleteRange(first, to)
 	}
 	return err
 }
@@ -44,7 +44,7 @@ func (n *testNode) writeAndCompact() bool {
 	g := n.groups()[0]
 	var last raft.ApplyFuture
 	for i := range trailingEntries {
-		last = g.raft.Apply(entry.Append(nil, entry.Head{}, [][]byte{fmt.Appendf(nil, "bulk%d=1", i)}), testWait)
+		last = g.state.Raft().Apply(entry.Append(nil, entry.Head{}, [][]byte{fmt.Appendf(nil, "bulk%d=1", i)}), testWait)
 	}
 	return last.Error() == nil && n.compact() == nil
 }
@@ -210,9 +210,9 @@ func TestLeaderStopsInMidSnapshot(t *testing.T) {
 		leader := c.leader(f)
 		c.net.slowDown(f.Addr(), 2<<20)
 		c.net.heal(f.Addr())
-		redistest.Eventually(t, "a part of the snapshot to arrive", func() bool { return f.groups()[0].snapshots.Written() > 0 })
+		redistest.Eventually(t, "a part of the snapshot to arrive", func() bool { return f.groups()[0].stores.Snapshots.Written() > 0 })
 		c.net.holdBack(leader.Addr(), holdAll)
-		if f.groups()[0].snapshots.Newest().Index != 0 {
+		if f.groups()[0].stores.Snapshots.Newest().Index != 0 {
 			t.Error("the snapshot arrived completely before the leader stopped, so this run tests nothing")
 		}
 		c.net.slowDown(f.Addr(), 0)

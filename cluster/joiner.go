@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -34,7 +35,7 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 		Storage:          b.storageOptions(),
 		Find:             find,
 		Call: func(ctx context.Context, addr string, request []byte) ([]byte, error) {
-			return n.calls.Call(ctx, addr, callMember, number, request)
+			return n.calls.Call(ctx, addr, protocol.CallMember, number, request)
 		},
 		Started: started,
 		Log:     b.log,
@@ -77,12 +78,12 @@ func (n *Node) findMember() func(context.Context) (string, error) {
 
 // askClientAddr implements AskFunc.
 func (n *Node) askClientAddr(ctx context.Context, addr string) (string, error) {
-	answer, err := n.calls.Call(ctx, link.To("", addr), callStatus, 0, nil)
+	answer, err := n.calls.Call(ctx, link.To("", addr), protocol.CallStatus, 0, nil)
 	if err != nil {
 		return "", err
 	}
-	s, err := decodeStatus(answer)
-	return s.clientAddr, err
+	s, err := protocol.DecodeStatus(answer)
+	return s.ClientAddr, err
 }
 
 // CheckJoin asks the node that Options.Join finds whether it belongs to this node's cluster. The error is nil if it does, and includes

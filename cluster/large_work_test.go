@@ -45,7 +45,7 @@ func TestFirstHeartbeatOfTerm(t *testing.T) {
 		disks[f].Hang()
 		defer disks[f].GoOn()
 		leader.put("a=1")
-		if !becomes(func() bool { return f.groups()[0].logs.Hanging() > 0 }) {
+		if !becomes(func() bool { return f.groups()[0].stores.Log.Hanging() > 0 }) {
 			t.Fatal("the follower does not write")
 		}
 		heartbeat := &raft.AppendEntriesRequest{Term: leader.Status(0).Term + 1,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -143,9 +144,9 @@ func TestLateMemberCalls(t *testing.T) {
 		c := newTestCluster(t, 3, avoidElections)
 		leader, n := c.leader(), c.followers()[0]
 		g := leader.groups()[0]
-		promote := n.joiner.NewRequest(join.KindPromote, n.groups()[0].progress.index())
+		promote := n.joiner.NewRequest(join.KindPromote, n.groups()[0].progress.Index())
 		joining := n.joiner.NewRequest(join.KindJoin, 0)
-		announce := n.joiner.NewRequest(join.KindAnnounce, n.groups()[0].progress.index())
+		announce := n.joiner.NewRequest(join.KindAnnounce, n.groups()[0].progress.Index())
 		if err := leader.Demote(testContext(t), 0, n.ID()); err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +204,7 @@ func TestTimeoutNowTwice(t *testing.T) {
 	})
 }
 
-// TestLateRequests: requests that arrive a second time are answered with the current state. A repeated callProposeEmpty only adds
+// TestLateRequests: requests that arrive a second time are answered with the current state. A repeated protocol.CallProposeEmpty only adds
 // another empty entry.
 func TestLateRequests(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
@@ -212,15 +213,15 @@ func TestLateRequests(t *testing.T) {
 		values := len(leader.machine.values())
 		for i := range 3 {
 			before := leader.put("a=1")
-			if _, err := leader.handleCall(testContext(t), f.ID(), callProposeEmpty, 0, nil); err != nil {
+			if _, err := leader.handleCall(testContext(t), f.ID(), protocol.CallProposeEmpty, 0, nil); err != nil {
 				t.Fatal(err)
 			}
-			b, err := leader.handleCall(testContext(t), f.ID(), callReadIndex, 0, nil)
-			if err != nil || len(b) != 9 || b[0] != replyOK || binary.BigEndian.Uint64(b[1:]) <= before {
+			b, err := leader.handleCall(testContext(t), f.ID(), protocol.CallReadIndex, 0, nil)
+			if err != nil || len(b) != 9 || b[0] != protocol.ReplyOK || binary.BigEndian.Uint64(b[1:]) <= before {
 				t.Errorf("callReadIndex %d after entry %d returned %v, %v, want a later index", i, before, b, err)
 			}
-			b, err = leader.handleCall(testContext(t), f.ID(), callStatus, 0, nil)
-			if s, bad := decodeStatus(b); err != nil || bad != nil || s.applied <= before {
+			b, err = leader.handleCall(testContext(t), f.ID(), protocol.CallStatus, 0, nil)
+			if s, bad := protocol.DecodeStatus(b); err != nil || bad != nil || s.Applied <= before {
 				t.Errorf("callStatus %d after entry %d returned %+v, %v, %v, want a later applied index", i, before, s, err, bad)
 			}
 		}
@@ -244,7 +245,7 @@ func TestLateCommits(t *testing.T) {
 			t.Helper()
 			redistest.Eventually(t, "all committed entries to be applied "+when, func() bool { return l.f.Status(0).Applied >= want })
 			l.append(l.base, l.baseTerm, nil, l.base) // meanwhile raft handles what it was given before
-			if got := l.f.groups()[0].raft.CommitIndex(); got != want {
+			if got := l.f.groups()[0].state.Raft().CommitIndex(); got != want {
 				t.Errorf("the commit index is %d %s, want %d", got, when, want)
 			}
 		}

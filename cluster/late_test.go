@@ -40,11 +40,11 @@ func newFakeLeader(t *simtest.T) *fakeLeader {
 	old.put("base=1")
 	c.checkEqual()
 	redistest.Eventually(t, "the follower to know the commit index", func() bool {
-		return f.groups()[0].raft.CommitIndex() == old.groups()[0].raft.LastIndex()
+		return f.groups()[0].state.Raft().CommitIndex() == old.groups()[0].state.Raft().LastIndex()
 	})
 	c.net.cut(old.Addr())
 	s := f.Status(0)
-	l := &fakeLeader{t: t, c: c, f: f, term: s.Term + 1, base: s.Last, baseTerm: f.groups()[0].logs.Term(s.Last)}
+	l := &fakeLeader{t: t, c: c, f: f, term: s.Term + 1, base: s.Last, baseTerm: f.groups()[0].stores.Log.Term(s.Last)}
 	l.header = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(old.ID()), Addr: []byte(old.Addr())}
 	return l
 }
@@ -97,7 +97,7 @@ func (l *fakeLeader) install(index, term uint64) *raft.InstallSnapshotResponse {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	members := l.f.groups()[0].raft.GetConfiguration()
+	members := l.f.groups()[0].state.Raft().GetConfiguration()
 	return l.send(&raft.InstallSnapshotRequest{RPCHeader: l.header, SnapshotVersion: 1, Term: l.term, LastLogIndex: index,
 		LastLogTerm: term, Configuration: raft.EncodeConfiguration(members.Configuration()), ConfigurationIndex: 1,
 		Size: int64(len(raw))}, bytes.NewReader(raw)).(*raft.InstallSnapshotResponse)
@@ -135,11 +135,11 @@ func (n *testNode) header() raft.RPCHeader {
 func (n *testNode) snapshotMessage() (*raft.InstallSnapshotRequest, []byte) {
 	n.t.Helper()
 	g := n.groups()[0]
-	list, err := g.snapshots.List()
+	list, err := g.stores.Snapshots.List()
 	if err != nil || len(list) == 0 {
 		n.t.Fatalf("found %d snapshots (error %v), want at least one", len(list), err)
 	}
-	meta, r, err := g.snapshots.Open(list[0].ID)
+	meta, r, err := g.stores.Snapshots.Open(list[0].ID)
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func (n *testNode) snapshotMessage() (*raft.InstallSnapshotRequest, []byte) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	return &raft.InstallSnapshotRequest{RPCHeader: n.header(), SnapshotVersion: meta.Version, Term: g.raft.CurrentTerm(),
+	return &raft.InstallSnapshotRequest{RPCHeader: n.header(), SnapshotVersion: meta.Version, Term: g.state.Raft().CurrentTerm(),
 		LastLogIndex: meta.Index, LastLogTerm: meta.Term, Configuration: raft.EncodeConfiguration(meta.Configuration),
 		ConfigurationIndex: meta.ConfigurationIndex, Size: meta.Size}, data
 }

@@ -15,7 +15,7 @@ import (
 func checkNotApplied(t testing.TB, index uint64, stored, all []*testNode) {
 	t.Helper()
 	for _, n := range stored {
-		redistest.Eventually(t, "the entry to arrive", func() bool { return n.groups()[0].raft.LastIndex() >= index })
+		redistest.Eventually(t, "the entry to arrive", func() bool { return n.groups()[0].state.Raft().LastIndex() >= index })
 	}
 	for range 20 { // nothing must happen, so there is no condition to wait for
 		for _, n := range all {
@@ -31,7 +31,7 @@ func checkNotApplied(t testing.TB, index uint64, stored, all []*testNode) {
 // receives the outcome.
 func (n *testNode) proposeInBackground(item string) (index uint64, outcome chan error) {
 	outcome = make(chan error, 1)
-	index = n.groups()[0].raft.LastIndex() + 1
+	index = n.groups()[0].state.Raft().LastIndex() + 1
 	go func() {
 		_, err := n.Propose(testContext(n.t), 0, [][]byte{[]byte(item)}, nil)
 		outcome <- err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/lease"
 )
@@ -22,7 +23,7 @@ func newLeaseHolder(g *group) *lease.Holder {
 
 // Leadership returns the current leadership and its term, which is 0 until an entry of the term has been applied.
 func (g leaseGroup) Leadership() (id any, term uint64) {
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil {
 		return nil, 0
 	}
@@ -31,7 +32,7 @@ func (g leaseGroup) Leadership() (id any, term uint64) {
 
 // Leads reports whether Raft is the leader in a term.
 func (g leaseGroup) Leads(term uint64) bool {
-	return g.raft.State() == raft.Leader && g.raft.CurrentTerm() == term
+	return g.state.Raft().State() == raft.Leader && g.state.Raft().CurrentTerm() == term
 }
 
 // Failed reports whether this node has met a fatal error.
@@ -55,8 +56,8 @@ func (g leaseGroup) Release(r lease.Request) { g.voter.Release(r) }
 
 // Send sends a request to another voter.
 func (g leaseGroup) Send(ctx context.Context, voter lease.Peer, request []byte) bool {
-	b, err := g.call(ctx, voter.Addr, callLease, request)
-	return err == nil && len(b) == 1 && b[0] == replyOK
+	b, err := g.call(ctx, voter.Addr, protocol.CallLease, request)
+	return err == nil && len(b) == 1 && b[0] == protocol.ReplyOK
 }
 
 // handleLeaseCall answers a leader that requests a lease or releases this node from one.
@@ -68,7 +69,7 @@ func (g *group) handleLeaseCall(from string, body []byte) ([]byte, error) {
 	case release:
 		g.voter.Release(request)
 	case !g.transport.GrantLease(request):
-		return []byte{replyNotLeader}, nil
+		return []byte{protocol.ReplyNotLeader}, nil
 	}
-	return []byte{replyOK}, nil
+	return []byte{protocol.ReplyOK}, nil
 }

@@ -16,7 +16,7 @@ import (
 
 // hasLease reports whether the node is a leader with a valid lease.
 func (n *testNode) hasLease() bool {
-	l := n.groups()[0].leadership.Load()
+	l := n.groups()[0].state.Leadership()
 	return l != nil && n.groups()[0].lease.Valid(l)
 }
 
@@ -141,13 +141,13 @@ func TestVoterRefusesDuringLease(t *testing.T) {
 		redistest.Eventually(t, "the voter to grant a lease", func() bool {
 			return voter.voter.CampaignDelay(voter.node.id) > leaseDefault/2
 		})
-		term := voter.raft.CurrentTerm()
+		term := voter.state.Raft().CurrentTerm()
 		answer := make(chan raft.RPCResponse, 1)
 		voter.transport.Receive(raft.RPC{RespChan: answer, Command: &raft.RequestVoteRequest{
 			RPCHeader: followers[1].header(), Term: term + 1, LastLogIndex: 1 << 40, LastLogTerm: term, LeadershipTransfer: true,
 		}})
 		got := (<-answer).Response.(*raft.RequestVoteResponse)
-		if got.Granted || got.Term != term || voter.raft.CurrentTerm() != term || !leader.Status(0).Ready {
+		if got.Granted || got.Term != term || voter.state.Raft().CurrentTerm() != term || !leader.Status(0).Ready {
 			t.Errorf("the voter answered %+v and is in term %d, want a refusal and an unchanged term", got, term)
 		}
 	})

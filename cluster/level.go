@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -14,7 +15,7 @@ import (
 // A rolling upgrade replaces the nodes one after the other, so for a while two versions apply the same log. They must do the same
 // with it. So what a new version does differently in Apply depends on the feature level, a number in the replicated state:
 //
-//  1. Each node says, in its answer to callStatus, which feature level its Machine can apply at most. A version that says nothing
+//  1. Each node says, in its answer to protocol.CallStatus, which feature level its Machine can apply at most. A version that says nothing
 //     knows level 0.
 //  2. When every member, voter or not, has told the leader within maxStatusAge that it knows a higher level than the current one,
 //     the leader proposes an entry that raises the level.
@@ -25,7 +26,7 @@ import (
 // A member that is down keeps the level where it is, until the member returns with the new version or is removed.
 
 // maxStatusAge is how old the status of a member may be in step 2.
-const maxStatusAge = 5 * statusInterval
+const maxStatusAge = 5 * protocol.StatusInterval
 
 // levelRequests is the feature level from which on nodes know requests (proposal.Request) and entries that name their term.
 const levelRequests = 3
@@ -51,7 +52,7 @@ type levelRaiser struct {
 // is made at a time.
 func (r *levelRaiser) check() {
 	g := r.group
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil || l.Term() == 0 || g.options.LevelItem == nil {
 		return
 	}
@@ -60,9 +61,9 @@ func (r *levelRaiser) check() {
 	if level <= current || !r.raising.CompareAndSwap(false, true) {
 		return
 	}
-	g.spawnChild(func() {
+	g.tasks.SpawnChild(func() {
 		defer r.raising.Store(false)
-		ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+		ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 		defer cancel()
 		if err := g.proposeItem(ctx, g.options.LevelItem(level)); err != nil {
 			g.log.Warn("the feature level could not be raised, trying again", "level", level, "error", err)
@@ -85,7 +86,7 @@ func (r *levelRaiser) commonLevel(now time.Time) uint64 {
 		if !ok || now.Sub(s.requestedAt) > maxStatusAge {
 			return 0
 		}
-		common = min(common, s.featureLevel)
+		common = min(common, s.FeatureLevel)
 	}
 	return common
 }

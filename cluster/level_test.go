@@ -77,17 +77,3 @@ func TestOldVersionDoesNotJoin(t *testing.T) {
 		}
 	})
 }
-
-// TestStatusWithoutLevel decodes the status from a version without feature levels.
-func TestStatusWithoutLevel(t *testing.T) {
-	t.Parallel()
-	b := (&nodeStatus{term: 3, clientAddr: "c", featureLevel: 5}).encode()
-	s, err := decodeStatus(b)
-	if err != nil || s.featureLevel != 5 {
-		t.Fatalf("the status was decoded as %+v, %v", s, err)
-	}
-	s, err = decodeStatus(b[:len(b)-2]) // the first version does not send the last two bytes
-	if err != nil || s.featureLevel != 0 || s.clientAddr != "c" {
-		t.Fatalf("the status without a level was decoded as %+v, %v", s, err)
-	}
-}

@@ -45,13 +45,13 @@ func (l *loadReporter) load(about *raft.SnapshotMeta, data io.Reader, restore fu
 	defer g.options.OnLoad(m)()
 	defer m.Log(g.log, "loading a snapshot")()
 	if err := restore(m.Reader(data)); err != nil {
-		if !g.runs() { // otherwise the error is fatal
+		if !g.state.Runs() { // otherwise the error is fatal
 			g.log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", about.ID, "error", err)
 		}
 		return err
 	}
 	text := "this node has loaded its snapshot"
-	if g.runs() {
+	if g.state.Runs() {
 		text = "this node has installed the leader's snapshot"
 	}
 	l.logSnapshot(text, about.Index, about.Size, m.At(time.Now()).Elapsed)
@@ -81,7 +81,7 @@ func (l *loadReporter) verify(data io.Reader) error {
 	if g.options.VerifySnapshot == nil {
 		return nil
 	}
-	m := meter.New(g.snapshots.Written(), meter.Bytes)
+	m := meter.New(g.stores.Snapshots.Written(), meter.Bytes)
 	defer m.Log(g.log, "checking the leader's snapshot")()
 	return g.options.VerifySnapshot(m.Reader(data))
 }
@@ -123,7 +123,7 @@ func (l *loadReporter) noteResult(other raft.ServerID, err error, warning string
 		return
 	}
 	_, again := l.failures.Swap(other, true)
-	if !again && l.group.ctx.Err() == nil {
+	if !again && !l.group.tasks.Stopping() {
 		l.group.log.Warn(warning, "error", err)
 	}
 }
@@ -135,20 +135,20 @@ const replayPoll = 100 * time.Millisecond
 // Raft applies the entries between them when a leader has said that they are committed. replay returns after that, or when the group stops.
 func (l *loadReporter) replay(from, last uint64) {
 	g := l.group
-	if from >= last || g.progress.wait(g.ctx, from+1) != nil {
+	if from >= last || g.progress.Wait(g.tasks.Context(), from+1) != nil {
 		return
 	}
 	m := meter.New(0, meter.Bytes)
 	var counted int64 // what the applier's counter of bytes was at the last poll; each snapshot lowers it
 	poll := func() (goesOn bool) {
-		end := min(last, g.raft.CommitIndex())
-		ctx, cancel := context.WithTimeout(g.ctx, replayPoll)
+		end := min(last, g.state.Raft().CommitIndex())
+		ctx, cancel := context.WithTimeout(g.tasks.Context(), replayPoll)
 		defer cancel()
-		err := g.progress.wait(ctx, end)
+		err := g.progress.Wait(ctx, end)
 		bytes := g.applier.sinceSnapshot.bytes.Load()
 		m.Add(max(0, bytes-counted))
 		counted = bytes
-		m.Extrapolate(g.progress.index()-from, end-from)
+		m.Extrapolate(g.progress.Index()-from, end-from)
 		return errors.Is(err, context.DeadlineExceeded)
 	}
 	if !poll() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -128,8 +129,8 @@ func TestFailingTransferIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	lines := &lineCounter{wanted: "failed"}
 	g := &group{groupBase: groupBase{log: lines.logger()}}
-	g.init(nil)
-	defer g.cancel()
+	g.tasks = tasks.New(nil)
+	defer g.tasks.Cancel()
 	l, full := &loadReporter{group: g}, errors.New("the disk is full")
 	for _, err := range []error{full, full, full, nil, full} {
 		l.noteResult("other", err, "failed")

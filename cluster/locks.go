@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -34,16 +35,16 @@ func (l *memberLocks) tell() {
 		}
 		_, told := l.told.LoadOrStore(member.ID, true)
 		if !told {
-			g.spawnChild(func() { l.tellMember(member) })
+			g.tasks.SpawnChild(func() { l.tellMember(member) })
 		}
 	}
 }
 
 func (l *memberLocks) tellMember(member raft.Server) {
 	g := l.group
-	ctx, cancel := context.WithTimeout(g.ctx, searchTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), searchTimeout)
 	defer cancel()
-	var response memberResponse
+	var response protocol.MemberResponse
 	err := g.sendClaim(ctx, g.locate(member), join.KindCheck, &response)
 	if err == nil && response.Lock != "" {
 		l.recordIfUnknown(string(member.ID), response.Lock)
@@ -55,7 +56,7 @@ func (l *memberLocks) tellMember(member raft.Server) {
 
 // last returns the lock ID with which another member has last run, or "" if that is not known.
 func (l *memberLocks) last(id string) string {
-	lock, _ := l.group.stable.Get([]byte(lockKeyPrefix + id))
+	lock, _ := l.group.stores.Stable.Get([]byte(lockKeyPrefix + id))
 	return string(lock)
 }
 
@@ -81,9 +82,9 @@ func (l *memberLocks) recordIfUnknown(id, lock string) {
 // save writes a member's lock ID to the stable store, unless the group is stopping.
 func (l *memberLocks) save(id, lock string) {
 	done := make(chan struct{})
-	spawned := l.group.spawn(func() { // so the store stays open meanwhile
+	spawned := l.group.tasks.Spawn(func() { // so the store stays open meanwhile
 		defer close(done)
-		_ = l.group.stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
+		_ = l.group.stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
 	})
 	if spawned {
 		<-done

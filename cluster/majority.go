@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 // This file decides whether a group can do without a node. It has no clock and no network; poll.go asks the voters.
@@ -99,11 +100,11 @@ type leaderMark struct {
 //
 // It compares the applied index, because the end of a follower's log may be from another leader. A voter that was emptied has its vote and
 // answers long before it has applied the mark.
-func (m leaderMark) stateOf(id string, s *nodeStatus) VoterState {
-	follows := s.term == m.term && s.leaderID == m.id
-	lacksEntries := id != m.id && s.applied < m.last
+func (m leaderMark) stateOf(id string, s *protocol.NodeStatus) VoterState {
+	follows := s.Term == m.term && s.LeaderID == m.id
+	lacksEntries := id != m.id && s.Applied < m.last
 	switch {
-	case s.isStopping:
+	case s.IsStopping:
 		return VoterStopping
 	case !follows || lacksEntries:
 		return VoterBehind

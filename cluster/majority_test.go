@@ -3,6 +3,8 @@ package cluster
 import (
 	"fmt"
 	"testing"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 func TestCheckMajority(t *testing.T) {
@@ -42,18 +44,18 @@ func TestStateOfVoter(t *testing.T) {
 	mark := leaderMark{id: "a", term: 5, last: 100}
 	for _, test := range []struct {
 		id     string
-		status nodeStatus
+		status protocol.NodeStatus
 		want   VoterState
 	}{
-		{"b", nodeStatus{term: 5, leaderID: "a", applied: 100}, VoterCurrent},
-		{"a", nodeStatus{term: 5, leaderID: "a", applied: 90}, VoterCurrent},
-		{"b", nodeStatus{term: 5, leaderID: "a", applied: 99, lastIndex: 100}, VoterBehind},
-		{"b", nodeStatus{term: 6, leaderID: "a", applied: 200}, VoterBehind},
-		{"b", nodeStatus{term: 5, applied: 100}, VoterBehind},
-		{"a", nodeStatus{term: 5, applied: 100}, VoterBehind},
-		{"b", nodeStatus{term: 5, leaderID: "a", applied: 100, isStopping: true}, VoterStopping},
+		{"b", protocol.NodeStatus{Term: 5, LeaderID: "a", Applied: 100}, VoterCurrent},
+		{"a", protocol.NodeStatus{Term: 5, LeaderID: "a", Applied: 90}, VoterCurrent},
+		{"b", protocol.NodeStatus{Term: 5, LeaderID: "a", Applied: 99, LastIndex: 100}, VoterBehind},
+		{"b", protocol.NodeStatus{Term: 6, LeaderID: "a", Applied: 200}, VoterBehind},
+		{"b", protocol.NodeStatus{Term: 5, Applied: 100}, VoterBehind},
+		{"a", protocol.NodeStatus{Term: 5, Applied: 100}, VoterBehind},
+		{"b", protocol.NodeStatus{Term: 5, LeaderID: "a", Applied: 100, IsStopping: true}, VoterStopping},
 	} {
-		status, err := decodeStatus(test.status.encode())
+		status, err := protocol.DecodeStatus(test.status.Encode())
 		if got := mark.stateOf(test.id, &status); got != test.want || err != nil {
 			t.Errorf("%s with %+v: %v, %v; want: %v", test.id, test.status, got, err, test.want)
 		}

@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"io"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 // Member is a node in the membership of a group.
@@ -90,8 +92,8 @@ func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced fu
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if g.ctx.Err() != nil {
-		return errNoGroup
+	if g.tasks.Stopping() {
+		return protocol.ErrNoGroup
 	}
 	return f(g.applier.paced)
 }

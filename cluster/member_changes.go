@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -56,7 +58,7 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 	defer c.mu.Unlock()
 	s, ok := c.group.members.find(id)
 	if !ok {
-		return false, errMemberUnknown
+		return false, protocol.ErrMemberUnknown
 	}
 	if s.Suffrage == raft.Voter {
 		return true, nil
@@ -72,7 +74,7 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 }
 
 func (c *memberChanges) addVoter(ctx context.Context, s raft.Server) error {
-	return c.change(ctx, func() raft.Future { return c.group.raft.AddVoter(s.ID, s.Address, 0, proposal.Timeout) })
+	return c.change(ctx, func() raft.Future { return c.group.state.Raft().AddVoter(s.ID, s.Address, 0, proposal.Timeout) })
 }
 
 // demote takes a member's vote away.
@@ -89,7 +91,7 @@ func (c *memberChanges) demote(ctx context.Context, id string) error {
 	if err := c.checkMajority(ctx, c.group.members.votersWithout(s), ""); err != nil {
 		return err
 	}
-	return c.change(ctx, func() raft.Future { return c.group.raft.DemoteVoter(s.ID, 0, proposal.Timeout) })
+	return c.change(ctx, func() raft.Future { return c.group.state.Raft().DemoteVoter(s.ID, 0, proposal.Timeout) })
 }
 
 // add makes a node a member without a vote, unless it is one already.
@@ -97,8 +99,8 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 	g := c.group
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g.leadership.Load() == nil {
-		return g.notLeader()
+	if g.state.Leadership() == nil {
+		return g.state.NotLeader()
 	}
 	for _, s := range g.members.all() {
 		switch {
@@ -111,7 +113,7 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 		}
 	}
 	return c.change(ctx, func() raft.Future {
-		return g.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, proposal.Timeout)
+		return g.state.Raft().AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, proposal.Timeout)
 	})
 }
 
@@ -124,7 +126,7 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 	defer c.mu.Unlock()
 	member, ok := g.members.find(id)
 	if !ok {
-		return errMemberUnknown
+		return protocol.ErrMemberUnknown
 	}
 	if string(member.Address) == addr {
 		return nil
@@ -158,9 +160,9 @@ func isPlaceholder(s raft.Server) bool { return string(s.Address) == placeholder
 func (c *memberChanges) setAddress(ctx context.Context, s raft.Server, addr string) error {
 	return c.change(ctx, func() raft.Future {
 		if s.Suffrage == raft.Voter {
-			return c.group.raft.AddVoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
+			return c.group.state.Raft().AddVoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
 		}
-		return c.group.raft.AddNonvoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
+		return c.group.state.Raft().AddNonvoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
 	})
 }
 
@@ -186,7 +188,7 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 			return err
 		}
 	}
-	err = c.change(ctx, func() raft.Future { return g.raft.RemoveServer(s.ID, 0, proposal.Timeout) })
+	err = c.change(ctx, func() raft.Future { return g.state.Raft().RemoveServer(s.ID, 0, proposal.Timeout) })
 	if err != nil || self {
 		return err
 	}
@@ -205,25 +207,25 @@ func (c *memberChanges) removeClientAddr(ctx context.Context, id string) error {
 // transfer transfers the leadership to the voter with an id, or, if the id is empty, to the one with the most entries.
 func (c *memberChanges) transfer(ctx context.Context, id string) error {
 	g := c.group
-	if g.leadership.Load() == nil {
-		return g.notLeader()
+	if g.state.Leadership() == nil {
+		return g.state.NotLeader()
 	}
 	if id == "" {
 		if len(g.members.voters()) < 2 {
 			return errNoOtherVoter
 		}
-		return c.transferLeadership(ctx, g.members.voters(), g.raft.LeadershipTransfer)
+		return c.transferLeadership(ctx, g.members.voters(), g.state.Raft().LeadershipTransfer)
 	}
 	s, ok := g.members.find(id)
 	switch {
 	case !ok:
-		return errMemberUnknown
+		return protocol.ErrMemberUnknown
 	case id == g.node.id:
 		return errAlreadyLeader
 	case s.Suffrage != raft.Voter:
 		return errTargetNotVoter
 	}
-	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return g.raft.LeadershipTransferToServer(s.ID, s.Address) })
+	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return g.state.Raft().LeadershipTransferToServer(s.ID, s.Address) })
 }
 
 // change makes a change of the membership. There is no lease meanwhile.
@@ -235,8 +237,8 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 	g := c.group
 	g.lease.Pause()
 	time.AfterFunc(g.options.HeartbeatTimeout, func() {
-		g.spawn(func() {
-			ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+		g.tasks.Spawn(func() {
+			ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 			defer cancel()
 			_, _ = g.proposer.Propose(ctx, nil, nil) // an error means that this node no longer leads, or that there is no majority
 		})
@@ -250,7 +252,7 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 // and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
 func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	g := c.group
-	term := g.raft.CurrentTerm()
+	term := g.state.Raft().CurrentTerm()
 	if failure := c.failedTransfer.Load(); failure != nil && failure.term == term {
 		if err := c.awaitAnyCurrent(ctx, targets, failure.at); err != nil {
 			return err
@@ -258,7 +260,7 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 	}
 	g.log.Info("this node transfers its leadership")
 	g.lease.Pause()
-	g.lease.Release(g.ctx)
+	g.lease.Release(g.tasks.Context())
 	return c.run(ctx, start, func(err error) {
 		if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			c.failedTransfer.Store(&transferFailure{term: term, at: time.Now()})
@@ -291,10 +293,10 @@ func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, ch
 	for _, v := range voters {
 		ids = append(ids, string(v.ID))
 	}
-	mark := leaderMark{id: g.node.id, term: g.raft.CurrentTerm(), last: g.raft.LastIndex()}
+	mark := leaderMark{id: g.node.id, term: g.state.Raft().CurrentTerm(), last: g.state.Raft().LastIndex()}
 	err := g.node.pollUntil(ctx, g.number, mark, ids, check)
-	if err != nil && g.leadership.Load() == nil {
-		return g.notLeader()
+	if err != nil && g.state.Leadership() == nil {
+		return g.state.NotLeader()
 	}
 	return err
 }
@@ -307,11 +309,11 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 	c.inFlight.Add(1) // before closed is read, so that group.drain sees every change that begins
 	if c.closed.Load() {
 		c.inFlight.Add(-1)
-		return g.notLeader()
+		return g.state.NotLeader()
 	}
-	future := abandonAt(g.down, start())
+	future := raftstate.AbandonOnShutdown(g.state, start())
 	result := make(chan error, 1)
-	waiting := g.spawn(func() {
+	waiting := g.tasks.Spawn(func() {
 		err := future.Error()
 		finished(err)
 		g.lease.Resume()
@@ -320,14 +322,14 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 	})
 	if !waiting { // the group stops, and needs no lease any more
 		c.inFlight.Add(-1)
-		return g.notLeader()
+		return g.state.NotLeader()
 	}
 	var err error
 	select {
 	case err = <-result:
 	case <-ctx.Done():
 		return &proposal.UnknownError{Cause: context.Cause(ctx)}
-	case <-g.ctx.Done():
+	case <-g.tasks.Done():
 		return &proposal.UnknownError{Cause: proposal.ErrStopping}
 	}
 	switch {
@@ -336,7 +338,7 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return &proposal.UnknownError{Cause: proposal.ErrStopping}
 	case errors.Is(err, raft.ErrNotLeader):
-		return g.notLeader()
+		return g.state.NotLeader()
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return &proposal.UnknownError{Cause: proposal.ErrLostLeadership}
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
@@ -352,12 +354,12 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 // be out of date.
 func (c *memberChanges) target(id string) (raft.Server, error) {
 	g := c.group
-	if g.leadership.Load() == nil {
-		return raft.Server{}, g.notLeader()
+	if g.state.Leadership() == nil {
+		return raft.Server{}, g.state.NotLeader()
 	}
 	s, ok := g.members.find(id)
 	if !ok {
-		return s, errMemberUnknown
+		return s, protocol.ErrMemberUnknown
 	}
 	return s, nil
 }
@@ -367,7 +369,7 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 // undone. The member with the id promoted, if there is one, only has to answer.
 func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
 	g := c.group
-	ctx, cancel := context.WithTimeout(ctx, statusInterval)
+	ctx, cancel := context.WithTimeout(ctx, protocol.StatusInterval)
 	defer cancel()
 	return c.pollVoters(ctx, voters, func(voters []Voter) error {
 		if i := slices.IndexFunc(voters, func(v Voter) bool { return v.ID == promoted && v.State == VoterBehind }); i >= 0 {

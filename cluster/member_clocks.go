@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -168,10 +169,10 @@ func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound
 
 // logTime returns the present time in the log of g, in ms since the epoch, or 0 if this node does not know it.
 func (c *memberClocks) logTime(g *group) int64 {
-	if l := g.leadership.Load(); l != nil && l.Now() != 0 {
+	if l := g.state.Leadership(); l != nil && l.Now() != 0 {
 		return l.Now()
 	}
-	if told := g.leaderTime.last(); told != nil {
+	if told := g.leaderTime.Last(); told != nil {
 		return told.Continued(c)
 	}
 	return 0
@@ -219,7 +220,7 @@ func (c *memberClocks) readBeforePromotion(g *group) {
 // It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
 // returns after clockGracePeriod.
 func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clockRound {
-	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
 	defer cancel()
 	members := root.members.all()
 	open := 0
@@ -227,12 +228,12 @@ func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clo
 	for _, m := range members {
 		if m.ID != c.node.raftID() {
 			open++
-			g.spawn(func() { answers <- c.read(ctx, root, m) })
+			g.tasks.Spawn(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
 	r := clockRound{members: []raft.Server{{ID: c.node.raftID()}}, readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
-	current := open < len(members) && (open > 0 || root.leadership.Load() != nil)
+	current := open < len(members) && (open > 0 || root.state.Leadership() != nil)
 	grace := time.After(clockGracePeriod)
 	graceOver := false
 	for open > 0 {
@@ -273,16 +274,16 @@ func (c *memberClocks) readOwn() clocks.Range {
 // read asks another member for its clock.
 func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server) clockAnswer {
 	asked, addr := c.elapsed(), root.locate(member)
-	b, err := root.call(ctx, addr, callStatus, nil)
+	b, err := root.call(ctx, addr, protocol.CallStatus, nil)
 	if err != nil {
 		c.node.link.DialAgain(addr) // a more urgent call must not fail because this one has
 		return clockAnswer{err: err}
 	}
-	s, err := decodeStatus(b)
-	a := clockAnswer{member: member, reading: clocks.Reading(s.wallClock, asked, c.elapsed()), agreed: clocks.Unknown(), err: err}
-	a.logTime = clocks.Reading(s.logTime, asked, c.elapsed()).Earliest
-	if s.agreedTime != 0 {
-		a.agreed = clocks.Reading(s.agreedTime, asked, c.elapsed())
+	s, err := protocol.DecodeStatus(b)
+	a := clockAnswer{member: member, reading: clocks.Reading(s.WallClock, asked, c.elapsed()), agreed: clocks.Unknown(), err: err}
+	a.logTime = clocks.Reading(s.LogTime, asked, c.elapsed()).Earliest
+	if s.AgreedTime != 0 {
+		a.agreed = clocks.Reading(s.AgreedTime, asked, c.elapsed())
 	}
 	return a
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -31,7 +32,7 @@ func (g memberRequests) handleAnnounce(ctx context.Context, request *join.Reques
 	member, ok := g.members.find(request.ID)
 	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
 	if ok && !mayMove && g.address(member) != request.Addr {
-		return errFenced
+		return protocol.ErrFenced
 	}
 	return g.handleMove(ctx, request, response)
 }
@@ -64,7 +65,7 @@ func (g memberRequests) handleMove(ctx context.Context, request *join.Request, r
 func (g memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
 	member, ok := g.members.find(request.ID)
 	if !ok {
-		return errMemberUnknown
+		return protocol.ErrMemberUnknown
 	}
 	if request.ID == g.node.id || g.address(member) == request.Addr {
 		return nil

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -20,9 +20,6 @@ import (
 // maxVoterLag is how many entries a node may be behind when it gets a vote.
 const maxVoterLag = 256
 
-// reachTimeout is how long the leader waits for a node that it has to reach.
-const reachTimeout = time.Second
-
 // memberRequests handles the requests of nodes about their own membership, on the leader. Package join makes them.
 //
 // A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the
@@ -30,29 +27,9 @@ const reachTimeout = time.Second
 // means its request sends it again.
 type memberRequests struct{ *group }
 
-// memberRequest is the body of callMember. Earlier versions neither send nor read the claim.
-type memberRequest struct {
-	join.Request
-	Claim *fence.Claim `json:"claim,omitempty"`
-}
-
-// memberResponse is the answer to callMember. Its own fields answer a claim.
-type memberResponse struct {
-	join.Response
-	Verdict   fence.Verdict `json:"verdict,omitempty"`
-	Incumbent string        `json:"incumbent,omitempty"` // with fence.Duplicate: the address of the process that is the member
-	Leads     bool          `json:"leads,omitempty"`
-	HasLeader bool          `json:"has_leader,omitempty"`
-	Named     []string      `json:"named,omitempty"` // further addresses at which members may be
-	Lock      string        `json:"lock,omitempty"`  // the receiver's own lock ID, unless it is a newcomer
-}
-
-// isEarlierVersion reports whether the answer to a check comes from a version that ignores claims.
-func (r *memberResponse) isEarlierVersion() bool { return r.Verdict == "" }
-
-// handleCall answers callMember.
+// handleCall answers protocol.CallMember.
 func (g memberRequests) handleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
-	var request memberRequest
+	var request protocol.MemberRequest
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, err
 	}
@@ -63,8 +40,8 @@ func (g memberRequests) handleCall(ctx context.Context, from string, body []byte
 }
 
 // handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
-func (g memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *memberResponse {
-	response := &memberResponse{Response: join.Response{ClusterID: g.node.ClusterID()}}
+func (g memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
+	response := &protocol.MemberResponse{Response: join.Response{ClusterID: g.node.ClusterID()}}
 	if why := g.incompatibility(request); why != "" {
 		response.Refused, response.Permanent = why, true
 		return response
@@ -76,12 +53,12 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 			g.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
 		}
 		response.Members = g.located()
-		index, term := g.lastEntry()
+		index, term := g.stores.LastEntry(g.state.Raft())
 		response.LastIndex, response.LastTerm = &index, term
 		return response
 	}
-	if g.leadership.Load() == nil {
-		addr, id := g.leader()
+	if g.state.Leadership() == nil {
+		addr, id := g.state.Leader()
 		if id == g.node.id {
 			addr, id = "", ""
 		}
@@ -101,7 +78,7 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 		err = g.handleAnnounce(ctx, request, claim, &response.Response)
 	case join.KindPromote:
 		response.Voter, err = g.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
-			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.raft.CommitIndex() &&
+			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.state.Raft().CommitIndex() &&
 				g.replacer.mayPromote(ctx, request.ID)
 		})
 	case join.KindWithdraw:
@@ -120,7 +97,7 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 		for _, permanent := range []error{errMemberID, errMemberAddr, errMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
-		response.Permanent = response.Permanent || request.Kind == join.KindRecover && errors.Is(err, errMemberUnknown)
+		response.Permanent = response.Permanent || request.Kind == join.KindRecover && errors.Is(err, protocol.ErrMemberUnknown)
 	}
 	return response
 }
@@ -213,7 +190,7 @@ func (g memberRequests) checkReachable(ctx context.Context, request *join.Reques
 	if request.ID == g.node.id || needsNoCheck {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	id, err := g.node.link.Identify(ctx, request.Addr)
 	switch {
@@ -230,7 +207,7 @@ func (g memberRequests) checkReachable(ctx context.Context, request *join.Reques
 // hasNewestMembership reports whether a node had applied the newest change of the membership when it made a request. If not, the
 // request may be older than the change.
 func (g memberRequests) hasNewestMembership(request *join.Request) bool {
-	return request.Applied >= max(g.applier.membershipIndex.Load(), g.snapshots.Newest().ConfigIndex)
+	return request.Applied >= max(g.applier.membershipIndex.Load(), g.stores.Snapshots.Newest().ConfigIndex)
 }
 
 // confirmMajority proposes an entry with an item, or with none if item is nil. When a majority has the entry on disk, it sets
@@ -246,8 +223,8 @@ func (g memberRequests) confirmMajority(ctx context.Context, item []byte, respon
 	}
 	// This node has proposed the entry in the entry's term. If that is still the current term, this node was the leader when the
 	// entry was committed.
-	term := g.logs.Term(index)
-	if term == 0 || g.raft.CurrentTerm() != term {
+	term := g.stores.Log.Term(index)
+	if term == 0 || g.state.Raft().CurrentTerm() != term {
 		return errLeaderChanged
 	}
 	response.Term = term
@@ -264,7 +241,7 @@ func (g memberRequests) handleRecover(ctx context.Context, request *join.Request
 	}
 	member, ok := g.members.find(request.ID)
 	if !ok {
-		return fmt.Errorf("node id %s: %w: start it with an empty directory to let it join anew", request.ID, errMemberUnknown)
+		return fmt.Errorf("node id %s: %w: start it with an empty directory to let it join anew", request.ID, protocol.ErrMemberUnknown)
 	}
 	if g.isRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)

@@ -11,6 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -46,7 +48,7 @@ type memberSearch struct {
 // finding is the answer of a node that a search has found.
 type finding struct {
 	id, addr string
-	memberResponse
+	protocol.MemberResponse
 }
 
 // run searches whenever that is needed, until the group stops.
@@ -54,13 +56,13 @@ func (s *memberSearch) run() {
 	g := s.group
 	g.claimant.checkOwnAddress()
 	for leaderless := 0; ; leaderless++ {
-		if _, leader := g.leader(); leader != "" {
+		if _, leader := g.state.Leader(); leader != "" {
 			leaderless = 0
 		}
 		if !g.claimant.isNewcomer() {
 			g.locks.tell()
 		}
-		interval := statusInterval
+		interval := protocol.StatusInterval
 		switch {
 		case g.claimant.isNewcomer():
 			g.claimant.advance(s.search())
@@ -68,16 +70,16 @@ func (s *memberSearch) run() {
 		case leaderless >= 2: // an election alone needs no search
 			g.claimant.checkOwnAddress()
 			g.claimant.giveWay(s.search())
-		case g.leadership.Load() != nil:
+		case g.state.Leadership() != nil:
 			if !g.claimant.reachedSelf {
 				g.claimant.checkOwnAddress()
 			}
-			g.claimant.giveWay(s.askAll(g.ctx, g.peers.rejecting()))
+			g.claimant.giveWay(s.askAll(g.tasks.Context(), g.peers.rejecting()))
 		}
 		if leaderless >= 2 && g.number != 0 {
-			g.askIfRemoved(g.ctx)
+			g.askIfRemoved(g.tasks.Context())
 		}
-		if !pauseUnlessDone(g.ctx, periodic.UntilNextRun(interval)) {
+		if !tasks.Pause(g.tasks.Context(), periodic.UntilNextRun(interval)) {
 			return
 		}
 	}
@@ -86,10 +88,10 @@ func (s *memberSearch) run() {
 // search asks at all addresses that are known, and then at those that the answers name.
 func (s *memberSearch) search() []finding {
 	g := s.group
-	ctx, cancel := context.WithTimeout(g.ctx, searchTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), searchTimeout)
 	defer cancel()
 	contact := make(chan string, 1)
-	g.spawnChild(panics.Reply(contact, "", func() string { return s.findContact(ctx) }))
+	g.tasks.SpawnChild(panics.Reply(contact, "", func() string { return s.findContact(ctx) }))
 
 	var found []finding
 	asked := map[string]bool{g.node.addr: true}
@@ -184,7 +186,7 @@ func (s *memberSearch) remember(addr string) {
 func (s *memberSearch) askAll(ctx context.Context, addrs []string) []finding {
 	answers := make(chan *finding)
 	for _, addr := range addrs {
-		s.group.spawnChild(panics.Reply(answers, nil, func() *finding { return s.ask(ctx, addr) }))
+		s.group.tasks.SpawnChild(panics.Reply(answers, nil, func() *finding { return s.ask(ctx, addr) }))
 	}
 	var found []finding
 	for range addrs {
@@ -205,7 +207,7 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 		return nil
 	}
 	f := &finding{id: there.ID, addr: addr}
-	if err := g.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.memberResponse); err != nil {
+	if err := g.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.MemberResponse); err != nil {
 		return nil
 	}
 	for _, named := range f.Named {
@@ -213,7 +215,7 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 	}
 	for _, m := range f.Members {
 		s.remember(m.Addr)
-		if m.ID == f.id && f.isEarlierVersion() {
+		if m.ID == f.id && f.IsEarlierVersion() {
 			g.claims.judgeEarlierVersion(ctx, m.ID, m.Addr)
 		}
 	}
@@ -221,13 +223,13 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 }
 
 // sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
-func (g *group) sendClaim(ctx context.Context, to, kind string, response *memberResponse) error {
+func (g *group) sendClaim(ctx context.Context, to, kind string, response *protocol.MemberResponse) error {
 	claim := g.claimant.claim()
-	body, err := json.Marshal(&memberRequest{Request: *g.joiner.NewRequest(kind, g.progress.index()), Claim: &claim})
+	body, err := json.Marshal(&protocol.MemberRequest{Request: *g.joiner.NewRequest(kind, g.progress.Index()), Claim: &claim})
 	if err != nil {
 		return err
 	}
-	answer, err := g.call(ctx, to, callMember, body)
+	answer, err := g.call(ctx, to, protocol.CallMember, body)
 	if err != nil {
 		return err
 	}
@@ -238,7 +240,7 @@ func (g *group) sendClaim(ctx context.Context, to, kind string, response *member
 }
 
 // answer judges the claim of the node with an ID, and adds the verdict and what this node knows to response.
-func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *memberResponse) {
+func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *protocol.MemberResponse) {
 	g := s.group
 	response.Verdict = g.claims.judge(ctx, id, claim)
 	if member, ok := g.members.find(id); ok && response.Verdict == fence.Duplicate {
@@ -247,8 +249,8 @@ func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim,
 	if !g.claimant.isNewcomer() {
 		response.Lock = g.dir.LockID()
 	}
-	_, leader := g.leader()
-	response.HasLeader, response.Leads = leader != "", g.leadership.Load() != nil
+	_, leader := g.state.Leader()
+	response.HasLeader, response.Leads = leader != "", g.state.Leadership() != nil
 	if leader == "" {
 		s.remember(claim.Addr)
 		response.Named = s.heard()

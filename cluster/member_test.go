@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -89,7 +90,7 @@ func TestAddRefusals(t *testing.T) {
 			"remove": n.RemoveMember(ctx, 0, "z"), "promote": n.Promote(ctx, 0, "z"),
 			"demote": n.Demote(ctx, 0, "z"), "transfer": n.TransferLeadership(ctx, 0, "z"),
 		} {
-			if !errors.Is(err, errMemberUnknown) {
+			if !errors.Is(err, protocol.ErrMemberUnknown) {
 				t.Errorf("%s of an unknown id: %v", what, err)
 			}
 		}
@@ -102,7 +103,7 @@ func TestAddRefusals(t *testing.T) {
 		if got := n.Members(0); len(got) != 1 || got[0].ID != n.ID() || !got[0].Voter {
 			t.Errorf("the members are %+v, want only the first node as a voter", got)
 		}
-		if _, err := n.Propose(ctx, 3, nil, nil); !errors.Is(err, errNoGroup) {
+		if _, err := n.Propose(ctx, 3, nil, nil); !errors.Is(err, protocol.ErrNoGroup) {
 			t.Errorf("proposing to an unknown group: %v", err)
 		}
 	})
@@ -308,8 +309,8 @@ func TestMembersKnownFromSetRaft(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		n := newTestCluster(t, 1, nil).leader()
 		g := newGroup(n.rootBase())
-		defer g.cancel()
-		g.setRaft(n.groups()[0].raft)
+		defer g.tasks.Cancel()
+		g.state.SetRaft(n.groups()[0].state.Raft())
 		if members := g.members.all(); len(members) != 1 {
 			t.Errorf("the members are %v, want one", members)
 		}
@@ -325,8 +326,8 @@ func TestMembershipAppliedBeforeStart(t *testing.T) {
 		base, options := n.rootBase(), n.Node.options
 		options.Machine, base.options = newTestMachine(), &options
 		g := newGroup(base)
-		defer g.cancel()
-		g.stores = running.stores
+		defer g.tasks.Cancel()
+		*g.stores = *running.stores
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
@@ -337,7 +338,7 @@ func TestMembershipAppliedBeforeStart(t *testing.T) {
 			t.Error("StoreConfiguration has not waited for Raft")
 		case <-time.After(50 * time.Millisecond):
 		}
-		g.setRaft(running.raft)
+		g.state.SetRaft(running.state.Raft())
 		<-done
 		if errs := n.fatalErrors(); len(errs) > 0 || g.members.removed.Load() {
 			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.removed.Load())
@@ -364,7 +365,7 @@ func (f nextEntry) Error() error {
 func TestChangeNeedsNextEntry(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		g := newTestCluster(t, 1, nil).leader().groups()[0]
-		change := nextEntry{raft: g.raft, last: g.raft.LastIndex()}
+		change := nextEntry{raft: g.state.Raft(), last: g.state.Raft().LastIndex()}
 		if err := g.changes.change(testContext(t), func() raft.Future { return change }); err != nil {
 			t.Error(err)
 		}

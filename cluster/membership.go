@@ -10,11 +10,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 )
 
 // membership knows the members of a group, and whether this node is one of them. memberChanges changes them.
 type membership struct {
-	library *library // of the group, so that the members are known as soon as Raft runs
+	state   *raftstate.State
 	dir     *datadir.Dir
 	gate    *fence.Gate
 	number  int // of the group
@@ -32,7 +34,7 @@ type membership struct {
 
 // all returns the members, according to the newest entry in the log.
 func (m *membership) all() []raft.Server {
-	return m.library.raft.GetConfiguration().Configuration().Servers
+	return m.state.Raft().GetConfiguration().Configuration().Servers
 }
 
 // find returns the member with an id.
@@ -93,7 +95,7 @@ func (m *membership) started() {
 // isHistory reports whether the log of a data group ends before the entry with which this node has joined. Then its newest membership
 // may be from a time when this node had left the group. Taking that for a removal would make the node drop the group again and again.
 func (m *membership) isHistory() bool {
-	return m.number != 0 && m.library.raft.LastIndex() < m.dir.Identity().Confirmed.Index
+	return m.number != 0 && m.state.Raft().LastIndex() < m.dir.Identity().Confirmed.Index
 }
 
 // applied checks a membership that has come out of the log: if this node is not in it, it was removed. After a start, old
@@ -137,8 +139,8 @@ func (m *membership) noteVote(index uint64, members raft.Configuration) {
 // checkStatus checks the status of another node: if that node leads and does not know this one as a member, this one was removed.
 // A removed node gets no more entries, so it may never see the one that removed it. A node that has joined is known to every later
 // leader, also while it has no vote yet.
-func (m *membership) checkStatus(s nodeStatus) {
-	if s.isLeader && !s.callerIsMember && s.term >= m.library.raft.CurrentTerm() {
+func (m *membership) checkStatus(s protocol.NodeStatus) {
+	if s.IsLeader && !s.CallerIsMember && s.Term >= m.state.Raft().CurrentTerm() {
 		m.markRemoved()
 	}
 }

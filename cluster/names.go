@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 // names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated
@@ -30,7 +32,7 @@ func (n *names) clientAddr(id string) string {
 	}
 	addr := g.options.ClientAddrOf(id)
 	if last, ok := g.peers.last(id); addr == "" && ok {
-		addr = last.clientAddr
+		addr = last.ClientAddr
 	}
 	if addr != "" {
 		n.remember(id, addr)
@@ -59,7 +61,7 @@ func (n *names) of(s raft.Server) string {
 // ofID returns the name of the member with an id. It does not wait.
 func (n *names) ofID(id string) string {
 	s := raft.Server{ID: raft.ServerID(id)}
-	if n.group.runs() {
+	if n.group.state.Runs() {
 		if member, ok := n.group.members.find(id); ok {
 			s = member
 		}
@@ -79,12 +81,12 @@ func (n *names) list(ids []string) string {
 // await is like of. If the member's address for clients is not known, it asks the member, and waits for nameTimeout at most.
 func (n *names) await(s raft.Server) string {
 	g, id := n.group, string(s.ID)
-	ctx, cancel := context.WithTimeout(g.ctx, nameTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), nameTimeout)
 	defer cancel()
 	for n.clientAddr(id) == "" && id != g.node.id && ctx.Err() == nil {
-		if answer, err := g.call(ctx, g.locate(s), callStatus, nil); err == nil {
-			status, _ := decodeStatus(answer) // after an error the address is empty
-			n.remember(id, status.clientAddr)
+		if answer, err := g.call(ctx, g.locate(s), protocol.CallStatus, nil); err == nil {
+			status, _ := protocol.DecodeStatus(answer) // after an error the address is empty
+			n.remember(id, status.ClientAddr)
 			break
 		}
 		time.Sleep(namePause)

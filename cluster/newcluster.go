@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/recall"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -52,7 +53,7 @@ func (n *Node) mustListenFirst(data *FirstData) bool {
 // beginCluster creates the cluster unless a leader claims this node. The cluster port is open only until it returns. The node has the id of
 // its own cluster by then, so no connection of another cluster outlasts the wait.
 func (n *Node) beginCluster(ctx context.Context, data *FirstData) error {
-	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: callRecall, PingKind: callStatus,
+	watch, err := recall.Listen(recall.Options{Link: n.portOptions(), NoticeKind: protocol.CallRecall, PingKind: protocol.CallStatus,
 		Wait: n.options.FirstWait, Ask: n.verifyLeader})
 	if err != nil {
 		return err
@@ -128,11 +129,11 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 		if m.Addr == n.addr {
 			continue
 		}
-		soon, cancel := context.WithTimeout(ctx, reachTimeout)
-		answer, err := n.calls.Call(soon, link.To(m.ID, m.Addr), callStatus, 0, nil)
+		soon, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
+		answer, err := n.calls.Call(soon, link.To(m.ID, m.Addr), protocol.CallStatus, 0, nil)
 		cancel()
 		if err == nil {
-			_, err = decodeStatus(answer)
+			_, err = protocol.DecodeStatus(answer)
 		}
 		if err == nil {
 			return m.Addr, nil
@@ -144,17 +145,17 @@ func (n *Node) findKnownMember(ctx context.Context) (string, error) {
 
 // verifyLeader implements recall.Options.Ask, with calls that earlier versions know.
 func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error) {
-	answer, err := l.Call(ctx, to, callReadIndex, 0, readStrict)
+	answer, err := l.Call(ctx, to, protocol.CallReadIndex, 0, protocol.ReadStrict)
 	if err != nil {
 		return nil, err
 	}
-	if len(answer) == 0 || answer[0] != replyOK {
-		return nil, decodeNotLeader(answer)
+	if len(answer) == 0 || answer[0] != protocol.ReplyOK {
+		return nil, protocol.DecodeNotLeader(answer)
 	}
 	// The request has no address, so that the leader does not take this node for a member that has moved.
 	request, _ := json.Marshal(&join.Request{Kind: join.KindCheck, ID: n.id, Version: join.ProtocolVersion, Arch: join.Architecture,
 		Level: math.MaxUint64}) // cannot fail
-	answer, err = l.Call(ctx, to, callMember, 0, request)
+	answer, err = l.Call(ctx, to, protocol.CallMember, 0, request)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +167,7 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 // recallMember tells the node at the address of a member, which has another id, that this node leads a cluster with that member.
 func (g *group) recallMember(ctx context.Context, member raft.Server) {
 	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
-	_, _ = g.call(ctx, link.To("", g.address(member)), callRecall, notice)                    // it is sent again a second later
+	_, _ = g.call(ctx, link.To("", g.address(member)), protocol.CallRecall, notice)           // it is sent again a second later
 }
 
 // memberCallPause is the pause before each connection of callMembersMeanwhile.

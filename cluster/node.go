@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -246,7 +247,7 @@ func (n *Node) bind() error {
 	o.HandleSession = n.options.HandleSession
 	o.AdmitSession = n.admitsSession
 	o.Priority = func(kind byte) bool {
-		return kind != callForward && kind != callRequest && kind != callMember && kind != callAskSlow
+		return kind != protocol.CallForward && kind != protocol.CallRequest && kind != protocol.CallMember && kind != protocol.CallAskSlow
 	}
 	var err error
 	n.link, err = link.Listen(o)
@@ -291,7 +292,7 @@ func (n *Node) expectedID(addr string) string {
 	if err != nil {
 		return ""
 	}
-	if at, id := g.leader(); at == addr {
+	if at, id := g.state.Leader(); at == addr {
 		return id
 	}
 	for _, s := range g.members.all() {
@@ -312,7 +313,7 @@ func (n *Node) group(number int) (*group, error) {
 			return g, nil
 		}
 	}
-	return nil, errNoGroup
+	return nil, protocol.ErrNoGroup
 }
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
@@ -368,7 +369,7 @@ func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error 
 	if err != nil {
 		return err
 	}
-	return g.progress.wait(ctx, index)
+	return g.progress.Wait(ctx, index)
 }
 
 // WaitFresh returns when this node's state is at most d old. While there is no leader, it waits for one if it needs to ask it.
@@ -380,11 +381,7 @@ func (n *Node) WaitFresh(ctx context.Context, number int, d time.Duration) error
 // nothing. It is no proof that another node does not lead already, so no read may rely on it.
 func (n *Node) Leads(number int) bool {
 	g, err := n.group(number)
-	if err != nil {
-		return false
-	}
-	l := g.leadership.Load()
-	return l != nil && l.Term() != 0
+	return err == nil && g.state.LeadsAndIsReady()
 }
 
 // ClockLag returns by how many ms the Machine's clock is behind the present time in the log. It lags because only entries set it.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -48,14 +49,14 @@ func testOldDisk(t *simtest.T, renamed, emptied bool) {
 	copyDir(t, old.Dir, newDisk)
 	c.restart(member, func(o *Options) { o.Dir = newDisk })
 	if emptied {
-		time.Sleep(2 * statusInterval)
+		time.Sleep(2 * protocol.StatusInterval)
 		third.empty()
 		c.replaceNode(third, <-c.reopen(third, func(o *Options) { o.Join = leader.contact }))
 		c.checkEqual()
 		c.awaitMembersSaved(third)
 	}
 	if !renamed {
-		time.Sleep(2 * statusInterval)
+		time.Sleep(2 * protocol.StatusInterval)
 		third.kill()
 	}
 	c.put("a=1")

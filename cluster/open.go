@@ -29,11 +29,11 @@ const maxAppendEntries = 128
 func openGroup(base groupBase) (*group, error) {
 	g := newGroup(base)
 	if err := g.open(); err != nil {
-		g.cancel()
+		g.tasks.Cancel()
 		if g.transport != nil {
 			_ = g.transport.Close()
 		}
-		_ = g.stores.close()
+		_ = g.stores.Close()
 		return nil, err
 	}
 	return g, nil
@@ -46,15 +46,15 @@ func (g *group) open() (err error) {
 		return err
 	}
 	lines := liblog.New(g.log, "raft")
-	g.stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal)
+	g.stores.Stable, err = storage.OpenStableOn(g.options.Disk, dir, g.fatal)
 	if err != nil {
 		return err
 	}
-	g.snapshots, err = snapshots.Open(dir, g.snapshotOptions())
+	g.stores.Snapshots, err = snapshots.Open(dir, g.snapshotOptions())
 	if err != nil {
 		return err
 	}
-	g.logs, err = storage.OpenLog(dir, g.logOptions())
+	g.stores.Log, err = storage.OpenLog(dir, g.logOptions())
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (g *group) open() (err error) {
 	if err := g.startRaft(config); err != nil {
 		return fmt.Errorf("starting raft: %w", err)
 	}
-	g.election = &electionTimer{raft: g.raft, transport: g.transport, timeout: g.options.HeartbeatTimeout, log: g.log}
+	g.election = &electionTimer{raft: g.state.Raft(), transport: g.transport, timeout: g.options.HeartbeatTimeout, log: g.log}
 	if g.members.isOnlyVoter() {
 		return g.election.checkLeaderNow() // there can be no other leader to wait for
 	}
@@ -85,8 +85,8 @@ func (g *group) open() (err error) {
 func (g *group) logOptions() storage.Options {
 	o := g.storageOptions()
 	o.Fatal = g.fatal
-	o.Leads = g.leadsOthers
-	o.NewestSnapshot = g.snapshots.Newest
+	o.Leads = g.state.LeadsOthers
+	o.NewestSnapshot = g.stores.Snapshots.Newest
 	o.Stored = g.options.OnLogWrite
 	o.SegmentBytes, o.Grown = g.space.segmentBytes, g.space.notify
 	o.WrapLog = g.options.wrapLog
@@ -117,18 +117,18 @@ func (g *group) snapshotCompleted(path string) {
 
 // startRaft starts Raft, which loads the newest snapshot at once, and replays the log when it knows a leader.
 func (g *group) startRaft(config *raft.Config) error {
-	last, err := g.logs.LastIndex()
+	last, err := g.stores.Log.LastIndex()
 	if err != nil {
 		return err
 	}
-	from := g.snapshots.Newest().Index
+	from := g.stores.Snapshots.Newest().Index
 	g.reporter.startIndex = max(last, from, g.joiner.Confirmed())
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err
 	}
-	g.setRaft(r)
-	g.spawn(func() { g.loads.replay(from, last) })
+	g.state.SetRaft(r)
+	g.tasks.Spawn(func() { g.loads.replay(from, last) })
 	return nil
 }
 
@@ -139,17 +139,17 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 			err = fmt.Errorf("the log does not continue the newest snapshot that can be read: %v", cause)
 		}
 	}()
-	logs := notifyingLog{Log: g.logs, transport: g.transport, dir: g.dir}
+	logs := notifyingLog{Log: g.stores.Log, transport: g.transport, dir: g.dir}
 	start := func() (*raft.Raft, error) {
 		fatal := g.node.fatal
 		return raft.NewRaft(config, g.applier,
 			&guarded.Log{Store: logs, Fatal: fatal, Failed: g.node.hosted.isSilenced},
-			&guarded.Stable{Store: g.stable, Fatal: fatal},
-			guarded.Snapshots{Store: g.snapshots, Fatal: fatal},
+			&guarded.Stable{Store: g.stores.Stable, Fatal: fatal},
+			guarded.Snapshots{Store: g.stores.Snapshots, Fatal: fatal},
 			g.transport)
 	}
 	r, err = start()
-	if err != nil && g.snapshotsNotNeeded() {
+	if err != nil && g.stores.SnapshotsNotNeeded() {
 		r, err = start()
 	}
 	if cause := g.applier.loadError; err != nil && cause != nil {
@@ -181,11 +181,11 @@ func (g *group) config(lines hclog.Logger) *raft.Config {
 // checkState compares the stores with node.json. If this node has created a cluster, it writes the first entry of the log.
 func (g *group) checkState(config *raft.Config, id datadir.Identity) error {
 	if id.Bootstrapping {
-		if err := g.undoUnfinishedBootstrap(); err != nil {
+		if err := g.stores.UndoUnfinishedBootstrap(); err != nil {
 			return err
 		}
 	}
-	hasState, err := raft.HasExistingState(g.logs, g.stable, g.snapshots)
+	hasState, err := raft.HasExistingState(g.stores.Log, g.stores.Stable, g.stores.Snapshots)
 	if err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (g *group) checkState(config *raft.Config, id datadir.Identity) error {
 	case id.Bootstrapping:
 		if !hasState {
 			self := raft.Server{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}
-			err = raft.BootstrapCluster(config, g.logs, g.stable, g.snapshots, &transport.Transport{},
+			err = raft.BootstrapCluster(config, g.stores.Log, g.stores.Stable, g.stores.Snapshots, &transport.Transport{},
 				raft.Configuration{Servers: []raft.Server{self}})
 			if err != nil {
 				return fmt.Errorf("creating a cluster: %w", err)

@@ -44,7 +44,7 @@ func (o *outages) check(now time.Time) {
 	limit := max(outageAfter, outageTimeouts*g.options.HeartbeatTimeout)
 	o.checkLeader(now, limit)
 	before := o.peers
-	if g.leadership.Load() == nil {
+	if g.state.Leadership() == nil {
 		o.peers = nil
 		return
 	}
@@ -92,7 +92,7 @@ func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 // checkLeader logs whether this node has been without a leader for limit, or has one again.
 func (o *outages) checkLeader(now time.Time, limit time.Duration) {
 	g := o.group
-	switch _, id := g.leader(); {
+	switch _, id := g.state.Leader(); {
 	case id != "":
 		if o.leader.logged {
 			g.log.Info("this node reaches a leader again", "leader", g.names.ofID(id), "after", now.Sub(o.leader.heard).Round(time.Second))

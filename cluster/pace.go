@@ -3,6 +3,8 @@ package cluster
 import (
 	"io"
 	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 const (
@@ -42,8 +44,8 @@ type abortableWriter struct {
 
 // Write implements io.Writer.
 func (w abortableWriter) Write(b []byte) (int, error) {
-	if g := w.group; g.closed.Load() || g.ctx.Err() != nil && g.node.hosted.isSilenced() {
-		return 0, errNoGroup
+	if g := w.group; g.closed.Load() || g.tasks.Stopping() && g.node.hosted.isSilenced() {
+		return 0, protocol.ErrNoGroup
 	}
 	return w.Writer.Write(b)
 }

@@ -156,11 +156,11 @@ func TestTermCannotBeWritten(t *testing.T) {
 				n = leader
 			}
 			g, term := n.groups()[0], leader.Status(0).Term
-			check(t, g.stable.Close())
+			check(t, g.stores.Stable.Close())
 			_ = leader.TransferLeadership(testContext(t), 0, f[1].ID())
 			c.leader(leader)
 			c.checkEndsAlone(n, "writing CurrentTerm", func() {})
-			if got := g.currentTerm(); got != term {
+			if got := g.state.CurrentTerm(); got != term {
 				t.Errorf("the node has gone from term %d to %d without its disk", term, got)
 			}
 		}

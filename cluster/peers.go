@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
@@ -26,7 +27,7 @@ type peers struct {
 
 // peerStatus is a status and what was true when it was requested.
 type peerStatus struct {
-	nodeStatus
+	protocol.NodeStatus
 	requestedAt   time.Time
 	proposedBytes int64 // how many bytes this node had proposed; see diskspace.Voter
 	ahead         int64 // Peer.Ahead while the status is recent
@@ -35,10 +36,10 @@ type peerStatus struct {
 // aheadAfter returns Peer.Ahead for a status of some age. applied is the last index that this node has applied now. If a recent status
 // were compared with that, a member would seem to lag by all entries since the request.
 func (s peerStatus) aheadAfter(age time.Duration, applied uint64) int64 {
-	if age <= 3*statusInterval {
+	if age <= 3*protocol.StatusInterval {
 		return s.ahead
 	}
-	return entriesAhead(s.applied, applied, applied)
+	return entriesAhead(s.Applied, applied, applied)
 }
 
 // entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the index
@@ -52,22 +53,22 @@ func newPeers(g *group) *peers {
 }
 
 // request asks another member for its status, and records the answer.
-func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, error) {
+func (p *peers) request(ctx context.Context, peer raft.Server) (protocol.NodeStatus, error) {
 	g := p.group
 	requestedAt := time.Now()
 	proposed := g.space.admission.ProposedBytes()
-	applied := g.progress.index()
-	b, err := g.call(ctx, g.locate(peer), callStatus, g.leaderTime.tell(g.leadership.Load(), applied))
-	var s nodeStatus
+	applied := g.progress.Index()
+	b, err := g.call(ctx, g.locate(peer), protocol.CallStatus, g.leaderTime.Tell(g.state.Leadership(), applied))
+	var s protocol.NodeStatus
 	if err == nil {
-		s, err = decodeMemberStatus(b)
+		s, err = protocol.DecodeMemberStatus(b)
 	}
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) { // a caller that has enough other answers cancels the request
 		p.setFailure(string(peer.ID), err)
 	}
 	if err == nil {
-		p.record(string(peer.ID), peerStatus{nodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed,
-			ahead: entriesAhead(s.applied, applied, g.progress.index())})
+		p.record(string(peer.ID), peerStatus{NodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed,
+			ahead: entriesAhead(s.Applied, applied, g.progress.Index())})
 	}
 	return s, err
 }
@@ -76,17 +77,17 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (nodeStatus, erro
 // leader. It does not wait for the answers. At most one request to each member is on its way.
 func (p *peers) requestAll() {
 	g := p.group
-	leads := g.leadership.Load() != nil
-	if _, id := g.leader(); !leads && id != "" {
+	leads := g.state.Leadership() != nil
+	if _, id := g.state.Leader(); !leads && id != "" {
 		return
 	}
 	for _, peer := range g.members.all() {
 		if peer.ID == g.node.raftID() || !p.beginRequest(string(peer.ID)) {
 			continue
 		}
-		g.spawnChild(func() {
+		g.tasks.SpawnChild(func() {
 			defer p.endRequest(string(peer.ID))
-			ctx, cancel := context.WithTimeout(g.ctx, statusInterval)
+			ctx, cancel := context.WithTimeout(g.tasks.Context(), protocol.StatusInterval)
 			defer cancel()
 			s, err := p.request(ctx, peer)
 			if leads && g.number == 0 && errors.Is(err, link.ErrWrongNode) {
@@ -108,7 +109,7 @@ func (p *peers) ask(ctx context.Context) {
 	var requests sync.WaitGroup
 	for _, peer := range p.group.members.all() {
 		last, ok := p.last(string(peer.ID))
-		isRecent := ok && time.Since(last.requestedAt) < statusInterval
+		isRecent := ok && time.Since(last.requestedAt) < protocol.StatusInterval
 		if peer.ID == p.group.node.raftID() || isRecent {
 			continue
 		}
@@ -122,7 +123,7 @@ func (p *peers) ask(ctx context.Context) {
 func (p *peers) askForEntry(index uint64) {
 	p.poll(func(id raft.ServerID) bool {
 		last, _ := p.last(string(id))
-		return last.lastIndex < index && p.failure(string(id)) == nil
+		return last.LastIndex < index && p.failure(string(id)) == nil
 	})
 }
 
@@ -138,9 +139,9 @@ func (p *peers) poll(wanted func(raft.ServerID) bool) {
 		if busy {
 			continue
 		}
-		g.spawn(func() {
+		g.tasks.Spawn(func() {
 			defer p.polling.Delete(id)
-			ctx, cancel := context.WithTimeout(g.ctx, statusInterval)
+			ctx, cancel := context.WithTimeout(g.tasks.Context(), protocol.StatusInterval)
 			defer cancel()
 			_, _ = p.request(ctx, peer) // records the answer, or the error
 		})
@@ -149,7 +150,7 @@ func (p *peers) poll(wanted func(raft.ServerID) bool) {
 
 // follows reports whether this node leads, and a member has answered one of Raft's messages since the election.
 func (p *peers) follows(id raft.ServerID) bool {
-	l := p.group.leadership.Load()
+	l := p.group.state.Leadership()
 	return l != nil && !p.group.transport.LastAnswer(id).Before(l.ElectedAt())
 }
 
@@ -188,7 +189,7 @@ func (p *peers) failure(id string) error {
 func (p *peers) rejecting() []string {
 	var addrs []string
 	for _, member := range p.group.members.all() {
-		if errors.Is(p.failure(string(member.ID)), errFenced) {
+		if errors.Is(p.failure(string(member.ID)), protocol.ErrFenced) {
 			addrs = append(addrs, p.group.address(member))
 		}
 	}

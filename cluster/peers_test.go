@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -15,8 +16,8 @@ func TestPeerLag(t *testing.T) {
 		reported uint64
 		age      time.Duration
 		want     int64
-	}{{100, statusInterval, 0}, {105, statusInterval, 5}, {90, statusInterval, -10}, {100, time.Minute, -900}} {
-		s := peerStatus{nodeStatus: nodeStatus{applied: test.reported}, ahead: entriesAhead(test.reported, 100, 100)}
+	}{{100, protocol.StatusInterval, 0}, {105, protocol.StatusInterval, 5}, {90, protocol.StatusInterval, -10}, {100, time.Minute, -900}} {
+		s := peerStatus{NodeStatus: protocol.NodeStatus{Applied: test.reported}, ahead: entriesAhead(test.reported, 100, 100)}
 		if got := s.aheadAfter(test.age, 1000); got != test.want {
 			t.Errorf("a member that has reported entry %d, %v ago, is ahead by %d, want %d", test.reported, test.age, got, test.want)
 		}
@@ -55,7 +56,7 @@ func TestNewLeaderKnowsPeers(t *testing.T) {
 				}
 				return true
 			})
-			if requested.Sub(ready) > statusInterval/10 {
+			if requested.Sub(ready) > protocol.StatusInterval/10 {
 				slow++
 			}
 		}

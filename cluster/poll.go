@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -18,7 +20,7 @@ import (
 //  2. It asks that leader for the membership, and for the end of its log.
 //  3. It asks the voters for their status, until a majority follows that leader and has applied that much (majority.go).
 //
-// A leader that was deposed gets no such majority. The steps use only callStatus and join.KindCheck, which earlier versions answer too.
+// A leader that was deposed gets no such majority. The steps use only protocol.CallStatus and join.KindCheck, which earlier versions answer too.
 
 // askAgainPause is how long a poll waits before it asks a member again.
 const askAgainPause = 50 * time.Millisecond
@@ -37,8 +39,8 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 	for open > 0 || len(ids) > 0 {
 		for _, id := range ids[:atOnce] {
 			requests.Go(panics.Guard(n.fatal, panics.Reply(answers, leaderMark{}, func() leaderMark {
-				if s, err := n.askStatus(ctx, number, id); err == nil && s.isLeader && s.leaderID == id {
-					return leaderMark{id: id, term: s.term}
+				if s, err := n.askStatus(ctx, number, id); err == nil && s.IsLeader && s.LeaderID == id {
+					return leaderMark{id: id, term: s.Term}
 				}
 				return leaderMark{}
 			})))
@@ -63,8 +65,8 @@ func (n *Node) FindLeader(ctx context.Context, number int, ids []string) (id str
 func (n *Node) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	check := func(voters []Voter) error { return CheckMajority(number, voters, id) }
 	err := check(nil)
-	for ok := true; ok; ok = pauseUnlessDone(ctx, askAgainPause) {
-		attempt, cancel := context.WithTimeout(ctx, 2*statusInterval) // the leader may change
+	for ok := true; ok; ok = tasks.Pause(ctx, askAgainPause) {
+		attempt, cancel := context.WithTimeout(ctx, 2*protocol.StatusInterval) // the leader may change
 		if mark, voters := n.askLeader(attempt, number, ids); len(voters) > 0 {
 			err = n.pollUntil(attempt, number, mark, voters, check)
 		}
@@ -83,7 +85,7 @@ func (n *Node) askLeader(ctx context.Context, number int, ids []string) (mark le
 		return mark, nil
 	}
 	request, _ := json.Marshal(n.joiner.NewRequest(join.KindCheck, 0)) // cannot fail
-	answer, err := n.callNode(ctx, number, mark.id, callMember, request)
+	answer, err := n.callNode(ctx, number, mark.id, protocol.CallMember, request)
 	var response join.Response
 	if err != nil || json.Unmarshal(answer, &response) != nil || response.LastIndex == nil {
 		return mark, nil
@@ -121,7 +123,7 @@ func (n *Node) pollUntil(ctx context.Context, number int, mark leaderMark, ids [
 	}
 	for i, id := range ids {
 		requests.Go(panics.Guard(n.fatal, func() {
-			for ok := true; ok; ok = pauseUnlessDone(ctx, askAgainPause) {
+			for ok := true; ok; ok = tasks.Pause(ctx, askAgainPause) {
 				record(i, n.askState(ctx, number, mark, id))
 			}
 		}))
@@ -136,19 +138,19 @@ func (n *Node) askState(ctx context.Context, number int, mark leaderMark, id str
 	switch {
 	case err == nil:
 		return mark.stateOf(id, &s)
-	case errors.Is(err, link.ErrRemote), errors.Is(err, errNoGroup):
+	case errors.Is(err, link.ErrRemote), errors.Is(err, protocol.ErrNoGroup):
 		return VoterNoCopy
 	}
 	return VoterSilent
 }
 
 // askStatus returns the status in a group of the node with an id, which may be this node.
-func (n *Node) askStatus(ctx context.Context, number int, id string) (nodeStatus, error) {
-	answer, err := n.callNode(ctx, number, id, callStatus, nil)
+func (n *Node) askStatus(ctx context.Context, number int, id string) (protocol.NodeStatus, error) {
+	answer, err := n.callNode(ctx, number, id, protocol.CallStatus, nil)
 	if err != nil {
-		return nodeStatus{}, err
+		return protocol.NodeStatus{}, err
 	}
-	return decodeMemberStatus(answer)
+	return protocol.DecodeMemberStatus(answer)
 }
 
 // callNode makes a call to a group on the member of group 0 with an id, which may be this node.
@@ -158,7 +160,7 @@ func (n *Node) callNode(ctx context.Context, number int, id string, kind byte, b
 	}
 	addr, ok := n.addressOf(id)
 	if !ok {
-		return nil, errMemberUnknown
+		return nil, protocol.ErrMemberUnknown
 	}
 	return n.calls.Call(ctx, link.To(id, addr), kind, number, body)
 }
@@ -170,13 +172,4 @@ func (n *Node) nameOf(id string) string {
 		return "node " + id
 	}
 	return root.names.ofID(id)
-}
-
-// pauseUnlessDone waits for d. It returns false if ctx has ended.
-func pauseUnlessDone(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/rollback"
 )
@@ -24,9 +25,9 @@ func newDetector(g *group) *rollback.Detector {
 func (g positionsGroup) State() rollback.State {
 	state := rollback.State{
 		StoresCreated: g.dir.Identity().StoresCreated,
-		Last:          g.raft.LastIndex(),
-		Applied:       g.progress.index(),
-		Term:          g.raft.CurrentTerm(),
+		Last:          g.state.Raft().LastIndex(),
+		Applied:       g.progress.Index(),
+		Term:          g.state.Raft().CurrentTerm(),
 	}
 	if !g.claimant.isNewcomer() {
 		state.Addr = g.node.addr
@@ -46,10 +47,10 @@ func (g positionsGroup) Members() []string {
 // Exchange sends positions to another node and returns its answer.
 func (g positionsGroup) Exchange(ctx context.Context, addr string, positions []byte) ([]byte, error) {
 	if !g.gate.IsOpen() {
-		return nil, errFenced
+		return nil, protocol.ErrFenced
 	}
-	answer, err := g.call(ctx, addr, callPositions, positions)
-	if isUnknownCall(err) {
+	answer, err := g.call(ctx, addr, protocol.CallPositions, positions)
+	if protocol.IsUnknownCall(err) {
 		return nil, rollback.ErrOldVersion
 	}
 	return answer, err
@@ -66,7 +67,7 @@ func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 	if g.positions.Exchanged(string(id)) {
 		return !g.transport.Silenced()
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, min(g.options.ElectionTimeout, time.Second))
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), min(g.options.ElectionTimeout, time.Second))
 	defer cancel()
 	return g.positions.Exchange(ctx, string(id), g.locate(raft.Server{ID: id, Address: addr}))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -32,10 +33,10 @@ func (n *Node) Probe(ctx context.Context, addr string) (clientAddr string, err e
 		return "", err
 	}
 	defer l.Close()
-	answer, err := l.Call(ctx, link.To("", addr), callStatus, 0, nil)
+	answer, err := l.Call(ctx, link.To("", addr), protocol.CallStatus, 0, nil)
 	if err != nil {
 		return "", err
 	}
-	s, err := decodeStatus(answer)
-	return s.clientAddr, err
+	s, err := protocol.DecodeStatus(answer)
+	return s.ClientAddr, err
 }

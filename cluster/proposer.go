@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -26,15 +27,15 @@ func newProposer(g *group) *proposal.Proposer {
 }
 
 // Leadership returns this node's current leadership, or nil.
-func (g proposalGroup) Leadership() *proposal.Leadership { return g.leadership.Load() }
+func (g proposalGroup) Leadership() *proposal.Leadership { return g.state.Leadership() }
 
 // NotLeader returns the error for a proposal to a node that does not lead.
-func (g proposalGroup) NotLeader() error { return g.notLeader() }
+func (g proposalGroup) NotLeader() error { return g.state.NotLeader() }
 
 // BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the log
 // holds no command at all, the first entry has the items that begin the cluster's history.
 func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
-	last, found, err := g.stores.lastTimestamp()
+	last, found, err := g.stores.LastTimestamp()
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +50,7 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 
 // Apply hands an entry to Raft.
 func (g proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
-	return abandonAt(g.down, g.raft.Apply(data, timeout))
+	return raftstate.AbandonOnShutdown(g.state, g.state.Raft().Apply(data, timeout))
 }
 
 // NamesTerms reports whether the feature level has entries that name their term.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -62,7 +64,7 @@ func newReads(g *group) *reads {
 	r := &reads{group: g, unanswered: map[raft.ServerID]int{}}
 	r.voterQueries = coalescer{group: g, query: r.confirmWithVoters}
 	r.leaderQueries = coalescer{group: g, query: func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, nil) }}
-	r.strictQueries = coalescer{group: g, query: func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, readStrict) }}
+	r.strictQueries = coalescer{group: g, query: func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, protocol.ReadStrict) }}
 	return r
 }
 
@@ -72,12 +74,12 @@ func (r *reads) linearizable(ctx context.Context, strict bool) error {
 	if err != nil {
 		return err
 	}
-	return r.group.progress.wait(ctx, index)
+	return r.group.progress.Wait(ctx, index)
 }
 
 // index returns the read index.
 func (r *reads) index(ctx context.Context, strict bool) (uint64, error) {
-	if r.group.leadership.Load() != nil {
+	if r.group.state.Leadership() != nil {
 		return r.leaderIndex(ctx, strict)
 	}
 	queries := &r.leaderQueries
@@ -101,14 +103,14 @@ func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	}
 	index, err = r.group.proposer.Propose(ctx, nil, nil)
 	if err != nil {
-		return 0, r.group.notLeader() // the read has changed nothing, and can be repeated
+		return 0, r.group.state.NotLeader() // the read has changed nothing, and can be repeated
 	}
 	return index, nil
 }
 
 // deadlinePassed reports whether this node leads, and a deadline of the Machine has passed since the last entry.
 func (r *reads) deadlinePassed() bool {
-	l, due := r.group.leadership.Load(), r.group.machine.Due()
+	l, due := r.group.state.Leadership(), r.group.machine.Due()
 	return l != nil && due != 0 && due <= l.Now()
 }
 
@@ -120,15 +122,15 @@ func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64,
 	if !strict && g.lease.Valid(l) {
 		return index, ready
 	}
-	leadsAlone := g.members.isOnlyVoter() && g.raft.State() == raft.Leader
+	leadsAlone := g.members.isOnlyVoter() && g.state.Raft().State() == raft.Leader
 	return index, ready && leadsAlone
 }
 
 // confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
 func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
-	l := r.group.leadership.Load()
+	l := r.group.state.Leadership()
 	if l == nil {
-		return 0, r.group.notLeader()
+		return 0, r.group.state.NotLeader()
 	}
 	if l.Term() == 0 {
 		select {
@@ -152,13 +154,13 @@ func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 // it was called.
 func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	g := r.group
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil {
-		return 0, g.notLeader()
+		return 0, g.state.NotLeader()
 	}
 	if seeded.Bug == seeded.VerifyLeader {
-		index := g.raft.CommitIndex()
-		return index, abandonAt(g.down, g.raft.VerifyLeader()).Error()
+		index := g.state.Raft().CommitIndex()
+		return index, raftstate.AbandonOnShutdown(g.state, g.state.Raft().VerifyLeader()).Error()
 	}
 	term := l.Term()
 	voters := g.members.voters()
@@ -168,12 +170,12 @@ func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 	for _, v := range voters {
 		if v.ID != g.node.raftID() {
 			others = append(others, v)
-		} else if term != 0 && g.raft.CurrentTerm() == term && g.raft.State() == raft.Leader {
+		} else if term != 0 && g.state.Raft().CurrentTerm() == term && g.state.Raft().State() == raft.Leader {
 			need--
 		}
 	}
 	if !r.pollVoters(ctx, others, need, term) {
-		return 0, g.notLeader()
+		return 0, g.state.NotLeader()
 	}
 	return index, nil
 }
@@ -205,9 +207,9 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 			voters = voters[1:]
 			open++
 			r.setUnanswered(v.ID, 1)
-			g.spawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
+			g.tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
 				s, err := g.peers.request(ctx, v)
-				return vote{v.ID, err == nil && s.term <= term}
+				return vote{v.ID, err == nil && s.Term <= term}
 			}))
 		}
 		select {
@@ -238,30 +240,27 @@ func (r *reads) setUnanswered(id raft.ServerID, questions int) {
 	r.unanswered[id] = questions
 }
 
-// readStrict is the body of callReadIndex for a strict read. For other reads the body is empty.
-var readStrict = []byte{1}
-
 // leaderCheckDelay is how long queryLeader waits for the leader before it looks whether there is another one.
 const leaderCheckDelay = 10 * time.Millisecond
 
 // queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.
 func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
-	addr, id := r.group.leader()
+	addr, id := r.group.state.Leader()
 	if addr == "" || id == r.group.node.id {
-		return 0, r.group.notLeader()
+		return 0, r.group.state.NotLeader()
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*r.group.options.ElectionTimeout)
 	defer cancel()
 	defer time.AfterFunc(leaderCheckDelay, panics.Guard(r.group.node.fatal, func() { r.cancelWhenDeposed(ctx, cancel, id) })).Stop()
-	b, err := r.group.callLeader(ctx, id, addr, callReadIndexCommit, body)
-	if isUnknownCall(err) {
-		b, err = r.group.call(ctx, link.To(id, addr), callReadIndex, body)
+	b, err := r.group.callLeader(ctx, id, addr, protocol.CallReadIndexCommit, body)
+	if protocol.IsUnknownCall(err) {
+		b, err = r.group.call(ctx, link.To(id, addr), protocol.CallReadIndex, body)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%w: %w", &notLeader{id: id, addr: addr}, err)
+		return 0, fmt.Errorf("%w: %w", &protocol.NotLeaderError{ID: id, Addr: addr}, err)
 	}
-	if len(b) != 9 || b[0] != replyOK {
-		return 0, decodeNotLeader(b)
+	if len(b) != 9 || b[0] != protocol.ReplyOK {
+		return 0, protocol.DecodeNotLeader(b)
 	}
 	return binary.BigEndian.Uint64(b[1:]), nil
 }
@@ -269,8 +268,8 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 // cancelWhenDeposed calls cancel as soon as this node follows another leader than the one with the given id. It returns when ctx ends.
 func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string) {
 	for {
-		changed := r.group.notices.subscribe()
-		if _, now := r.group.leader(); now != "" && now != id {
+		changed := r.group.state.LeaderChanged()
+		if _, now := r.group.state.Leader(); now != "" && now != id {
 			cancel()
 			return
 		}
@@ -282,13 +281,13 @@ func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string)
 	}
 }
 
-// handleReadIndex answers callReadIndex.
+// handleReadIndex answers protocol.CallReadIndex.
 func (r *reads) handleReadIndex(ctx context.Context, body []byte) []byte {
-	index, err := r.leaderIndex(ctx, bytes.Equal(body, readStrict))
+	index, err := r.leaderIndex(ctx, bytes.Equal(body, protocol.ReadStrict))
 	if err != nil {
-		return r.group.notLeaderReply()
+		return r.group.state.NotLeaderReply()
 	}
-	return binary.BigEndian.AppendUint64([]byte{replyOK}, index)
+	return binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
 }
 
 // fresh returns when this node's state is at most d old.
@@ -301,7 +300,7 @@ func (r *reads) fresh(ctx context.Context, d time.Duration) error {
 
 // isFresh reports whether this node's state is known to be at least as new as since, on Options.LeaseClock.
 func (r *reads) isFresh(since time.Duration) bool {
-	applied := r.group.progress.index()
+	applied := r.group.progress.Index()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range r.recent {

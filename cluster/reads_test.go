@@ -47,7 +47,7 @@ func TestFollowerReadsAfterDeadline(t *testing.T) {
 		leader, f := c.leader(), c.followers()[0]
 		for range 10 {
 			leader.put("a=1")
-			due := leader.groups()[0].leadership.Load().Now() + 5
+			due := leader.groups()[0].state.Leadership().Now() + 5
 			leader.machine.setDue(due) // the proposer does not notice it before the next entry
 			time.Sleep(10 * time.Millisecond)
 			if err := f.WaitLinearizable(testContext(t), 0, false); err != nil || f.machine.Clock() < due {

@@ -30,7 +30,7 @@ func (g registration) run() {
 		}
 		select {
 		case <-ticker.C:
-		case <-g.ctx.Done():
+		case <-g.tasks.Done():
 			return
 		}
 	}
@@ -59,7 +59,7 @@ func (g registration) step() bool {
 	if !id.Joining {
 		return true
 	}
-	if g.progress.index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
+	if g.progress.Index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
 		return false
 	}
 	self, ok := g.members.find(n.id)
@@ -77,15 +77,15 @@ func (g registration) step() bool {
 // request makes a request to the leader, which may be this node itself, and reports whether it was granted. A node that
 // does not know the leader asks the other members.
 func (g registration) request(kind string) bool {
-	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 	defer cancel()
-	request := g.joiner.NewRequest(kind, g.progress.index())
-	if g.leadership.Load() != nil {
+	request := g.joiner.NewRequest(kind, g.progress.Index())
+	if g.state.Leadership() != nil {
 		response := memberRequests(g).handle(ctx, request, nil)
 		return g.granted(kind, &response.Response, nil)
 	}
 	var targets []string
-	if addr, id := g.leader(); addr != "" {
+	if addr, id := g.state.Leader(); addr != "" {
 		targets = append(targets, link.To(id, addr))
 	} else {
 		for _, s := range g.members.all() {

@@ -25,7 +25,7 @@ var errRemoved = errors.New("this node was removed from the cluster, and joins i
 // rejoinIfRemoved takes steps 1 and 3.
 func (g *group) rejoinIfRemoved() {
 	n := g.node
-	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	addr, err := n.discoverMember(ctx)
 	if err != nil {
@@ -44,11 +44,11 @@ func (g *group) rejoinIfRemoved() {
 
 // handleRemoved takes step 2. The committed entry must be of the same term in which the leader saw that the node is no member.
 func (g memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
-	term := g.raft.CurrentTerm()
+	term := g.state.Raft().CurrentTerm()
 	if _, member := g.members.find(request.ID); member {
 		return nil
 	}
-	if g.leadership.Load() == nil {
+	if g.state.Leadership() == nil {
 		return errLeaderChanged
 	}
 	if err := g.confirmMajority(ctx, nil, response); err != nil {

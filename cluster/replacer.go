@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -48,16 +49,16 @@ func (r *replacer) run() {
 	var measuredBy *proposal.Leadership
 	for leaderless := 0; ; {
 		select {
-		case <-time.After(periodic.UntilNextRun(statusInterval)):
-		case <-g.ctx.Done():
+		case <-time.After(periodic.UntilNextRun(protocol.StatusInterval)):
+		case <-g.tasks.Done():
 			return
 		}
-		if leadership := g.leadership.Load(); leadership != measuredBy {
+		if leadership := g.state.Leadership(); leadership != measuredBy {
 			measuredBy = leadership
 			r.setSilence(nil)
 		}
 		leaderless++
-		if _, leader := g.leader(); leader != "" && !g.members.removed.Load() {
+		if _, leader := g.state.Leader(); leader != "" && !g.members.removed.Load() {
 			leaderless = 0
 		}
 		switch {
@@ -78,14 +79,14 @@ func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 	r.silence = silence
 }
 
-// removeGone makes one round of requests, and removes a member if the rules say so. A round counts as statusInterval however long it
+// removeGone makes one round of requests, and removes a member if the rules say so. A round counts as protocol.StatusInterval however long it
 // takes, so that a pause of the leader does not count as silence of the others.
 func (r *replacer) removeGone() {
 	g := r.group
 	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return g.peers.failure(string(s.ID)) == nil })
 	silence := map[raft.ServerID]time.Duration{}
-	for _, s := range r.silent(g.ctx, suspects) {
-		silence[s.ID] = r.silence[s.ID] + statusInterval // only this goroutine sets r.silence
+	for _, s := range r.silent(g.tasks.Context(), suspects) {
+		silence[s.ID] = r.silence[s.ID] + protocol.StatusInterval // only this goroutine sets r.silence
 	}
 	r.setSilence(silence)
 	gone, ok := r.policy.Remove(r.members())
@@ -104,7 +105,7 @@ func (r *replacer) removeGone() {
 		r.kept = gone.ID
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, proposal.Timeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	if err := g.changes.remove(ctx, gone.ID); err != nil {
 		g.log.Debug("a member that is gone could not be removed yet", "node", name, "error", err)
@@ -117,13 +118,13 @@ func (r *replacer) removeGone() {
 // its data, or recovers.
 func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Server {
 	g := r.group
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	errs := make([]error, len(members))
 	var requests sync.WaitGroup
 	for i, s := range members {
 		if s.ID != g.node.raftID() {
-			requests.Go(panics.Guard(g.node.fatal, func() { _, errs[i] = g.call(ctx, g.locate(s), callStatus, nil) }))
+			requests.Go(panics.Guard(g.node.fatal, func() { _, errs[i] = g.call(ctx, g.locate(s), protocol.CallStatus, nil) }))
 		}
 	}
 	requests.Wait()
@@ -170,7 +171,7 @@ func (r *replacer) mayPromote(ctx context.Context, id string) bool {
 	}
 	for _, s := range r.silent(ctx, r.group.members.voters()) {
 		if i := slices.IndexFunc(members, func(m replacement.Member) bool { return m.ID == string(s.ID) }); i >= 0 {
-			members[i].Silence = statusInterval
+			members[i].Silence = protocol.StatusInterval
 		}
 	}
 	return r.policy.MayPromote(members)
@@ -193,7 +194,7 @@ func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error
 	if displaces := taken && !known; !displaces && !moves {
 		return nil
 	}
-	reach, cancel := context.WithTimeout(ctx, reachTimeout)
+	reach, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	if id, err := g.node.link.Identify(reach, request.Addr); err != nil || id != request.ID {
 		return errors.Join(fmt.Errorf("the leader does not find the joining node at %s", request.Addr), err)

@@ -36,11 +36,11 @@ func newReporter(g *group) *reporter {
 
 // run returns when the group stops, and everything is logged.
 func (r *reporter) run() {
-	for r.group.ctx.Err() == nil || len(r.queue) > 0 {
+	for !r.group.tasks.Stopping() || len(r.queue) > 0 {
 		select {
 		case log := <-r.queue:
 			log()
-		case <-r.group.ctx.Done():
+		case <-r.group.tasks.Done():
 		}
 	}
 }

@@ -2,37 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
-
-// leaderNotices wakes those who wait for another leader.
-type leaderNotices struct {
-	mu   sync.Mutex
-	next chan struct{} // closed with the next notice; nil while nobody waits
-}
-
-// subscribe returns a channel that is closed when this node next learns of a new leader, or that there is none.
-func (n *leaderNotices) subscribe() <-chan struct{} {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.next == nil {
-		n.next = make(chan struct{})
-	}
-	return n.next
-}
-
-func (n *leaderNotices) notify() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.next != nil {
-		close(n.next)
-		n.next = nil
-	}
-}
 
 // watchLeader passes Raft's notices of a new leader on to notices, until the group stops.
 func (g *group) watchLeader() {
@@ -44,22 +19,22 @@ func (g *group) watchLeader() {
 		}
 		return ok
 	})
-	g.raft.RegisterObserver(observer)
-	defer g.raft.DeregisterObserver(observer)
-	term := g.raft.CurrentTerm()
-	if addr, id := g.raft.LeaderWithID(); term == g.raft.CurrentTerm() { // Raft may have found it before there was an observer
+	g.state.Raft().RegisterObserver(observer)
+	defer g.state.Raft().DeregisterObserver(observer)
+	term := g.state.Raft().CurrentTerm()
+	if addr, id := g.state.Raft().LeaderWithID(); term == g.state.Raft().CurrentTerm() { // Raft may have found it before there was an observer
 		g.reporter.leaderSeen(raft.Server{ID: id, Address: addr}, term)
 	}
-	_, former := g.raft.LeaderWithID()
+	_, former := g.state.Raft().LeaderWithID()
 	for {
 		select {
 		case <-changes:
-			g.notices.notify()
-			if _, id := g.raft.LeaderWithID(); id != former && g.number == 0 {
+			g.state.NotifyLeaderChanged()
+			if _, id := g.state.Raft().LeaderWithID(); id != former && g.number == 0 {
 				g.peers.poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
 				former = id
 			}
-		case <-g.ctx.Done():
+		case <-g.tasks.Done():
 			return
 		}
 	}
@@ -72,7 +47,7 @@ func (n *Node) LeaderChanged(number int) <-chan struct{} {
 	if err != nil {
 		return nil
 	}
-	return g.notices.subscribe()
+	return g.state.LeaderChanged()
 }
 
 // The pauses of AwaitRetry. A new leader takes requests only some ms after the others have learned of it.
@@ -92,11 +67,11 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	select {
-	case <-g.notices.subscribe():
+	case <-g.state.LeaderChanged():
 	case <-timer.C:
 	case <-ctx.Done():
-	case <-g.ctx.Done():
-		return errNoGroup
+	case <-g.tasks.Done():
+		return protocol.ErrNoGroup
 	}
 	return ctx.Err()
 }
@@ -110,13 +85,8 @@ func (n *Node) retryRead(ctx context.Context, number int, request func(*group) e
 	}
 	for attempts := 0; ; attempts++ {
 		err := request(g)
-		if err == nil || !isNotLeader(err) || n.AwaitRetry(ctx, number, attempts) != nil {
+		if err == nil || !protocol.IsNotLeader(err) || n.AwaitRetry(ctx, number, attempts) != nil {
 			return err
 		}
 	}
-}
-
-func isNotLeader(err error) bool {
-	var lead *notLeader
-	return errors.As(err, &lead)
 }

@@ -24,7 +24,7 @@ func adaptToRoundTrip(g *group) {
 
 // roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.
 func roundTrip(g *group) time.Duration {
-	switch addr, id := g.leader(); {
+	switch addr, id := g.state.Leader(); {
 	case addr == "":
 		return 0
 	case id != g.node.id:

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -87,7 +88,7 @@ func TestLongRoundTrip(t *testing.T) {
 func TestShortRoundTrip(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 2, avoidElections)
-		time.Sleep(2 * statusInterval)
+		time.Sleep(2 * protocol.StatusInterval)
 		leader, before := c.leader(), c.put("a=1")
 		slowest(t, time.Millisecond, func(int) error { return leader.write(testContext(t), "a=1") })
 		if entries := c.put("a=1") - before - 1; entries > 5 {

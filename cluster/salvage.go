@@ -105,21 +105,21 @@ func (n *Node) salvage(from, to string) (last uint64, err error) {
 // that. wrap returns the applier, or one that takes no snapshot.
 func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) raft.FSM) (err error) {
 	g := newGroup(n.rootBase())
-	defer g.cancel()
+	defer g.tasks.Cancel()
 	g.skipper.standalone = true
 	lines := liblog.New(g.log, "raft")
-	g.stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal)
+	g.stores.Stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, g.stable.Close()) }()
-	g.snapshots, err = snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: g.log})
+	defer func() { err = errors.Join(err, g.stores.Stable.Close()) }()
+	g.stores.Snapshots, err = snapshots.Open(dir, snapshots.Options{Disk: n.options.Disk, Log: g.log})
 	if err != nil {
 		return err
 	}
-	g.logs = left.Log()
+	g.stores.Log = left.Log()
 	self := raft.Server{ID: n.raftID(), Address: raft.ServerAddress(n.addr)}
 	_, names := raft.NewInmemTransport(self.Address) // the library only asks it how to write an address
-	return raft.RecoverCluster(g.config(lines), wrap(g.applier), left, g.stable, g.snapshots, names,
+	return raft.RecoverCluster(g.config(lines), wrap(g.applier), left, g.stores.Stable, g.stores.Snapshots, names,
 		raft.Configuration{Servers: []raft.Server{self}})
 }

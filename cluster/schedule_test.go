@@ -54,14 +54,14 @@ func runStaleReadSchedule(t *simtest.T) error {
 	disks[old].Hang()
 	var hung sync.WaitGroup
 	hung.Go(func() { // the barrier is written synchronously, so raft's main loop hangs with the disk
-		_ = g.raft.Barrier(2 * time.Second).Error()
+		_ = g.state.Raft().Barrier(2 * time.Second).Error()
 	})
-	redistest.Eventually(t, "the disk write to hang", func() bool { return g.logs.Hanging() > heartbeatDefault/3 })
+	redistest.Eventually(t, "the disk write to hang", func() bool { return g.stores.Log.Hanging() > heartbeatDefault/3 })
 	gate.setShut(true)
 	time.Sleep(2 * idlePause) // more requests are sent and answered in this time; there is no condition to wait for
 	c.net.holdBack(old.Addr(), holdAll)
 	c.leader(old).put("a=2")
-	if g.raft.State() != raft.Leader {
+	if g.state.Raft().State() != raft.Leader {
 		t.Fatal("the old leader already knows that it was deposed")
 	}
 	type read struct {
@@ -77,7 +77,7 @@ func runStaleReadSchedule(t *simtest.T) error {
 			answers <- read{old.machine.get("a"), err}
 		})
 	}
-	verified := g.raft.VerifyLeader()
+	verified := g.state.Raft().VerifyLeader()
 	redistest.Eventually(t, "the reads to query the voters", func() bool {
 		g.reads.voterQueries.mu.Lock()
 		defer g.reads.voterQueries.mu.Unlock()
@@ -86,7 +86,7 @@ func runStaleReadSchedule(t *simtest.T) error {
 	gate.admitOne()
 	time.Sleep(5 * time.Millisecond) // the answer is read in this time; there is no condition to wait for
 	disks[old].GoOn()
-	redistest.Eventually(t, "the disk write to complete", func() bool { return g.logs.Hanging() == 0 })
+	redistest.Eventually(t, "the disk write to complete", func() bool { return g.stores.Log.Hanging() == 0 })
 	time.Sleep(5 * time.Millisecond) // the main loop handles the read in this time; there is no condition to wait for
 	gate.setShut(false)
 	c.net.holdBack(old.Addr(), holdNothing)
@@ -121,7 +121,7 @@ func TestNoReadsBeforeEntryOfTerm(t *testing.T) {
 		var next *testNode
 		redistest.Eventually(t, "a new leader", func() bool {
 			for _, f := range followers {
-				if f.groups()[0].leadership.Load() != nil {
+				if f.groups()[0].state.Leadership() != nil {
 					next = f
 				}
 			}

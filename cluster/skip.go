@@ -108,7 +108,7 @@ func (b *groupBase) saveSkipEntries() error {
 // otherwise an entry that is skipped in between would seem to have been applied.
 func (s *entrySkipper) list() []string {
 	g := s.group
-	applied := g.progress.index()
+	applied := g.progress.Index()
 	list := slices.Clone(g.machine.Skipped())
 	for _, name := range g.dir.Identity().SkipEntries {
 		if index, _ := entry.ParseName(name); index > applied && !slices.Contains(list, name) {
@@ -158,7 +158,7 @@ func (s *entrySkipper) wait() error {
 	select {
 	case <-time.After(skipRetryInterval):
 		return nil
-	case <-s.group.ctx.Done():
+	case <-s.group.tasks.Done():
 		return proposal.ErrStopping
 	}
 }
@@ -166,16 +166,16 @@ func (s *entrySkipper) wait() error {
 // compare compares the lists of the voters, unless that was done in this term. It waits for a majority.
 func (s *entrySkipper) compare() error {
 	g := s.group
-	if !g.awaitRaft(g.ctx) {
+	if !g.state.AwaitRaft(g.tasks.Context()) {
 		return proposal.ErrStopping
 	}
-	if s.comparedTerm.Load() == g.raft.CurrentTerm() {
+	if s.comparedTerm.Load() == g.state.Raft().CurrentTerm() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		term := g.raft.CurrentTerm()
+		term := g.state.Raft().CurrentTerm()
 		if s.comparedTerm.Load() == term {
 			return nil
 		}
@@ -254,7 +254,7 @@ func (s *entrySkipper) recheck() {
 	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
 		s.mu.Unlock()
 		s.comparedTerm.Store(0)
-		s.group.spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
+		s.group.tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
 	}
 }
 
@@ -264,7 +264,7 @@ func (s *entrySkipper) othersListMore() bool {
 	own := s.list()
 	for _, member := range s.group.members.all() {
 		last, _ := s.group.peers.last(string(member.ID))
-		for _, name := range last.skipped {
+		for _, name := range last.Skipped {
 			if !slices.Contains(own, name) {
 				return true
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -13,7 +14,7 @@ import (
 
 // This file collects the voters' lists of entries to skip: step 2 in skip.go.
 
-// skipLists is what the voters have answered. Its JSON is the answer to callSkipLists.
+// skipLists is what the voters have answered. Its JSON is the answer to protocol.CallSkipLists.
 type skipLists struct {
 	Voters  int             `json:"voters"` // how many were asked
 	Answers []voterSkipList `json:"answers"`
@@ -52,21 +53,21 @@ func (s *entrySkipper) fullestLists() skipLists {
 // all voters, for the election timeout at most.
 func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
 	g := s.group
-	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
 	defer cancel()
 	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
 	for _, v := range voters {
 		if v.ID == g.node.raftID() {
-			applied := g.progress.index()
+			applied := g.progress.Index()
 			answers <- &voterSkipList{Names: s.list(), Applied: applied}
 			continue
 		}
-		asking := g.spawn(panics.Reply(answers, nil, func() *voterSkipList {
+		asking := g.tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
 			status, err := g.peers.request(ctx, v)
 			if err != nil {
 				return nil
 			}
-			return &voterSkipList{Names: status.skipped, Applied: status.applied}
+			return &voterSkipList{Names: status.Skipped, Applied: status.Applied}
 		}))
 		if !asking { // the group stops
 			answers <- nil
@@ -92,15 +93,15 @@ func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
 // Raft takes no more entries while the applier waits, and the leader may need this node for its majority.
 func (s *entrySkipper) leadersLists() skipLists {
 	g := s.group
-	addr, id := g.leader()
+	addr, id := g.state.Leader()
 	if id == "" || id == g.node.id {
 		return skipLists{}
 	}
 	leader := link.To(id, addr)
-	ctx, cancel := context.WithTimeout(g.ctx, g.options.ElectionTimeout+reachTimeout)
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout+protocol.ReachTimeout)
 	defer cancel()
-	answer, err := g.call(ctx, leader, callSkipLists, nil)
-	if isUnknownCall(err) {
+	answer, err := g.call(ctx, leader, protocol.CallSkipLists, nil)
+	if protocol.IsUnknownCall(err) {
 		return s.collectLists(s.votersOf(ctx, leader))
 	}
 	var lists skipLists
@@ -110,7 +111,7 @@ func (s *entrySkipper) leadersLists() skipLists {
 	return lists
 }
 
-// handleCall answers callSkipLists.
+// handleCall answers protocol.CallSkipLists.
 func (s *entrySkipper) handleCall() ([]byte, error) {
 	return json.Marshal(s.collectLists(s.group.members.voters()))
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -33,7 +34,7 @@ func stopMajority(t testing.TB, c *testCluster) string {
 	if _, err := leader.Propose(testContext(t), 0, [][]byte{[]byte("!boom")}, nil); err == nil && !leader.machine.neverPanics {
 		t.Fatal("the entry that makes machines panic was applied")
 	}
-	l, ok, err := leader.groups()[0].logs.LastCommand()
+	l, ok, err := leader.groups()[0].stores.Log.LastCommand()
 	if !ok || err != nil {
 		t.Fatalf("no entry in the log: %v", err)
 	}
@@ -215,7 +216,7 @@ func TestSkippedInNewCluster(t *testing.T) {
 		if _, err := n.Propose(testContext(t), 0, [][]byte{[]byte("!boom")}, nil); err == nil {
 			t.Fatal("the entry that makes the machine panic was applied")
 		}
-		l, ok, err := n.groups()[0].logs.LastCommand()
+		l, ok, err := n.groups()[0].stores.Log.LastCommand()
 		if !ok || err != nil {
 			t.Fatalf("no entry in the log: %v", err)
 		}
@@ -264,7 +265,7 @@ func TestSkipDuringComparison(t *testing.T) {
 // log is so long that Raft stops receiving while the applier waits.
 func TestJoinAfterAllVotersWereReplaced(t *testing.T) {
 	t.Parallel()
-	for name, newestCall := range map[string]byte{"this version": 0, "earlier version": callAskSlow} {
+	for name, newestCall := range map[string]byte{"this version": 0, "earlier version": protocol.CallAskSlow} {
 		t.Run(name, func(t *testing.T) {
 			simtest.Run(t, func(t *simtest.T) { testJoinAfterAllVotersWereReplaced(t, newestCall) })
 		})
@@ -279,7 +280,7 @@ func testJoinAfterAllVotersWereReplaced(t *simtest.T, newestCall byte) {
 	for range maxAppendEntries {
 		writers.Go(func() {
 			for range 140 { // Raft queues 128 messages for the applier
-				_ = first.groups()[0].raft.Barrier(0).Error() // unlike proposals, barriers are not combined into one entry
+				_ = first.groups()[0].state.Raft().Barrier(0).Error() // unlike proposals, barriers are not combined into one entry
 			}
 		})
 	}

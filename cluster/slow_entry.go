@@ -37,7 +37,7 @@ func (s *slowEntry) check(now time.Time) {
 	}
 	s.reported = index
 	var l raft.Log
-	if err := s.group.logs.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
+	if err := s.group.stores.Log.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
 		return
 	}
 	s.group.log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))

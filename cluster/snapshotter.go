@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/waitlock"
@@ -95,11 +96,11 @@ func (s *snapshotter) run() {
 	for {
 		select {
 		case <-s.wake:
-		case <-s.group.ctx.Done():
+		case <-s.group.tasks.Done():
 			return
 		}
 		err := s.takeIfDue()
-		if err == nil || s.group.ctx.Err() != nil {
+		if err == nil || s.group.tasks.Stopping() {
 			delay = minSnapshotRetryDelay
 			continue
 		}
@@ -121,7 +122,7 @@ func (s *snapshotter) awaitRetry(delay time.Duration) {
 		case <-s.wake:
 		case <-elapsed:
 			return
-		case <-g.ctx.Done():
+		case <-g.tasks.Done():
 			return
 		}
 	}
@@ -136,14 +137,14 @@ func (s *snapshotter) takeIfDue() error {
 	g := s.group
 	select {
 	case g.node.snapshotTurn <- struct{}{}:
-	case <-g.ctx.Done():
-		return g.ctx.Err()
+	case <-g.tasks.Done():
+		return g.tasks.Context().Err()
 	}
 	defer func() { <-g.node.snapshotTurn }()
 	if !s.due() {
 		return nil
 	}
-	return s.take(g.ctx)
+	return s.take(g.tasks.Context())
 }
 
 // due reports whether enough was applied, and no snapshot that is being sent forbids another one.
@@ -221,13 +222,13 @@ const maxChanges = 5
 func (s *snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.Bool) error {
 	g := s.group
 	for range maxChanges {
-		before := g.progress.index()
+		before := g.progress.Index()
 		err := s.takeOnce(cancelled)
-		if err == nil || cancelled.Load() || g.raft.CommitIndex() <= before {
+		if err == nil || cancelled.Load() || g.state.Raft().CommitIndex() <= before {
 			return err
 		}
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		applied := g.progress.wait(soon, before+1)
+		applied := g.progress.Wait(soon, before+1)
 		cancel()
 		if applied != nil {
 			return err // there was another reason, or the entry is a no-op
@@ -243,10 +244,10 @@ func (s *snapshotter) takeOnce(cancelled *atomic.Bool) error {
 	s.group.applier.snapshotCancelled.Store(cancelled)
 	defer s.group.applier.snapshotCancelled.Store(nil)
 	began := time.Now()
-	if err := s.group.raft.Snapshot().Error(); err != nil {
+	if err := s.group.state.Raft().Snapshot().Error(); err != nil {
 		return err
 	}
-	taken := s.group.snapshots.Newest()
+	taken := s.group.stores.Snapshots.Newest()
 	s.group.loads.logSnapshot("this node has taken a snapshot", taken.Index, taken.Size, time.Since(began))
 	s.awaitArchive()
 	s.compact()
@@ -258,21 +259,21 @@ func (s *snapshotter) takeOnce(cancelled *atomic.Bool) error {
 func (g *group) proposeEmpty(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, proposal.Timeout)
 	defer cancel()
-	from := g.progress.index()
-	addr, id := g.leader()
-	for id == g.node.id && g.leadership.Load() == nil && ctx.Err() == nil { // it has just been elected
+	from := g.progress.Index()
+	addr, id := g.state.Leader()
+	for id == g.node.id && g.state.Leadership() == nil && ctx.Err() == nil { // it has just been elected
 		time.Sleep(electionPoll)
-		addr, id = g.leader()
+		addr, id = g.state.Leader()
 	}
-	if g.leadership.Load() != nil {
+	if g.state.Leadership() != nil {
 		_, err := g.proposer.Propose(ctx, nil, nil)
 		return err
 	}
 	if addr == "" {
-		return g.notLeader()
+		return g.state.NotLeader()
 	}
-	if _, err := g.call(ctx, link.To(id, addr), callProposeEmpty, nil); err != nil {
+	if _, err := g.call(ctx, link.To(id, addr), protocol.CallProposeEmpty, nil); err != nil {
 		return err
 	}
-	return g.progress.wait(ctx, from+1)
+	return g.progress.Wait(ctx, from+1)
 }

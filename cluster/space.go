@@ -50,7 +50,7 @@ type spaceMonitor struct {
 
 func newSpaceMonitor(g *group) *spaceMonitor {
 	s := &spaceMonitor{group: g, wake: make(chan struct{}, 1)}
-	s.admission = diskspace.NewAdmission(func() bool { return g.leadership.Load() != nil }, g.options.NeedsSpace, s.notify)
+	s.admission = diskspace.NewAdmission(func() bool { return g.state.Leadership() != nil }, g.options.NeedsSpace, s.notify)
 	s.measure()
 	return s
 }
@@ -79,7 +79,7 @@ func (s *spaceMonitor) measure() *diskspace.Usage {
 		}
 	}
 	u.Segment = storage.SegmentBytes(g.node.logLimit(), total/(1+u.OtherGroups))
-	if g.snapshots != nil {
+	if g.stores.Snapshots != nil {
 		u.Snapshot = g.snapshotter.bytesLeft()
 	}
 	s.usage.Store(u)
@@ -101,7 +101,7 @@ func (s *spaceMonitor) allowsSnapshot() bool {
 // minDisk returns the size up to which a disk has no spare space, however short the log is. It holds the last snapshot, a segment
 // of the log, and the reserve.
 func (s *spaceMonitor) minDisk(u *diskspace.Usage) int64 {
-	return s.group.snapshots.Newest().Size + u.Segment + u.Reserved()
+	return s.group.stores.Snapshots.Newest().Size + u.Segment + u.Reserved()
 }
 
 // isShort reports whether there is so little space that snapshots are taken early.
@@ -121,7 +121,7 @@ func (s *spaceMonitor) snapshotPays() bool {
 		return false
 	}
 	gain := g.applier.sinceSnapshot.bytes.Load()
-	if last, next := g.snapshots.Newest().Size, g.snapshotter.expectedSize(); next < last/2 { // much was deleted
+	if last, next := g.stores.Snapshots.Newest().Size, g.snapshotter.expectedSize(); next < last/2 { // much was deleted
 		gain += last - next
 	}
 	return gain >= max(u.Segment, u.Spare())
@@ -143,7 +143,7 @@ func (s *spaceMonitor) run() {
 		select {
 		case <-s.wake:
 		case <-timer.C:
-		case <-s.group.ctx.Done():
+		case <-s.group.tasks.Done():
 			return
 		}
 		waited := s.admission.HasWaiting()
@@ -168,7 +168,7 @@ func (s *spaceMonitor) check(now time.Time) {
 	g.node.undo.Release(s.isShortNow)
 	u := s.measure()
 	if s.isShort() {
-		if err := g.snapshots.RemoveOld(g.lastSnapshotIndex()); err != nil {
+		if err := g.stores.Snapshots.RemoveOld(g.lastSnapshotIndex()); err != nil {
 			g.log.Warn("an older snapshot cannot be removed", "error", err)
 		}
 		g.snapshotter.compactIfIdle()

@@ -19,7 +19,7 @@ const (
 // updateLimits calculates how much this node may propose, if it leads.
 func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 	g := s.group
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil {
 		s.admission.Reset()
 		return
@@ -38,11 +38,11 @@ func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 		switch {
 		case !ok || now.Sub(status.requestedAt) > maxReportAge || status.requestedAt.Before(l.ElectedAt()):
 			// It does not answer, or it last did before this node was elected: another leader may have sent it entries since.
-		case !status.space.Known:
+		case !status.Space.Known:
 			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: math.MaxInt64, SpareForDeletes: math.MaxInt64})
 		default:
-			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: status.proposedBytes + status.space.Spare,
-				SpareForDeletes: status.proposedBytes + status.space.SpareForDeletes})
+			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: status.proposedBytes + status.Space.Spare,
+				SpareForDeletes: status.proposedBytes + status.Space.SpareForDeletes})
 		}
 	}
 	limits := s.admission.Update(now, reported, len(voters), proposed, own.Segment/2)
@@ -66,9 +66,9 @@ func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter
 	s.aloneSince = now
 	g := s.group
 	best := slices.MaxFunc(reported, func(a, b diskspace.Voter) int { return cmp.Compare(a.Spare, b.Spare) })
-	g.spawn(func() {
+	g.tasks.Spawn(func() {
 		g.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", g.names.ofID(best.ID))
-		if err := g.changes.transfer(g.ctx, best.ID); err != nil {
+		if err := g.changes.transfer(g.tasks.Context(), best.ID); err != nil {
 			g.log.Warn("the leadership could not be transferred", "error", err)
 		}
 	})

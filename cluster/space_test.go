@@ -47,9 +47,9 @@ func TestLogBounded(t *testing.T) {
 					}
 					var held int64
 					var l raft.Log
-					first, _ := g.logs.FirstIndex()
-					last, _ := g.logs.LastIndex()
-					for i := first; i <= last && g.logs.GetLog(i, &l) == nil; i++ {
+					first, _ := g.stores.Log.FirstIndex()
+					last, _ := g.stores.Log.LastIndex()
+					for i := first; i <= last && g.stores.Log.GetLog(i, &l) == nil; i++ {
 						held += int64(len(l.Data))
 					}
 					return held <= limit && (store == storage.BoltDB || n.LogBytes(0) <= limit+limit/8)
@@ -113,19 +113,6 @@ func (s spaceFS) Space(dir string) (free, total int64, err error) { return s.spa
 // withSpace returns a disk whose size a function reports.
 func withSpace(space func(dir string) (free, total int64, err error)) fileutil.Disk {
 	return fileutil.NewDisk(spaceFS{space: space})
-}
-
-func TestSpaceInStatus(t *testing.T) {
-	t.Parallel()
-	want := nodeStatus{term: 3, clientAddr: "c", featureLevel: 7, space: diskspace.Report{Known: true, Spare: -5, SpareForDeletes: 1 << 40}}
-	got, err := decodeStatus(want.encode())
-	if err != nil || got.space != want.space || got.featureLevel != want.featureLevel || got.clientAddr != want.clientAddr {
-		t.Errorf("decoded %+v, %v", got, err)
-	}
-	want.space = diskspace.Report{}
-	if got, err := decodeStatus(want.encode()); err != nil || got.space.Known || got.featureLevel != want.featureLevel {
-		t.Errorf("the status of a version that does not report its disk: %+v, %v", got, err)
-	}
 }
 
 // newSmallDiskCluster starts a cluster of n nodes with disks of 32 MiB. It returns the disk of each node, whose free space the
@@ -335,7 +322,7 @@ func TestPartialSnapshot(t *testing.T) {
 		}
 		n.put("small=1")
 		g := n.groups()[0]
-		defer g.writeSnapshot(t, g.snapshots.Newest().Size)()
+		defer g.writeSnapshot(t, g.stores.Snapshots.Newest().Size)()
 		disks[n].now.Store(4 << 20)
 		g.space.measure()
 		if g.space.snapshotPays() {
@@ -347,7 +334,7 @@ func TestPartialSnapshot(t *testing.T) {
 // writeSnapshot begins a snapshot, and writes the given number of bytes to it. cancel removes the snapshot.
 func (g *group) writeSnapshot(t testing.TB, bytes int64) (cancel func()) {
 	t.Helper()
-	sink, err := g.snapshots.Create(1, math.MaxInt64, 1, raft.Configuration{}, 1, nil)
+	sink, err := g.stores.Snapshots.Create(1, math.MaxInt64, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

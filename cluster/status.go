@@ -101,42 +101,32 @@ func (n *Node) Status(number int) Status {
 		NodeID:        n.id,
 		ClusterID:     n.ClusterID(),
 		Addr:          n.addr,
-		Role:          roleName(g.raft.State()),
+		Role:          roleName(g.state.Raft().State()),
 		Replica:       g.options.Replica,
 		Joining:       g.dir.Identity().Joining,
 		Moving:        g.claimant.isNewcomer(),
 		Removed:       g.members.removed.Load(),
-		Term:          g.raft.CurrentTerm(),
+		Term:          g.state.Raft().CurrentTerm(),
 		LeaderChanges: g.reporter.leaders.Load(),
-		Commit:        g.raft.CommitIndex(),
-		Applied:       g.progress.index(),
+		Commit:        g.state.Raft().CommitIndex(),
+		Applied:       g.progress.Index(),
 		SinceEntries:  g.applier.sinceSnapshot.entries.Load(),
 		SinceBytes:    g.applier.sinceSnapshot.bytes.Load(),
 		QueueBytes:    g.proposer.QueuedBytes(),
 	}
-	s.Last, s.LastTerm = g.lastEntry()
-	s.LeaderAddr, s.LeaderID = g.leader()
-	s.First, _ = g.logs.FirstIndex()
+	s.Last, s.LastTerm = g.stores.LastEntry(g.state.Raft())
+	s.LeaderAddr, s.LeaderID = g.state.Leader()
+	s.First, _ = g.stores.Log.FirstIndex()
 	g.fillSnapshotStatus(&s)
-	if l := g.leadership.Load(); l != nil {
-		s.Ready = l.Term() == s.Term && g.raft.State() == raft.Leader
+	if l := g.state.Leadership(); l != nil {
+		s.Ready = l.Term() == s.Term && g.state.Raft().State() == raft.Leader
 	}
-	s.Contact = g.sinceLeaderContact()
+	s.Contact = g.state.SinceLeaderContact()
 	g.fillPeerStatus(&s)
 	if g.clockMonitor != nil {
 		s.Clocks = *g.clockMonitor.result.Load()
 	}
 	return s
-}
-
-// lastEntry returns the index and the term of the last entry, which may be only in the snapshot.
-func (g *group) lastEntry() (index, term uint64) {
-	index = g.raft.LastIndex()
-	term = g.logs.Term(index)
-	if index > 0 && term == 0 {
-		term = g.snapshots.Newest().Term
-	}
-	return index, term
 }
 
 // Removed reports whether this node was removed from a group. It costs next to nothing.
@@ -148,7 +138,7 @@ func (n *Node) Removed(number int) bool {
 // AskMembers updates Status.Peers on a node that does not lead. The leader does that every second by itself. AskMembers returns when
 // all members have answered, or ctx ends.
 func (n *Node) AskMembers(ctx context.Context, number int) {
-	if g, err := n.group(number); err == nil && g.leadership.Load() == nil {
+	if g, err := n.group(number); err == nil && g.state.Leadership() == nil {
 		g.peers.ask(ctx)
 	}
 }
@@ -163,7 +153,7 @@ func (n *Node) AskForEntry(number int, index uint64) {
 
 // fillSnapshotStatus sets the fields about snapshots.
 func (g *group) fillSnapshotStatus(s *Status) {
-	last := g.snapshots.Newest()
+	last := g.stores.Snapshots.Newest()
 	s.Snapshot = last.Index
 	s.SnapshotBytes = last.Size
 	s.SnapshotAt = last.Completed
@@ -186,7 +176,7 @@ func (n *Node) LogBytes(number int) int64 {
 	if err != nil {
 		return 0
 	}
-	return g.logs.Size()
+	return g.stores.Log.Size()
 }
 
 // fillPeerStatus sets the fields about the members.
@@ -205,10 +195,10 @@ func (g *group) fillPeerStatus(s *Status) {
 		p.Down = p.Silent || g.peers.failure(p.ID) != nil && !g.peers.follows(server.ID)
 		if last, ok := g.peers.last(p.ID); ok {
 			p.Known, p.Age = true, time.Since(last.requestedAt)
-			p.Client = last.clientAddr
-			p.Last = last.lastIndex
-			p.Applied = last.applied
-			p.SentinelPort, p.Replica = int(last.sentinelPort), last.isReplica
+			p.Client = last.ClientAddr
+			p.Last = last.LastIndex
+			p.Applied = last.Applied
+			p.SentinelPort, p.Replica = int(last.SentinelPort), last.IsReplica
 			p.Ahead = last.aheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
@@ -220,7 +210,7 @@ func (g *group) fillPeerStatus(s *Status) {
 
 // isSilent returns Peer.Silent.
 func (g *group) isSilent(id raft.ServerID) bool {
-	l := g.leadership.Load()
+	l := g.state.Leadership()
 	if l == nil {
 		return false
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -68,7 +69,7 @@ func TestSubmissionDoesNotBlock(t *testing.T) {
 			}
 			redistest.Eventually(t, "the item to be applied once", func() bool { return c.leader().times(item) == 1 })
 			follower.Propose(i, nil, nil) // only group 0 exists
-			if blocked, err := follower.finish(); blocked || !isNotLeader(err) {
+			if blocked, err := follower.finish(); blocked || !protocol.IsNotLeader(err) {
 				t.Errorf("proposal to group %d at a follower: blocked %v, error %v", i, blocked, err)
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
 var (
@@ -20,16 +22,16 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 		return err
 	}
 	request := append(binary.BigEndian.AppendUint64(nil, term), id...)
-	_, leaderID := g.leader()
+	_, leaderID := g.state.Leader()
 	if leaderID == n.id {
 		return g.handleTransfer(ctx, n.id, request)
 	}
 	leader, ok := g.members.find(leaderID)
 	if !ok {
-		return g.notLeader()
+		return g.state.NotLeader()
 	}
-	_, err = g.call(ctx, g.locate(leader), callTransfer, request)
-	if isUnknownCall(err) {
+	_, err = g.call(ctx, g.locate(leader), protocol.CallTransfer, request)
+	if protocol.IsUnknownCall(err) {
 		return errLeaderTooOld
 	}
 	return err
@@ -39,12 +41,12 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 func (g *group) handleTransfer(ctx context.Context, from string, request []byte) error {
 	const termSize = 8
 	if len(request) < termSize {
-		return errMalformed
+		return protocol.ErrMalformed
 	}
 	if _, member := g.members.find(from); !member {
 		return errNoMember
 	}
-	if binary.BigEndian.Uint64(request) != g.raft.CurrentTerm() {
+	if binary.BigEndian.Uint64(request) != g.state.Raft().CurrentTerm() {
 		return errTermOver
 	}
 	return g.changes.transfer(ctx, string(request[termSize:]))

@@ -49,9 +49,9 @@ type guardedStorage struct {
 func (g *group) openTransport(lines hclog.Logger) {
 	g.voter = lease.NewVoter(g.options.LeaseClock, g.options.LeaseTimeout, g.node.startupVoteDelay(), g.log)
 	g.committed = committed.New(committed.Options{
-		Log:                g.logs,
-		Snapshots:          g.snapshots,
-		CommitIndex:        g.commitIndex,
+		Log:                g.stores.Log,
+		Snapshots:          g.stores.Snapshots,
+		CommitIndex:        g.state.CommitIndex,
 		SnapshotLock:       &g.snapshotter.inProgress,
 		BugInstallLate:     seeded.Bug == seeded.LateSnapshot,
 		BugIgnoreChecksums: seeded.Bug == seeded.DamagedLog,
@@ -63,9 +63,9 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Addr:             raft.ServerAddress(g.node.addr),
 		HeartbeatTimeout: g.options.HeartbeatTimeout,
 		CommitDelay:      g.options.CommitTimeout,
-		Raft:             g.started.Load,
+		Raft:             g.state.Raft,
 		Storage:          guardedStorage{g.committed, g.branch},
-		Fill:             g.logs.Fill,
+		Fill:             g.stores.Log.Fill,
 		Voter:            g.voter,
 		Confirmed: func() (term, index uint64) {
 			entry := g.dir.Identity().Confirmed

@@ -59,11 +59,13 @@ func newGroupUndo(g *group) *groupUndo {
 	u := &groupUndo{group: g, publisher: undo.Publisher{Disk: g.options.Disk, Dir: g.dir.Stores()}}
 	u.reporter, _ = g.machine.(FlushReporter)
 	u.Recorder = g.node.undo.NewRecorder(undo.Group{
-		Cluster:  g.dir.Identity().ClusterID,
-		Number:   g.number,
-		Stores:   g.dir.Stores(),
-		Skipped:  g.machine.Skipped,
-		Preserve: func(dir string, first, last uint64) error { return g.logs.Preserve(dir, first, last, u.checkSpace) },
+		Cluster: g.dir.Identity().ClusterID,
+		Number:  g.number,
+		Stores:  g.dir.Stores(),
+		Skipped: g.machine.Skipped,
+		Preserve: func(dir string, first, last uint64) error {
+			return g.stores.Log.Preserve(dir, first, last, u.checkSpace)
+		},
 	})
 	return u
 }
@@ -124,11 +126,11 @@ func (u *groupUndo) publish() {
 // currentAt returns a time in the log at which the leader had applied no more than this node has now. It returns zero if this node lags.
 func (u *groupUndo) currentAt() time.Time {
 	g := u.group
-	if l := g.leadership.Load(); l != nil && l.Term() != 0 {
+	if l := g.state.Leadership(); l != nil && l.Term() != 0 {
 		return u.confirmedAt(l)
 	}
-	if p := g.leaderTime.position.Load(); p != nil && p.applied <= g.progress.index() {
-		return time.UnixMilli(p.timestamp)
+	if p := g.leaderTime.LastPosition(); p != nil && p.Applied <= g.progress.Index() {
+		return time.UnixMilli(p.Timestamp)
 	}
 	return time.Time{}
 }
@@ -142,7 +144,7 @@ func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
 	for _, v := range voters {
 		if v.ID == g.node.raftID() {
 			ages = append(ages, 0)
-		} else if s, ok := g.peers.last(string(v.ID)); ok && s.term == l.Term() {
+		} else if s, ok := g.peers.last(string(v.ID)); ok && s.Term == l.Term() {
 			ages = append(ages, time.Since(s.requestedAt))
 		}
 	}

@@ -30,13 +30,3 @@ func testLaggingHistoryIsNotCurrent(t *simtest.T) {
 		redistest.Eventually(t, "current stores", func() bool { return isCurrentAt(n, written) })
 	}
 }
-
-// An earlier version reports only its time. That does not prove that a follower has caught up.
-func TestTimeAloneIsNoPosition(t *testing.T) {
-	t.Parallel()
-	var told leaderTime
-	told.hear([]byte{7: 1})
-	if p := told.position.Load(); p != nil || told.last() == nil {
-		t.Errorf("got the position %+v and the time %+v, want only a time", p, told.last())
-	}
-}

@@ -70,7 +70,7 @@ func (c *newMembers) has(id string, term, index uint64) bool {
 
 // handleWithdraw takes step 3.
 func (g memberRequests) handleWithdraw(ctx context.Context, request *join.Request) error {
-	if !g.newMembers.has(request.ID, g.raft.CurrentTerm(), request.Applied) {
+	if !g.newMembers.has(request.ID, g.state.Raft().CurrentTerm(), request.Applied) {
 		return errNotNewMember
 	}
 	if err := g.options.MayRemove(request.ID); err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -111,7 +112,7 @@ func TestElectionKeepsTheTime(t *testing.T) {
 					c.keepDeadline()
 				}
 				c.readClocks()
-				redistest.Eventually(t, "the leader's time", func() bool { return next.groups()[0].leaderTime.last() != nil })
+				redistest.Eventually(t, "the leader's time", func() bool { return next.groups()[0].leaderTime.Last() != nil })
 				check(t, old.TransferLeadership(testContext(t), 0, next.ID()))
 				redistest.Eventually(t, "the expected time", func() bool {
 					return (c.clockAhead(c.leader(old)) - want).Abs() < time.Minute
@@ -136,7 +137,7 @@ func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
 				newest := old.machine.Clock()
 				time.Sleep(gap)
 				if restarted {
-					next.groups()[0].leaderTime.reading.Store(nil)
+					next.groups()[0].leaderTime.Replace(nil)
 				}
 				first := next.clocks.start(next.groups()[0], proposal.BeginLeadership(next.clocks), newest)
 				lost, leaned := before-time.Until(time.UnixMilli(first)), time.Since(began)/10
@@ -283,7 +284,7 @@ func TestLateReportOfTheTime(t *testing.T) {
 		c.readClocks()
 		f := c.followers()[0]
 		g, old := f.groups()[0], &proposal.Reading{Timestamp: time.Now().Add(-idleTime).UnixMilli(), At: time.Now()}
-		g.leaderTime.reading.Store(old)
+		g.leaderTime.Replace(old)
 		if lag := time.Since(time.UnixMilli(f.clocks.start(g, proposal.BeginLeadership(f.clocks), old.Timestamp))); lag > time.Minute {
 			t.Errorf("the first timestamp is %v behind", lag)
 		}
@@ -296,15 +297,15 @@ func TestReportFromBeforePartition(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 3, avoidElections)
 		c.readClocks()
-		time.Sleep(2 * statusInterval)
+		time.Sleep(2 * protocol.StatusInterval)
 		g, next := c.leader().groups()[0], c.followers()[0]
 		for _, n := range c.nodes {
 			c.net.cut(n.Addr())
 		}
 		time.Sleep(noticeableDrift)
-		report := g.leaderTime.tell(g.leadership.Load(), g.progress.index())
+		report := g.leaderTime.Tell(g.state.Leadership(), g.progress.Index())
 		time.Sleep(2 * time.Second)
-		next.groups()[0].leaderTime.hear(report)
+		next.groups()[0].leaderTime.Hear(report)
 		if lag := time.Since(time.UnixMilli(next.machine.Clock() + next.ClockLag(0))); lag > noticeableDrift {
 			t.Errorf("a follower computes times to live from %v ago", lag)
 		}
@@ -316,23 +317,6 @@ func TestReportFromBeforePartition(t *testing.T) {
 	})
 }
 
-// TestReportsAfterTimeStoodStill: if the time in the log has really stood still, its reports look delayed. They must count again soon.
-func TestReportsAfterTimeStoodStill(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		var told leaderTime
-		const pause = time.Second
-		told.note(time.Now().UnixMilli())
-		time.Sleep(pause)
-		for range 10 {
-			time.Sleep(time.Second)
-			told.note(time.Now().Add(-pause).UnixMilli())
-		}
-		if lag := time.Since(time.UnixMilli(told.last().Now())); (lag - pause).Abs() > noticeableDrift {
-			t.Errorf("the time is %v behind, want %v", lag, pause)
-		}
-	})
-}
-
 // TestElectionKeepsSmallLag: a lag of less than a second is no reason for a warning, but an election must not remove it at once either.
 func TestElectionKeepsSmallLag(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
@@ -340,7 +324,7 @@ func TestElectionKeepsSmallLag(t *testing.T) {
 		c, offsets := newClockCluster(t, 3)
 		c.keepDeadline()
 		old, next := c.leader(), c.followers()[0]
-		time.Sleep(2 * statusInterval)
+		time.Sleep(2 * protocol.StatusInterval)
 		for _, offset := range offsets {
 			offset.Store(int64(step))
 		}

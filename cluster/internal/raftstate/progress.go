@@ -1,14 +1,16 @@
-package cluster
+package raftstate
 
 import (
 	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
-// progress knows the last index that the Machine has applied, and wakes those who wait for an index. Only the applier moves it.
-type progress struct {
+// Progress knows the last index that the Machine has applied, and wakes those who wait for an index. Only the applier moves it.
+type Progress struct {
 	stopped <-chan struct{} // closed when the group stops
 	applied atomic.Uint64
 	waiting atomic.Int32 // len(waiters), read without the mutex
@@ -23,15 +25,16 @@ type progressWaiter struct {
 	reached chan struct{}
 }
 
-func newProgress() *progress {
-	return &progress{waiters: map[*progressWaiter]struct{}{}}
+// NewProgress returns a progress at index 0. Its waits end when stopped is closed.
+func NewProgress(stopped <-chan struct{}) *Progress {
+	return &Progress{stopped: stopped, waiters: map[*progressWaiter]struct{}{}}
 }
 
-// index returns the index of the last entry that the Machine has applied or skipped.
-func (p *progress) index() uint64 { return p.applied.Load() }
+// Index returns the index of the last entry that the Machine has applied or skipped.
+func (p *Progress) Index() uint64 { return p.applied.Load() }
 
-// advance records that index has been applied. If nobody waits, it costs two atomic operations.
-func (p *progress) advance(index uint64) {
+// Advance records that index has been applied. If nobody waits, it costs two atomic operations.
+func (p *Progress) Advance(index uint64) {
 	p.applied.Store(index)
 	if p.waiting.Load() == 0 {
 		return
@@ -47,14 +50,14 @@ func (p *progress) advance(index uint64) {
 }
 
 // remove removes a waiter. The caller holds mu.
-func (p *progress) remove(w *progressWaiter) {
+func (p *Progress) remove(w *progressWaiter) {
 	delete(p.waiters, w)
 	p.waiting.Store(int32(len(p.waiters)))
 }
 
-// wait returns when index has been applied, with the error of ctx, or with errNoGroup if the group stops. If index has been applied
+// Wait returns when index has been applied, with the error of ctx, or with protocol.ErrNoGroup if the group stops. If index has been applied
 // already, it costs one atomic load.
-func (p *progress) wait(ctx context.Context, index uint64) error {
+func (p *Progress) Wait(ctx context.Context, index uint64) error {
 	if p.applied.Load() >= index {
 		return nil
 	}
@@ -62,7 +65,7 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 	p.mu.Lock()
 	p.waiters[w] = struct{}{}
 	p.waiting.Store(int32(len(p.waiters)))
-	// advance stores the index before it loads waiting, so either advance sees the waiter, or this load sees the index.
+	// Advance stores the index before it loads waiting, so either advance sees the waiter, or this load sees the index.
 	if p.applied.Load() >= index {
 		p.remove(w)
 		p.mu.Unlock()
@@ -78,5 +81,5 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 	p.mu.Lock()
 	p.remove(w)
 	p.mu.Unlock()
-	return cmp.Or(ctx.Err(), errNoGroup)
+	return cmp.Or(ctx.Err(), protocol.ErrNoGroup)
 }

@@ -1,4 +1,4 @@
-package cluster
+package raftstate
 
 import (
 	"encoding/binary"
@@ -9,29 +9,29 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// leaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular callStatus.
+// LeaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular protocol.CallStatus.
 // Followers compute times to live from it (group.clockLag), and the next leader may continue from it (clocks.Continue).
 // Its methods may be called concurrently.
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
-type leaderTime struct {
+type LeaderTime struct {
 	reading  atomic.Pointer[proposal.Reading]
-	position atomic.Pointer[leaderPosition] // nil until a leader has reported
+	position atomic.Pointer[LeaderPosition] // nil until a leader has reported
 }
 
-// A leaderPosition says how far the leader had applied its log when it reported the time. groupUndo needs it.
-type leaderPosition struct {
-	applied   uint64
-	timestamp int64
+// A LeaderPosition says how far the leader had applied its log when it reported the time. groupUndo needs it.
+type LeaderPosition struct {
+	Applied   uint64
+	Timestamp int64
 }
 
-// last returns the newest report, or nil if there has been none since this node started.
-func (t *leaderTime) last() *proposal.Reading { return t.reading.Load() }
+// Last returns the newest report, or nil if there has been none since this node started.
+func (t *LeaderTime) Last() *proposal.Reading { return t.reading.Load() }
 
 // note records timestamp as the present time in the log, unless its message was delayed.
-func (t *leaderTime) note(timestamp int64) {
+func (t *LeaderTime) note(timestamp int64) {
 	next := &proposal.Reading{Timestamp: timestamp, At: time.Now()}
-	for old := t.last(); old == nil || !isDelayed(next, old); old = t.last() {
+	for old := t.Last(); old == nil || !isDelayed(next, old); old = t.Last() {
 		if t.reading.CompareAndSwap(old, next) {
 			return
 		}
@@ -46,9 +46,9 @@ func isDelayed(next, last *proposal.Reading) bool {
 	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()
 }
 
-// tell returns the present time in the log and this node's applied index as the body of a callStatus, and records the time on this node
+// Tell returns the present time in the log and this node's applied index as the body of a protocol.CallStatus, and records the time on this node
 // too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
-func (t *leaderTime) tell(l *proposal.Leadership, applied uint64) []byte {
+func (t *LeaderTime) Tell(l *proposal.Leadership, applied uint64) []byte {
 	if l == nil || l.Term() == 0 {
 		return nil
 	}
@@ -57,13 +57,19 @@ func (t *leaderTime) tell(l *proposal.Leadership, applied uint64) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, uint64(now)), applied)
 }
 
-// hear records what tell has returned. It ignores a body without a time.
-func (t *leaderTime) hear(body []byte) {
+// Hear records what tell has returned. It ignores a body without a time.
+func (t *LeaderTime) Hear(body []byte) {
 	if len(body) >= 8 {
 		timestamp := int64(binary.BigEndian.Uint64(body))
 		t.note(timestamp)
 		if applied, n := binary.Uvarint(body[8:]); n > 0 { // earlier versions send only the time
-			t.position.Store(&leaderPosition{applied, timestamp})
+			t.position.Store(&LeaderPosition{applied, timestamp})
 		}
 	}
 }
+
+// LastPosition returns the leader's position at its last report, or nil if no leader has reported one.
+func (t *LeaderTime) LastPosition() *LeaderPosition { return t.position.Load() }
+
+// Replace overwrites the newest report, however old the new one is. Tests use it to make a node forget the time.
+func (t *LeaderTime) Replace(r *proposal.Reading) { t.reading.Store(r) }

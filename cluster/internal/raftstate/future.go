@@ -1,4 +1,4 @@
-package cluster
+package raftstate
 
 import (
 	"reflect"
@@ -6,13 +6,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// abandonAt makes the Error method of a future return raft.ErrRaftShutdown when stopped is closed. The operation may have taken effect
-// all the same. abandonAt has to be called before Error.
+// AbandonOnShutdown makes the Error method of a future return raft.ErrRaftShutdown once Raft has shut down. The operation may have taken effect
+// all the same. AbandonOnShutdown has to be called before Error.
 //
 // Raft never answers a future that is in one of its queues when it shuts down: an entry that is committed and not applied, or a transfer
-// of the leadership. The goroutine that waits would stay for ever, and with it the node's data. Futures have the exported field ShutdownCh
+// of the leadership. The goroutine that waits would stay forever, and with it the node's data. Futures have the exported field ShutdownCh
 // for this, which only Error reads. But the library does not set it in these futures, and their types are not exported.
-func abandonAt[F raft.Future](stopped chan struct{}, future F) F {
+func AbandonOnShutdown[F raft.Future](s *State, future F) F {
 	// The field is in the innermost of several structs, each of which is the first field of the next. A future that has failed at once
 	// lacks it.
 	v := reflect.Indirect(reflect.ValueOf(future))
@@ -20,7 +20,7 @@ func abandonAt[F raft.Future](stopped chan struct{}, future F) F {
 		v = v.Field(0)
 	}
 	if field := v.FieldByName("ShutdownCh"); field.IsValid() {
-		field.Set(reflect.ValueOf(stopped))
+		field.Set(reflect.ValueOf(s.down))
 	}
 	return future
 }

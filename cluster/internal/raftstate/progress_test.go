@@ -1,4 +1,4 @@
-package cluster
+package raftstate
 
 import (
 	"context"
@@ -8,20 +8,20 @@ import (
 )
 
 func TestProgressWait(t *testing.T) {
-	p := newProgress()
+	p := NewProgress(nil)
 	var all sync.WaitGroup
 	for i := range uint64(200) {
 		all.Go(func() {
-			if err := p.wait(testContext(t), i); err != nil {
+			if err := p.Wait(t.Context(), i); err != nil {
 				t.Error(err)
 			}
-			if p.index() < i {
-				t.Errorf("wait returned at index %d, want at least %d", p.index(), i)
+			if p.Index() < i {
+				t.Errorf("wait returned at index %d, want at least %d", p.Index(), i)
 			}
 		})
 	}
 	for i := range uint64(200) {
-		p.advance(i)
+		p.Advance(i)
 	}
 	all.Wait()
 	if n := len(p.waiters); n != 0 || p.waiting.Load() != 0 {
@@ -29,10 +29,10 @@ func TestProgressWait(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if err := p.wait(ctx, 1000); !errors.Is(err, context.Canceled) {
+	if err := p.Wait(ctx, 1000); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
-	if n := testing.AllocsPerRun(10, func() { _ = p.wait(ctx, 10) }); n != 0 {
+	if n := testing.AllocsPerRun(10, func() { _ = p.Wait(ctx, 10) }); n != 0 {
 		t.Errorf("wait for a reached index allocates %v times, want 0", n)
 	}
 }

@@ -1,0 +1,106 @@
+package protocol
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/transport"
+)
+
+// The kinds of calls between nodes. docs/internals/formats/link.md describes each. Their numbers are part of the protocol.
+const (
+	CallStatus       byte = 1 // return the node's status; see NodeStatus
+	CallForward      byte = 2 // handle a frame on the leader; see Node.Forward
+	CallReadIndex    byte = 3 // return the leader's read index; see reads
+	CallMember       byte = 4 // a request about the caller's own membership; see join.Request
+	CallTimeoutNow   byte = 5 // stand for election, because the leader of a term transfers its leadership
+	CallProposeEmpty byte = 6 // propose an empty entry
+	CallLease        byte = 7 // grant a lease to the leader, or be released from it; see package lease
+	CallPositions    byte = 8 // exchange what both nodes know of the members' positions; see package rollback
+	CallAsk          byte = 9 // answer a request of the other node's server; see Node.Ask
+	// The answers to these end with the newest commit; see callLeader. 10 is not used.
+	CallReadIndexCommit byte = 11 // the same as CallReadIndex
+	CallRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
+
+	// The answers to these do not end with the newest commit.
+	CallTransfer  byte = 13 // transfer the leadership; see Node.RequestTransfer
+	CallReport    byte = 14 // say whether the node is empty or a member; see package founding
+	CallRecall    byte = 15 // the leader has a member at the node's address; see package recall
+	CallAskSlow   byte = 16 // the same as CallAsk, but not urgent; see Node.AskSlow
+	CallSkipLists byte = 17 // collect the voters' lists of entries to skip; see skipLists
+)
+
+// unknownCall begins the error for a kind that the called node does not know.
+const unknownCall = "unknown kind of call"
+
+// The first byte of an answer to CallForward, CallReadIndex, CallRequest and CallLease.
+const (
+	ReplyOK        byte = 0 // the result follows
+	ReplyNotLeader byte = 1 // the leader follows, as JSON of join.Leader; to CallLease it means that the lease is refused
+	ReplyInLog     byte = 3 // to CallRequest: the caller has to learn the outcome from its own log
+)
+
+// ErrMalformed means that the body of a call or its answer cannot be decoded.
+var ErrMalformed = errors.New("a message that cannot be read")
+
+const (
+	// StatusInterval is how often the leader requests the status of the other members. A node without a leader does the same,
+	// to find out whether it is still a member.
+	StatusInterval = time.Second
+	// ReachTimeout is how long a node waits when it checks whether another node answers.
+	ReachTimeout = time.Second
+)
+
+// A CallFunc calls one group on another node. to is an address or a result of link.To.
+type CallFunc func(ctx context.Context, to string, kind byte, body []byte) ([]byte, error)
+
+// Self identifies this node in one of its groups.
+type Self struct {
+	ID    string
+	Addr  string // of the cluster port, as other nodes see it
+	Group int
+}
+
+// RaftID returns the ID in the type that Raft uses.
+func (s Self) RaftID() raft.ServerID { return raft.ServerID(s.ID) }
+
+// IsUnknownCall reports whether a call has failed because the other node has an earlier version, which does not know its kind.
+func IsUnknownCall(err error) bool {
+	return err != nil && strings.Contains(err.Error(), unknownCall)
+}
+
+func UnknownKind(kind byte) error {
+	return fmt.Errorf(unknownCall+" %d: the caller is of a newer version", kind)
+}
+
+// DecodeNotLeader returns the error that an answer of notLeaderReply stands for.
+func DecodeNotLeader(b []byte) error {
+	var hint join.Leader
+	if len(b) > 1 && b[0] == ReplyNotLeader {
+		_ = json.Unmarshal(b[1:], &hint) // without a hint no leader is known
+	}
+	return &NotLeaderError{ID: hint.ID, Addr: hint.Addr}
+}
+
+// ReadStrict is the body of CallReadIndex for a strict read. For other reads the body is empty.
+var ReadStrict = []byte{1}
+
+// LearnCommit removes the transport.Commit from an answer of the leader, and passes it to the transport. So this node can apply the
+// entries without waiting for the leader's next message. LearnCommit does not block.
+func LearnCommit(t *transport.Transport, id, addr string, b []byte) ([]byte, error) {
+	end := len(b) - transport.CommitSize
+	if end < 0 {
+		return nil, ErrMalformed
+	}
+	if c, ok := transport.DecodeCommit(b[end:]); ok {
+		t.Learn(id, addr, c)
+	}
+	return b[:end], nil
+}

@@ -1,0 +1,26 @@
+package protocol
+
+import (
+	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/join"
+)
+
+// MemberRequest is the body of CallMember. Earlier versions neither send nor read the claim.
+type MemberRequest struct {
+	join.Request
+	Claim *fence.Claim `json:"claim,omitempty"`
+}
+
+// MemberResponse is the answer to CallMember. Its own fields answer a claim.
+type MemberResponse struct {
+	join.Response
+	Verdict   fence.Verdict `json:"verdict,omitempty"`
+	Incumbent string        `json:"incumbent,omitempty"` // with fence.Duplicate: the address of the process that is the member
+	Leads     bool          `json:"leads,omitempty"`
+	HasLeader bool          `json:"has_leader,omitempty"`
+	Named     []string      `json:"named,omitempty"` // further addresses at which members may be
+	Lock      string        `json:"lock,omitempty"`  // the receiver's own lock ID, unless it is a newcomer
+}
+
+// IsEarlierVersion reports whether the answer to a check comes from a version that ignores claims.
+func (r *MemberResponse) IsEarlierVersion() bool { return r.Verdict == "" }
