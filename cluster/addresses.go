@@ -3,15 +3,11 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // This file says where the members of a group are, and which process counts as each of them. Package fence has the protocol.
-
-// address returns the current cluster address of a member.
-func (g *group) address(s raft.Server) string { return g.gate.Address(string(s.ID), string(s.Address)) }
 
 // addressOf returns the cluster address of a member of group 0. ok is false if none is known.
 func (n *Node) addressOf(id string) (addr string, ok bool) {
@@ -23,24 +19,8 @@ func (n *Node) addressOf(id string) (addr string, ok bool) {
 		return n.addr, true
 	}
 	s, ok := root.members.find(id)
-	s.Address = raft.ServerAddress(root.address(s))
+	s.Address = raft.ServerAddress(root.members.address(s))
 	return string(s.Address), ok && !isPlaceholder(s)
-}
-
-// locate returns the link address (link.To) at which to call a member.
-func (g *group) locate(s raft.Server) string { return link.To(string(s.ID), g.address(s)) }
-
-// located returns the members with the addresses at which this node has found them.
-func (g *group) located() []datadir.Member {
-	list := datadir.Members(g.members.all())
-	for i, m := range list {
-		if m.ID == g.node.id {
-			list[i].Addr = g.node.addr
-		} else {
-			list[i].Addr = g.gate.Address(m.ID, m.Addr)
-		}
-	}
-	return list
 }
 
 // recognizes reports whether this node takes part in the group, and knows no other address for a peer. A peer of an earlier version
@@ -55,7 +35,7 @@ func (g *group) recognizes(p link.Peer) bool {
 		return true
 	}
 	if member, ok := g.members.find(p.ID); ok {
-		return g.address(member) == p.Addr
+		return g.members.address(member) == p.Addr
 	}
 	addr, known := g.node.addressOf(p.ID)
 	return !known || addr == p.Addr

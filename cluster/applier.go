@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"runtime/debug"
 	"slices"
 	"sync/atomic"
@@ -13,11 +14,26 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
+
+var errSkipped = errors.New("the entry was left out, as the operators wanted")
+
+// applierMachine is the state machine to which entries are applied. cluster.Machine documents the methods.
+type applierMachine interface {
+	Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) (applied int)
+	Advance(index, term uint64)
+	Applied() (index, term uint64)
+	Clock() int64
+	Skip(index, term uint64, name string)
+	Snapshot() (write func(io.Writer) error, release func(), err error)
+	Restore(io.Reader) error
+}
 
 // applier is the Machine as Raft sees it. Raft calls it from one goroutine, and while it starts from another, before the first
 // one runs.
@@ -26,30 +42,42 @@ import (
 // its no-ops never arrive here, and Restore is not told an index. The index moves with commands and with changes of the
 // membership, and is part of the Machine's snapshots.
 type applier struct {
-	group   *group
-	machine Machine
+	machine     applierMachine
+	tasks       *tasks.Set
+	state       *raftstate.State
+	stores      *raftstate.Stores
+	progress    *raftstate.Progress
+	members     *membership
+	proposer    *proposal.Proposer
+	skipper     *entrySkipper
+	snapshotter *snapshotter
+	space       *spaceMonitor
+	reporter    *reporter
+	loads       *loadReporter
+	log         *slog.Logger
+
+	// fatal stops the node, unless the group has stopped already.
+	fatal func(error)
+	// aborted reports whether a snapshot that is being written must be given up, because the node is exiting.
+	aborted func() bool
+	// tellCommits lets a leader tell its followers about new commits.
+	tellCommits func()
+	// onApply is called after each entry that the Machine has applied.
+	onApply func(index uint64, timestamp int64)
+	// onCommit is cluster.Options.OnCommit. It may be nil.
+	onCommit func(took time.Duration, items, bytes int)
 
 	stopped atomic.Bool // after a fatal error nothing is applied any more
 	// loadError is the error of the first snapshot that could not be restored.
 	loadError error
 	items     [][]byte // reused by each entry
-	sinkBuf   []any    // reused for the sinks of entries that other nodes have proposed
+	slow      slowEntry
+	sinkBuf   []any // reused for the sinks of entries that other nodes have proposed
 
+	// Only the applier writes these. Any goroutine may read them.
 	lastClock       atomic.Pointer[proposal.Reading] // the timestamp of the last entry, and when it was applied
-	sinceSnapshot   replayCost
-	slow            slowEntry
-	membershipIndex atomic.Uint64 // of the newest change of the membership since the start
-	installed       atomic.Uint64 // the index of the last snapshot from a leader since the start
-
-	snapshotCancelled atomic.Pointer[atomic.Bool] // of the snapshot that is being taken, or nil; see Node.TakeSnapshotUnless
-}
-
-// replayCost is what was applied since the last snapshot: a node that starts has to apply it again.
-type replayCost struct {
-	entries atomic.Uint64
-	bytes   atomic.Int64
-	nanos   atomic.Int64 // the time that the Machine took
-	data    atomic.Int64 // not a sum: what Options.DataBytes returned at the last snapshot
+	membershipIndex atomic.Uint64                    // of the newest change of the membership since the start
+	installed       atomic.Uint64                    // the index of the last snapshot from a leader since the start
 }
 
 var (
@@ -57,10 +85,13 @@ var (
 	_ raft.ConfigurationStore = (*applier)(nil)
 )
 
+// stop makes the applier ignore all further entries, because the Machine may be in any state.
+func (a *applier) stop() { a.stopped.Store(true) }
+
 // Apply applies a committed entry to the Machine. If this node has proposed the entry, the sessions that wait for it get the
 // outcome.
 func (a *applier) Apply(l *raft.Log) any {
-	defer panics.Catch(a.group.node.fatal, nil)
+	defer panics.Catch(a.tasks.OnPanic, nil)
 	if a.stopped.Load() {
 		return nil
 	}
@@ -85,12 +116,12 @@ func (a *applier) Apply(l *raft.Log) any {
 		panic(err)
 	}
 	intact = true
-	skip, err := a.group.skipper.shouldSkip(l)
+	skip, err := a.skipper.shouldSkip(l)
 	if err != nil { // the group stops
 		a.stopped.Store(true)
 		return nil
 	}
-	b = a.group.proposer.Take(head, l.Index)
+	b = a.proposer.Take(head, l.Index)
 	if skip {
 		a.skip(l, head.Sources, b)
 		return nil
@@ -98,40 +129,40 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.items = items
 	items, outdated := prepareEntry(a.machine, &head, l.Term, items)
 	if outdated && b != nil {
-		a.group.proposer.Fail(b, a.group.state.NotLeader())
+		a.proposer.Fail(b, a.state.NotLeader())
 		b = nil
 	}
 	began := time.Now()
 	a.slow.begin(l.Index, began)
 	applied := a.machine.Apply(l.Index, l.Term, head.Timestamp, head.Seed, items, a.sinks(b, &head, len(items)))
 	a.slow.end()
-	a.group.undo.applied(l.Index, head.Timestamp)
+	a.onApply(l.Index, head.Timestamp)
 	now := time.Now()
-	a.sinceSnapshot.nanos.Add(int64(now.Sub(began)))
+	a.snapshotter.noteApplyTime(now.Sub(began))
 	clear(a.items)
 	a.lastClock.Store(&proposal.Reading{Timestamp: head.Timestamp, At: now})
 	a.advance(l.Index, len(l.Data))
-	a.group.proposer.Requests().Applied(head.Sources, l.Index, l.Term, applied)
+	a.proposer.Requests().Applied(head.Sources, l.Index, l.Term, applied)
 	if b != nil {
-		if report := a.group.options.OnCommit; report != nil && applied > 0 {
+		if report := a.onCommit; report != nil && applied > 0 {
 			report(now.Sub(b.Created()), applied, len(l.Data))
 		}
-		a.group.proposer.Finish(b, l.Index, l.Term, applied)
+		a.proposer.Finish(b, l.Index, l.Term, applied)
 	}
 	return nil
 }
 
 // fromDisk waits until a committed entry is on this node's disk, and returns it with its bytes. It returns nil if the node has to stop.
 func (a *applier) fromDisk(l *raft.Log) *raft.Log {
-	l, err := a.group.stores.Log.Fill(l)
+	l, err := a.stores.Log.Fill(l)
 	switch {
 	case err != nil:
-		a.group.fatal(err)
+		a.fatal(err)
 	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node
 	case seeded.Bug == seeded.EarlyAcknowledgement:
 		return l
-	case !a.group.stores.Log.WaitDurable(l.Index): // the disk has failed
-		a.group.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
+	case !a.stores.Log.WaitDurable(l.Index): // the disk has failed
+		a.fatal(fmt.Errorf("entry %d is committed and not on this disk", l.Index))
 	default:
 		return l
 	}
@@ -142,7 +173,7 @@ func (a *applier) fromDisk(l *raft.Log) *raft.Log {
 //
 // An entry is outdated if its proposer lost the leadership and was elected again before Raft appended the entry. The items may have
 // been proposed again meanwhile, so all nodes apply the entry without them.
-func prepareEntry(m Machine, head *entry.Head, term uint64, items [][]byte) (_ [][]byte, outdated bool) {
+func prepareEntry(m applierMachine, head *entry.Head, term uint64, items [][]byte) (_ [][]byte, outdated bool) {
 	// The timestamp is too old if the proposer was delayed before it handed the entry to Raft, and other nodes led meanwhile.
 	head.Timestamp = max(head.Timestamp, m.Clock())
 	if head.Term != 0 && head.Term != term {
@@ -153,7 +184,7 @@ func prepareEntry(m Machine, head *entry.Head, term uint64, items [][]byte) (_ [
 }
 
 // advanceMachine moves the Machine to a change of the membership. It returns the Machine's term, which never goes back.
-func advanceMachine(m Machine, index, term uint64) uint64 {
+func advanceMachine(m applierMachine, index, term uint64) uint64 {
 	_, last := m.Applied()
 	term = max(term, last)
 	m.Advance(index, term)
@@ -163,12 +194,12 @@ func advanceMachine(m Machine, index, term uint64) uint64 {
 // skip leaves an entry out for good.
 func (a *applier) skip(l *raft.Log, sources []entry.Source, b *proposal.Batch) {
 	name := entry.Name(l.Index, l.Data)
-	a.group.log.Warn("an entry of the log is skipped, because a majority of the voters was told to skip it", "entry", name)
+	a.log.Warn("an entry of the log is skipped, because a majority of the voters was told to skip it", "entry", name)
 	a.machine.Skip(l.Index, l.Term, name)
-	a.group.proposer.Requests().SetUnknown(sources)
+	a.proposer.Requests().SetUnknown(sources)
 	a.advance(l.Index, len(l.Data))
 	if b != nil {
-		a.group.proposer.Fail(b, &proposal.UnknownError{Cause: errSkipped})
+		a.proposer.Fail(b, &proposal.UnknownError{Cause: errSkipped})
 	}
 }
 
@@ -180,7 +211,7 @@ func (a *applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	}
 	a.sinkBuf = slices.Grow(a.sinkBuf[:0], n)[:n]
 	clear(a.sinkBuf)
-	a.group.proposer.Requests().Sinks(head.Sources, a.sinkBuf)
+	a.proposer.Requests().Sinks(head.Sources, a.sinkBuf)
 	return a.sinkBuf
 }
 
@@ -189,30 +220,23 @@ func (a *applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 func (a *applier) fail(index uint64, name string, cause any, b *proposal.Batch) {
 	a.stopped.Store(true)
 	err := fmt.Errorf("entry %d: %v", index, cause)
-	a.group.log.Error("an entry cannot be applied, this node stops", "index", index, "cause", cause,
+	a.log.Error("an entry cannot be applied, this node stops", "index", index, "cause", cause,
 		"stack", string(debug.Stack()))
 	if newer, ok := cause.(interface{ NeedsUpgrade() bool }); name != "" && !(ok && newer.NeedsUpgrade()) {
-		a.group.log.Error(skipAdvice, "entry", a.group.qualified(name))
+		a.log.Error(skipAdvice, "entry", a.skipper.qualified(name))
 	}
 	if b != nil {
-		a.group.proposer.Fail(b, &proposal.UnknownError{Cause: err})
+		a.proposer.Fail(b, &proposal.UnknownError{Cause: err})
 	}
-	a.group.proposer.Requests().SetAllUnknown()
-	a.group.fatal(err)
+	a.proposer.Requests().SetAllUnknown()
+	a.fatal(err)
 }
 
 // advance publishes that the Machine has applied the entry at index, and wakes the snapshotter if a snapshot is due.
 func (a *applier) advance(index uint64, bytes int) {
-	a.group.progress.Advance(index)
-	if t := a.group.transport; t != nil { // not while a cluster is created from what is left of another
-		t.TellCommits()
-	}
-	entries := a.sinceSnapshot.entries.Add(1)
-	size := a.sinceSnapshot.bytes.Add(int64(bytes))
-	o := a.group.options
-	if entries >= o.SnapshotEntries || size >= a.group.snapshotter.snapshotBytes() || a.sinceSnapshot.nanos.Load() >= int64(replayLimit) {
-		a.group.snapshotter.notify()
-	}
+	a.progress.Advance(index)
+	a.tellCommits()
+	a.snapshotter.noteApplied(bytes)
 }
 
 // StoreConfiguration handles a committed change of the membership.
@@ -225,22 +249,22 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 			a.fail(index, "", cause, nil)
 		}
 	}()
-	term := advanceMachine(a.machine, index, a.group.stores.Log.Term(index))
+	term := advanceMachine(a.machine, index, a.stores.Log.Term(index))
 	a.membershipIndex.Store(index)
-	a.group.members.setCommitted(members.Servers)
-	a.group.members.noteVote(index, members)
-	a.group.proposer.LogAdvanced(index)
-	a.group.proposer.Requests().Applied(nil, index, term, 0)
+	a.members.setCommitted(members.Servers)
+	a.members.noteVote(index, members)
+	a.proposer.LogAdvanced(index)
+	a.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
-	a.group.reporter.membersApplied(index, members.Servers)
-	if a.group.state.AwaitRaft(a.group.tasks.Context()) {
-		a.group.members.applied(members)
+	a.reporter.membersApplied(index, members.Servers)
+	if a.state.AwaitRaft(a.tasks.Context()) {
+		a.members.applied(members)
 	}
 }
 
 // Snapshot freezes the Machine's state.
 func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
-	defer panics.Catch(a.group.node.fatal, &err)
+	defer panics.Catch(a.tasks.OnPanic, &err)
 	if a.stopped.Load() {
 		return nil, errors.New("this node has stopped applying entries")
 	}
@@ -249,16 +273,12 @@ func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 		return nil, err
 	}
 	return &machineSnapshot{
-		write:         write,
-		release:       release,
-		paced:         a.pacedUntilCancelled,
-		report:        a.group.loads.writing,
-		fatal:         a.group.node.fatal,
-		sinceSnapshot: &a.sinceSnapshot,
-		entries:       a.sinceSnapshot.entries.Load(),
-		bytes:         a.sinceSnapshot.bytes.Load(),
-		nanos:         a.sinceSnapshot.nanos.Load(),
-		data:          a.group.dataBytes(),
+		write:     write,
+		release:   release,
+		paced:     a.pacedUntilCancelled,
+		report:    a.loads.writing,
+		fatal:     a.tasks.OnPanic,
+		completed: a.snapshotter.noteFrozen(),
 	}, nil
 }
 
@@ -271,33 +291,33 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("restoring a snapshot: %v", cause)
-			a.group.log.Error("a snapshot cannot be restored", "cause", cause, "stack", string(debug.Stack()))
+			a.log.Error("a snapshot cannot be restored", "cause", cause, "stack", string(debug.Stack()))
 		}
 		if err != nil && a.loadError == nil {
 			a.loadError = err
 		}
-		if err != nil && a.group.state.Runs() {
+		if err != nil && a.state.Runs() {
 			a.stopped.Store(true)
-			a.group.fatal(fmt.Errorf("restoring a snapshot: %w", err))
+			a.fatal(fmt.Errorf("restoring a snapshot: %w", err))
 		}
 	}()
-	if a.group.state.Runs() {
+	if a.state.Runs() {
 		a.unload()
 	}
 	about := snapshotMeta(source)
-	if err := a.group.loads.load(about, source, a.machine.Restore); err != nil {
+	if err := a.loads.load(about, source, a.machine.Restore); err != nil {
 		// The store compares the checksum only at the end. Unless it notices the damage, the snapshot counts as one of another version.
 		_, _ = io.Copy(io.Discard, source)
 		return err
 	}
-	if !a.group.state.Runs() && a.loadError != nil {
-		if err := a.group.stores.CheckOlderSnapshot(); err != nil {
+	if !a.state.Runs() && a.loadError != nil {
+		if err := a.stores.CheckOlderSnapshot(); err != nil {
 			return err
 		}
 	}
 	if about != nil {
-		a.group.members.setCommitted(about.Configuration.Servers)
-		a.group.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
+		a.members.setCommitted(about.Configuration.Servers)
+		a.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
 	}
 	a.restored()
 	return nil
@@ -308,11 +328,11 @@ const collectFrom = 16 << 20
 
 // unload frees the memory of the Machine's old state. The leader's snapshot has replaced that state on disk already.
 func (a *applier) unload() {
-	m, ok := a.machine.(Unloader)
+	m, ok := a.machine.(interface{ Unload() })
 	if !ok {
 		return
 	}
-	large := a.group.dataBytes() >= collectFrom
+	large := a.snapshotter.dataSize() >= collectFrom
 	m.Unload()
 	if large { // by default the next collection would come when the heap has doubled
 		debug.FreeOSMemory()
@@ -322,32 +342,24 @@ func (a *applier) unload() {
 // restored publishes that the Machine has the state of a snapshot.
 func (a *applier) restored() {
 	index, term := a.machine.Applied()
-	if a.group.state.Runs() {
+	if a.state.Runs() {
 		a.installed.Store(index)
 	}
-	a.sinceSnapshot.entries.Store(0)
-	a.sinceSnapshot.bytes.Store(0)
-	a.sinceSnapshot.nanos.Store(0)
-	a.sinceSnapshot.data.Store(a.group.dataBytes())
+	a.snapshotter.noteRestored()
 	a.lastClock.Store(&proposal.Reading{Timestamp: a.machine.Clock(), At: time.Now()})
-	a.group.proposer.SnapshotRestored(index)
-	a.group.proposer.Requests().Restored(term)
-	a.group.progress.Advance(index)
+	a.proposer.SnapshotRestored(index)
+	a.proposer.Requests().Restored(term)
+	a.progress.Advance(index)
 }
 
 // machineSnapshot is a snapshot of the Machine. It can be written while entries are applied.
 type machineSnapshot struct {
-	write   func(io.Writer) error
-	release func()
-	paced   func(io.Writer) io.Writer
-	report  func() (stop func())
-	fatal   func(error)
-
-	sinceSnapshot *replayCost
-	// What was applied between the last snapshot and this one, and the size of the data in this one.
-	entries      uint64
-	bytes, nanos int64
-	data         int64
+	write     func(io.Writer) error
+	release   func()
+	paced     func(io.Writer) io.Writer
+	report    func() (stop func())
+	fatal     func(error)
+	completed func() // called when the snapshot is on disk
 }
 
 // Persist writes the snapshot. The library closes the sink.
@@ -366,16 +378,19 @@ func (s *machineSnapshot) Persist(sink raft.SnapshotSink) (err error) {
 	return nil
 }
 
-// completed subtracts what the snapshot covers from the applier's counters. It is called when the snapshot is on disk.
-func (s *machineSnapshot) completed() {
-	s.sinceSnapshot.entries.Add(-s.entries)
-	s.sinceSnapshot.bytes.Add(-s.bytes)
-	s.sinceSnapshot.nanos.Add(-s.nanos)
-	s.sinceSnapshot.data.Store(s.data)
-}
-
 // Release lets the Machine reuse the memory that the snapshot held.
 func (s *machineSnapshot) Release() {
 	defer panics.Catch(s.fatal, nil)
 	s.release()
+}
+
+// snapshotMeta describes the snapshot that Raft has opened as source. It returns nil if source is not from package snapshots.
+func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
+	if wrapper, ok := source.(raft.ReadCloserWrapper); ok {
+		source = wrapper.WrappedReadCloser()
+	}
+	if described, ok := source.(interface{ Meta() *raft.SnapshotMeta }); ok {
+		return described.Meta()
+	}
+	return nil
 }

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/entry"
 )
@@ -40,51 +38,7 @@ func (n *Node) AppliedLog(number int) (archive.Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	return appliedLog{g}, nil
-}
-
-// appliedLog implements archive.Log.
-type appliedLog struct{ group *group }
-
-// Range leaves out the entries that a snapshot from the leader covers. Raft empties the log only after the Machine has loaded
-// that snapshot. Until then the log may have entries with these indexes that were never committed.
-func (l appliedLog) Range() (first, last uint64) {
-	g := l.group
-	last = g.progress.Index() // before installed, which the applier sets first
-	first, err := g.stores.Log.FirstIndex()
-	if err != nil || first == 0 {
-		first = last + 1
-	}
-	return max(first, g.applier.installed.Load()+1), last
-}
-
-func (l appliedLog) Read(index uint64) (archive.Entry, error) {
-	var e raft.Log
-	if err := l.group.stores.Log.ReadCommitted(index, &e); err != nil {
-		return archive.Entry{}, err
-	}
-	return archivedEntry(&e), nil
-}
-
-func archivedEntry(e *raft.Log) archive.Entry {
-	archived := archive.Entry{Index: e.Index, Term: e.Term, Kind: archive.NoOp}
-	switch e.Type {
-	case raft.LogCommand:
-		archived.Kind, archived.Data = archive.Command, e.Data
-	case raft.LogConfiguration:
-		archived.Kind = archive.Membership
-	}
-	return archived
-}
-
-func (l appliedLog) Skipped() []string { return l.group.machine.Skipped() }
-
-// Confirm returns the group's present time in ms since the epoch, and an index that covers all that was acknowledged until then.
-func (l appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64, err error) {
-	g := l.group
-	timestamp = g.machine.Clock() + g.clockLag()
-	err = g.node.WaitLinearizable(ctx, g.number, false)
-	return g.progress.Index(), timestamp, err
+	return g.appliedLog, nil
 }
 
 // Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
@@ -105,7 +59,7 @@ type GroupArchive interface {
 // openArchive gives a data group its archive, before its goroutines start.
 func (g *group) openArchive() {
 	if open := g.options.OpenArchive; open != nil && g.number != 0 {
-		g.options.Archive = open(g.number, appliedLog{g})
+		g.options.Archive = open(g.number, g.appliedLog)
 	}
 }
 
@@ -117,43 +71,6 @@ func (g *group) closeArchive() {
 		defer cancel()
 		a.Close(ctx)
 	}
-}
-
-const (
-	// maxArchiveBacklog is by how many bytes the log may grow for an archive that lags.
-	maxArchiveBacklog = 1 << 30
-	// archiveWait is how long the compaction after a snapshot waits for the archive.
-	archiveWait = time.Second
-)
-
-// awaitArchive lets the archive copy the entries that a new snapshot covers. Otherwise a log with a small limit could lose entries
-// between two runs of a healthy archive. The caller holds inProgress, and compacts the log next.
-func (s *snapshotter) awaitArchive() {
-	g := s.group
-	if a := g.options.Archive; a != nil && a.Archived() < g.stores.Snapshots.Newest().Index {
-		ctx, cancel := context.WithTimeout(g.tasks.Context(), archiveWait)
-		defer cancel()
-		a.Flush(ctx)
-	}
-}
-
-// keepForArchive returns the first entry that stays in the log. from is the first one that would stay without an archive. Entries that are
-// not archived yet stay too, up to the smallest of three limits: maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
-func (s *snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
-	g := s.group
-	if g.options.Archive == nil {
-		return from, nil
-	}
-	needed := g.options.Archive.Archived() + 1
-	if needed >= from || g.space.isShort() {
-		return from, nil
-	}
-	bytes := s.trailingBytes() + min(maxArchiveBacklog, g.space.usage.Load().Spare()/4)
-	if limit := g.node.logLimit(); limit > 0 {
-		bytes = min(bytes, limit/logShares*logShare)
-	}
-	oldest, err := g.stores.Log.FirstToKeep(bytes, snapshot)
-	return min(from, max(needed, oldest)), err
 }
 
 // ApplyArchived applies an entry of an archive to a Machine that belongs to no node, in the same way as the nodes did. skipped

@@ -31,7 +31,7 @@ func TestAppliedLogReplays(t *testing.T) {
 			}
 		}
 		end := n.put("a=2")
-		applied, m := appliedLog{n.groups()[0]}, newTestMachine()
+		applied, m := n.groups()[0].appliedLog, newTestMachine()
 		for index := uint64(1); index <= end; index++ {
 			e, err := applied.Read(index)
 			if err == nil {
@@ -124,13 +124,13 @@ func TestAppliedLogAfterInstall(t *testing.T) {
 			t.Fatal(err)
 		}
 		g := n.groups()[0]
-		if first, _ := (appliedLog{g}).Range(); first != 1 {
+		if first, _ := g.appliedLog.Range(); first != 1 {
 			t.Fatalf("the applied entries begin with %d", first)
 		}
 		if err := errors.Join(g.applier.Restore(source), source.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if first, _ := (appliedLog{g}).Range(); first <= index || n.machine.get("a") != "1" {
+		if first, _ := g.appliedLog.Range(); first <= index || n.machine.get("a") != "1" {
 			t.Errorf("after a snapshot with entry %d, the applied entries begin with %d", index, first)
 		}
 	})

@@ -29,7 +29,7 @@ func ask(ctx context.Context, n *Node, number int, id string, kind byte, request
 	if !ok {
 		return nil, errNoMember
 	}
-	return g.call(ctx, g.locate(member), kind, request)
+	return g.call(ctx, g.members.locate(member), kind, request)
 }
 
 // handleAsk answers a request that another node has sent with Ask. Since that node is up, this one may connect to it again at once.
@@ -38,6 +38,6 @@ func (g *group) handleAsk(ctx context.Context, from string, request []byte) ([]b
 	if !ok || g.options.HandleAsk == nil {
 		return nil, errNoMember
 	}
-	g.node.link.DialAgain(g.locate(member))
+	g.node.link.DialAgain(g.members.locate(member))
 	return g.options.HandleAsk(ctx, from, request)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
@@ -72,7 +73,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		b := g.reads.handleReadIndex(ctx, body) // first, so that the commit covers the read index
 		return g.newestCommit().Append(b), nil
 	case protocol.CallMember:
-		return memberRequests{g}.handleCall(ctx, from, body)
+		return g.requests.handleCall(ctx, from, body)
 	case protocol.CallTimeoutNow:
 		if len(body) != 8 {
 			return nil, protocol.ErrMalformed
@@ -148,4 +149,18 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 		LogTime:        logTime,
 		DataLimit:      g.options.DataLimit(g.number),
 	}
+}
+
+// handleLeaseCall answers a leader that requests a lease or releases this node from one.
+func (g *group) handleLeaseCall(from string, body []byte) ([]byte, error) {
+	request, release, err := lease.Decode(from, body)
+	switch {
+	case err != nil:
+		return nil, err
+	case release:
+		g.voter.Release(request)
+	case !g.transport.GrantLease(request):
+		return []byte{protocol.ReplyNotLeader}, nil
+	}
+	return []byte{protocol.ReplyOK}, nil
 }

@@ -81,7 +81,7 @@ func TestCanceledStatusRequest(t *testing.T) {
 		peer, _ := g.members.find(c.leader().ID())
 		canceled, cancel := context.WithCancel(testContext(t))
 		cancel()
-		p := newPeers(g)
+		p := newPeers(g.peers.peersConfig)
 		if _, err := p.request(canceled, peer); err == nil || p.failure(string(peer.ID)) != nil {
 			t.Errorf("a canceled request returns %v, and the failure of the member is %v", err, p.failure(string(peer.ID)))
 		}

@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -11,6 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -20,28 +24,49 @@ import (
 const moveWarningAfter = 10 * time.Second
 
 // claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
-// process is the member. isNewcomer and claim may be called from any goroutine, and the other methods only from memberSearch.run.
+// process is the member. claim and sendClaim may be called from any goroutine, and the other methods only from memberSearch.run.
 type claimant struct {
-	group  *group
+	self     protocol.Self
+	tasks    *tasks.Set
+	state    *raftstate.State
+	stores   *raftstate.Stores
+	progress *raftstate.Progress
+	members  *membership
+	gate     *fence.Gate
+	dir      *datadir.Dir
+	joiner   *join.Client
+	link     *link.Link
+	call     protocol.CallFunc
+	log      *slog.Logger
+
+	// listen is the address on which the cluster port was opened, and clientAddr is this node's address for clients.
+	listen, clientAddr string
+
+	// moveSelf handles this node's own request for a new address, when this node leads.
+	moveSelf func(context.Context, *join.Request, *join.Response) error
+	// granted reports whether the leader has granted a request. It may stop the node.
+	granted func(kind string, response *join.Response, err error) bool
+	// showWait tells the operator what the node is waiting for; see cluster.Options.OnWait.
+	showWait func(what string, cause error)
+
+	// markRejected records that the directory may not start again, and returns the error with which the node must stop.
+	markRejected func(datadir.Place) error
+	// Each of these stops the node. After discardState its next start fetches the leader's state. After stopAsDiverged it does not start again.
+	fatal, stopAsDiverged func(error)
+	discardState          func(why string)
+
 	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
 
 	reachedSelf bool // the announced address has led to this process
 }
 
-// isNewcomer reports whether no leader has confirmed this node's address yet.
-func (c *claimant) isNewcomer() bool {
-	id := c.group.dir.Identity()
-	return id.ClusterAddr != c.group.node.addr || len(id.Place.Tried) > 0
-}
-
 // begin records where the directory runs. It is called before Raft starts.
 func (c *claimant) begin() error {
-	g := c.group
-	if c.isNewcomer() {
+	if c.members.isNewcomer() {
 		return c.becomeNewcomer()
 	}
-	if lock := g.dir.LockID(); g.dir.Identity().Place.Lock != lock {
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
+	if lock := c.dir.LockID(); c.dir.Identity().Place.Lock != lock {
+		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
 	}
 	return nil
 }
@@ -49,33 +74,31 @@ func (c *claimant) begin() error {
 // becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its
 // old address, it would otherwise be taken for a fenced original.
 func (c *claimant) becomeNewcomer() error {
-	g := c.group
-	g.gate.Close()
+	c.gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
-	if g.number == 0 {
-		g.node.showWait("the node has a new address, which no leader has confirmed", nil)
+	if c.self.Group == 0 {
+		c.showWait("the node has a new address, which no leader has confirmed", nil)
 	}
-	return g.dir.Save(func(id *datadir.Identity) {
-		if !slices.Contains(id.Place.Tried, g.node.addr) {
-			id.Place.Tried = append(slices.Clone(id.Place.Tried), g.node.addr)
+	return c.dir.Save(func(id *datadir.Identity) {
+		if !slices.Contains(id.Place.Tried, c.self.Addr) {
+			id.Place.Tried = append(slices.Clone(id.Place.Tried), c.self.Addr)
 		}
 	})
 }
 
 // claim returns what this node tells the others about itself.
 func (c *claimant) claim() fence.Claim {
-	g := c.group
-	claim := fence.Claim{Addr: g.node.addr, Newcomer: c.isNewcomer()}
-	claim.Last.Index, claim.Last.Term = g.stores.LastEntry(g.state.Raft())
-	if confirmed := fence.Position(g.dir.Identity().Confirmed); confirmed.After(claim.Last) {
+	claim := fence.Claim{Addr: c.self.Addr, Newcomer: c.members.isNewcomer()}
+	claim.Last.Index, claim.Last.Term = c.stores.LastEntry(c.state.Raft())
+	if confirmed := fence.Position(c.dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
 	}
-	id, lock := g.dir.Identity(), g.dir.LockID()
+	id, lock := c.dir.Identity(), c.dir.LockID()
 	if !claim.Newcomer || id.Place.Lock == lock {
 		claim.Lock = lock
 	}
 	if claim.Newcomer {
-		claim.Vacated = g.dir.Vacated()
+		claim.Vacated = c.dir.Vacated()
 		claim.Accepted = id.Place.AcceptedAt == claim.Addr
 		claim.Former = append(slices.Clone(id.Place.Tried), id.ClusterAddr)
 	}
@@ -84,13 +107,12 @@ func (c *claimant) claim() fence.Claim {
 
 // advance takes the next step of a newcomer, with the answers of a search.
 func (c *claimant) advance(found []finding) {
-	g := c.group
 	for _, f := range found {
 		if (f.Leads || f.IsEarlierVersion()) && c.askLeader(f) {
 			return
 		}
 	}
-	if g.state.Leadership() != nil {
+	if c.state.Leadership() != nil {
 		c.confirmAsLeader()
 		return
 	}
@@ -101,18 +123,17 @@ func (c *claimant) advance(found []finding) {
 	}
 	if !c.warnAt.IsZero() && time.Now().After(c.warnAt) {
 		c.warnAt = time.Time{}
-		g.log.Warn("this node has a new address, and waits for a leader"+event.Of(g.number)+" to confirm it: start the other voters, and "+
+		c.log.Warn("this node has a new address, and waits for a leader"+event.Of(c.self.Group)+" to confirm it: start the other voters, and "+
 			"name one with --join if they have moved too. If they are gone for good, see docs/moving.md", event.Membership.Attr(),
-			"old_address", g.dir.Identity().ClusterAddr)
+			"old_address", c.dir.Identity().ClusterAddr)
 	}
 }
 
 // lookForOriginal stops a newcomer if its original answers where another node lists it. No leader can tell the newcomer that if the
 // original itself leads, because two processes with one ID do not talk to each other.
 func (c *claimant) lookForOriginal(members []datadir.Member) {
-	n := c.group.node
 	for _, m := range members {
-		if m.ID == n.id && m.Addr != n.addr && n.hasOriginalAt(c.group.tasks.Context(), m.Addr) {
+		if m.ID == c.self.ID && m.Addr != c.self.Addr && hasOriginalAt(c.tasks.Context(), c.link, m.Addr) {
 			c.stopAsCopy(m.Addr)
 		}
 	}
@@ -120,7 +141,6 @@ func (c *claimant) lookForOriginal(members []datadir.Member) {
 
 // followVerdicts stops a newcomer or opens its gate, as nodes without a leader have decided.
 func (c *claimant) followVerdicts(found []finding) {
-	g := c.group
 	accepted := false
 	for _, f := range found {
 		if f.Verdict == fence.Duplicate {
@@ -129,30 +149,29 @@ func (c *claimant) followVerdicts(found []finding) {
 		}
 		accepted = accepted || f.Verdict == fence.Accepted || f.IsEarlierVersion()
 	}
-	if accepted && !g.gate.IsOpen() {
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Place.AcceptedAt = g.node.addr })
-		g.gate.Open()
+	if accepted && !c.gate.IsOpen() {
+		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.Place.AcceptedAt = c.self.Addr })
+		c.gate.Open()
 	}
 }
 
 // askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
 func (c *claimant) askLeader(leader finding) bool {
-	g := c.group
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+	ctx, cancel := context.WithTimeout(c.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	last := c.claim().Last
 	var response protocol.MemberResponse
-	err := g.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
+	err := c.sendClaim(ctx, link.To(leader.id, leader.addr), join.KindAnnounce, &response)
 	switch {
 	case response.Verdict == fence.Duplicate:
 		c.stopAsCopy(response.Incumbent)
-	case !(registration{g}).granted(join.KindAnnounce, &response.Response, err):
+	case !c.granted(join.KindAnnounce, &response.Response, err):
 		return false
-	case g.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
-		g.fatal(g.discardState("the directory is an old copy, from when this node was the only voter", 0))
+	case c.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
+		c.discardState("the directory is an old copy, from when this node was the only voter")
 	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
 		// The leader has made that entry after the request. With an open gate, this node could depose the leader by its longer log.
-		g.stopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
+		c.stopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
 			response.Index, response.Term, last.Index, last.Term))
 	default:
 		c.confirmed(&response.Response)
@@ -162,42 +181,40 @@ func (c *claimant) askLeader(leader finding) bool {
 
 // confirmAsLeader confirms the address of a newcomer that has been elected.
 func (c *claimant) confirmAsLeader() {
-	g := c.group
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+	ctx, cancel := context.WithTimeout(c.tasks.Context(), proposal.Timeout)
 	defer cancel()
 	var response join.Response
-	err := memberRequests{g}.handleMove(ctx, g.joiner.NewRequest(join.KindAnnounce, 0), &response)
-	if (registration{g}).granted(join.KindAnnounce, &response, err) {
+	err := c.moveSelf(ctx, c.joiner.NewRequest(join.KindAnnounce, 0), &response)
+	if c.granted(join.KindAnnounce, &response, err) {
 		c.confirmed(&response)
 	}
 }
 
 // confirmed records the leader's confirmation, and opens the gate.
 func (c *claimant) confirmed(leader *join.Response) {
-	g := c.group
-	err := g.dir.Save(func(id *datadir.Identity) {
-		id.ClusterAddr, id.ClientAddr = g.node.addr, g.options.ClientAddr
-		id.Place = datadir.Place{Lock: g.dir.LockID()}
+	err := c.dir.Save(func(id *datadir.Identity) {
+		id.ClusterAddr, id.ClientAddr = c.self.Addr, c.clientAddr
+		id.Place = datadir.Place{Lock: c.dir.LockID()}
 		if leader.Index != 0 { // a leader of an earlier version names no entry
 			id.Confirmed = datadir.Position{Term: leader.Term, Index: leader.Index}
 			id.MarkNewStores() // this log may rightly be shorter than the original's; see package rollback
 		}
 	})
 	if err != nil {
-		g.fatal(fmt.Errorf("recording the new address: %w", err))
+		c.fatal(fmt.Errorf("recording the new address: %w", err))
 		return
 	}
-	g.gate.Open()
-	if g.number == 0 {
-		g.node.showWait("", nil)
+	c.gate.Open()
+	if c.self.Group == 0 {
+		c.showWait("", nil)
 	}
 }
 
 // stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the
 // original, which will stop.
 func (c *claimant) stopAsCopy(original string) {
-	if g := c.group; g.number == 0 {
-		g.fatal(g.node.markRejected(datadir.Place{CopyOf: original}))
+	if c.self.Group == 0 {
+		c.fatal(c.markRejected(datadir.Place{CopyOf: original}))
 	}
 }
 
@@ -206,19 +223,18 @@ func (c *claimant) stopAsCopy(original string) {
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
 func (c *claimant) giveWay(found []finding) {
-	g := c.group
 	for _, f := range found {
-		member, ok := g.members.find(f.id)
-		if !ok || g.address(member) != f.addr {
+		member, ok := c.members.find(f.id)
+		if !ok || c.members.address(member) != f.addr {
 			continue
 		}
 		switch {
-		case f.Verdict == fence.Duplicate && g.number == 0:
-			g.fatal(g.node.markRejected(datadir.Place{ReplacedBy: f.Incumbent}))
+		case f.Verdict == fence.Duplicate && c.self.Group == 0:
+			c.fatal(c.markRejected(datadir.Place{ReplacedBy: f.Incumbent}))
 			return
 		case f.Verdict == fence.Duplicate || f.Verdict == fence.Displaced:
 			if err := c.becomeNewcomer(); err != nil {
-				g.fatal(err)
+				c.fatal(err)
 			}
 		}
 	}
@@ -227,13 +243,29 @@ func (c *claimant) giveWay(found []finding) {
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
 // cloned together with its configuration. Silence proves nothing, so a leader repeats the check until it has reached itself.
 func (c *claimant) checkOwnAddress() {
-	g, n := c.group, c.group.node
-	if g.number != 0 || n.addr == n.options.Listen {
+	if c.self.Group != 0 || c.self.Addr == c.listen {
 		return
 	}
-	_, err := n.peerAt(g.tasks.Context(), n.addr)
+	_, err := peerAt(c.tasks.Context(), c.link, c.self.Addr)
 	c.reachedSelf = errors.Is(err, link.ErrSelf)
 	if isOriginal(err) {
-		c.stopAsCopy(n.addr)
+		c.stopAsCopy(c.self.Addr)
 	}
+}
+
+// sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
+func (c *claimant) sendClaim(ctx context.Context, to, kind string, response *protocol.MemberResponse) error {
+	claim := c.claim()
+	body, err := json.Marshal(&protocol.MemberRequest{Request: *c.joiner.NewRequest(kind, c.progress.Index()), Claim: &claim})
+	if err != nil {
+		return err
+	}
+	answer, err := c.call(ctx, to, protocol.CallMember, body)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(answer, response); err != nil {
+		return err
+	}
+	return response.Err()
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"log/slog"
 	"sync"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -23,7 +25,7 @@ const (
 
 // claims judges the processes that claim to be members of a group. It gathers the facts, and package fence decides.
 type claims struct {
-	group *group
+	claimsConfig
 
 	mu             sync.Mutex
 	leaderSeen     time.Time            // when this node last had a leader; at first, when it started
@@ -31,13 +33,31 @@ type claims struct {
 	copies         map[string]time.Time // by ID: when a possible copy of a member last made a claim
 }
 
-func newClaims(g *group) *claims {
-	return &claims{group: g, copies: map[string]time.Time{}}
+// claimsConfig has what a claims needs. All fields are required.
+type claimsConfig struct {
+	self            protocol.Self
+	state           *raftstate.State
+	stores          *raftstate.Stores
+	progress        *raftstate.Progress
+	members         *membership
+	peers           *peers
+	names           *names
+	gate            *fence.Gate
+	claimant        *claimant
+	locks           *memberLocks
+	link            *link.Link
+	log             *slog.Logger
+	electionTimeout time.Duration
+}
+
+// newClaims returns the claims of a group.
+func newClaims(c claimsConfig) *claims {
+	return &claims{claimsConfig: c, copies: map[string]time.Time{}}
 }
 
 // noteLeader records whether this node has a leader now. Housekeeping calls it regularly.
 func (c *claims) noteLeader() {
-	_, leader := c.group.state.Leader()
+	_, leader := c.state.Leader()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if leader != "" || c.leaderSeen.IsZero() {
@@ -50,7 +70,7 @@ func (c *claims) hadLeaderRecently() bool {
 	c.noteLeader()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return time.Since(c.leaderSeen) < leaderlessTimeouts*c.group.options.ElectionTimeout
+	return time.Since(c.leaderSeen) < leaderlessTimeouts*c.electionTimeout
 }
 
 // setLeaderReported records whether another node has a leader.
@@ -62,38 +82,37 @@ func (c *claims) setLeaderReported(reported bool) {
 
 // judge decides whether a process counts as the member with an ID, and updates the gate. It may wait for other nodes.
 func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.Verdict {
-	g := c.group
-	member, ok := g.members.find(id)
-	if !ok || id == g.node.id {
+	member, ok := c.members.find(id)
+	if !ok || id == c.self.ID {
 		return fence.Undecided
 	}
-	if claim.Newcomer && g.checkRootAddress(id, claim.Addr) != nil {
+	if claim.Newcomer && c.members.checkRootAddress(id, claim.Addr) != nil {
 		return fence.Undecided
 	}
-	claim = claim.CheckedAgainst(g.locks.last(id))
+	claim = claim.CheckedAgainst(c.locks.last(id))
 	c.noteClaim(id, claim)
 	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
 		return fence.Undecided
 	}
-	current, incumbent := g.address(member), fence.Silent
+	current, incumbent := c.members.address(member), fence.Silent
 	if current != claim.Addr {
-		if there, _ := g.node.peerAt(ctx, claim.Addr); there.ID != id { // the claim has arrived late
+		if there, _ := peerAt(ctx, c.link, claim.Addr); there.ID != id { // the claim has arrived late
 			return fence.Undecided
 		}
-		incumbent = g.probeIncumbent(ctx, member, claim.Addr)
+		incumbent = c.probeIncumbent(ctx, member, claim.Addr)
 	}
 	facts := c.facts(member)
 	facts.Claim, facts.Incumbent = claim, incumbent
-	if now, _ := g.members.find(id); now != member || facts.Current != current || ctx.Err() != nil {
+	if now, _ := c.members.find(id); now != member || facts.Current != current || ctx.Err() != nil {
 		return fence.Undecided
 	}
 	verdict := facts.Decide()
 	if verdict == fence.Accepted && current != claim.Addr {
-		g.log.Info("a member was found at a new address", "node", g.names.of(member), "cluster_address", claim.Addr)
-		g.gate.Accept(id, string(member.Address), claim.Addr)
+		c.log.Info("a member was found at a new address", "node", c.names.of(member), "cluster_address", claim.Addr)
+		c.gate.Accept(id, string(member.Address), claim.Addr)
 	}
 	if verdict == fence.Accepted && !claim.Newcomer {
-		g.locks.record(id, claim.Lock)
+		c.locks.record(id, claim.Lock)
 	}
 	return verdict
 }
@@ -101,9 +120,8 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 // judgeEarlierVersion is judge for a node whose version makes no claims. Such a node cannot be fenced. It is accepted at a new address if
 // this node has no leader, and the old address is silent.
 func (c *claims) judgeEarlierVersion(ctx context.Context, id, addr string) {
-	g := c.group
-	member, ok := g.members.find(id)
-	if !ok || g.address(member) == addr {
+	member, ok := c.members.find(id)
+	if !ok || c.members.address(member) == addr {
 		return
 	}
 	c.judge(ctx, id, fence.Claim{Addr: addr, Newcomer: true, Vacated: []string{string(member.Address)}})
@@ -122,18 +140,17 @@ func (c *claims) noteClaim(id string, claim fence.Claim) {
 
 // facts returns what this node knows about a member and about itself.
 func (c *claims) facts(member raft.Server) fence.Case {
-	g := c.group
-	facts := fence.Case{Current: g.address(member), Applied: g.progress.Index(), HasLeader: c.hadLeaderRecently()}
-	facts.Last.Index, facts.Last.Term = g.stores.LastEntry(g.state.Raft())
+	facts := fence.Case{Current: c.members.address(member), Applied: c.progress.Index(), HasLeader: c.hadLeaderRecently()}
+	facts.Last.Index, facts.Last.Term = c.stores.LastEntry(c.state.Raft())
 	if !isPlaceholder(member) {
 		facts.Listed = string(member.Address)
-		facts.Committed = g.members.isCommitted(member)
+		facts.Committed = c.members.isCommitted(member)
 	}
-	c.noteClaim(g.node.id, g.claimant.claim())
+	c.noteClaim(c.self.ID, c.claimant.claim())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	facts.LeaderReported = c.leaderReported
-	for _, voter := range g.members.voters() {
+	for _, voter := range c.members.voters() {
 		facts.Voters++
 		if at, ok := c.copies[string(voter.ID)]; ok && time.Since(at) < claimMemory {
 			facts.Copies++
@@ -143,12 +160,12 @@ func (c *claims) facts(member raft.Server) fence.Case {
 }
 
 // probeIncumbent finds out what answers at the address of a member, whose place a process wants. claimed is that process's address.
-func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
-	addr := g.address(member)
+func (c *claims) probeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
+	addr := c.members.address(member)
 	if addr == placeholderAddr(member) || seeded.Bug == seeded.CopiedMember {
 		return fence.Silent
 	}
-	there, _ := g.node.peerAt(ctx, addr)
+	there, _ := peerAt(ctx, c.link, addr)
 	if there.ID != string(member.ID) {
 		return fence.Silent
 	}
@@ -157,15 +174,8 @@ func (g *group) probeIncumbent(ctx context.Context, member raft.Server, claimed 
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	if status, err := g.peers.request(ctx, member); err == nil && status.LeaderID != "" {
+	if status, err := c.peers.request(ctx, member); err == nil && status.LeaderID != "" {
 		return fence.Following
 	}
 	return fence.Running
-}
-
-// peerAt returns the process that listens at a cluster address. After an error the Peer is zero.
-func (n *Node) peerAt(ctx context.Context, addr string) (link.Peer, error) {
-	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
-	defer cancel()
-	return n.link.PeerAt(ctx, addr)
 }

@@ -17,24 +17,23 @@ import (
 // clockInterval is how often each node compares the members' clocks. After a change of the membership it does so more often.
 const clockInterval = 5 * time.Second
 
-// Clocks says which clocks differ, as of this node's last comparison.
-type Clocks struct {
-	// Offset is by how much this node's wall clock is ahead of the median of the other members' clocks; negative if it is behind.
-	Offset time.Duration
-	// LogOffset is by how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
-	// among the groups that this node leads.
+// A clockComparison is the result of comparing the members' clocks. cluster.Clocks documents the fields.
+type clockComparison struct {
+	Offset    time.Duration
 	LogOffset time.Duration
-	// Wrong names the members whose clocks are more than a second from the median of the others, by their addresses for clients.
-	// Commas separate them.
-	Wrong string
+	Wrong     string
 }
 
 // clockMonitor compares the members' clocks regularly, so that the node knows the time when it becomes a leader. It logs one warning
 // when a clock or a group's time is wrong, and one line when it is right again. It belongs to group 0.
 type clockMonitor struct {
-	group  *group
+	group  *clockGroup // group 0
+	clocks *memberClocks
+	names  *names
+	tick   time.Duration // how often startIfDue is called
+
 	busy   atomic.Bool // a comparison is running
-	result atomic.Pointer[Clocks]
+	result atomic.Pointer[clockComparison]
 
 	// Only housekeeping uses these.
 	members int           // their number at the last comparison
@@ -46,25 +45,29 @@ type clockMonitor struct {
 	wrongGroups map[int]bool
 }
 
-// newClockMonitor returns nil for a data group.
-func newClockMonitor(g *group) *clockMonitor {
-	if g.number != 0 {
-		return nil
-	}
-	m := &clockMonitor{group: g, wrongClocks: map[raft.ServerID]string{}}
-	m.result.Store(&Clocks{})
+// newClockMonitor returns the clockMonitor of a node. root is group 0, and tick is how often the caller calls startIfDue.
+func newClockMonitor(c *memberClocks, root *clockGroup, names *names, tick time.Duration) *clockMonitor {
+	m := &clockMonitor{group: root, clocks: c, names: names, tick: tick, wrongClocks: map[raft.ServerID]string{}}
+	m.result.Store(&clockComparison{})
 	return m
 }
+
+// lastResult returns the result of the last comparison.
+func (m *clockMonitor) lastResult() clockComparison { return *m.result.Load() }
+
+// tryBegin reserves the right to call compare. It returns false if another comparison is running.
+func (m *clockMonitor) tryBegin() bool { return m.busy.CompareAndSwap(false, true) }
 
 // startIfDue begins a comparison if one is due. It does not wait.
 func (m *clockMonitor) startIfDue(now time.Time) {
 	if members := len(m.group.members.all()); members != m.members {
 		m.members, m.pause = members, 0 // a new member may not answer yet, so the pauses grow from here
 	}
-	if now.Sub(m.last) < m.pause || !m.busy.CompareAndSwap(false, true) {
+	if now.Sub(m.last) < m.pause || !m.tryBegin() {
 		return
 	}
-	m.last, m.pause = now, min(2*m.pause+housekeepingInterval/2, clockInterval)
+	m.last = now
+	m.pause = min(2*m.pause+m.tick/2, clockInterval)
 	m.group.tasks.SpawnChild(func() {
 		defer m.busy.Store(false)
 		m.compare()
@@ -75,8 +78,8 @@ func (m *clockMonitor) startIfDue(now time.Time) {
 func (m *clockMonitor) compare() {
 	g := m.group
 	members := g.members.all()
-	r := g.node.clocks.ask(g, g, len(members), nil)
-	g.node.clocks.storeAheadUntil(r)
+	r := m.clocks.ask(g, g, len(members), nil)
+	m.clocks.storeAheadUntil(r)
 	maps.DeleteFunc(m.wrongClocks, func(id raft.ServerID, _ string) bool {
 		_, stays := findServer(members, id)
 		return !stays
@@ -89,7 +92,7 @@ func (m *clockMonitor) compare() {
 	if len(members) == 1 {
 		clear(m.wrongClocks)
 	}
-	m.result.Store(&Clocks{
+	m.result.Store(&clockComparison{
 		Offset:    clocks.AheadOfOthers(r.readings, 0),
 		LogOffset: m.checkGroups(),
 		Wrong:     strings.Join(slices.Sorted(maps.Values(m.wrongClocks)), ","),
@@ -99,42 +102,42 @@ func (m *clockMonitor) compare() {
 // checkClock logs whether the clock of a member has become wrong or right.
 func (m *clockMonitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
-	name := g.names.of(member)
+	name := m.names.of(member)
 	_, was := m.wrongClocks[member.ID]
 	switch is := isFarOff(ahead, was); {
 	case is && !was:
 		g.log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
-			g.reporter.subject(member, name), describeOffset(ahead)))
+			m.names.subject(member, name), describeOffset(ahead)))
 		fallthrough
 	case is:
 		m.wrongClocks[member.ID] = name
 	case was:
-		g.log.Info("the clock of " + g.reporter.subject(member, name) + " agrees with the other nodes' clocks again")
+		g.log.Info("the clock of " + m.names.subject(member, name) + " agrees with the other nodes' clocks again")
 		delete(m.wrongClocks, member.ID)
 	}
 }
 
-// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns Clocks.LogOffset.
+// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns clockComparison.LogOffset.
 func (m *clockMonitor) checkGroups() (largest time.Duration) {
 	before := m.wrongGroups
 	m.wrongGroups = map[int]bool{}
-	for _, g := range m.group.node.groups() {
+	for _, g := range m.clocks.groups() {
 		l := g.state.Leadership()
 		if l == nil {
 			continue
 		}
-		g.proposer.Notify() // so that the time of an idle log follows the clocks too
+		g.wakeProposer() // so that the time of an idle log follows the clocks too
 		ahead := l.Offset()
 		if ahead.Abs() > largest.Abs() {
 			largest = ahead
 		}
-		subject := "the time in the log" + event.Of(g.number)
-		m.wrongGroups[g.number] = isFarOff(ahead, before[g.number])
+		subject := "the time in the log" + event.Of(g.self.Group)
+		m.wrongGroups[g.self.Group] = isFarOff(ahead, before[g.self.Group])
 		switch {
-		case m.wrongGroups[g.number] && !before[g.number]:
+		case m.wrongGroups[g.self.Group] && !before[g.self.Group]:
 			g.log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
 				"it approaches them by a second every ten seconds")
-		case before[g.number] && !m.wrongGroups[g.number]:
+		case before[g.self.Group] && !m.wrongGroups[g.self.Group]:
 			g.log.Info(subject + " agrees with the nodes' clocks again")
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
@@ -18,8 +20,11 @@ import (
 //
 // Its goroutine runs only while there are queries.
 type coalescer struct {
-	group *group
-	query func(ctx context.Context) (index uint64, err error)
+	tasks     *tasks.Set
+	state     *raftstate.State
+	now       func() time.Duration // the lease clock
+	roundTrip *atomic.Int64        // see reads.setRoundTrip
+	query     func(ctx context.Context) (index uint64, err error)
 
 	inFlight atomic.Int32 // queries that run does not wait for
 
@@ -52,12 +57,12 @@ func (c *coalescer) join(ctx context.Context) (*sharedQuery, error) {
 	}
 	mine := c.next
 	if !c.running {
-		c.running = c.group.tasks.Spawn(c.run)
+		c.running = c.tasks.Spawn(c.run)
 	}
 	running := c.running
 	c.mu.Unlock()
 	if !running { // the group stops
-		return nil, c.group.state.NotLeader()
+		return nil, c.state.NotLeader()
 	}
 	select {
 	case <-mine.done:
@@ -78,13 +83,13 @@ func (c *coalescer) run() {
 		if current == nil {
 			return
 		}
-		spacing := time.Duration(c.group.reads.roundTrip.Load()) / queriesPerRoundTrip
+		spacing := time.Duration(c.roundTrip.Load()) / queriesPerRoundTrip
 		if spacing == 0 || c.inFlight.Load() >= maxQueries-1 {
 			c.answer(current)
 			continue
 		}
 		c.inFlight.Add(1)
-		c.group.tasks.SpawnChild(func() {
+		c.tasks.SpawnChild(func() {
 			defer c.inFlight.Add(-1)
 			c.answer(current)
 		})
@@ -95,7 +100,7 @@ func (c *coalescer) run() {
 // answer makes one query.
 func (c *coalescer) answer(q *sharedQuery) {
 	defer close(q.done)
-	defer panics.Catch(c.group.node.fatal, &q.err)
-	q.asked = c.group.options.LeaseClock()
-	q.index, q.err = c.query(c.group.tasks.Context())
+	defer panics.Catch(c.tasks.OnPanic, &q.err)
+	q.asked = c.now()
+	q.index, q.err = c.query(c.tasks.Context())
 }

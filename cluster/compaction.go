@@ -15,27 +15,21 @@ const (
 
 // snapshotBytes returns how many bytes of the log may be written before the next snapshot.
 func (s *snapshotter) snapshotBytes() int64 {
-	n := s.group.node
-	if limit := n.logLimit(); limit > 0 {
-		return min(n.options.SnapshotBytes, limit/logShares*logShare)
+	if limit := s.logLimit(); limit > 0 {
+		return min(s.maxBytes, limit/logShares*logShare)
 	}
-	// The parts of unfinished commands do not count: a snapshot would only write them once more.
-	if m, ok := s.group.options.Machine.(interface{ UploadedBytes() int64 }); ok {
-		return n.options.SnapshotBytes + m.UploadedBytes()
+	// The parts of unfinished uploads do not count: a snapshot would only write them again.
+	if s.uploadedBytes != nil {
+		return s.maxBytes + s.uploadedBytes()
 	}
-	return n.options.SnapshotBytes
+	return s.maxBytes
 }
-
-// KeepLog sets about how many bytes of each group's log stay behind a snapshot, for nodes that come back. If twice the size of
-// the snapshot is more, that much stays. LimitLog and a disk that gets full may leave less.
-func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 
 // trailingTarget returns how many bytes of the log are to stay behind a snapshot: what KeepLog has set, or twice what it would
 // cost to send the snapshot, within the log's limit.
 func (s *snapshotter) trailingTarget() int64 {
-	g := s.group
-	keep := max(g.node.trailing.Load(), 2*g.stores.Snapshots.Newest().Size)
-	if limit := g.node.logLimit(); limit > 0 {
+	keep := max(s.keepLog(), 2*s.stores.Snapshots.Newest().Size)
+	if limit := s.logLimit(); limit > 0 {
 		keep = min(keep, limit/logShares*logShare)
 	}
 	return keep
@@ -44,16 +38,16 @@ func (s *snapshotter) trailingTarget() int64 {
 // trailingBytes returns how many bytes of the log stay behind a snapshot. When space is short it is less than trailingTarget: a
 // quarter of what would be free beyond the reserve without any log.
 func (s *snapshotter) trailingBytes() int64 {
-	target, spare := s.trailingTarget(), s.group.space.usage.Load().Spare()
+	target, spare := s.trailingTarget(), s.space.lastUsage().Spare()
 	if spare/2 >= target {
 		return target // there is plenty of space: avoid Size, which reads the log's directory
 	}
-	return min(target, max(0, (2*spare+s.group.stores.Log.Size())/4))
+	return min(target, max(0, (2*spare+s.stores.Log.Size())/4))
 }
 
 // maxLog returns about how large the log gets.
 func (s *snapshotter) maxLog() int64 {
-	if limit := s.group.node.logLimit(); limit > 0 {
+	if limit := s.logLimit(); limit > 0 {
 		return limit
 	}
 	return s.snapshotBytes() + s.trailingTarget()
@@ -61,7 +55,7 @@ func (s *snapshotter) maxLog() int64 {
 
 // bytesLeft returns how many bytes the next snapshot will take, without those that were written already if one is being taken.
 func (s *snapshotter) bytesLeft() int64 {
-	return max(0, s.expectedSize()-s.group.stores.Snapshots.Written())
+	return max(0, s.expectedSize()-s.stores.Snapshots.Written())
 }
 
 // expectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because they
@@ -69,27 +63,18 @@ func (s *snapshotter) bytesLeft() int64 {
 // adds much.
 func (s *snapshotter) expectedSize() int64 {
 	const least = 64 << 10
-	g := s.group
-	size := g.stores.Snapshots.Newest().Size + g.applier.sinceSnapshot.bytes.Load()
-	if g.options.DataBytes != nil {
-		data := g.dataBytes()
-		size = min(data, max(size, g.stores.Snapshots.Newest().Size+data-g.applier.sinceSnapshot.data.Load()))
+	size := s.stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
+	if s.dataBytes != nil {
+		data := s.dataSize()
+		size = min(data, max(size, s.stores.Snapshots.Newest().Size+data-s.sinceSnapshot.data.Load()))
 	}
 	return size + size/8 + least
 }
 
-// dataBytes returns Options.DataBytes, or 0 if that is not set.
-func (g *group) dataBytes() int64 {
-	if g.options.DataBytes == nil {
-		return 0
-	}
-	return g.options.DataBytes()
-}
-
 // lastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. That may be an older one than the
 // newest on disk, if the newest could not be loaded.
-func (g *group) lastSnapshotIndex() uint64 {
-	index, _ := strconv.ParseUint(g.state.Raft().Stats()["last_snapshot_index"], 10, 64) // always a number
+func (s *snapshotter) lastSnapshotIndex() uint64 {
+	index, _ := strconv.ParseUint(s.state.Raft().Stats()["last_snapshot_index"], 10, 64) // always a number
 	return index
 }
 
@@ -98,9 +83,8 @@ func (g *group) lastSnapshotIndex() uint64 {
 //
 // The caller holds inProgress. Otherwise Raft could install a snapshot meanwhile, which changes the log.
 func (s *snapshotter) compact() {
-	g := s.group
-	snapshot := g.lastSnapshotIndex()
-	first, err := g.stores.Log.FirstIndex()
+	snapshot := s.lastSnapshotIndex()
+	first, err := s.stores.Log.FirstIndex()
 	if err != nil || first == 0 || first > snapshot {
 		return
 	}
@@ -111,24 +95,23 @@ func (s *snapshotter) compact() {
 	if err != nil || from <= first {
 		return
 	}
-	g.branch.Compacting(from - 1)
-	g.log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
-	_ = g.stores.Log.DeleteRange(first, from-1)                 // an error ends the node
+	s.onCompact(from - 1)
+	s.log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
+	_ = s.stores.Log.DeleteRange(first, from-1)                 // an error ends the node
 }
 
 // firstToKeep returns the index of the first entry that stays in the log.
 func (s *snapshotter) firstToKeep(snapshot uint64) (uint64, error) {
-	g := s.group
 	if seeded.Bug == seeded.FullDisks {
 		const entries = 1024
-		last, err := g.stores.Log.LastIndex()
+		last, err := s.stores.Log.LastIndex()
 		return min(snapshot, last-min(last, entries)) + 1, err
 	}
 	// Less than a segment is kept only if that was asked for, not because space is short: it frees no space.
-	if wanted := s.trailingTarget(); wanted < g.space.segmentBytes() {
-		return g.stores.Log.FirstEntryToKeep(wanted, snapshot)
+	if wanted := s.trailingTarget(); wanted < s.space.segmentBytes() {
+		return s.stores.Log.FirstEntryToKeep(wanted, snapshot)
 	}
-	return g.stores.Log.FirstToKeep(s.trailingBytes(), snapshot)
+	return s.stores.Log.FirstToKeep(s.trailingBytes(), snapshot)
 }
 
 // compactIfIdle calls compact, unless a snapshot is being taken or installed. A snapshot compacts the log at its end anyway.

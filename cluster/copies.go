@@ -2,12 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
-	"github.com/redraftdb/redraft/cluster/internal/seeded"
-	"github.com/redraftdb/redraft/cluster/link"
 )
 
 // This file keeps a directory from starting when another process is its member. A rejection lasts until an operator lifts it. Otherwise a
@@ -20,7 +17,7 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 		return err
 	}
 	moved := id.ClusterID != "" && id.ClusterAddr != "" && id.ClusterAddr != n.addr
-	if moved && n.hasOriginalAt(ctx, id.ClusterAddr) {
+	if moved && hasOriginalAt(ctx, n.link, id.ClusterAddr) {
 		return n.markRejected(datadir.Place{CopyOf: id.ClusterAddr})
 	}
 	return nil
@@ -47,17 +44,6 @@ func (n *Node) detectEarlyCopy(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// hasOriginalAt reports whether another process with this node's ID answers at a cluster address.
-func (n *Node) hasOriginalAt(ctx context.Context, addr string) bool {
-	_, err := n.peerAt(ctx, addr)
-	return isOriginal(err)
-}
-
-// isOriginal reports whether an error of peerAt means that another process with this node's ID has answered.
-func isOriginal(err error) bool {
-	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && seeded.Bug != seeded.CopiedMember
 }
 
 // markRejected saves a Place with CopyOf or ReplacedBy, and returns the error with which this node has to stop.

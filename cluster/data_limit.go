@@ -13,7 +13,7 @@ func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 	}
 	for _, v := range g.members.voters() {
 		s, ok := g.peers.last(string(v.ID))
-		if !ok || v.ID == n.raftID() || time.Since(s.requestedAt) > maxReportAge {
+		if !ok || v.ID == n.raftID() || time.Since(s.requestedAt) > maxStatusAge {
 			continue
 		}
 		if s.DataLimit > 0 && (bytes == 0 || s.DataLimit < bytes) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
@@ -208,4 +209,23 @@ func (n *Node) StoredGroups() []int {
 		n.log.Warn("the directories of the data groups cannot be listed", "error", err)
 	}
 	return numbers
+}
+
+// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
+func (b *groupBase) saveSkipEntries() error {
+	names, err := skipEntriesOf(b.number, b.options.SkipEntries)
+	if err != nil {
+		return err
+	}
+	known := b.dir.Identity().SkipEntries
+	all := slices.Clip(known)
+	for _, name := range names {
+		if !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	if len(all) == len(known) {
+		return nil
+	}
+	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
 }

@@ -61,36 +61,3 @@ func (g *group) askIfRemoved(ctx context.Context) {
 		g.members.markRemoved()
 	}
 }
-
-// admit returns an error unless the node of a request may join now.
-func (g memberRequests) admit(ctx context.Context, request *join.Request) error {
-	if g.number == 0 {
-		if err := g.options.Admit(ctx, request.Client); err != nil {
-			return err
-		}
-		return g.checkSettings(request)
-	}
-	if err := g.checkRootAddress(request.ID, request.Addr); err != nil {
-		return err
-	}
-	if g.admits != nil {
-		if err := g.admits(request.ID); err != nil {
-			return err
-		}
-	}
-	return g.adoptAddress(ctx, request)
-}
-
-// adoptAddress lets a node join a data group at the address that it has in group 0. If it is a member at another address, that is changed.
-// If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
-func (g memberRequests) adoptAddress(ctx context.Context, request *join.Request) error {
-	if _, member := g.members.find(request.ID); member {
-		return g.changes.changeAddress(ctx, request.ID, request.Addr)
-	}
-	g.changes.mu.Lock()
-	defer g.changes.mu.Unlock()
-	if other, taken := g.members.at(request.Addr); taken && string(other.ID) != request.ID {
-		return g.changes.displace(ctx, other)
-	}
-	return nil
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -32,7 +33,7 @@ func TestSkippedEntryOfDataGroup(t *testing.T) {
 		}
 		l, _, err := n.groups()[1].stores.Log.LastCommand()
 		check(t, err)
-		name := n.groups()[1].qualified(entry.Name(l.Index, l.Data))
+		name := n.groups()[1].skipper.qualified(entry.Name(l.Index, l.Data))
 		n.kill()
 		c.restart(n, skip(name))
 		g.mustOpen(n, false)
@@ -93,11 +94,11 @@ func TestOldRemovalIsIgnored(t *testing.T) {
 					id.Confirmed.Index = 1
 				}
 			}))
-			m := &membership{state: g.state, dir: g.dir, number: 1, self: "another", log: g.log}
-			m.wasMember.Store(true)
+			m := &membership{self: protocol.Self{ID: "another", Group: 1}, state: g.state, dir: g.dir, log: g.log}
+			m.applied(raft.Configuration{Servers: []raft.Server{{ID: "another"}}})
 			m.applied(raft.Configuration{Servers: m.all()})
-			if m.removed.Load() != caughtUp {
-				t.Errorf("caught up: %v, removed: %v", caughtUp, m.removed.Load())
+			if m.wasRemoved() != caughtUp {
+				t.Errorf("caught up: %v, removed: %v", caughtUp, m.wasRemoved())
 			}
 		}
 	})

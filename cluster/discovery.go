@@ -58,7 +58,7 @@ func (n *Node) ownReport() ([]byte, error) {
 			}
 		}
 	}
-	if g, err := n.group(0); err == nil && !g.members.removed.Load() {
+	if g, err := n.group(0); err == nil && !g.members.wasRemoved() {
 		_, leader := g.state.Leader()
 		r.Leads = n.Leads(0)
 		r.KnowsLeader = r.Leads || leader != "" && leader != n.id

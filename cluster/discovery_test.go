@@ -279,7 +279,7 @@ func TestDiscoveryScalingUpDuringRestart(t *testing.T) {
 		f.end(slow)
 		fresh := f.opened(f.launch(func(o *Options) { o.Listen = slow.Addr() }))
 		redistest.Eventually(t, "the new node to ask for its vote", func() bool {
-			for _, m := range f.leader().groups()[0].replacer.members() {
+			for _, m := range f.leader().groups()[0].replacer.assess() {
 				if m.Candidate {
 					return true
 				}

@@ -236,7 +236,7 @@ func TestDiskHangsInIdentity(test *testing.T) {
 	if err := old.AddMember(testContext(t), 0, "x", "127.0.0.1:1"); err != nil { // this makes the node write node.json
 		t.Fatal(err)
 	}
-	redistest.Eventually(t, "node.json to be written", func() bool { return old.groups()[0].members.saving.Load() })
+	redistest.Eventually(t, "node.json to be written", func() bool { return old.groups()[0].members.isSaving() })
 	disks[old].Hang()
 	go func() { _, _ = old.Propose(testContext(t), 0, [][]byte{[]byte("a=2")}, nil) }()
 	redistest.Eventually(t, "the node to report a fatal error", func() bool { return len(old.fatalErrors()) > 0 })

@@ -17,7 +17,7 @@ import (
 const divergedFile = "DIVERGED"
 
 // newBranchGuard returns the Guard of a group whose stores are open.
-func newBranchGuard(g *group) *branch.Guard {
+func (g *group) newBranchGuard() *branch.Guard {
 	return branch.New(branch.Options{
 		Disk: g.options.Disk,
 		Dir:  g.dir.Stores(),
@@ -36,7 +36,7 @@ func newBranchGuard(g *group) *branch.Guard {
 func (g *group) stopAsDiverged(why error) {
 	n := g.node
 	g.gate.Close()
-	g.applier.stopped.Store(true)
+	g.applier.stop()
 	reason := fmt.Sprintf("in group %d, %v", g.number, why)
 	if err := n.options.Disk.WriteFile(n.divergedPath(), []byte(reason)); err != nil {
 		n.log.Warn("this node cannot record why it stops, so the leader may overwrite its data at the next start", "error", err)

@@ -20,10 +20,7 @@ func (e *restartNeeded) StartAgain() bool { return true }
 // AtOnce reports whether the node may be started again at once, however short it has run, because the error cannot come back.
 func (e *restartNeeded) AtOnce() bool { return e.immediately }
 
-var (
-	errSkipped       = errors.New("the entry was left out, as the operators wanted")
-	errTransferStuck = errors.New("raft never ends a transfer of the leadership")
-)
+var errTransferStuck = errors.New("raft never ends a transfer of the leadership")
 
 // errIdentityMissing follows "directory PATH", like the errors of package datadir.
 var errIdentityMissing = errors.New("has a log, but its node.json is missing: put that file back, start with the --node-id that " +
@@ -37,18 +34,3 @@ var (
 
 // errDiverged stops a node whose log has branched off from the leader's; see package branch.
 var errDiverged = errors.New("this node's data has diverged from the leader's")
-
-// Reasons why a change of the membership is refused.
-var (
-	errMemberID       = errors.New("this id is in use by a node at another address")
-	errMemberAddr     = errors.New("this address is in use by a node with another id")
-	errMemberRunning  = errors.New("a node with this id is already running, at")
-	errMemberLast     = errors.New("the last voter can be neither removed nor demoted")
-	errNoMajorityLeft = errors.New("too few of the remaining voters are up and have caught up, and the cluster could not go on: start them, or first remove those that are gone for good")
-	errTargetNotVoter = errors.New("leadership can only be transferred to a voter")
-	errTargetBehind   = errors.New("the last transfer of the leadership has failed, and the target has not caught up since")
-	errAlreadyLeader  = errors.New("this node is the leader already")
-	errMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")
-	errNoOtherVoter   = errors.New("there is no other voter to transfer the leadership to")
-	errLeaderChanged  = errors.New("leadership has changed meanwhile")
-)

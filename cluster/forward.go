@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -66,18 +65,11 @@ func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, fra
 	return b[1:], nil
 }
 
-// requestHead is the number of bytes that precede the frame in the body of protocol.CallRequest.
-const requestHead = 3 * 8
-
 // handleRequest answers protocol.CallRequest.
 func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]byte, error) {
-	if len(body) < requestHead {
-		return nil, protocol.ErrMalformed
-	}
-	id := proposal.RequestID{
-		Term:        binary.BigEndian.Uint64(body),
-		Incarnation: binary.BigEndian.Uint64(body[8:]),
-		Number:      binary.BigEndian.Uint64(body[16:]),
+	id, frame, err := decodeRequest(body)
+	if err != nil {
+		return nil, err
 	}
 	l := g.state.Leadership()
 	if l == nil || g.options.HandleForward == nil {
@@ -92,7 +84,7 @@ func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]
 	}
 	taken := false
 	// Use the group's context, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
-	answer := g.options.HandleForward(proposal.WithRequest(g.tasks.Context(), id, &taken), g.number, from, body[requestHead:])
+	answer := g.options.HandleForward(proposal.WithRequest(g.tasks.Context(), id, &taken), g.number, from, frame)
 	if answer != nil && (taken || g.proposer.Refuse(id)) {
 		return append([]byte{protocol.ReplyOK}, answer...), nil
 	}

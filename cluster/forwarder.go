@@ -7,9 +7,12 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/transport"
 )
 
 const (
@@ -26,6 +29,21 @@ var (
 	errWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
 )
 
+// A forwardRoute is the way to the leader of one group. All forwarders of a node share it.
+type forwardRoute struct {
+	self      protocol.Self
+	tasks     *tasks.Set
+	state     *raftstate.State
+	proposer  *proposal.Proposer
+	transport *transport.Transport
+	link      *link.Link
+
+	// knowsRequests reports whether the feature level lets a frame be sent as a request, which may be retried.
+	knowsRequests func() bool
+	// sendOnce sends a frame that is not a request to the node with the given ID and address, which may be this node.
+	sendOnce func(ctx context.Context, group int, id, addr string, frame []byte) ([]byte, error)
+}
+
 // forwarder sends the frames of a Submission to the leader, one at a time. start sends the first copy of a request if there is a
 // connection. Everything else is left to wait: it dials, and sends further copies until an answer or this node's log tells the outcome.
 //
@@ -35,7 +53,7 @@ type forwarder struct {
 	onAnswer func([]byte, error) // the method answered, allocated once
 	results  chan sendResult     // of call; it has room for one
 
-	group    *group
+	route    *forwardRoute
 	id, addr string // of the leader; empty if none is known
 	to       string // link.To(id, addr)
 
@@ -54,6 +72,7 @@ type sendResult struct {
 	err    error
 }
 
+// newForwarder returns an idle forwarder. It calls ready whenever wait has the outcome or has work to do.
 func newForwarder(ready func()) *forwarder {
 	f := &forwarder{ready: ready, results: make(chan sendResult, 1)}
 	f.onAnswer = f.answered
@@ -61,19 +80,20 @@ func newForwarder(ready func()) *forwarder {
 }
 
 // start begins to forward a frame. It does not block.
-func (f *forwarder) start(g *group, frame []byte, items int, sinks []any) {
-	term := g.state.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
-	if addr, id := g.state.Leader(); id != f.id || addr != f.addr {
+func (f *forwarder) start(r *forwardRoute, frame []byte, items int, sinks []any) {
+	term := r.state.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
+	if addr, id := r.state.Leader(); id != f.id || addr != f.addr {
 		f.id, f.addr, f.to = id, addr, link.To(id, addr)
 	}
-	f.group, f.copies = g, 0
-	f.identified = f.addr != "" && f.id != g.node.id && g.knowsRequests()
+	f.route = r
+	f.copies = 0
+	f.identified = f.addr != "" && f.id != r.self.ID && r.knowsRequests()
 	if !f.identified {
 		f.frame = frame
 		f.ready()
 		return
 	}
-	f.body = appendRequest(f.body[:0], g.proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
+	f.body = appendRequest(f.body[:0], r.proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
 	if !f.send() {
 		f.ready()
 	}
@@ -87,14 +107,26 @@ func appendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
 	return append(dst, frame...)
 }
 
+// decodeRequest decodes what appendRequest has appended.
+func decodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error) {
+	const head = 3 * 8
+	if len(body) < head {
+		return id, nil, protocol.ErrMalformed
+	}
+	id.Term = binary.BigEndian.Uint64(body)
+	id.Incarnation = binary.BigEndian.Uint64(body[8:])
+	id.Number = binary.BigEndian.Uint64(body[16:])
+	return id, body[head:], nil
+}
+
 // send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group stops.
 func (f *forwarder) send() (ok bool) {
-	if f.group.tasks.Stopping() {
+	if f.route.tasks.Stopping() {
 		return false
 	}
 	f.call.End()
 	f.copies++
-	f.call, ok = f.group.node.link.Start(f.to, protocol.CallRequest, f.group.number, f.body, f.onAnswer)
+	f.call, ok = f.route.link.Start(f.to, protocol.CallRequest, f.route.self.Group, f.body, f.onAnswer)
 	if !ok {
 		f.copies--
 	}
@@ -105,7 +137,7 @@ func (f *forwarder) send() (ok bool) {
 // earlier copy may have been taken, or may still arrive.
 func (f *forwarder) answered(b []byte, err error) {
 	if err == nil {
-		b, err = protocol.LearnCommit(f.group.transport, f.id, f.addr, b)
+		b, err = protocol.LearnCommit(f.route.transport, f.id, f.addr, b)
 	}
 	var r sendResult
 	switch {
@@ -131,10 +163,10 @@ func (f *forwarder) wait(ctx context.Context) (answer []byte, index uint64, err 
 	case f.identified:
 		return f.awaitOutcome(ctx)
 	case f.addr == "":
-		return nil, 0, f.group.state.NotLeader()
+		return nil, 0, f.route.state.NotLeader()
 	}
 	ctx.Done() // Options.HandleForward may block without it
-	answer, err = f.group.node.forwardOnce(ctx, f.group.number, f.id, f.addr, f.frame)
+	answer, err = f.route.sendOnce(ctx, f.route.self.Group, f.id, f.addr, f.frame)
 	return answer, 0, err
 }
 
@@ -148,7 +180,7 @@ func (f *forwarder) end(ctx context.Context) {
 		ctx.Done() // see Submission.Wait
 		f.request.End()
 	}
-	f.group = nil
+	f.route = nil
 	f.frame = nil
 	f.request = proposal.Request{}
 	if cap(f.body) > keptBodyBytes {
@@ -170,9 +202,9 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 			return nil, index, nil
 		case len(f.results) > 0:
 			r = <-f.results
-		case outcome == proposal.NotApplied, f.group.tasks.Stopping() && f.copies == 0:
-			return nil, 0, f.group.state.NotLeader()
-		case f.group.tasks.Stopping():
+		case outcome == proposal.NotApplied, f.route.tasks.Stopping() && f.copies == 0:
+			return nil, 0, f.route.state.NotLeader()
+		case f.route.tasks.Stopping():
 			return f.awaitLastAnswer(ctx)
 		case outcome == proposal.Unknown:
 			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
@@ -187,7 +219,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 				continue
 			case <-changed:
 				continue
-			case <-f.group.tasks.Done():
+			case <-f.route.tasks.Done():
 				continue
 			case <-ctx.Done():
 				return f.giveUp(context.Cause(ctx))
@@ -226,8 +258,9 @@ func (f *forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index u
 // dial returns a channel that tells whether there is a connection to the leader. It tells nothing if the group stops. The dial is a step
 // of its own, because the request may be withdrawn meanwhile.
 func (f *forwarder) dial() <-chan bool {
-	g, to, dialed := f.group, f.to, make(chan bool, 1)
-	g.tasks.Spawn(panics.Reply(dialed, false, func() bool { return g.node.link.Connect(g.tasks.Context(), to, protocol.CallRequest) == nil }))
+	r, to := f.route, f.to
+	dialed := make(chan bool, 1)
+	r.tasks.Spawn(panics.Reply(dialed, false, func() bool { return r.link.Connect(r.tasks.Context(), to, protocol.CallRequest) == nil }))
 	return dialed
 }
 
@@ -235,7 +268,7 @@ func (f *forwarder) dial() <-chan bool {
 func (f *forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	switch withdrawn := connected && isWithdrawn(ctx); {
 	case withdrawn && f.copies == 0:
-		f.results <- sendResult{final: true, err: f.group.state.NotLeader()}
+		f.results <- sendResult{final: true, err: f.route.state.NotLeader()}
 	case withdrawn:
 		f.results <- sendResult{final: true, err: &proposal.UnknownError{Cause: errWithdrawn}}
 	case !connected || !f.send():

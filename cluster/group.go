@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -61,21 +62,22 @@ type group struct {
 
 	leadershipNotices chan bool // from Raft: whether this node leads
 	leaderTime        *raftstate.LeaderTime
+	clock             *clockGroup
 
 	// The other nodes.
-	members    *membership
-	changes    *memberChanges
-	newMembers newMembers
-	replacer   *replacer // nil without Options.Discovery
-	peers      *peers
-	positions  *rollback.Detector
+	members      *membership
+	changes      *memberChanges
+	requests     *memberRequests
+	registration *registration
+	replacer     *replacer // nil without Options.Discovery
+	peers        *peers
+	positions    *rollback.Detector
 
 	// Which process counts as each member.
-	gate     fence.Gate
+	gate     *fence.Gate
 	claimant *claimant
-	claims   *claims
+	judge    *claims
 	search   *memberSearch
-	locks    *memberLocks
 
 	// Writes and reads.
 	proposer *proposal.Proposer
@@ -83,6 +85,7 @@ type group struct {
 	skipper  *entrySkipper
 	progress *raftstate.Progress
 	reads    *reads
+	route    *forwardRoute
 	lease    *lease.Holder
 
 	// What the operator is told.
@@ -92,50 +95,13 @@ type group struct {
 	clockMonitor *clockMonitor // nil in a data group
 
 	// The disk.
+	admission   *diskspace.Admission
+	appliedLog  *appliedLog
 	snapshotter *snapshotter
 	space       *spaceMonitor
 	undo        *groupUndo
 	committed   *committed.Storage // the stores as other nodes' messages see them
 	branch      *branch.Guard
-}
-
-// newGroup returns a group without its stores, its transport and Raft.
-func newGroup(base groupBase) *group {
-	machine := base.options.Machine
-	g := &group{
-		groupBase:         base,
-		machine:           machine,
-		self:              protocol.Self{ID: base.node.id, Addr: base.node.addr, Group: base.number},
-		tasks:             tasks.New(base.node.fatal),
-		state:             raftstate.New(base.node.id),
-		stores:            new(raftstate.Stores),
-		leaderTime:        new(raftstate.LeaderTime),
-		leadershipNotices: make(chan bool, 16),
-	}
-	g.progress = raftstate.NewProgress(g.tasks.Done())
-	g.members = &membership{state: g.state, dir: g.dir, number: g.number, self: g.node.raftID(), log: g.log,
-		gate: &g.gate, rejoins: g.options.Discovery != nil}
-	g.changes = &memberChanges{group: g}
-	g.replacer = newReplacer(g)
-	g.peers = newPeers(g)
-	g.claimant = &claimant{group: g}
-	g.claims = newClaims(g)
-	g.search = &memberSearch{group: g}
-	g.locks = &memberLocks{group: g}
-	g.names = &names{group: g}
-	g.reporter = newReporter(g)
-	g.loads = &loadReporter{group: g}
-	g.clockMonitor = newClockMonitor(g)
-	g.positions = newDetector(g)
-	g.space = newSpaceMonitor(g)
-	g.proposer = newProposer(g)
-	g.reads = newReads(g)
-	g.lease = newLeaseHolder(g)
-	g.snapshotter = newSnapshotter(g)
-	g.undo = newGroupUndo(g)
-	g.skipper = &entrySkipper{group: g}
-	g.applier = &applier{group: g, machine: machine, slow: slowEntry{group: g}}
-	return g
 }
 
 // start starts the group's goroutines.
@@ -148,12 +114,12 @@ func (g *group) start() {
 	g.tasks.Spawn(g.snapshotter.run)
 	g.tasks.Spawn(g.space.run)
 	g.tasks.Spawn(func() { g.undo.Run(g.tasks.Context()) })
-	g.tasks.Spawn(newHousekeeping(g).run)
+	g.tasks.Spawn(g.newHousekeeping().run)
 	if !g.options.leaseClockStops {
 		g.tasks.Spawn(func() { g.lease.Run(g.tasks.Context()) })
 	}
 	g.tasks.Spawn(func() { g.election.run(g.tasks.Context()) })
-	g.tasks.Spawn(registration{g}.run)
+	g.tasks.Spawn(g.registration.run)
 	g.tasks.Spawn(g.search.run)
 	if g.replacer != nil {
 		g.tasks.Spawn(g.replacer.run)
@@ -170,7 +136,7 @@ func (g *group) watchLeadership() {
 		case leads := <-g.leadershipNotices:
 			g.state.EndLeadership()
 			if leads && g.state.Raft().LastIndex() >= g.dir.Identity().Confirmed.Index {
-				g.space.admission.Reset() // of an earlier leadership
+				g.admission.Reset() // of an earlier leadership
 				g.state.BeginLeadership(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()
 				g.space.notify()
@@ -224,7 +190,7 @@ func (g *group) transferBeforeStop(ctx context.Context) {
 // stop stops Raft and the group's goroutines, and closes the stores.
 func (g *group) stop() error {
 	g.proposer.Close()
-	g.changes.closed.Store(true)
+	g.changes.close()
 	g.drain(time.Second)
 	g.tasks.End()
 	down := g.state.Raft().Shutdown()
@@ -237,7 +203,9 @@ func (g *group) stop() error {
 	g.tasks.Wait()
 	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
 	defer g.snapshotter.inProgress.Unlock()
-	g.undo.close()
+	if !g.transport.Silenced() { // otherwise the disk may hang
+		g.undo.close()
+	}
 	return errors.Join(err, g.stores.Close())
 }
 
@@ -245,8 +213,20 @@ func (g *group) stop() error {
 // A node that sends nothing any more does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
-	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.inFlight.Load() > 0 }
+	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.hasInFlight() }
 	for inFlight() && !g.transport.Silenced() && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
+	}
+}
+
+// isAborted reports whether the group has stopped, or is stopping after Abort or a fatal error.
+func (g *group) isAborted() bool {
+	return g.closed.Load() || g.tasks.Stopping() && g.node.hosted.isSilenced()
+}
+
+// tellCommits lets a leader tell its followers about new commits. A group that only replays salvaged entries has no transport.
+func (g *group) tellCommits() {
+	if g.transport != nil {
+		g.transport.TellCommits()
 	}
 }

@@ -14,13 +14,19 @@ import (
 
 // hostedGroups has the groups that run on a node. It lets one OpenGroup or DropGroup at a time work on each number.
 type hostedGroups struct {
-	running atomic.Pointer[[]*group] // replaced under mu, never changed
+	running atomic.Pointer[runningGroups] // replaced under mu, never changed
 
 	mu       sync.Mutex
 	changes  map[int]*groupChange
 	stopped  map[int]time.Time // when a data group was last dropped; this node may have voted in it until then
 	silenced bool              // the node has met a fatal error, or is aborted
 	closed   bool              // the node stops
+}
+
+// runningGroups lists the groups that run. Both slices have the same order.
+type runningGroups struct {
+	groups []*group
+	clocks []*clockGroup
 }
 
 // groupChange is an OpenGroup or a DropGroup that is under way.
@@ -37,9 +43,26 @@ func (h *hostedGroups) init() { h.changes, h.stopped = map[int]*groupChange{}, m
 // all returns the groups that run. It takes no lock.
 func (h *hostedGroups) all() []*group {
 	if p := h.running.Load(); p != nil {
-		return *p
+		return p.groups
 	}
 	return nil
+}
+
+// clockGroups is like all, for package timekeeping.
+func (h *hostedGroups) clockGroups() []*clockGroup {
+	if p := h.running.Load(); p != nil {
+		return p.clocks
+	}
+	return nil
+}
+
+// publish replaces the list of running groups. The caller holds mu.
+func (h *hostedGroups) publish(groups []*group) {
+	r := &runningGroups{groups: groups}
+	for _, g := range groups {
+		r.clocks = append(r.clocks, g.clock)
+	}
+	h.running.Store(r)
 }
 
 // add makes a group known whose Raft has started.
@@ -50,7 +73,7 @@ func (h *hostedGroups) add(g *group) {
 		g.transport.Silence()
 	}
 	groups := append(slices.Clone(h.all()), g)
-	h.running.Store(&groups)
+	h.publish(groups)
 }
 
 // remove undoes add.
@@ -58,7 +81,7 @@ func (h *hostedGroups) remove(g *group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	groups := slices.DeleteFunc(slices.Clone(h.all()), func(other *group) bool { return other == g })
-	h.running.Store(&groups)
+	h.publish(groups)
 }
 
 // silence makes all groups send nothing any more, including those that are added later.

@@ -5,19 +5,25 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/periodic"
 )
 
 // housekeepingInterval is how often housekeeping checks deadlines.
 const housekeepingInterval = 200 * time.Millisecond
 
-// housekeeping is what a group does regularly. It ends proposals that take too long, notices a disk that hangs, requests the status
-// of the other nodes, compares their clocks, and finds out whether this node is still a member.
+// housekeeping runs a group's periodic tasks on one goroutine, and stops the node if its disk hangs.
 type housekeeping struct {
-	group   *group
-	level   levelRaiser
-	outages outages
-	awake   awakeTime
+	tasks       *tasks.Set
+	stores      *raftstate.Stores
+	diskTimeout time.Duration // how long a write may hang
+	fatal       func(error)
+
+	eachRound  func(now time.Time) // called every housekeepingInterval
+	eachSecond func(now time.Time) // called every protocol.StatusInterval
+
+	awake awakeTime
 }
 
 // pauseAfter is the gap between two rounds of housekeeping from which on the process counts as having been paused.
@@ -34,13 +40,8 @@ func (a *awakeTime) tick(now time.Time) {
 	a.last = now
 }
 
-func newHousekeeping(g *group) *housekeeping {
-	return &housekeeping{group: g, level: levelRaiser{group: g}, outages: outages{group: g}}
-}
-
 // run returns when the group stops.
 func (h *housekeeping) run() {
-	g := h.group
 	timer := time.NewTimer(periodic.UntilNextRun(housekeepingInterval))
 	defer timer.Stop()
 	var lastStatus time.Time
@@ -48,40 +49,26 @@ func (h *housekeeping) run() {
 		select {
 		case <-timer.C:
 			timer.Reset(periodic.UntilNextRun(housekeepingInterval))
-		case <-g.tasks.Done():
+		case <-h.tasks.Done():
 			return
 		}
 		now := time.Now()
-		g.proposer.Expire(now)
-		g.snapshotter.notifyIfDue()
-		g.members.save(g.tasks.SpawnChild)
-		g.transport.CloseStuckPipelines()
-		g.claims.noteLeader()
-		adaptToRoundTrip(g)
-		if g.clockMonitor != nil {
-			g.clockMonitor.startIfDue(now)
-		}
+		h.eachRound(now)
 		h.checkDisk()
 		if now.Sub(lastStatus) >= protocol.StatusInterval-housekeepingInterval/2 { // a timer may fire early
 			lastStatus = now
-			g.peers.requestAll()
-			h.outages.check(now)
-			h.level.check()
-			g.skipper.recheck()
-			g.applier.slow.check(now)
-			g.stores.Log.TrimCache()
+			h.eachSecond(now)
 		}
 	}
 }
 
 // checkDisk stops the node if a write has been hanging for too long while the process was awake.
 func (h *housekeeping) checkDisk() {
-	g := h.group
-	hanging := g.stores.Hanging()
+	hanging := h.stores.Hanging()
 	now := time.Now() // read last, so that tick sees every pause that hanging includes
 	h.awake.tick(now)
-	if min(hanging, now.Sub(h.awake.since)) > g.options.diskTimeout {
-		g.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
+	if min(hanging, now.Sub(h.awake.since)) > h.diskTimeout {
+		h.fatal(fmt.Errorf("a write of the log, a term or a vote has been hanging for %v: the disk does not answer",
 			hanging.Round(time.Millisecond)))
 	}
 }

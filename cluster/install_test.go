@@ -32,7 +32,7 @@ func (n *testNode) compact() error {
 		return err
 	}
 	last, err := g.stores.Log.LastIndex()
-	if to := min(last-min(last, trailingEntries), g.lastSnapshotIndex()); err == nil && first <= to {
+	if to := min(last-min(last, trailingEntries), g.snapshotter.lastSnapshotIndex()); err == nil && first <= to {
 		err = g.stores.Log.DeleteRange(first, to)
 	}
 	return err

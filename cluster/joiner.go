@@ -156,11 +156,12 @@ func (g *group) initialItems() [][]byte {
 	return items
 }
 
-// discardState makes the next start discard the group's state and fetch that of the leader. It returns the error with which this
-// node has to end. storesCreated is the newest Identity.StoresCreated of this node that another node knows, or 0.
-func (g *group) discardState(why string, storesCreated int64) error {
+// discardState stops this node, and makes its next start discard the group's state and fetch the leader's. storesCreated is the newest
+// Identity.StoresCreated of this node that another node knows, or 0.
+func (g *group) discardState(why string, storesCreated int64) {
 	if _, err := g.dir.RecordLoss(why, storesCreated); err != nil {
-		return fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err)
+		g.fatal(fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err))
+		return
 	}
-	return &restartNeeded{cause: errors.New(why), immediately: true}
+	g.fatal(&restartNeeded{cause: errors.New(why), immediately: true})
 }

@@ -31,12 +31,9 @@ func (c *testCluster) leaderWithLease() *testNode {
 // countQueries counts the queries that the leader sends to the voters from now on. No read may be running when it is called.
 func (n *testNode) countQueries() *atomic.Int64 {
 	var count atomic.Int64
-	c := &n.groups()[0].reads.voterQueries
-	redistest.Eventually(n.t, "running queries to complete", func() bool { c.mu.Lock(); defer c.mu.Unlock(); return !c.running })
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	ask := c.query
-	c.query = func(ctx context.Context) (uint64, error) { count.Add(1); return ask(ctx) }
+	r := n.groups()[0].reads
+	redistest.Eventually(n.t, "running queries to complete", func() bool { return !r.isQueryingVoters() })
+	r.observeVoterQueries(func() { count.Add(1) })
 	return &count
 }
 

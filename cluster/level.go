@@ -1,12 +1,14 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
+	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -25,64 +27,75 @@ import (
 //
 // A member that is down keeps the level where it is, until the member returns with the new version or is removed.
 
-// maxStatusAge is how old the status of a member may be in step 2.
-const maxStatusAge = 5 * protocol.StatusInterval
-
 // levelRequests is the feature level from which on nodes know requests (proposal.Request) and entries that name their term.
 const levelRequests = 3
 
-func (g *group) knowsRequests() bool {
-	level, _ := g.machine.FeatureLevels()
+// knowsRequests reports whether m has reached levelRequests.
+func knowsRequests(m Machine) bool {
+	level, _ := m.FeatureLevels()
 	return level >= levelRequests
-}
-
-// newestLevel returns the highest feature level that this node says it knows.
-func (o *Options) newestLevel() uint64 {
-	_, newest := o.Machine.FeatureLevels()
-	return min(newest, cmp.Or(o.MaxFeatureLevel, newest))
 }
 
 // levelRaiser raises the feature level of a group.
 type levelRaiser struct {
-	group   *group
+	machine  Machine
+	self     protocol.Self
+	tasks    *tasks.Set
+	state    *raftstate.State
+	members  *membership
+	peers    *peers
+	proposer *proposal.Proposer
+	log      *slog.Logger
+
+	newestLevel func() uint64             // the highest level that this node says it knows
+	levelItem   func(level uint64) []byte // Options.LevelItem; may be nil
+
 	raising atomic.Bool // a proposal is on its way
 }
 
 // check raises the feature level if this node leads and every member knows a higher one. Housekeeping calls it. Only one proposal
 // is made at a time.
 func (r *levelRaiser) check() {
-	g := r.group
-	l := g.state.Leadership()
-	if l == nil || l.Term() == 0 || g.options.LevelItem == nil {
+	l := r.state.Leadership()
+	if l == nil || l.Term() == 0 || r.levelItem == nil {
 		return
 	}
-	current, _ := g.machine.FeatureLevels()
-	level := min(g.options.newestLevel(), r.commonLevel(time.Now()))
+	current, _ := r.machine.FeatureLevels()
+	level := min(r.newestLevel(), r.commonLevel(time.Now()))
 	if level <= current || !r.raising.CompareAndSwap(false, true) {
 		return
 	}
-	g.tasks.SpawnChild(func() {
+	r.tasks.SpawnChild(func() {
 		defer r.raising.Store(false)
-		ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+		ctx, cancel := context.WithTimeout(r.tasks.Context(), proposal.Timeout)
 		defer cancel()
-		if err := g.proposeItem(ctx, g.options.LevelItem(level)); err != nil {
-			g.log.Warn("the feature level could not be raised, trying again", "level", level, "error", err)
+		if err := r.propose(ctx, level); err != nil {
+			r.log.Warn("the feature level could not be raised, trying again", "level", level, "error", err)
 			return
 		}
-		g.log.Info("the feature level was raised: all nodes run a version that knows it", "level", level)
+		r.log.Info("the feature level was raised: all nodes run a version that knows it", "level", level)
 	})
+}
+
+// propose proposes the item that raises the feature level, if there is one.
+func (r *levelRaiser) propose(ctx context.Context, level uint64) error {
+	item := r.levelItem(level)
+	if item == nil {
+		return nil
+	}
+	_, err := r.proposer.Propose(ctx, [][]byte{item}, nil)
+	return err
 }
 
 // commonLevel returns the highest feature level that all other members know, or 0 if the status of one is older than
 // maxStatusAge.
 func (r *levelRaiser) commonLevel(now time.Time) uint64 {
-	g := r.group
 	common := ^uint64(0)
-	for _, member := range g.members.all() {
-		if member.ID == g.node.raftID() {
+	for _, member := range r.members.all() {
+		if member.ID == r.self.RaftID() {
 			continue
 		}
-		s, ok := g.peers.last(string(member.ID))
+		s, ok := r.peers.last(string(member.ID))
 		if !ok || now.Sub(s.requestedAt) > maxStatusAge {
 			return 0
 		}

@@ -42,7 +42,7 @@ func TestFeatureLevelWaitsForAll(t *testing.T) {
 		})
 		for range 3 {
 			leader.put("a=b")
-			(&levelRaiser{group: leader.groups()[0]}).check()
+			leader.groups()[0].newLevelRaiser().check()
 		}
 		if got := levelOf(leader); got != 0 {
 			t.Fatalf("the cluster has level %d, but a member supports only level 0", got)

@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -18,79 +22,85 @@ import (
 // loadReporter reports the progress of long work: writing, loading, sending and receiving a snapshot, and replaying the log after a
 // start. It reports in the log, and to Options.OnLoad and Options.OnReceive.
 type loadReporter struct {
-	group    *group
+	self     protocol.Self
+	tasks    *tasks.Set
+	state    *raftstate.State
+	stores   *raftstate.Stores
+	progress *raftstate.Progress
+	names    *names
+	log      *slog.Logger
+
+	// These are the functions of cluster.Options with the same names. savedKeys and verifySnapshot may be nil.
+	onLoad, onReceive func(*meter.Meter) (ended func())
+	savedKeys         func() (done, total int64)
+	verifySnapshot    func(io.Reader) error
+	// appliedSinceSnapshot returns how much of the log has been applied since the last snapshot.
+	appliedSinceSnapshot func() (entries uint64, bytes int64)
+
 	failures sync.Map // the ids of the nodes with which the last snapshot transfer has failed; only the first failure is logged
 }
 
 // writing reports how far the Machine is with the snapshot that it writes, until stop is called.
 func (l *loadReporter) writing() (stop func()) {
-	saved := l.group.options.SavedKeys
+	saved := l.savedKeys
 	if saved == nil {
 		return func() {}
 	}
 	return meter.New(0, "keys").Report(func(r meter.Reading) {
-		defer panics.Catch(l.group.node.fatal, nil)
+		defer panics.Catch(l.tasks.OnPanic, nil)
 		r.Done, r.Total = saved()
-		l.group.log.Info("writing a snapshot", "progress", r.String())
+		l.log.Info("writing a snapshot", "progress", r.String())
 	})
 }
 
 // load calls restore with the data of a snapshot, and reports how far it is. about is nil if nothing is known about the snapshot.
 func (l *loadReporter) load(about *raft.SnapshotMeta, data io.Reader, restore func(io.Reader) error) error {
-	g := l.group
 	if about == nil {
 		return restore(data)
 	}
 	m := meter.New(about.Size, meter.Bytes)
-	defer g.options.OnLoad(m)()
-	defer m.Log(g.log, "loading a snapshot")()
+	defer l.onLoad(m)()
+	defer m.Log(l.log, "loading a snapshot")()
 	if err := restore(m.Reader(data)); err != nil {
-		if !g.state.Runs() { // otherwise the error is fatal
-			g.log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", about.ID, "error", err)
+		if !l.state.Runs() { // otherwise the error is fatal
+			l.log.Warn("a snapshot cannot be loaded; this node tries an older one, or its log", "snapshot", about.ID, "error", err)
 		}
 		return err
 	}
 	text := "this node has loaded its snapshot"
-	if g.state.Runs() {
+	if l.state.Runs() {
 		text = "this node has installed the leader's snapshot"
 	}
 	l.logSnapshot(text, about.Index, about.Size, m.At(time.Now()).Elapsed)
 	return nil
 }
 
-// snapshotMeta describes the snapshot that Raft has opened as source. It returns nil if source is not from package snapshots.
-func snapshotMeta(source io.ReadCloser) *raft.SnapshotMeta {
-	if wrapper, ok := source.(raft.ReadCloserWrapper); ok {
-		source = wrapper.WrappedReadCloser()
-	}
-	if described, ok := source.(interface{ Meta() *raft.SnapshotMeta }); ok {
-		return described.Meta()
-	}
-	return nil
+// taken logs that this node has taken a snapshot.
+func (l *loadReporter) taken(index uint64, size int64, took time.Duration) {
+	l.logSnapshot("this node has taken a snapshot", index, size, took)
 }
 
 // logSnapshot logs an event about a snapshot that ends with the entry at index, and has size bytes.
 func (l *loadReporter) logSnapshot(text string, index uint64, size int64, took time.Duration) {
-	l.group.log.Info(fmt.Sprintf("%s (%s, up to entry %d%s)", text, meter.Size(size), index, event.Of(l.group.number)),
+	l.log.Info(fmt.Sprintf("%s (%s, up to entry %d%s)", text, meter.Size(size), index, event.Of(l.self.Group)),
 		event.Snapshot.Attr(), "took", took.Round(time.Millisecond))
 }
 
 // verify calls Options.VerifySnapshot, and logs its progress.
 func (l *loadReporter) verify(data io.Reader) error {
-	g := l.group
-	if g.options.VerifySnapshot == nil {
+	if l.verifySnapshot == nil {
 		return nil
 	}
-	m := meter.New(g.stores.Snapshots.Written(), meter.Bytes)
-	defer m.Log(g.log, "checking the leader's snapshot")()
-	return g.options.VerifySnapshot(m.Reader(data))
+	m := meter.New(l.stores.Snapshots.Written(), meter.Bytes)
+	defer m.Log(l.log, "checking the leader's snapshot")()
+	return l.verifySnapshot(m.Reader(data))
 }
 
 // Sending implements transport.SnapshotObserver.
 func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
-	name := l.group.names.ofID(string(to))
+	name := l.names.ofID(string(to))
 	m := meter.New(request.Size, meter.Bytes)
-	stop := m.Log(l.group.log, "sending a snapshot to "+name)
+	stop := m.Log(l.log, "sending a snapshot to "+name)
 	return m.Reader(data), func(err error) {
 		stop()
 		r := m.At(time.Now())
@@ -107,8 +117,8 @@ func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRe
 // Receiving implements transport.SnapshotObserver.
 func (l *loadReporter) Receiving(request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
 	m := meter.New(request.Size, meter.Bytes)
-	ended := l.group.options.OnReceive(m)
-	stop := m.Log(l.group.log, "receiving the leader's snapshot")
+	ended := l.onReceive(m)
+	stop := m.Log(l.log, "receiving the leader's snapshot")
 	return m.Reader(data), func(err error) {
 		stop()
 		ended()
@@ -123,8 +133,8 @@ func (l *loadReporter) noteResult(other raft.ServerID, err error, warning string
 		return
 	}
 	_, again := l.failures.Swap(other, true)
-	if !again && !l.group.tasks.Stopping() {
-		l.group.log.Warn(warning, "error", err)
+	if !again && !l.tasks.Stopping() {
+		l.log.Warn(warning, "error", err)
 	}
 }
 
@@ -134,28 +144,27 @@ const replayPoll = 100 * time.Millisecond
 // replay reports the progress of replaying the log. from is the last index of the snapshot, and last that of the log, both at the start.
 // Raft applies the entries between them when a leader has said that they are committed. replay returns after that, or when the group stops.
 func (l *loadReporter) replay(from, last uint64) {
-	g := l.group
-	if from >= last || g.progress.Wait(g.tasks.Context(), from+1) != nil {
+	if from >= last || l.progress.Wait(l.tasks.Context(), from+1) != nil {
 		return
 	}
 	m := meter.New(0, meter.Bytes)
 	var counted int64 // what the applier's counter of bytes was at the last poll; each snapshot lowers it
 	poll := func() (goesOn bool) {
-		end := min(last, g.state.Raft().CommitIndex())
-		ctx, cancel := context.WithTimeout(g.tasks.Context(), replayPoll)
+		end := min(last, l.state.Raft().CommitIndex())
+		ctx, cancel := context.WithTimeout(l.tasks.Context(), replayPoll)
 		defer cancel()
-		err := g.progress.Wait(ctx, end)
-		bytes := g.applier.sinceSnapshot.bytes.Load()
+		err := l.progress.Wait(ctx, end)
+		_, bytes := l.appliedSinceSnapshot()
 		m.Add(max(0, bytes-counted))
 		counted = bytes
-		m.Extrapolate(g.progress.Index()-from, end-from)
+		m.Extrapolate(l.progress.Index()-from, end-from)
 		return errors.Is(err, context.DeadlineExceeded)
 	}
 	if !poll() {
 		return
 	}
-	defer g.options.OnLoad(m)()
-	defer m.Log(g.log, "replaying the log")()
+	defer l.onLoad(m)()
+	defer m.Log(l.log, "replaying the log")()
 	for poll() {
 	}
 }

@@ -1,14 +1,12 @@
 package cluster
 
 import (
-	"errors"
 	"io"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
-	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
@@ -124,30 +122,18 @@ func TestReplayIsShown(t *testing.T) {
 	})
 }
 
-// TestFailingTransferIsLoggedOnce: of the failures in a row to send a snapshot to a node, only the first gets a warning.
-func TestFailingTransferIsLoggedOnce(t *testing.T) {
-	t.Parallel()
-	lines := &lineCounter{wanted: "failed"}
-	g := &group{groupBase: groupBase{log: lines.logger()}}
-	g.tasks = tasks.New(nil)
-	defer g.tasks.Cancel()
-	l, full := &loadReporter{group: g}, errors.New("the disk is full")
-	for _, err := range []error{full, full, full, nil, full} {
-		l.noteResult("other", err, "failed")
-	}
-	if got := lines.count.Load(); got != 2 {
-		t.Errorf("there are %d warnings, want 2", got)
-	}
-}
-
 // TestMissingLeaderIsLoggedOnce: a node that has lost the others logs one warning, however long that lasts.
 func TestMissingLeaderIsLoggedOnce(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		lines := &lineCounter{wanted: "reaches no leader"}
 		c := newTestCluster(t, 2, nil)
 		n := c.add(func(o *Options) { o.Log = lines.logger() })
-		o, now := &outages{group: n.groups()[0]}, time.Now()
-		redistest.Eventually(t, "a leader", func() bool { o.check(now); return !o.leader.heard.IsZero() })
+		o := n.groups()[0].newOutages()
+		now := time.Now()
+		redistest.Eventually(t, "a leader", func() bool {
+			o.check(now)
+			return n.Status(0).LeaderID != ""
+		})
 		c.net.cut(n.Addr())
 		redistest.Eventually(t, "the leader to be missed", func() bool { return n.Status(0).LeaderID == "" })
 		n.kill() // so that its own housekeeping logs nothing more

@@ -8,6 +8,8 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -18,8 +20,13 @@ const lockKeyPrefix = "redraft-lock-"
 // memberLocks tells the other members of a group with which directory this node runs, and remembers what they tell. A directory is named by
 // its datadir.Dir.LockID. Package fence says why that is needed.
 type memberLocks struct {
-	group *group
-	told  sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
+	self     protocol.Self
+	tasks    *tasks.Set
+	stores   *raftstate.Stores
+	members  *membership
+	claimant *claimant
+
+	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
 
 	saving waitlock.Mutex // held while a lock ID is compared and saved
 }
@@ -28,24 +35,22 @@ type memberLocks struct {
 // or whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
 // memberSearch.run may call tell.
 func (l *memberLocks) tell() {
-	g := l.group
-	for _, member := range g.members.all() {
-		if member.ID == g.node.raftID() {
+	for _, member := range l.members.all() {
+		if member.ID == l.self.RaftID() {
 			continue
 		}
 		_, told := l.told.LoadOrStore(member.ID, true)
 		if !told {
-			g.tasks.SpawnChild(func() { l.tellMember(member) })
+			l.tasks.SpawnChild(func() { l.tellMember(member) })
 		}
 	}
 }
 
 func (l *memberLocks) tellMember(member raft.Server) {
-	g := l.group
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), searchTimeout)
+	ctx, cancel := context.WithTimeout(l.tasks.Context(), searchTimeout)
 	defer cancel()
 	var response protocol.MemberResponse
-	err := g.sendClaim(ctx, g.locate(member), join.KindCheck, &response)
+	err := l.claimant.sendClaim(ctx, l.members.locate(member), join.KindCheck, &response)
 	if err == nil && response.Lock != "" {
 		l.recordIfUnknown(string(member.ID), response.Lock)
 	}
@@ -56,7 +61,7 @@ func (l *memberLocks) tellMember(member raft.Server) {
 
 // last returns the lock ID with which another member has last run, or "" if that is not known.
 func (l *memberLocks) last(id string) string {
-	lock, _ := l.group.stores.Stable.Get([]byte(lockKeyPrefix + id))
+	lock, _ := l.stores.Stable.Get([]byte(lockKeyPrefix + id))
 	return string(lock)
 }
 
@@ -82,9 +87,9 @@ func (l *memberLocks) recordIfUnknown(id, lock string) {
 // save writes a member's lock ID to the stable store, unless the group is stopping.
 func (l *memberLocks) save(id, lock string) {
 	done := make(chan struct{})
-	spawned := l.group.tasks.Spawn(func() { // so the store stays open meanwhile
+	spawned := l.tasks.Spawn(func() { // so the store stays open meanwhile
 		defer close(done)
-		_ = l.group.stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
+		_ = l.stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
 	})
 	if spawned {
 		<-done

@@ -8,8 +8,6 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
 
-// This file decides whether a group can do without a node. It has no clock and no network; poll.go asks the voters.
-
 // VoterState is what a voter's answer has shown. Only VoterCurrent counts for a majority.
 type VoterState int
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"io"
+	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
@@ -23,7 +24,7 @@ func (n *Node) Members(number int) []Member {
 		return nil
 	}
 	var out []Member
-	for _, m := range g.located() {
+	for _, m := range g.members.located() {
 		out = append(out, Member{ID: m.ID, Addr: m.Addr, Voter: m.Voter})
 	}
 	return out
@@ -105,4 +106,14 @@ func (n *Node) TakeSnapshot(ctx context.Context, number int) error {
 		return err
 	}
 	return g.snapshotter.take(ctx)
+}
+
+// TakeSnapshotUnless is TakeSnapshot, but it stops writing and returns an error once cancelled is set. The last snapshot and the log then
+// stay as they are.
+func (n *Node) TakeSnapshotUnless(ctx context.Context, number int, cancelled *atomic.Bool) error {
+	g, err := n.group(number)
+	if err != nil {
+		return err
+	}
+	return g.snapshotter.takeUnless(ctx, cancelled)
 }

@@ -4,16 +4,33 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/transport"
 	"github.com/redraftdb/redraft/cluster/waitlock"
+)
+
+// Reasons why a change of the membership is refused.
+var (
+	errMemberID       = errors.New("this id is in use by a node at another address")
+	errMemberAddr     = errors.New("this address is in use by a node with another id")
+	errMemberLast     = errors.New("the last voter can be neither removed nor demoted")
+	errNoMajorityLeft = errors.New("too few of the remaining voters are up and have caught up, and the cluster could not go on: start them, or first remove those that are gone for good")
+	errTargetNotVoter = errors.New("leadership can only be transferred to a voter")
+	errTargetBehind   = errors.New("the last transfer of the leadership has failed, and the target has not caught up since")
+	errAlreadyLeader  = errors.New("this node is the leader already")
+	errNoOtherVoter   = errors.New("there is no other voter to transfer the leadership to")
 )
 
 // memberChanges changes the membership of a group, and transfers its leadership. Only the leader can do either.
@@ -21,8 +38,25 @@ import (
 // The library makes one change at a time. mu is held from the look at the current members to the end of the change that follows
 // from it.
 type memberChanges struct {
-	group *group
-	mu    waitlock.Mutex
+	self             protocol.Self
+	tasks            *tasks.Set
+	state            *raftstate.State
+	members          *membership
+	gate             *fence.Gate
+	proposer         *proposal.Proposer
+	lease            *lease.Holder
+	transport        *transport.Transport
+	poller           *poller
+	log              *slog.Logger
+	heartbeatTimeout time.Duration
+	electionTimeout  time.Duration
+
+	// forgetItem returns the item that removes a node's address for clients from the replicated state, or nil.
+	forgetItem func(id string) []byte
+	// beforePromotion is called before promoteIf gives a new member its vote.
+	beforePromotion func()
+
+	mu waitlock.Mutex
 
 	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
@@ -36,6 +70,12 @@ type transferFailure struct {
 	at   time.Time
 }
 
+// close refuses all further changes and transfers, because the group is stopping.
+func (c *memberChanges) close() { c.closed.Store(true) }
+
+// hasInFlight reports whether Raft is still working on a change or a transfer.
+func (c *memberChanges) hasInFlight() bool { return c.inFlight.Load() > 0 }
+
 // promote gives a member a vote.
 func (c *memberChanges) promote(ctx context.Context, id string) error {
 	c.mu.Lock()
@@ -45,7 +85,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 		return err
 	}
 	if s.Suffrage != raft.Voter {
-		if err := c.checkMajority(ctx, append(c.group.members.voters(), s), id); err != nil {
+		if err := c.checkMajority(ctx, append(c.members.voters(), s), id); err != nil {
 			return err
 		}
 	}
@@ -56,7 +96,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() bool) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, ok := c.group.members.find(id)
+	s, ok := c.members.find(id)
 	if !ok {
 		return false, protocol.ErrMemberUnknown
 	}
@@ -66,7 +106,7 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 	if !ready() {
 		return false, nil
 	}
-	c.group.node.clocks.readBeforePromotion(c.group)
+	c.beforePromotion()
 	if err := c.addVoter(ctx, s); err != nil {
 		return false, err
 	}
@@ -74,7 +114,7 @@ func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() b
 }
 
 func (c *memberChanges) addVoter(ctx context.Context, s raft.Server) error {
-	return c.change(ctx, func() raft.Future { return c.group.state.Raft().AddVoter(s.ID, s.Address, 0, proposal.Timeout) })
+	return c.change(ctx, func() raft.Future { return c.state.Raft().AddVoter(s.ID, s.Address, 0, proposal.Timeout) })
 }
 
 // demote takes a member's vote away.
@@ -85,24 +125,23 @@ func (c *memberChanges) demote(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if c.group.members.isLastVoter(s) {
+	if c.members.isLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, c.group.members.votersWithout(s), ""); err != nil {
+	if err := c.checkMajority(ctx, c.members.votersWithout(s), ""); err != nil {
 		return err
 	}
-	return c.change(ctx, func() raft.Future { return c.group.state.Raft().DemoteVoter(s.ID, 0, proposal.Timeout) })
+	return c.change(ctx, func() raft.Future { return c.state.Raft().DemoteVoter(s.ID, 0, proposal.Timeout) })
 }
 
 // add makes a node a member without a vote, unless it is one already.
 func (c *memberChanges) add(ctx context.Context, id, addr string) error {
-	g := c.group
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g.state.Leadership() == nil {
-		return g.state.NotLeader()
+	if c.state.Leadership() == nil {
+		return c.state.NotLeader()
 	}
-	for _, s := range g.members.all() {
+	for _, s := range c.members.all() {
 		switch {
 		case string(s.ID) == id && string(s.Address) == addr:
 			return nil
@@ -113,7 +152,7 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 		}
 	}
 	return c.change(ctx, func() raft.Future {
-		return g.state.Raft().AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, proposal.Timeout)
+		return c.state.Raft().AddNonvoter(raft.ServerID(id), raft.ServerAddress(addr), 0, proposal.Timeout)
 	})
 }
 
@@ -121,111 +160,125 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 // be reached there. If the membership has another member at that address, that one has moved as well, and its address is changed first:
 // the library wants all addresses to be different.
 func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) error {
-	g := c.group
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	member, ok := g.members.find(id)
+	member, ok := c.members.find(id)
 	if !ok {
 		return protocol.ErrMemberUnknown
 	}
 	if string(member.Address) == addr {
 		return nil
 	}
-	if other, taken := g.members.at(addr); taken {
+	if other, taken := c.members.at(addr); taken {
 		if err := c.displace(ctx, other); err != nil {
 			return err
 		}
 	}
-	release := g.gate.Reserve(id, addr)
+	release := c.gate.Reserve(id, addr)
 	defer release()
 	return c.setAddress(context.WithoutCancel(ctx), member, addr) // the reservation must last until Raft has the new address
 }
 
-// displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
-func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
-	g, free := c.group, placeholderAddr(s)
-	release := g.gate.Reserve(string(s.ID), g.address(s))
-	defer release()
-	g.gate.Accept(string(s.ID), free, g.address(s))
-	return c.setAddress(ctx, s, free)
+// vacate makes sure that no member other than the one with the given ID has an address. Such a member gets a placeholder.
+func (c *memberChanges) vacate(ctx context.Context, addr, id string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if other, taken := c.members.at(addr); taken && string(other.ID) != id {
+		return c.displace(ctx, other)
+	}
+	return nil
 }
 
-// placeholderAddr returns a placeholder for a member whose address now belongs to another member. The membership has the placeholder
-// until the member announces its new address.
-func placeholderAddr(s raft.Server) string { return "moved-" + string(s.ID) + ":0" }
+// displaceIfAt gives a member a placeholder, provided that it is still the member at addr.
+func (c *memberChanges) displaceIfAt(ctx context.Context, member raft.Server, addr string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now, _ := c.members.at(addr); now != member {
+		return errors.New("the membership has changed meanwhile")
+	}
+	return c.displace(ctx, member)
+}
 
-// isPlaceholder reports whether the membership has a placeholder instead of the address of s.
-func isPlaceholder(s raft.Server) bool { return string(s.Address) == placeholderAddr(s) }
+// displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
+func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
+	free := placeholderAddr(s)
+	release := c.gate.Reserve(string(s.ID), c.members.address(s))
+	defer release()
+	c.gate.Accept(string(s.ID), free, c.members.address(s))
+	return c.setAddress(ctx, s, free)
+}
 
 func (c *memberChanges) setAddress(ctx context.Context, s raft.Server, addr string) error {
 	return c.change(ctx, func() raft.Future {
 		if s.Suffrage == raft.Voter {
-			return c.group.state.Raft().AddVoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
+			return c.state.Raft().AddVoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
 		}
-		return c.group.state.Raft().AddNonvoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
+		return c.state.Raft().AddNonvoter(s.ID, raft.ServerAddress(addr), 0, proposal.Timeout)
 	})
 }
 
 // remove removes a member and its address for clients. A leader that removes itself has to remove the address first, because it
 // cannot propose anything afterwards.
 func (c *memberChanges) remove(ctx context.Context, id string) error {
-	g := c.group
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s, err := c.target(id)
 	if err != nil {
 		return err
 	}
-	if g.members.isLastVoter(s) {
+	if c.members.isLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, g.members.votersWithout(s), ""); err != nil {
+	if err := c.checkMajority(ctx, c.members.votersWithout(s), ""); err != nil {
 		return err
 	}
-	self := id == g.node.id
+	self := id == c.self.ID
 	if self {
 		if err := c.removeClientAddr(ctx, id); err != nil {
 			return err
 		}
 	}
-	err = c.change(ctx, func() raft.Future { return g.state.Raft().RemoveServer(s.ID, 0, proposal.Timeout) })
+	err = c.change(ctx, func() raft.Future { return c.state.Raft().RemoveServer(s.ID, 0, proposal.Timeout) })
 	if err != nil || self {
 		return err
 	}
 	if err := c.removeClientAddr(ctx, id); err != nil { // the member is gone all the same, so the caller must not try again
-		g.log.Warn("a node was removed, but its address for clients may still be stored", "node", id, "error", err)
+		c.log.Warn("a node was removed, but its address for clients may still be stored", "node", id, "error", err)
 	}
 	return nil
 }
 
 // removeClientAddr removes a node's address for clients from the replicated state.
 func (c *memberChanges) removeClientAddr(ctx context.Context, id string) error {
-	g := c.group
-	return g.proposeItem(ctx, g.options.ForgetItem(id))
+	item := c.forgetItem(id)
+	if item == nil {
+		return nil
+	}
+	_, err := c.proposer.Propose(ctx, [][]byte{item}, nil)
+	return err
 }
 
 // transfer transfers the leadership to the voter with an id, or, if the id is empty, to the one with the most entries.
 func (c *memberChanges) transfer(ctx context.Context, id string) error {
-	g := c.group
-	if g.state.Leadership() == nil {
-		return g.state.NotLeader()
+	if c.state.Leadership() == nil {
+		return c.state.NotLeader()
 	}
 	if id == "" {
-		if len(g.members.voters()) < 2 {
+		if len(c.members.voters()) < 2 {
 			return errNoOtherVoter
 		}
-		return c.transferLeadership(ctx, g.members.voters(), g.state.Raft().LeadershipTransfer)
+		return c.transferLeadership(ctx, c.members.voters(), c.state.Raft().LeadershipTransfer)
 	}
-	s, ok := g.members.find(id)
+	s, ok := c.members.find(id)
 	switch {
 	case !ok:
 		return protocol.ErrMemberUnknown
-	case id == g.node.id:
+	case id == c.self.ID:
 		return errAlreadyLeader
 	case s.Suffrage != raft.Voter:
 		return errTargetNotVoter
 	}
-	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return g.state.Raft().LeadershipTransferToServer(s.ID, s.Address) })
+	return c.transferLeadership(ctx, []raft.Server{s}, func() raft.Future { return c.state.Raft().LeadershipTransferToServer(s.ID, s.Address) })
 }
 
 // change makes a change of the membership. There is no lease meanwhile.
@@ -234,13 +287,12 @@ func (c *memberChanges) transfer(ctx context.Context, id string) error {
 // it has sent the change, so it can miss the one for the change itself. If that one is needed for a majority, the change is
 // committed with the next entry, which nobody else may propose for a long time.
 func (c *memberChanges) change(ctx context.Context, start func() raft.Future) error {
-	g := c.group
-	g.lease.Pause()
-	time.AfterFunc(g.options.HeartbeatTimeout, func() {
-		g.tasks.Spawn(func() {
-			ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+	c.lease.Pause()
+	time.AfterFunc(c.heartbeatTimeout, func() {
+		c.tasks.Spawn(func() {
+			ctx, cancel := context.WithTimeout(c.tasks.Context(), proposal.Timeout)
 			defer cancel()
-			_, _ = g.proposer.Propose(ctx, nil, nil) // an error means that this node no longer leads, or that there is no majority
+			_, _ = c.proposer.Propose(ctx, nil, nil) // an error means that this node no longer leads, or that there is no majority
 		})
 	})
 	return c.run(ctx, start, func(error) {})
@@ -251,16 +303,15 @@ func (c *memberChanges) change(ctx context.Context, start func() raft.Future) er
 // A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request blocks,
 // and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
 func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
-	g := c.group
-	term := g.state.Raft().CurrentTerm()
+	term := c.state.Raft().CurrentTerm()
 	if failure := c.failedTransfer.Load(); failure != nil && failure.term == term {
 		if err := c.awaitAnyCurrent(ctx, targets, failure.at); err != nil {
 			return err
 		}
 	}
-	g.log.Info("this node transfers its leadership")
-	g.lease.Pause()
-	g.lease.Release(g.tasks.Context())
+	c.log.Info("this node transfers its leadership")
+	c.lease.Pause()
+	c.lease.Release(c.tasks.Context())
 	return c.run(ctx, start, func(err error) {
 		if err != nil && !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 			c.failedTransfer.Store(&transferFailure{term: term, at: time.Now()})
@@ -271,11 +322,10 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 // awaitAnyCurrent waits for up to an election timeout until one of voters, other than this node, has applied the whole log and has accepted
 // a message after failedAt. The whole log is not enough: the library may still be waiting for an answer that was lost.
 func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server, failedAt time.Time) error {
-	g := c.group
-	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.electionTimeout)
 	defer cancel()
 	hasCaughtUp := func(v Voter) bool {
-		return v.ID != g.node.id && v.State == VoterCurrent && g.transport.LastAccepted(raft.ServerID(v.ID)).After(failedAt)
+		return v.ID != c.self.ID && v.State == VoterCurrent && c.transport.LastAccepted(raft.ServerID(v.ID)).After(failedAt)
 	}
 	return c.pollVoters(ctx, voters, func(voters []Voter) error {
 		if slices.ContainsFunc(voters, hasCaughtUp) {
@@ -288,15 +338,14 @@ func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Serve
 // pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of check,
 // unless this node has lost its leadership.
 func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, check func([]Voter) error) error {
-	g := c.group
 	var ids []string
 	for _, v := range voters {
 		ids = append(ids, string(v.ID))
 	}
-	mark := leaderMark{id: g.node.id, term: g.state.Raft().CurrentTerm(), last: g.state.Raft().LastIndex()}
-	err := g.node.pollUntil(ctx, g.number, mark, ids, check)
-	if err != nil && g.state.Leadership() == nil {
-		return g.state.NotLeader()
+	mark := leaderMark{id: c.self.ID, term: c.state.Raft().CurrentTerm(), last: c.state.Raft().LastIndex()}
+	err := c.poller.pollUntil(ctx, c.self.Group, mark, ids, check)
+	if err != nil && c.state.Leadership() == nil {
+		return c.state.NotLeader()
 	}
 	return err
 }
@@ -305,31 +354,30 @@ func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, ch
 // error. The caller has paused the lease. When the library has finished, even if ctx ends before, finished gets its error and the lease is
 // resumed.
 func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finished func(error)) error {
-	g := c.group
-	c.inFlight.Add(1) // before closed is read, so that group.drain sees every change that begins
+	c.inFlight.Add(1) // before closed is read, so that hasInFlight sees every change that begins
 	if c.closed.Load() {
 		c.inFlight.Add(-1)
-		return g.state.NotLeader()
+		return c.state.NotLeader()
 	}
-	future := raftstate.AbandonOnShutdown(g.state, start())
+	future := raftstate.AbandonOnShutdown(c.state, start())
 	result := make(chan error, 1)
-	waiting := g.tasks.Spawn(func() {
+	waiting := c.tasks.Spawn(func() {
 		err := future.Error()
 		finished(err)
-		g.lease.Resume()
+		c.lease.Resume()
 		result <- err
 		c.inFlight.Add(-1)
 	})
 	if !waiting { // the group stops, and needs no lease any more
 		c.inFlight.Add(-1)
-		return g.state.NotLeader()
+		return c.state.NotLeader()
 	}
 	var err error
 	select {
 	case err = <-result:
 	case <-ctx.Done():
 		return &proposal.UnknownError{Cause: context.Cause(ctx)}
-	case <-g.tasks.Done():
+	case <-c.tasks.Done():
 		return &proposal.UnknownError{Cause: proposal.ErrStopping}
 	}
 	switch {
@@ -338,7 +386,7 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 	case errors.Is(err, raft.ErrRaftShutdown):
 		return &proposal.UnknownError{Cause: proposal.ErrStopping}
 	case errors.Is(err, raft.ErrNotLeader):
-		return g.state.NotLeader()
+		return c.state.NotLeader()
 	case errors.Is(err, raft.ErrLeadershipLost):
 		return &proposal.UnknownError{Cause: proposal.ErrLostLeadership}
 	case errors.Is(err, raft.ErrLeadershipTransferInProgress):
@@ -353,11 +401,10 @@ func (c *memberChanges) run(ctx context.Context, start func() raft.Future, finis
 // target returns the member that is to be changed, if this node leads. What another node knows about the membership may
 // be out of date.
 func (c *memberChanges) target(id string) (raft.Server, error) {
-	g := c.group
-	if g.state.Leadership() == nil {
-		return raft.Server{}, g.state.NotLeader()
+	if c.state.Leadership() == nil {
+		return raft.Server{}, c.state.NotLeader()
 	}
-	s, ok := g.members.find(id)
+	s, ok := c.members.find(id)
 	if !ok {
 		return s, protocol.ErrMemberUnknown
 	}
@@ -368,14 +415,13 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 // node, the leader, is about to make. A change takes effect before it is committed, so without a majority it could be neither committed nor
 // undone. The member with the id promoted, if there is one, only has to answer.
 func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
-	g := c.group
 	ctx, cancel := context.WithTimeout(ctx, protocol.StatusInterval)
 	defer cancel()
 	return c.pollVoters(ctx, voters, func(voters []Voter) error {
 		if i := slices.IndexFunc(voters, func(v Voter) bool { return v.ID == promoted && v.State == VoterBehind }); i >= 0 {
 			voters[i].State = VoterCurrent
 		}
-		if err := CheckMajority(g.number, voters, ""); err != nil {
+		if err := CheckMajority(c.self.Group, voters, ""); err != nil {
 			return fmt.Errorf("%w (%w)", errNoMajorityLeft, err)
 		}
 		return nil

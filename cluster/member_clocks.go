@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,7 +14,9 @@ import (
 	"github.com/redraftdb/redraft/cluster/founding"
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -30,7 +33,8 @@ const (
 // memberClocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
 // take their timestamps from it, so a group with one voter is as safe as the cluster. Package clocks has the rules.
 type memberClocks struct {
-	node   *Node
+	clocksConfig
+
 	origin time.Time // where the monotonic clock shows 0
 
 	agreed    atomic.Pointer[clocks.Range]
@@ -40,6 +44,40 @@ type memberClocks struct {
 	members  int        // their number at the last round
 	founders int        // the number of nodes that have founded the cluster with this one, until they are all members
 	steps    clocks.StepDetector
+}
+
+// clocksConfig has what a memberClocks needs. All fields are required.
+type clocksConfig struct {
+	nodeID    raft.ServerID
+	dir       *datadir.Dir
+	log       *slog.Logger
+	wallClock func() time.Time
+
+	// isSpread reports whether the cluster is sharded. Then no log may skip forward.
+	isSpread func() bool
+	// groups returns the groups that run on this node, group 0 first.
+	groups func() []*clockGroup
+	// dialAgain lets the next call to a link address connect at once, even though the last attempt failed.
+	dialAgain func(to string)
+}
+
+// A clockGroup is what this package uses of one Raft group.
+type clockGroup struct {
+	self            protocol.Self
+	tasks           *tasks.Set
+	state           *raftstate.State
+	members         *membership
+	leaderTime      *raftstate.LeaderTime
+	call            protocol.CallFunc
+	log             *slog.Logger
+	electionTimeout time.Duration
+
+	// machineClock returns the timestamp of the last applied entry, or 0.
+	machineClock func() int64
+	// lastApplied returns that timestamp together with the moment when the entry was applied, or nil.
+	lastApplied func() *proposal.Reading
+	// wakeProposer makes a leader adjust the time in its log.
+	wakeProposer func()
 }
 
 // clockRound is the result of asking all members for their clocks.
@@ -78,8 +116,10 @@ func (r *clockRound) hasMostOf(servers []raft.Server) bool {
 	return answered > len(servers)/2
 }
 
-func newMemberClocks(n *Node) *memberClocks {
-	c, unknown := &memberClocks{node: n, origin: time.Now()}, clocks.Unknown()
+// newMemberClocks returns a memberClocks that does not know the time yet.
+func newMemberClocks(config clocksConfig) *memberClocks {
+	c := &memberClocks{clocksConfig: config, origin: time.Now()}
+	unknown := clocks.Unknown()
 	c.agreed.Store(&unknown)
 	return c
 }
@@ -99,7 +139,7 @@ func (c *memberClocks) agreedTime() int64 {
 // Nearest implements proposal.Clocks.
 func (c *memberClocks) Nearest(t time.Duration) time.Duration {
 	if seeded.Bug == seeded.OwnClock {
-		return time.Duration(c.node.options.WallClock().UnixNano())
+		return time.Duration(c.wallClock().UnixNano())
 	}
 	now := c.elapsed()
 	return now + c.agreed.Load().Nearest(t-now)
@@ -110,7 +150,7 @@ func (c *memberClocks) Nearest(t time.Duration) time.Duration {
 // ahead for a moment. Nor may it in a spread cluster, where keys in other groups may have deadlines.
 func (c *memberClocks) SkipTo() time.Duration {
 	now := c.elapsed()
-	if now >= time.Duration(c.skipUntil.Load()) || c.node.options.IsSpread() {
+	if now >= time.Duration(c.skipUntil.Load()) || c.isSpread() {
 		return 0
 	}
 	return now + c.agreed.Load().Earliest
@@ -122,13 +162,13 @@ func (c *memberClocks) allowSkip() { c.skipUntil.Store(int64(c.elapsed() + skipP
 //
 // A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Then
 // start waits for the clocks of most voters of group 0, without which this node serves no client anyway, or for the end of the leadership.
-func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int64 {
-	root := c.node.groups()
+func (c *memberClocks) start(g *clockGroup, l *proposal.Leadership, newest int64) int64 {
+	root := c.groups()
 	if len(root) == 0 {
 		return newest // the node is stopping
 	}
 	if seeded.Bug == seeded.OwnClock && g.members.isOnlyVoter() {
-		return max(newest, g.options.WallClock().UnixMilli())
+		return max(newest, c.wallClock().UnixMilli())
 	}
 	for {
 		r := c.ask(g, root[0], len(g.members.voters())/2+1, l.Ended())
@@ -145,18 +185,18 @@ func (c *memberClocks) start(g *group, l *proposal.Leadership, newest int64) int
 
 // firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and newest is the newest
 // timestamp in the log of g. If the log lags by more than clocks.Tolerance, firstTimestamp allows a skip.
-func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound) int64 {
+func (c *memberClocks) firstTimestamp(g, root *clockGroup, newest int64, r clockRound) int64 {
 	now := c.elapsed()
 	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
 	logged := newest
-	if last := g.applier.lastClock.Load(); last != nil {
+	if last := g.lastApplied(); last != nil {
 		logged = max(logged, last.Now())
 	}
 	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.latestLogTime()))}
 	if newest == 0 { // a new group
-		logs.Own = offset(max(root.machine.Clock(), c.logTime(root)))
+		logs.Own = offset(max(root.machineClock(), c.logTime(root)))
 	}
-	ahead := clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
+	ahead := clocks.AheadUntil(c.dir.Identity().AheadUntil)
 	start := clocks.Start(*c.agreed.Load(), r.readings, offset(ahead.ClockTime(logged)))
 	logs.Stored = offset(ahead.LogTime((now + start).Milliseconds()))
 	first := clocks.Continue(start, logs)
@@ -168,7 +208,7 @@ func (c *memberClocks) firstTimestamp(g, root *group, newest int64, r clockRound
 }
 
 // logTime returns the present time in the log of g, in ms since the epoch, or 0 if this node does not know it.
-func (c *memberClocks) logTime(g *group) int64 {
+func (c *memberClocks) logTime(g *clockGroup) int64 {
 	if l := g.state.Leadership(); l != nil && l.Now() != 0 {
 		return l.Now()
 	}
@@ -180,7 +220,7 @@ func (c *memberClocks) logTime(g *group) int64 {
 
 // latestLogTime returns the latest logTime of this node's groups.
 func (c *memberClocks) latestLogTime() (latest int64) {
-	for _, g := range c.node.groups() {
+	for _, g := range c.groups() {
 		latest = max(latest, c.logTime(g))
 	}
 	return latest
@@ -196,21 +236,21 @@ func (c *memberClocks) storeAheadUntil(r clockRound) {
 		return
 	}
 	until := clocks.NewAheadUntil(log, clock)
-	stored := clocks.AheadUntil(c.node.dir.Identity().AheadUntil)
+	stored := clocks.AheadUntil(c.dir.Identity().AheadUntil)
 	c.mu.Lock()
 	if c.steps.SteppedBack() {
 		until = min(until, stored)
 	}
 	c.mu.Unlock()
 	if !until.Near(stored) {
-		c.node.dir.TrySave(c.node.log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
+		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
 	}
 }
 
 // readBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a log that lags has skipped by the time
 // the cluster has its voters. Later a key may have a deadline, which prevents the skip.
-func (c *memberClocks) readBeforePromotion(g *group) {
-	if g.number == 0 {
+func (c *memberClocks) readBeforePromotion(g *clockGroup) {
+	if g.self.Group == 0 {
 		c.ask(g, g, len(g.members.all()), nil)
 	}
 }
@@ -219,19 +259,19 @@ func (c *memberClocks) readBeforePromotion(g *group) {
 //
 // It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
 // returns after clockGracePeriod.
-func (c *memberClocks) ask(g, root *group, enough int, stop <-chan struct{}) clockRound {
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
+func (c *memberClocks) ask(g, root *clockGroup, enough int, stop <-chan struct{}) clockRound {
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.electionTimeout)
 	defer cancel()
 	members := root.members.all()
 	open := 0
 	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
-		if m.ID != c.node.raftID() {
+		if m.ID != c.nodeID {
 			open++
 			g.tasks.Spawn(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
-	r := clockRound{members: []raft.Server{{ID: c.node.raftID()}}, readings: []clocks.Range{c.readOwn()}}
+	r := clockRound{members: []raft.Server{{ID: c.nodeID}}, readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
 	current := open < len(members) && (open > 0 || root.state.Leadership() != nil)
 	grace := time.After(clockGracePeriod)
@@ -268,15 +308,16 @@ func (c *memberClocks) knows(r clockRound, members int) bool {
 
 func (c *memberClocks) readOwn() clocks.Range {
 	asked := c.elapsed()
-	return clocks.Reading(c.node.options.WallClock().UnixMilli(), asked, c.elapsed())
+	return clocks.Reading(c.wallClock().UnixMilli(), asked, c.elapsed())
 }
 
 // read asks another member for its clock.
-func (c *memberClocks) read(ctx context.Context, root *group, member raft.Server) clockAnswer {
-	asked, addr := c.elapsed(), root.locate(member)
+func (c *memberClocks) read(ctx context.Context, root *clockGroup, member raft.Server) clockAnswer {
+	asked := c.elapsed()
+	addr := root.members.locate(member)
 	b, err := root.call(ctx, addr, protocol.CallStatus, nil)
 	if err != nil {
-		c.node.link.DialAgain(addr) // a more urgent call must not fail because this one has
+		c.dialAgain(addr) // a more urgent call must not fail because this one has
 		return clockAnswer{err: err}
 	}
 	s, err := protocol.DecodeStatus(b)

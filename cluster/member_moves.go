@@ -27,34 +27,34 @@ func (e *originalRuns) Unwrap() error { return errMemberRunning }
 
 // handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node
 // already votes and acknowledges entries. A node of an earlier version does not say which it is.
-func (g memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
+func (r *memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
-	member, ok := g.members.find(request.ID)
+	member, ok := r.members.find(request.ID)
 	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
-	if ok && !mayMove && g.address(member) != request.Addr {
+	if ok && !mayMove && r.members.address(member) != request.Addr {
 		return protocol.ErrFenced
 	}
-	return g.handleMove(ctx, request, response)
+	return r.handleMove(ctx, request, response)
 }
 
 // handleMove gives a member the address in a request, and sets the confirmed entry in response.
-func (g memberRequests) handleMove(ctx context.Context, request *join.Request, response *join.Response) error {
-	if err := g.checkRootAddress(request.ID, request.Addr); err != nil {
+func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, response *join.Response) error {
+	if err := r.members.checkRootAddress(request.ID, request.Addr); err != nil {
 		return err
 	}
-	if err := g.checkReachable(ctx, request); err != nil {
+	if err := r.checkReachable(ctx, request); err != nil {
 		return err
 	}
-	if err := g.checkOriginal(ctx, request); err != nil {
+	if err := r.checkOriginal(ctx, request); err != nil {
 		return err
 	}
-	if err := g.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
+	if err := r.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
 		return err
 	}
-	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {
+	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
-	if member, _ := g.members.find(request.ID); string(member.Address) != request.Addr {
+	if member, _ := r.members.find(request.ID); string(member.Address) != request.Addr {
 		return errors.New("another copy of the node has taken its place meanwhile")
 	}
 	return nil
@@ -62,33 +62,22 @@ func (g memberRequests) handleMove(ctx context.Context, request *join.Request, r
 
 // checkOriginal returns an error unless the member of a request may be fenced. It must be silent, and the group must be able to commit
 // without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
-func (g memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
-	member, ok := g.members.find(request.ID)
+func (r *memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
+	member, ok := r.members.find(request.ID)
 	if !ok {
 		return protocol.ErrMemberUnknown
 	}
-	if request.ID == g.node.id || g.address(member) == request.Addr {
+	if request.ID == r.self.ID || r.members.address(member) == request.Addr {
 		return nil
 	}
-	if incumbent := g.probeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
-		if g.number != 0 { // group 0 has fenced it, so it is about to stop
-			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, g.address(member))
+	if incumbent := r.judge.probeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
+		if r.self.Group != 0 { // group 0 has fenced it, so it is about to stop
+			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.members.address(member))
 		}
-		g.log.Warn("a copy of the data directory of "+g.names.of(member)+" was started, and is refused", event.Membership.Attr(),
+		r.log.Warn("a copy of the data directory of "+r.names.of(member)+" was started, and is refused", event.Membership.Attr(),
 			"copy", request.Name())
-		return &originalRuns{id: request.ID, addr: g.address(member)}
+		return &originalRuns{id: request.ID, addr: r.members.address(member)}
 	}
-	_, err := g.proposer.Propose(ctx, nil, nil)
+	_, err := r.proposer.Propose(ctx, nil, nil)
 	return err
-}
-
-// checkRootAddress returns an error if this is a data group, and group 0 does not have the node with an ID at an address.
-func (g *group) checkRootAddress(id, addr string) error {
-	if g.number == 0 {
-		return nil
-	}
-	if known, ok := g.node.addressOf(id); !ok || known != addr {
-		return fmt.Errorf("the leader does not know node %s as a member of the cluster at %s yet", id, addr)
-	}
-	return nil
 }

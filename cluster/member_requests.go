@@ -5,16 +5,27 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/proposal"
+)
+
+// Reasons why a request is refused.
+var (
+	errMemberRunning  = errors.New("a node with this id is already running, at")
+	errMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")
+	errLeaderChanged  = errors.New("leadership has changed meanwhile")
 )
 
 // maxVoterLag is how many entries a node may be behind when it gets a vote.
@@ -25,10 +36,44 @@ const maxVoterLag = 256
 // A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the
 // meantime. Two checks keep such a request from undoing newer changes: checkReachable and hasNewestMembership. A node that still
 // means its request sends it again.
-type memberRequests struct{ *group }
+type memberRequests struct {
+	self             protocol.Self
+	state            *raftstate.State
+	stores           *raftstate.Stores
+	members          *membership
+	peers            *peers
+	names            *names
+	changes          *memberChanges
+	proposer         *proposal.Proposer
+	judge            *claims
+	search           *memberSearch
+	link             *link.Link
+	log              *slog.Logger
+	heartbeatTimeout time.Duration
+	leaseTimeout     time.Duration
+
+	// replacer is nil unless members that are gone are replaced automatically.
+	replacer *replacer
+
+	clusterID func() string
+	// featureLevels returns the group's feature level, and the newest one that this node knows.
+	featureLevels func() (current, newest uint64)
+	// membershipIndex returns the index of the last change of the membership that was applied since the start, or 0.
+	membershipIndex func() uint64
+
+	// These are the functions of cluster.Options with the same names. checkJoinSettings may be nil.
+	nodeItem          func(id, clientAddr string) []byte
+	mayRemove         func(id string) error
+	checkJoinSettings func(settings []byte) error
+	// admitToCluster and admitToGroup may refuse a node that joins group 0 or a data group. admitToGroup may be nil.
+	admitToCluster func(ctx context.Context, clientAddr string) error
+	admitToGroup   func(id string) error
+
+	newMembers newMembers
+}
 
 // handleCall answers protocol.CallMember.
-func (g memberRequests) handleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
+func (r *memberRequests) handleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
 	var request protocol.MemberRequest
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, err
@@ -36,30 +81,30 @@ func (g memberRequests) handleCall(ctx context.Context, from string, body []byte
 	if request.ID != from {
 		return nil, errors.New("a node can only ask for itself")
 	}
-	return json.Marshal(g.handle(ctx, &request.Request, request.Claim))
+	return json.Marshal(r.handle(ctx, &request.Request, request.Claim))
 }
 
 // handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
-func (g memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
-	response := &protocol.MemberResponse{Response: join.Response{ClusterID: g.node.ClusterID()}}
-	if why := g.incompatibility(request); why != "" {
+func (r *memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
+	response := &protocol.MemberResponse{Response: join.Response{ClusterID: r.clusterID()}}
+	if why := r.incompatibility(request); why != "" {
 		response.Refused, response.Permanent = why, true
 		return response
 	}
 	if request.Kind == join.KindCheck {
 		if claim != nil {
-			g.search.answer(ctx, request.ID, *claim, response)
+			r.search.answer(ctx, request.ID, *claim, response)
 		} else if link.Caller(ctx).Addr == "" {
-			g.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
+			r.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
 		}
-		response.Members = g.located()
-		index, term := g.stores.LastEntry(g.state.Raft())
+		response.Members = r.members.located()
+		index, term := r.stores.LastEntry(r.state.Raft())
 		response.LastIndex, response.LastTerm = &index, term
 		return response
 	}
-	if g.state.Leadership() == nil {
-		addr, id := g.state.Leader()
-		if id == g.node.id {
+	if r.state.Leadership() == nil {
+		addr, id := r.state.Leader()
+		if id == r.self.ID {
 			addr, id = "", ""
 		}
 		response.Leader = &join.Leader{ID: id, Addr: addr}
@@ -68,23 +113,23 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 	var err error
 	switch request.Kind {
 	case join.KindJoin:
-		err = g.admit(ctx, request)
+		err = r.admit(ctx, request)
 		if err == nil {
-			err = g.handleJoin(ctx, request, &response.Response)
+			err = r.handleJoin(ctx, request, &response.Response)
 		}
 	case join.KindRecover:
-		err = g.handleRecover(ctx, request, &response.Response)
+		err = r.handleRecover(ctx, request, &response.Response)
 	case join.KindAnnounce:
-		err = g.handleAnnounce(ctx, request, claim, &response.Response)
+		err = r.handleAnnounce(ctx, request, claim, &response.Response)
 	case join.KindPromote:
-		response.Voter, err = g.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
-			return g.hasNewestMembership(request) && request.Applied+maxVoterLag >= g.state.Raft().CommitIndex() &&
-				g.replacer.mayPromote(ctx, request.ID)
+		response.Voter, err = r.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
+			return r.hasNewestMembership(request) && request.Applied+maxVoterLag >= r.state.Raft().CommitIndex() &&
+				r.replacer.mayPromote(ctx, request.ID)
 		})
 	case join.KindWithdraw:
-		err = g.handleWithdraw(ctx, request)
+		err = r.handleWithdraw(ctx, request)
 	case join.KindRemoved:
-		err = g.handleRemoved(ctx, request, &response.Response)
+		err = r.handleRemoved(ctx, request, &response.Response)
 	default:
 		err = fmt.Errorf(join.UnknownKind+" %q", request.Kind)
 	}
@@ -103,9 +148,9 @@ func (g memberRequests) handle(ctx context.Context, request *join.Request, claim
 }
 
 // incompatibility returns why a node cannot belong to this cluster, or an empty string.
-func (g memberRequests) incompatibility(request *join.Request) string {
-	level, _ := g.machine.FeatureLevels()
-	switch own := g.node.ClusterID(); {
+func (r *memberRequests) incompatibility(request *join.Request) string {
+	level, _ := r.featureLevels()
+	switch own := r.clusterID(); {
 	case request.ClusterID != "" && request.ClusterID != own:
 		return fmt.Sprintf("node %s has the data of cluster %s, this is cluster %s: "+
 			"start it with an empty directory to let it join here", request.Name(), request.ClusterID, own)
@@ -125,31 +170,31 @@ func (g memberRequests) incompatibility(request *join.Request) string {
 
 // handleJoin makes a node a member without a vote. If it is a member already, it has lost everything that it had acknowledged;
 // see package join.
-func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, response *join.Response) error {
-	if isLoopback(g.node.addr) && !isLoopback(request.Addr) {
+func (r *memberRequests) handleJoin(ctx context.Context, request *join.Request, response *join.Response) error {
+	if isLoopback(r.self.Addr) && !isLoopback(request.Addr) {
 		return fmt.Errorf("the other nodes know the leader by the loopback address %s: "+
-			"start it with announce-host first", g.node.addr)
+			"start it with announce-host first", r.self.Addr)
 	}
-	if isLoopback(request.Addr) && !isLoopback(g.node.addr) {
+	if isLoopback(request.Addr) && !isLoopback(r.self.Addr) {
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
 			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
-	o := g.options
-	if h, l := o.HeartbeatTimeout.Milliseconds(), o.LeaseTimeout.Milliseconds(); request.Heartbeat != h || request.Lease != l {
+	h, l := r.heartbeatTimeout.Milliseconds(), r.leaseTimeout.Milliseconds()
+	if request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
 			request.Name(), errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
 	}
-	if err := g.replacer.prepareJoin(ctx, request); err != nil {
+	if err := r.replacer.prepareJoin(ctx, request); err != nil {
 		return err
 	}
-	member, known := g.members.find(request.ID)
-	if known && string(member.Address) == request.Addr && g.isRunning(ctx, member) {
+	member, known := r.members.find(request.ID)
+	if known && string(member.Address) == request.Addr && r.peers.isRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
-	if err := g.checkReachable(ctx, request); err != nil {
+	if err := r.checkReachable(ctx, request); err != nil {
 		return err
 	}
-	if err := g.changes.add(ctx, request.ID, request.Addr); errors.Is(err, errMemberID) {
+	if err := r.changes.add(ctx, request.ID, request.Addr); errors.Is(err, errMemberID) {
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
 			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
 	} else if errors.Is(err, errMemberAddr) {
@@ -161,13 +206,13 @@ func (g memberRequests) handleJoin(ctx context.Context, request *join.Request, r
 	if known && seeded.Bug == seeded.EmptiedVoter {
 		return nil
 	}
-	if err := g.confirmMajority(ctx, g.options.NodeItem(request.ID, request.Client), response); err != nil {
+	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
 	response.Added = !known
-	g.newMembers.joined(request.ID, response)
+	r.newMembers.joined(request.ID, response)
 	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
-		g.logRecovery(request)
+		r.logRecovery(request)
 	}
 	return nil
 }
@@ -184,18 +229,18 @@ func isLoopback(addr string) bool {
 
 // checkReachable returns an error unless the node that has sent a request answers at the address in it. It does not check the address
 // of a node that joins if a member has that address already; the caller has to.
-func (g memberRequests) checkReachable(ctx context.Context, request *join.Request) error {
-	member, known := g.members.at(request.Addr)
+func (r *memberRequests) checkReachable(ctx context.Context, request *join.Request) error {
+	member, known := r.members.at(request.Addr)
 	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
-	if request.ID == g.node.id || needsNoCheck {
+	if request.ID == r.self.ID || needsNoCheck {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	id, err := g.node.link.Identify(ctx, request.Addr)
+	id, err := r.link.Identify(ctx, request.Addr)
 	switch {
 	case errors.Is(err, link.ErrSameID):
-		return fmt.Errorf("%w: %s", errMemberAddr, g.node.id)
+		return fmt.Errorf("%w: %s", errMemberAddr, r.self.ID)
 	case err != nil:
 		return fmt.Errorf("the leader cannot reach node %s at %s: %w", request.Name(), request.Addr, err)
 	case id != request.ID:
@@ -206,68 +251,102 @@ func (g memberRequests) checkReachable(ctx context.Context, request *join.Reques
 
 // hasNewestMembership reports whether a node had applied the newest change of the membership when it made a request. If not, the
 // request may be older than the change.
-func (g memberRequests) hasNewestMembership(request *join.Request) bool {
-	return request.Applied >= max(g.applier.membershipIndex.Load(), g.stores.Snapshots.Newest().ConfigIndex)
+func (r *memberRequests) hasNewestMembership(request *join.Request) bool {
+	return request.Applied >= max(r.membershipIndex(), r.stores.Snapshots.Newest().ConfigIndex)
 }
 
 // confirmMajority proposes an entry with an item, or with none if item is nil. When a majority has the entry on disk, it sets
 // Term, Index and Candidate of response. A node that does not run Raft, or whose gate is closed, is not in that majority.
-func (g memberRequests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
+func (r *memberRequests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
 	var items [][]byte
 	if item != nil {
 		items = append(items, item)
 	}
-	index, err := g.proposer.Propose(ctx, items, nil)
+	index, err := r.proposer.Propose(ctx, items, nil)
 	if err != nil {
 		return err
 	}
 	// This node has proposed the entry in the entry's term. If that is still the current term, this node was the leader when the
 	// entry was committed.
-	term := g.stores.Log.Term(index)
-	if term == 0 || g.state.Raft().CurrentTerm() != term {
+	term := r.stores.Log.Term(index)
+	if term == 0 || r.state.Raft().CurrentTerm() != term {
 		return errLeaderChanged
 	}
 	response.Term = term
 	response.Index = index
-	response.Candidate = g.node.addr
+	response.Candidate = r.self.Addr
 	return nil
 }
 
 // handleRecover answers a member that has lost something. The entry is proposed first: it proves that this node leads, and
 // therefore that it knows the current members.
-func (g memberRequests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
-	if err := g.confirmMajority(ctx, nil, response); err != nil {
+func (r *memberRequests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
+	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
 	}
-	member, ok := g.members.find(request.ID)
+	member, ok := r.members.find(request.ID)
 	if !ok {
 		return fmt.Errorf("node id %s: %w: start it with an empty directory to let it join anew", request.ID, protocol.ErrMemberUnknown)
 	}
-	if g.isRunning(ctx, member) {
+	if r.peers.isRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
 	if string(member.Address) != request.Addr {
-		if err := g.handleMove(ctx, request, response); err != nil {
+		if err := r.handleMove(ctx, request, response); err != nil {
 			return err
 		}
 	}
-	g.logRecovery(request)
+	r.logRecovery(request)
 	return nil
 }
 
 // logRecovery logs that the node of a request is taken back after a loss of data.
-func (g memberRequests) logRecovery(request *join.Request) {
-	g.log.Warn(request.Name()+" has lost data"+event.Of(g.number)+" that it had acknowledged: a majority of the others has everything, "+
+func (r *memberRequests) logRecovery(request *join.Request) {
+	r.log.Warn(request.Name()+" has lost data"+event.Of(r.self.Group)+" that it had acknowledged: a majority of the others has everything, "+
 		"and it begins with an empty log", event.Recovery.Attr())
 }
 
-// isRunning reports whether a member runs Raft at its address. A node that is joining or in recovery does not.
-func (g memberRequests) isRunning(ctx context.Context, member raft.Server) bool {
-	if member.ID == g.node.raftID() {
-		return true
+// admit returns an error unless the node of a request may join now.
+func (r *memberRequests) admit(ctx context.Context, request *join.Request) error {
+	if r.self.Group == 0 {
+		if err := r.admitToCluster(ctx, request.Client); err != nil {
+			return err
+		}
+		return r.checkSettings(request)
 	}
-	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
-	defer cancel()
-	_, err := g.peers.request(ctx, member)
-	return err == nil
+	if err := r.members.checkRootAddress(request.ID, request.Addr); err != nil {
+		return err
+	}
+	if r.admitToGroup != nil {
+		if err := r.admitToGroup(request.ID); err != nil {
+			return err
+		}
+	}
+	return r.adoptAddress(ctx, request)
+}
+
+// adoptAddress lets a node join a data group at the address that it has in group 0. If it is a member at another address, that is changed.
+// If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
+func (r *memberRequests) adoptAddress(ctx context.Context, request *join.Request) error {
+	if _, member := r.members.find(request.ID); member {
+		return r.changes.changeAddress(ctx, request.ID, request.Addr)
+	}
+	return r.changes.vacate(ctx, request.Addr, request.ID)
+}
+
+// handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the leader saw that the node is no member.
+func (r *memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
+	term := r.state.Raft().CurrentTerm()
+	if _, member := r.members.find(request.ID); member {
+		return nil
+	}
+	if r.state.Leadership() == nil {
+		return errLeaderChanged
+	}
+	if err := r.confirmMajority(ctx, nil, response); err != nil {
+		return err
+	}
+	_, member := r.members.find(request.ID)
+	response.Removed = !member && response.Term == term
+	return nil
 }

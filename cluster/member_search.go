@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -31,11 +32,29 @@ const (
 	// searchTimeout limits a search, and maxNamed how many addresses it remembers that other nodes have named.
 	searchTimeout = 5 * time.Second
 	maxNamed      = 100
+	// newcomerInterval is the time between two searches while this node's address is not confirmed.
+	newcomerInterval = 200 * time.Millisecond
 )
 
 // memberSearch presents this node's claim to the other members of a group.
 type memberSearch struct {
-	group *group
+	self     protocol.Self
+	tasks    *tasks.Set
+	state    *raftstate.State
+	members  *membership
+	peers    *peers
+	dir      *datadir.Dir
+	joiner   *join.Client
+	link     *link.Link
+	claimant *claimant
+	judge    *claims
+	locks    *memberLocks
+	log      *slog.Logger
+
+	// memberIDs returns more nodes that may be members of a data group. It may be nil.
+	memberIDs func() []string
+	// askIfRemoved asks the leader of a data group whether this node has been removed.
+	askIfRemoved func(context.Context)
 
 	// Only findContact uses these.
 	contact string // the last address from Options.Join whose cluster is known
@@ -53,33 +72,32 @@ type finding struct {
 
 // run searches whenever that is needed, until the group stops.
 func (s *memberSearch) run() {
-	g := s.group
-	g.claimant.checkOwnAddress()
+	s.claimant.checkOwnAddress()
 	for leaderless := 0; ; leaderless++ {
-		if _, leader := g.state.Leader(); leader != "" {
+		if _, leader := s.state.Leader(); leader != "" {
 			leaderless = 0
 		}
-		if !g.claimant.isNewcomer() {
-			g.locks.tell()
+		if !s.members.isNewcomer() {
+			s.locks.tell()
 		}
 		interval := protocol.StatusInterval
 		switch {
-		case g.claimant.isNewcomer():
-			g.claimant.advance(s.search())
-			interval = registrationInterval
+		case s.members.isNewcomer():
+			s.claimant.advance(s.search())
+			interval = newcomerInterval
 		case leaderless >= 2: // an election alone needs no search
-			g.claimant.checkOwnAddress()
-			g.claimant.giveWay(s.search())
-		case g.state.Leadership() != nil:
-			if !g.claimant.reachedSelf {
-				g.claimant.checkOwnAddress()
+			s.claimant.checkOwnAddress()
+			s.claimant.giveWay(s.search())
+		case s.state.Leadership() != nil:
+			if !s.claimant.reachedSelf {
+				s.claimant.checkOwnAddress()
 			}
-			g.claimant.giveWay(s.askAll(g.tasks.Context(), g.peers.rejecting()))
+			s.claimant.giveWay(s.askAll(s.tasks.Context(), s.peers.rejecting()))
 		}
-		if leaderless >= 2 && g.number != 0 {
-			g.askIfRemoved(g.tasks.Context())
+		if leaderless >= 2 && s.self.Group != 0 {
+			s.askIfRemoved(s.tasks.Context())
 		}
-		if !tasks.Pause(g.tasks.Context(), periodic.UntilNextRun(interval)) {
+		if !tasks.Pause(s.tasks.Context(), periodic.UntilNextRun(interval)) {
 			return
 		}
 	}
@@ -87,14 +105,13 @@ func (s *memberSearch) run() {
 
 // search asks at all addresses that are known, and then at those that the answers name.
 func (s *memberSearch) search() []finding {
-	g := s.group
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), searchTimeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), searchTimeout)
 	defer cancel()
 	contact := make(chan string, 1)
-	g.tasks.SpawnChild(panics.Reply(contact, "", func() string { return s.findContact(ctx) }))
+	s.tasks.SpawnChild(panics.Reply(contact, "", func() string { return s.findContact(ctx) }))
 
 	var found []finding
-	asked := map[string]bool{g.node.addr: true}
+	asked := map[string]bool{s.self.Addr: true}
 	askOthers := func() {
 		next := slices.DeleteFunc(s.known(), func(addr string) bool { return asked[addr] })
 		for _, addr := range next {
@@ -108,23 +125,22 @@ func (s *memberSearch) search() []finding {
 	}
 	s.remember(<-contact)
 	askOthers()
-	g.claims.setLeaderReported(slices.ContainsFunc(found, func(f finding) bool { return f.HasLeader }))
+	s.judge.setLeaderReported(slices.ContainsFunc(found, func(f finding) bool { return f.HasLeader }))
 	return found
 }
 
 // findContact returns the address that Options.Join finds, or "".
 func (s *memberSearch) findContact(ctx context.Context) string {
-	g := s.group
-	if g.number != 0 || g.joiner.Find == nil {
+	if s.self.Group != 0 || s.joiner.Find == nil {
 		return ""
 	}
-	addr, err := g.joiner.Find(ctx)
+	addr, err := s.joiner.Find(ctx)
 	if err != nil {
 		s.warnIfForeign(err)
 		return ""
 	}
 	if addr != s.contact {
-		_, err = g.node.peerAt(ctx, addr)
+		_, err = peerAt(ctx, s.link, addr)
 		s.warnIfForeign(err)
 		if err == nil || s.warned {
 			s.contact = addr
@@ -140,24 +156,23 @@ func (s *memberSearch) warnIfForeign(err error) {
 		return
 	}
 	s.warned = true
-	s.group.log.Warn("the node in --join belongs to another cluster: name a member of this node's cluster. If both nodes are copies, stop "+
+	s.log.Warn("the node in --join belongs to another cluster: name a member of this node's cluster. If both nodes are copies, stop "+
 		"them and run `redraft fork` with the same name on each", event.Membership.Attr())
 }
 
 // known returns the addresses at which members may be, each once.
 func (s *memberSearch) known() []string {
-	g := s.group
 	addrs := s.heard()
 	var ids []string
-	if g.memberIDs != nil {
-		ids = slices.Clone(g.memberIDs())
+	if s.memberIDs != nil {
+		ids = slices.Clone(s.memberIDs())
 	}
-	for _, m := range slices.Concat(g.located(), datadir.Members(g.members.all())) {
+	for _, m := range slices.Concat(s.members.located(), datadir.Members(s.members.all())) {
 		addrs = append(addrs, m.Addr)
 		ids = append(ids, m.ID)
 	}
 	for _, id := range ids {
-		if addr, ok := g.node.addressOf(id); ok {
+		if addr, ok := s.members.rootAddress(id); ok {
 			addrs = append(addrs, addr)
 		}
 	}
@@ -186,7 +201,7 @@ func (s *memberSearch) remember(addr string) {
 func (s *memberSearch) askAll(ctx context.Context, addrs []string) []finding {
 	answers := make(chan *finding)
 	for _, addr := range addrs {
-		s.group.tasks.SpawnChild(panics.Reply(answers, nil, func() *finding { return s.ask(ctx, addr) }))
+		s.tasks.SpawnChild(panics.Reply(answers, nil, func() *finding { return s.ask(ctx, addr) }))
 	}
 	var found []finding
 	for range addrs {
@@ -199,15 +214,14 @@ func (s *memberSearch) askAll(ctx context.Context, addrs []string) []finding {
 
 // ask presents this node's claim to the node at an address. It returns nil if no node of the group answers.
 func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
-	g := s.group
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	there, err := g.node.peerAt(ctx, addr)
+	there, err := peerAt(ctx, s.link, addr)
 	if err != nil {
 		return nil
 	}
 	f := &finding{id: there.ID, addr: addr}
-	if err := g.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.MemberResponse); err != nil {
+	if err := s.claimant.sendClaim(ctx, link.To(f.id, addr), join.KindCheck, &f.MemberResponse); err != nil {
 		return nil
 	}
 	for _, named := range f.Named {
@@ -216,41 +230,23 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 	for _, m := range f.Members {
 		s.remember(m.Addr)
 		if m.ID == f.id && f.IsEarlierVersion() {
-			g.claims.judgeEarlierVersion(ctx, m.ID, m.Addr)
+			s.judge.judgeEarlierVersion(ctx, m.ID, m.Addr)
 		}
 	}
 	return f
 }
 
-// sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
-func (g *group) sendClaim(ctx context.Context, to, kind string, response *protocol.MemberResponse) error {
-	claim := g.claimant.claim()
-	body, err := json.Marshal(&protocol.MemberRequest{Request: *g.joiner.NewRequest(kind, g.progress.Index()), Claim: &claim})
-	if err != nil {
-		return err
-	}
-	answer, err := g.call(ctx, to, protocol.CallMember, body)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(answer, response); err != nil {
-		return err
-	}
-	return response.Err()
-}
-
 // answer judges the claim of the node with an ID, and adds the verdict and what this node knows to response.
 func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *protocol.MemberResponse) {
-	g := s.group
-	response.Verdict = g.claims.judge(ctx, id, claim)
-	if member, ok := g.members.find(id); ok && response.Verdict == fence.Duplicate {
-		response.Incumbent = g.address(member)
+	response.Verdict = s.judge.judge(ctx, id, claim)
+	if member, ok := s.members.find(id); ok && response.Verdict == fence.Duplicate {
+		response.Incumbent = s.members.address(member)
 	}
-	if !g.claimant.isNewcomer() {
-		response.Lock = g.dir.LockID()
+	if !s.members.isNewcomer() {
+		response.Lock = s.dir.LockID()
 	}
-	_, leader := g.state.Leader()
-	response.HasLeader, response.Leads = leader != "", g.state.Leadership() != nil
+	_, leader := s.state.Leader()
+	response.HasLeader, response.Leads = leader != "", s.state.Leadership() != nil
 	if leader == "" {
 		s.remember(claim.Addr)
 		response.Named = s.heard()

@@ -340,8 +340,8 @@ func TestMembershipAppliedBeforeStart(t *testing.T) {
 		}
 		g.state.SetRaft(running.state.Raft())
 		<-done
-		if errs := n.fatalErrors(); len(errs) > 0 || g.members.removed.Load() {
-			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.removed.Load())
+		if errs := n.fatalErrors(); len(errs) > 0 || g.members.wasRemoved() {
+			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.wasRemoved())
 		}
 	})
 }

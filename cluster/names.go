@@ -9,12 +9,25 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 )
 
 // names finds the name of a member for the log and for errors. That is its address for clients, which operators know. The replicated
 // state gets this address only after the member was added, and loses it when the member is removed. So names keeps a copy.
 type names struct {
-	group *group
+	self    protocol.Self
+	tasks   *tasks.Set
+	state   *raftstate.State
+	members *membership
+	peers   *peers
+	call    protocol.CallFunc
+
+	// ownAddr is this node's address for clients.
+	ownAddr string
+	// storedAddr returns the address for clients that the replicated state has for a node, or "". It must not wait.
+	storedAddr func(id string) string
+
 	known sync.Map // by id: the address for clients
 }
 
@@ -26,12 +39,11 @@ const (
 
 // clientAddr returns the address for clients of the node with an id, or "" if it is not known. It does not wait.
 func (n *names) clientAddr(id string) string {
-	g := n.group
-	if id == g.node.id {
-		return g.options.ClientAddr
+	if id == n.self.ID {
+		return n.ownAddr
 	}
-	addr := g.options.ClientAddrOf(id)
-	if last, ok := g.peers.last(id); addr == "" && ok {
+	addr := n.storedAddr(id)
+	if last, ok := n.peers.last(id); addr == "" && ok {
 		addr = last.ClientAddr
 	}
 	if addr != "" {
@@ -45,6 +57,7 @@ func (n *names) clientAddr(id string) string {
 
 func (n *names) remember(id, clientAddr string) { n.known.Store(id, clientAddr) }
 
+// forget drops the copy of a removed member's address.
 func (n *names) forget(id string) { n.known.Delete(id) }
 
 // of returns the name of a member. It does not wait.
@@ -61,8 +74,8 @@ func (n *names) of(s raft.Server) string {
 // ofID returns the name of the member with an id. It does not wait.
 func (n *names) ofID(id string) string {
 	s := raft.Server{ID: raft.ServerID(id)}
-	if n.group.state.Runs() {
-		if member, ok := n.group.members.find(id); ok {
+	if n.state.Runs() {
+		if member, ok := n.members.find(id); ok {
 			s = member
 		}
 	}
@@ -80,11 +93,11 @@ func (n *names) list(ids []string) string {
 
 // await is like of. If the member's address for clients is not known, it asks the member, and waits for nameTimeout at most.
 func (n *names) await(s raft.Server) string {
-	g, id := n.group, string(s.ID)
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), nameTimeout)
+	id := string(s.ID)
+	ctx, cancel := context.WithTimeout(n.tasks.Context(), nameTimeout)
 	defer cancel()
-	for n.clientAddr(id) == "" && id != g.node.id && ctx.Err() == nil {
-		if answer, err := g.call(ctx, g.locate(s), protocol.CallStatus, nil); err == nil {
+	for n.clientAddr(id) == "" && id != n.self.ID && ctx.Err() == nil {
+		if answer, err := n.call(ctx, n.members.locate(s), protocol.CallStatus, nil); err == nil {
 			status, _ := protocol.DecodeStatus(answer) // after an error the address is empty
 			n.remember(id, status.ClientAddr)
 			break
@@ -92,4 +105,12 @@ func (n *names) await(s raft.Server) string {
 		time.Sleep(namePause)
 	}
 	return n.of(s)
+}
+
+// subject returns the name of a member, and says so if the member is this node.
+func (n *names) subject(s raft.Server, name string) string {
+	if s.ID == n.self.RaftID() {
+		return name + " (this node)"
+	}
+	return name
 }

@@ -36,6 +36,7 @@ type Node struct {
 	failed          sync.Once
 	joiner          *join.Client
 	clocks          *memberClocks
+	poller          *poller
 	undo            *undo.Store
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
 
@@ -99,10 +100,19 @@ func newNode(o Options) (*Node, error) {
 	n.log = o.Log
 	n.snapshotTurn = make(chan struct{}, 1)
 	n.hosted.init()
-	n.clocks = newMemberClocks(n)
-	n.undo = openUndo(n)
+	n.clocks = newMemberClocks(clocksConfig{
+		nodeID:    n.raftID(),
+		dir:       dir,
+		log:       n.log,
+		wallClock: o.WallClock,
+		isSpread:  o.IsSpread,
+		groups:    n.hosted.clockGroups,
+		dialAgain: func(to string) { n.link.DialAgain(to) }, // the port is opened later
+	})
+	n.undo = n.openUndo()
 	root := n.rootBase()
 	n.joiner = root.newJoiner(n.findMember(), time.Now())
+	n.poller = &poller{call: n.callNode, nameOf: n.nameOf, joiner: n.joiner, onPanic: n.fatal}
 	return n, nil
 }
 
@@ -296,7 +306,7 @@ func (n *Node) expectedID(addr string) string {
 		return id
 	}
 	for _, s := range g.members.all() {
-		if g.address(s) == addr {
+		if g.members.address(s) == addr {
 			return string(s.ID)
 		}
 	}
@@ -324,7 +334,7 @@ func (n *Node) fatal(err error) {
 	n.hosted.silence()
 	if p, ok := errors.AsType[*panics.Error](err); ok {
 		for _, g := range n.groups() {
-			g.applier.stopped.Store(true) // the Machine may be in any state
+			g.applier.stop() // the Machine may be in any state
 		}
 		n.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)
 	}

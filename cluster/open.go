@@ -66,10 +66,11 @@ func (g *group) open() (err error) {
 		return err
 	}
 	g.openTransport(lines)
+	g.wireToTransport()
 	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
 		g.applier.restored()
-		g.reporter.members = []raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}}
+		g.reporter.setFirstMembers([]raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}})
 	}
 	if err := g.startRaft(config); err != nil {
 		return fmt.Errorf("starting raft: %w", err)
@@ -122,7 +123,7 @@ func (g *group) startRaft(config *raft.Config) error {
 		return err
 	}
 	from := g.stores.Snapshots.Newest().Index
-	g.reporter.startIndex = max(last, from, g.joiner.Confirmed())
+	g.reporter.setStartIndex(max(last, from, g.joiner.Confirmed()))
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err

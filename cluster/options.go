@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -350,4 +351,10 @@ func setDefault[T int | int64 | uint64 | time.Duration](v *T, value T) {
 	if *v <= 0 {
 		*v = value
 	}
+}
+
+// newestLevel returns the highest feature level that this node says it knows.
+func (o *Options) newestLevel() uint64 {
+	_, newest := o.Machine.FeatureLevels()
+	return min(newest, cmp.Or(o.MaxFeatureLevel, newest))
 }

@@ -2,11 +2,14 @@ package cluster
 
 import (
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -24,8 +27,18 @@ const absenceAfter = time.Minute
 // outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
 // same when they lose the leader. Only housekeeping uses it.
 type outages struct {
-	group *group
-	peers map[raft.ServerID]outage // the other members, while this node leads
+	self             protocol.Self
+	state            *raftstate.State
+	members          *membership
+	peers            *peers
+	names            *names
+	log              *slog.Logger
+	heartbeatTimeout time.Duration
+
+	// lastAnswer returns when a member last answered one of Raft's messages.
+	lastAnswer func(raft.ServerID) time.Time
+
+	followers map[raft.ServerID]outage // the other members, while this node leads
 	// leader says when this node last knew any leader. Until it has known one, the caller of Open logs what the node waits for.
 	leader outage
 }
@@ -40,30 +53,28 @@ type outage struct {
 
 // check is called once a second.
 func (o *outages) check(now time.Time) {
-	g := o.group
-	limit := max(outageAfter, outageTimeouts*g.options.HeartbeatTimeout)
+	limit := max(outageAfter, outageTimeouts*o.heartbeatTimeout)
 	o.checkLeader(now, limit)
-	before := o.peers
-	if g.state.Leadership() == nil {
-		o.peers = nil
+	before := o.followers
+	if o.state.Leadership() == nil {
+		o.followers = nil
 		return
 	}
-	o.peers = map[raft.ServerID]outage{}
-	for _, s := range g.members.all() {
+	o.followers = map[raft.ServerID]outage{}
+	for _, s := range o.members.all() {
 		if last, ok := before[s.ID]; ok {
-			o.peers[s.ID] = o.checkPeer(s, last, now, limit)
-		} else if s.ID != g.node.raftID() {
-			o.peers[s.ID] = outage{heard: now}
+			o.followers[s.ID] = o.checkPeer(s, last, now, limit)
+		} else if s.ID != o.self.RaftID() {
+			o.followers[s.ID] = outage{heard: now}
 		}
 	}
 }
 
 // checkPeer logs whether a member has stopped answering or is back, and returns its new state.
 func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
-	g := o.group
-	if answered := g.transport.LastAnswer(s.ID); answered.After(last.heard) {
+	if answered := o.lastAnswer(s.ID); answered.After(last.heard) {
 		if last.logged || last.absent {
-			g.log.Info(g.names.of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
+			o.log.Info(o.names.of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
 		}
 		return outage{heard: answered}
 	}
@@ -71,43 +82,42 @@ func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if last.logged || silence < limit {
 		return last
 	}
-	log, err := g.log, g.peers.failure(string(s.ID))
+	log, err := o.log, o.peers.failure(string(s.ID))
 	if err != nil {
 		log = log.With("error", err)
 	}
-	switch runs := g.number != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
+	switch runs := o.self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
 	case runs && !last.noted:
 		last.noted = true
-		log.Info(g.names.of(s) + " runs, but takes no part in " + event.Subject(g.number) + " yet")
+		log.Info(o.names.of(s) + " runs, but takes no part in " + event.Subject(o.self.Group) + " yet")
 	case runs && !last.absent && silence >= absenceAfter:
 		last.absent = true
-		log.Warn(g.names.of(s) + " runs, but still takes no part in " + event.Subject(g.number) + ": see its log")
+		log.Warn(o.names.of(s) + " runs, but still takes no part in " + event.Subject(o.self.Group) + ": see its log")
 	case !runs:
 		last.logged = true
-		log.Warn(g.names.of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
+		log.Warn(o.names.of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}
 	return last
 }
 
 // checkLeader logs whether this node has been without a leader for limit, or has one again.
 func (o *outages) checkLeader(now time.Time, limit time.Duration) {
-	g := o.group
-	switch _, id := g.state.Leader(); {
+	switch _, id := o.state.Leader(); {
 	case id != "":
 		if o.leader.logged {
-			g.log.Info("this node reaches a leader again", "leader", g.names.ofID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
+			o.log.Info("this node reaches a leader again", "leader", o.names.ofID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
 		}
 		o.leader = outage{heard: now}
-	case o.leader.heard.IsZero() || o.leader.logged || g.members.removed.Load():
+	case o.leader.heard.IsZero() || o.leader.logged || o.members.wasRemoved():
 	case now.Sub(o.leader.heard) >= limit:
 		o.leader.logged = true
 		var silent []string
-		for _, s := range g.members.voters() {
-			if g.peers.failure(string(s.ID)) != nil {
+		for _, s := range o.members.voters() {
+			if o.peers.failure(string(s.ID)) != nil {
 				silent = append(silent, string(s.ID))
 			}
 		}
-		g.log.Warn("this node reaches no leader"+event.Of(g.number)+", so it refuses writes: check that a majority of the voters runs "+
-			"and can be reached", "unreachable", g.names.list(silent))
+		o.log.Warn("this node reaches no leader"+event.Of(o.self.Group)+", so it refuses writes: check that a majority of the voters runs "+
+			"and can be reached", "unreachable", o.names.list(silent))
 	}
 }

@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"errors"
 	"io"
+	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -39,12 +41,12 @@ func (w *pacedWriter) Write(b []byte) (int, error) {
 // abortableWriter fails once its group has stopped or is being aborted, so that the end of a node does not wait for a long snapshot.
 type abortableWriter struct {
 	io.Writer
-	group *group
+	aborted func() bool
 }
 
 // Write implements io.Writer.
 func (w abortableWriter) Write(b []byte) (int, error) {
-	if g := w.group; g.closed.Load() || g.tasks.Stopping() && g.node.hosted.isSilenced() {
+	if w.aborted() {
 		return 0, protocol.ErrNoGroup
 	}
 	return w.Writer.Write(b)
@@ -52,12 +54,35 @@ func (w abortableWriter) Write(b []byte) (int, error) {
 
 // paced returns a writer that writes to w, and pauses while clients write.
 func (a *applier) paced(w io.Writer) io.Writer {
-	return &pacedWriter{Writer: abortableWriter{w, a.group}, busy: a.yieldsToWrites, pause: time.Sleep}
+	return &pacedWriter{Writer: abortableWriter{w, a.aborted}, busy: a.yieldsToWrites, pause: time.Sleep}
 }
 
 // yieldsToWrites reports whether a snapshot is to be written with pauses: entries are being applied, and the disk does not need the
 // snapshot urgently.
 func (a *applier) yieldsToWrites() bool {
 	last := a.lastClock.Load()
-	return last != nil && time.Since(last.At) < busyWithin && !a.group.space.isShort()
+	return last != nil && time.Since(last.At) < busyWithin && !a.space.isShort()
+}
+
+var errSnapshotCancelled = errors.New("the snapshot was cancelled")
+
+// pacedUntilCancelled is paced for the snapshot that is being taken.
+func (a *applier) pacedUntilCancelled(w io.Writer) io.Writer {
+	if cancelled := a.snapshotter.cancelFlag(); cancelled != nil {
+		w = cancellableWriter{w, cancelled}
+	}
+	return a.paced(w)
+}
+
+type cancellableWriter struct {
+	io.Writer
+	cancelled *atomic.Bool
+}
+
+// Write implements io.Writer.
+func (w cancellableWriter) Write(b []byte) (int, error) {
+	if w.cancelled.Load() {
+		return 0, errSnapshotCancelled
+	}
+	return w.Writer.Write(b)
 }

@@ -8,14 +8,21 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
+	"github.com/redraftdb/redraft/cluster/rollback"
 )
+
+// maxStatusAge is how old the status of a member may be for the leader to base a decision on it.
+const maxStatusAge = 5 * protocol.StatusInterval
 
 // peers requests the status of the other members, and has the last one of each.
 type peers struct {
-	group *group
+	peersConfig
 
 	polling sync.Map // has the IDs of the members to which poll has a request on its way
 
@@ -23,6 +30,25 @@ type peers struct {
 	statuses map[string]peerStatus
 	pending  map[string]bool  // requestAll has a request on its way
 	failed   map[string]error // why the last request got no answer
+}
+
+// peersConfig has what a peers needs. All fields are required.
+type peersConfig struct {
+	self            protocol.Self
+	tasks           *tasks.Set
+	state           *raftstate.State
+	members         *membership
+	progress        *raftstate.Progress
+	leaderTime      *raftstate.LeaderTime
+	admission       *diskspace.Admission
+	positions       *rollback.Detector
+	call            protocol.CallFunc
+	electionTimeout time.Duration
+
+	// lastAnswer returns when a member last answered one of Raft's messages.
+	lastAnswer func(raft.ServerID) time.Time
+	// recall is called on the leader of group 0 when a node with another ID answers at a member's address; see package recall.
+	recall func(context.Context, raft.Server)
 }
 
 // peerStatus is a status and what was true when it was requested.
@@ -48,17 +74,17 @@ func entriesAhead(applied, before, after uint64) int64 {
 	return int64(applied) - int64(min(max(applied, before), after))
 }
 
-func newPeers(g *group) *peers {
-	return &peers{group: g, statuses: map[string]peerStatus{}, pending: map[string]bool{}, failed: map[string]error{}}
+// newPeers returns a peers that knows no status yet.
+func newPeers(c peersConfig) *peers {
+	return &peers{peersConfig: c, statuses: map[string]peerStatus{}, pending: map[string]bool{}, failed: map[string]error{}}
 }
 
 // request asks another member for its status, and records the answer.
 func (p *peers) request(ctx context.Context, peer raft.Server) (protocol.NodeStatus, error) {
-	g := p.group
 	requestedAt := time.Now()
-	proposed := g.space.admission.ProposedBytes()
-	applied := g.progress.Index()
-	b, err := g.call(ctx, g.locate(peer), protocol.CallStatus, g.leaderTime.Tell(g.state.Leadership(), applied))
+	proposed := p.admission.ProposedBytes()
+	applied := p.progress.Index()
+	b, err := p.call(ctx, p.members.locate(peer), protocol.CallStatus, p.leaderTime.Tell(p.state.Leadership(), applied))
 	var s protocol.NodeStatus
 	if err == nil {
 		s, err = protocol.DecodeMemberStatus(b)
@@ -68,7 +94,7 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 	}
 	if err == nil {
 		p.record(string(peer.ID), peerStatus{NodeStatus: s, requestedAt: requestedAt, proposedBytes: proposed,
-			ahead: entriesAhead(s.Applied, applied, g.progress.Index())})
+			ahead: entriesAhead(s.Applied, applied, p.progress.Index())})
 	}
 	return s, err
 }
@@ -76,28 +102,27 @@ func (p *peers) request(ctx context.Context, peer raft.Server) (protocol.NodeSta
 // requestAll requests the status of the other members and exchanges positions with them, if this node leads or knows no
 // leader. It does not wait for the answers. At most one request to each member is on its way.
 func (p *peers) requestAll() {
-	g := p.group
-	leads := g.state.Leadership() != nil
-	if _, id := g.state.Leader(); !leads && id != "" {
+	leads := p.state.Leadership() != nil
+	if _, id := p.state.Leader(); !leads && id != "" {
 		return
 	}
-	for _, peer := range g.members.all() {
-		if peer.ID == g.node.raftID() || !p.beginRequest(string(peer.ID)) {
+	for _, peer := range p.members.all() {
+		if peer.ID == p.self.RaftID() || !p.beginRequest(string(peer.ID)) {
 			continue
 		}
-		g.tasks.SpawnChild(func() {
+		p.tasks.SpawnChild(func() {
 			defer p.endRequest(string(peer.ID))
-			ctx, cancel := context.WithTimeout(g.tasks.Context(), protocol.StatusInterval)
+			ctx, cancel := context.WithTimeout(p.tasks.Context(), protocol.StatusInterval)
 			defer cancel()
 			s, err := p.request(ctx, peer)
-			if leads && g.number == 0 && errors.Is(err, link.ErrWrongNode) {
-				g.recallMember(ctx, peer)
+			if leads && p.self.Group == 0 && errors.Is(err, link.ErrWrongNode) {
+				p.recall(ctx, peer)
 			}
 			if err == nil && !leads {
-				g.members.checkStatus(s)
+				p.members.checkStatus(s)
 			}
 			if err == nil {
-				g.positions.Exchange(ctx, string(peer.ID), g.locate(peer))
+				p.positions.Exchange(ctx, string(peer.ID), p.members.locate(peer))
 			}
 		})
 	}
@@ -107,13 +132,13 @@ func (p *peers) requestAll() {
 // ends.
 func (p *peers) ask(ctx context.Context) {
 	var requests sync.WaitGroup
-	for _, peer := range p.group.members.all() {
+	for _, peer := range p.members.all() {
 		last, ok := p.last(string(peer.ID))
 		isRecent := ok && time.Since(last.requestedAt) < protocol.StatusInterval
-		if peer.ID == p.group.node.raftID() || isRecent {
+		if peer.ID == p.self.RaftID() || isRecent {
 			continue
 		}
-		requests.Go(panics.Guard(p.group.node.fatal, func() { _, _ = p.request(ctx, peer) })) // without an answer, the last one stays
+		requests.Go(panics.Guard(p.tasks.OnPanic, func() { _, _ = p.request(ctx, peer) })) // without an answer, the last one stays
 	}
 	requests.Wait()
 }
@@ -129,19 +154,18 @@ func (p *peers) askForEntry(index uint64) {
 
 // poll requests the status of the wanted members, and does not wait for the answers.
 func (p *peers) poll(wanted func(raft.ServerID) bool) {
-	g := p.group
-	for _, peer := range g.members.all() {
+	for _, peer := range p.members.all() {
 		id := string(peer.ID)
-		if peer.ID == g.node.raftID() || !wanted(peer.ID) {
+		if peer.ID == p.self.RaftID() || !wanted(peer.ID) {
 			continue
 		}
 		_, busy := p.polling.LoadOrStore(id, true)
 		if busy {
 			continue
 		}
-		g.tasks.Spawn(func() {
+		p.tasks.Spawn(func() {
 			defer p.polling.Delete(id)
-			ctx, cancel := context.WithTimeout(g.tasks.Context(), protocol.StatusInterval)
+			ctx, cancel := context.WithTimeout(p.tasks.Context(), protocol.StatusInterval)
 			defer cancel()
 			_, _ = p.request(ctx, peer) // records the answer, or the error
 		})
@@ -150,8 +174,8 @@ func (p *peers) poll(wanted func(raft.ServerID) bool) {
 
 // follows reports whether this node leads, and a member has answered one of Raft's messages since the election.
 func (p *peers) follows(id raft.ServerID) bool {
-	l := p.group.state.Leadership()
-	return l != nil && !p.group.transport.LastAnswer(id).Before(l.ElectedAt())
+	l := p.state.Leadership()
+	return l != nil && !p.lastAnswer(id).Before(l.ElectedAt())
 }
 
 // record keeps a status, unless a newer one is known.
@@ -188,9 +212,9 @@ func (p *peers) failure(id string) error {
 // rejecting returns the addresses of the members that did not recognize this node when it last asked them.
 func (p *peers) rejecting() []string {
 	var addrs []string
-	for _, member := range p.group.members.all() {
+	for _, member := range p.members.all() {
 		if errors.Is(p.failure(string(member.ID)), protocol.ErrFenced) {
-			addrs = append(addrs, p.group.address(member))
+			addrs = append(addrs, p.members.address(member))
 		}
 	}
 	return addrs
@@ -211,4 +235,15 @@ func (p *peers) endRequest(id string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.pending, id)
+}
+
+// isRunning reports whether a member runs Raft at its address. A node that is joining or in recovery does not.
+func (p *peers) isRunning(ctx context.Context, member raft.Server) bool {
+	if member.ID == p.self.RaftID() {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.electionTimeout)
+	defer cancel()
+	_, err := p.request(ctx, member)
+	return err == nil
 }

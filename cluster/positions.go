@@ -2,41 +2,43 @@ package cluster
 
 import (
 	"context"
-	"time"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
-	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/rollback"
 )
 
 // positionsGroup is a group as its rollback.Detector sees it.
-type positionsGroup struct{ *group }
+type positionsGroup struct {
+	self     protocol.Self
+	state    *raftstate.State
+	members  *membership
+	progress *raftstate.Progress
+	dir      *datadir.Dir
+	gate     *fence.Gate
+	call     protocol.CallFunc
 
-// newDetector returns the Detector of a group.
-func newDetector(g *group) *rollback.Detector {
-	d := rollback.New(g.node.id, positionsGroup{g})
-	d.IgnoreLoss = seeded.Bug == seeded.EmptiedVoter
-	return d
+	discardState func(why string, storesCreated int64)
 }
 
 // State returns how far this node is.
-func (g positionsGroup) State() rollback.State {
+func (g *positionsGroup) State() rollback.State {
 	state := rollback.State{
 		StoresCreated: g.dir.Identity().StoresCreated,
 		Last:          g.state.Raft().LastIndex(),
 		Applied:       g.progress.Index(),
 		Term:          g.state.Raft().CurrentTerm(),
 	}
-	if !g.claimant.isNewcomer() {
-		state.Addr = g.node.addr
+	if !g.members.isNewcomer() {
+		state.Addr = g.self.Addr
 	}
 	return state
 }
 
 // Members returns the ids of the members.
-func (g positionsGroup) Members() []string {
+func (g *positionsGroup) Members() []string {
 	var ids []string
 	for _, s := range g.members.all() {
 		ids = append(ids, string(s.ID))
@@ -45,7 +47,7 @@ func (g positionsGroup) Members() []string {
 }
 
 // Exchange sends positions to another node and returns its answer.
-func (g positionsGroup) Exchange(ctx context.Context, addr string, positions []byte) ([]byte, error) {
+func (g *positionsGroup) Exchange(ctx context.Context, addr string, positions []byte) ([]byte, error) {
 	if !g.gate.IsOpen() {
 		return nil, protocol.ErrFenced
 	}
@@ -57,17 +59,6 @@ func (g positionsGroup) Exchange(ctx context.Context, addr string, positions []b
 }
 
 // Lost ends this node.
-func (g positionsGroup) Lost(why string, storesCreated int64) {
-	g.fatal(g.discardState(why, storesCreated))
-}
-
-// mayVoteWith reports whether a vote may pass between this node and another. It exchanges positions first if that has not been
-// done since this node's start.
-func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
-	if g.positions.Exchanged(string(id)) {
-		return !g.transport.Silenced()
-	}
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), min(g.options.ElectionTimeout, time.Second))
-	defer cancel()
-	return g.positions.Exchange(ctx, string(id), g.locate(raft.Server{ID: id, Address: addr}))
+func (g *positionsGroup) Lost(why string, storesCreated int64) {
+	g.discardState(why, storesCreated)
 }

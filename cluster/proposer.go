@@ -1,40 +1,36 @@
 package cluster
 
 import (
-	"context"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
-	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
 // proposalGroup is a group as its proposal.Proposer sees it.
-type proposalGroup struct{ *group }
+type proposalGroup struct {
+	machine Machine
+	state   *raftstate.State
+	stores  *raftstate.Stores
+	peers   *peers
+	clocks  *memberClocks
 
-// newProposer returns the Proposer of a group, which has its space already.
-func newProposer(g *group) *proposal.Proposer {
-	o := g.options
-	return proposal.New(proposalGroup{g}, g.space.admission, proposal.Options{
-		NodeID:          g.node.id,
-		MaxItemBytes:    o.MaxItemBytes,
-		QueueBytes:      o.QueueBytes,
-		ElectionTimeout: o.ElectionTimeout,
-		RefuseInDoubt:   seeded.Bug == seeded.Definite,
-	})
+	clock        *clockGroup // this group, as clocks sees it
+	initialItems func() [][]byte
+	fatal        func(error)
 }
 
 // Leadership returns this node's current leadership, or nil.
-func (g proposalGroup) Leadership() *proposal.Leadership { return g.state.Leadership() }
+func (g *proposalGroup) Leadership() *proposal.Leadership { return g.state.Leadership() }
 
 // NotLeader returns the error for a proposal to a node that does not lead.
-func (g proposalGroup) NotLeader() error { return g.state.NotLeader() }
+func (g *proposalGroup) NotLeader() error { return g.state.NotLeader() }
 
 // BeginTerm starts the clock of a leadership, from the newest timestamp that is known and the clocks of the members. If the log
 // holds no command at all, the first entry has the items that begin the cluster's history.
-func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
+func (g *proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err error) {
 	last, found, err := g.stores.LastTimestamp()
 	if err != nil {
 		return nil, err
@@ -44,35 +40,26 @@ func (g proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err er
 		items = g.initialItems()
 	}
 	g.peers.requestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
-	l.StartClock(g.node.clocks.start(g.group, l, newest))
+	l.StartClock(g.clocks.start(g.clock, l, newest))
 	return items, nil
 }
 
 // Apply hands an entry to Raft.
-func (g proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
+func (g *proposalGroup) Apply(data []byte, timeout time.Duration) raft.ApplyFuture {
 	return raftstate.AbandonOnShutdown(g.state, g.state.Raft().Apply(data, timeout))
 }
 
 // NamesTerms reports whether the feature level has entries that name their term.
-func (g proposalGroup) NamesTerms() bool { return g.knowsRequests() }
+func (g *proposalGroup) NamesTerms() bool { return knowsRequests(g.machine) }
 
 // Due returns when the Machine wants an entry even if nobody proposes one.
-func (g proposalGroup) Due() int64 { return g.machine.Due() }
+func (g *proposalGroup) Due() int64 { return g.machine.Due() }
 
 // Clock returns the Machine's clock.
-func (g proposalGroup) Clock() int64 { return g.machine.Clock() }
+func (g *proposalGroup) Clock() int64 { return g.machine.Clock() }
 
 // Fatal ends this node.
-func (g proposalGroup) Fatal(err error) { g.fatal(err) }
+func (g *proposalGroup) Fatal(err error) { g.fatal(err) }
 
 // TransferStuck ends this node, so that it is started again.
-func (g proposalGroup) TransferStuck() { g.fatal(&restartNeeded{cause: errTransferStuck}) }
-
-// proposeItem proposes an item. It does nothing if the item is nil.
-func (g *group) proposeItem(ctx context.Context, item []byte) error {
-	if item == nil {
-		return nil
-	}
-	_, err := g.proposer.Propose(ctx, [][]byte{item}, nil)
-	return err
-}
+func (g *proposalGroup) TransferStuck() { g.fatal(&restartNeeded{cause: errTransferStuck}) }

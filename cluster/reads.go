@@ -12,12 +12,16 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/transport"
 )
 
 // reads makes a node's state new enough for a read.
@@ -39,15 +43,39 @@ import (
 //
 // What the Raft library says about leadership proves nothing here: docs/internals/consensus.md, rule 1.
 type reads struct {
-	group         *group
+	readsConfig
+
 	voterQueries  coalescer    // the leader asks the voters
 	leaderQueries coalescer    // a follower asks the leader for the read index
 	strictQueries coalescer    // likewise, for strict reads
-	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see adaptToRoundTrip
+	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see setRoundTrip
 
 	mu         sync.Mutex
 	recent     []freshness           // newest last
 	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last question of voterQueries
+}
+
+// readsConfig has what a reads needs. All fields are required.
+type readsConfig struct {
+	self            protocol.Self
+	tasks           *tasks.Set
+	state           *raftstate.State
+	members         *membership
+	peers           *peers
+	progress        *raftstate.Progress
+	proposer        *proposal.Proposer
+	lease           *lease.Holder
+	committed       *committed.Storage
+	transport       *transport.Transport
+	call            protocol.CallFunc
+	electionTimeout time.Duration
+
+	// due returns the timestamp at which the next key expires or another deadline of the Machine passes, or 0 for never.
+	due func() int64
+	// leaseClock is cluster.Options.LeaseClock. If leaseClockStops is set, it may stand still while the computer sleeps, so no read relies
+	// on it.
+	leaseClock      func() time.Duration
+	leaseClockStops bool
 }
 
 // freshness says that the state at index is at least as new as the time asked. The time is on Options.LeaseClock: on a clock
@@ -60,13 +88,21 @@ type freshness struct {
 // freshnessKept is how many answers are remembered. A follower that lags behind may need an older one.
 const freshnessKept = 16
 
-func newReads(g *group) *reads {
-	r := &reads{group: g, unanswered: map[raft.ServerID]int{}}
-	r.voterQueries = coalescer{group: g, query: r.confirmWithVoters}
-	r.leaderQueries = coalescer{group: g, query: func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, nil) }}
-	r.strictQueries = coalescer{group: g, query: func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, protocol.ReadStrict) }}
+// newReads returns the reads of a group.
+func newReads(c readsConfig) *reads {
+	r := &reads{readsConfig: c, unanswered: map[raft.ServerID]int{}}
+	r.voterQueries = r.newCoalescer(r.confirmWithVoters)
+	r.leaderQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, nil) })
+	r.strictQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, protocol.ReadStrict) })
 	return r
 }
+
+func (r *reads) newCoalescer(query func(context.Context) (uint64, error)) coalescer {
+	return coalescer{tasks: r.tasks, state: r.state, now: r.leaseClock, roundTrip: &r.roundTrip, query: query}
+}
+
+// setRoundTrip sets the round trip to the other nodes if it is long, and 0 otherwise. Queries overlap while it is long.
+func (r *reads) setRoundTrip(d time.Duration) { r.roundTrip.Store(int64(d)) }
 
 // linearizable returns when this node's state covers everything that was acknowledged anywhere before the call.
 func (r *reads) linearizable(ctx context.Context, strict bool) error {
@@ -74,12 +110,12 @@ func (r *reads) linearizable(ctx context.Context, strict bool) error {
 	if err != nil {
 		return err
 	}
-	return r.group.progress.Wait(ctx, index)
+	return r.progress.Wait(ctx, index)
 }
 
 // index returns the read index.
 func (r *reads) index(ctx context.Context, strict bool) (uint64, error) {
-	if r.group.state.Leadership() != nil {
+	if r.state.Leadership() != nil {
 		return r.leaderIndex(ctx, strict)
 	}
 	queries := &r.leaderQueries
@@ -101,36 +137,35 @@ func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	if err != nil || !r.deadlinePassed() {
 		return index, err
 	}
-	index, err = r.group.proposer.Propose(ctx, nil, nil)
+	index, err = r.proposer.Propose(ctx, nil, nil)
 	if err != nil {
-		return 0, r.group.state.NotLeader() // the read has changed nothing, and can be repeated
+		return 0, r.state.NotLeader() // the read has changed nothing, and can be repeated
 	}
 	return index, nil
 }
 
 // deadlinePassed reports whether this node leads, and a deadline of the Machine has passed since the last entry.
 func (r *reads) deadlinePassed() bool {
-	l, due := r.group.state.Leadership(), r.group.machine.Due()
+	l, due := r.state.Leadership(), r.due()
 	return l != nil && due != 0 && due <= l.Now()
 }
 
 // confirmAlone takes steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
 func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
-	g := r.group
 	ready := l.Term() != 0
-	index = g.committed.Index() // before the lease is checked
-	if !strict && g.lease.Valid(l) {
+	index = r.committed.Index() // before the lease is checked
+	if !strict && r.lease.Valid(l) {
 		return index, ready
 	}
-	leadsAlone := g.members.isOnlyVoter() && g.state.Raft().State() == raft.Leader
+	leadsAlone := r.members.isOnlyVoter() && r.state.Raft().State() == raft.Leader
 	return index, ready && leadsAlone
 }
 
 // confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
 func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
-	l := r.group.state.Leadership()
+	l := r.state.Leadership()
 	if l == nil {
-		return 0, r.group.state.NotLeader()
+		return 0, r.state.NotLeader()
 	}
 	if l.Term() == 0 {
 		select {
@@ -153,29 +188,28 @@ func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 // confirmWithVoters returns the commit index, if a majority of the voters confirms that no newer leader had been elected when
 // it was called.
 func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
-	g := r.group
-	l := g.state.Leadership()
+	l := r.state.Leadership()
 	if l == nil {
-		return 0, g.state.NotLeader()
+		return 0, r.state.NotLeader()
 	}
 	if seeded.Bug == seeded.VerifyLeader {
-		index := g.state.Raft().CommitIndex()
-		return index, raftstate.AbandonOnShutdown(g.state, g.state.Raft().VerifyLeader()).Error()
+		index := r.state.Raft().CommitIndex()
+		return index, raftstate.AbandonOnShutdown(r.state, r.state.Raft().VerifyLeader()).Error()
 	}
 	term := l.Term()
-	voters := g.members.voters()
-	index := g.committed.Index()
+	voters := r.members.voters()
+	index := r.committed.Index()
 	need := len(voters)/2 + 1
 	others := make([]raft.Server, 0, len(voters))
 	for _, v := range voters {
-		if v.ID != g.node.raftID() {
+		if v.ID != r.self.RaftID() {
 			others = append(others, v)
-		} else if term != 0 && g.state.Raft().CurrentTerm() == term && g.state.Raft().State() == raft.Leader {
+		} else if term != 0 && r.state.Raft().CurrentTerm() == term && r.state.Raft().State() == raft.Leader {
 			need--
 		}
 	}
 	if !r.pollVoters(ctx, others, need, term) {
-		return 0, g.state.NotLeader()
+		return 0, r.state.NotLeader()
 	}
 	return index, nil
 }
@@ -186,8 +220,7 @@ const hedgeDelay = 10 * time.Millisecond
 // pollVoters reports whether need of the voters are in no term after the given one. First it asks only as many as it needs, and
 // prefers those that answered last time.
 func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
-	g := r.group
-	ctx, cancel := context.WithTimeout(ctx, g.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.electionTimeout)
 	defer cancel()
 	r.sortByResponse(voters)
 	type vote struct {
@@ -207,8 +240,8 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 			voters = voters[1:]
 			open++
 			r.setUnanswered(v.ID, 1)
-			g.tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
-				s, err := g.peers.request(ctx, v)
+			r.tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
+				s, err := r.peers.request(ctx, v)
 				return vote{v.ID, err == nil && s.Term <= term}
 			}))
 		}
@@ -245,16 +278,17 @@ const leaderCheckDelay = 10 * time.Millisecond
 
 // queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.
 func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
-	addr, id := r.group.state.Leader()
-	if addr == "" || id == r.group.node.id {
-		return 0, r.group.state.NotLeader()
+	addr, id := r.state.Leader()
+	if addr == "" || id == r.self.ID {
+		return 0, r.state.NotLeader()
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*r.group.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*r.electionTimeout)
 	defer cancel()
-	defer time.AfterFunc(leaderCheckDelay, panics.Guard(r.group.node.fatal, func() { r.cancelWhenDeposed(ctx, cancel, id) })).Stop()
-	b, err := r.group.callLeader(ctx, id, addr, protocol.CallReadIndexCommit, body)
+	watch := time.AfterFunc(leaderCheckDelay, panics.Guard(r.tasks.OnPanic, func() { r.cancelWhenDeposed(ctx, cancel, id) }))
+	defer watch.Stop()
+	b, err := r.callLeader(ctx, id, addr, protocol.CallReadIndexCommit, body)
 	if protocol.IsUnknownCall(err) {
-		b, err = r.group.call(ctx, link.To(id, addr), protocol.CallReadIndex, body)
+		b, err = r.call(ctx, link.To(id, addr), protocol.CallReadIndex, body)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", &protocol.NotLeaderError{ID: id, Addr: addr}, err)
@@ -268,8 +302,8 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 // cancelWhenDeposed calls cancel as soon as this node follows another leader than the one with the given id. It returns when ctx ends.
 func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string) {
 	for {
-		changed := r.group.state.LeaderChanged()
-		if _, now := r.group.state.Leader(); now != "" && now != id {
+		changed := r.state.LeaderChanged()
+		if _, now := r.state.Leader(); now != "" && now != id {
 			cancel()
 			return
 		}
@@ -285,14 +319,14 @@ func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string)
 func (r *reads) handleReadIndex(ctx context.Context, body []byte) []byte {
 	index, err := r.leaderIndex(ctx, bytes.Equal(body, protocol.ReadStrict))
 	if err != nil {
-		return r.group.state.NotLeaderReply()
+		return r.state.NotLeaderReply()
 	}
 	return binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
 }
 
 // fresh returns when this node's state is at most d old.
 func (r *reads) fresh(ctx context.Context, d time.Duration) error {
-	if o := r.group.options; !o.leaseClockStops && r.isFresh(o.LeaseClock()-d) {
+	if !r.leaseClockStops && r.isFresh(r.leaseClock()-d) {
 		return nil
 	}
 	return r.linearizable(ctx, false)
@@ -300,7 +334,7 @@ func (r *reads) fresh(ctx context.Context, d time.Duration) error {
 
 // isFresh reports whether this node's state is known to be at least as new as since, on Options.LeaseClock.
 func (r *reads) isFresh(since time.Duration) bool {
-	applied := r.group.progress.Index()
+	applied := r.progress.Index()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range r.recent {
@@ -322,4 +356,13 @@ func (r *reads) remember(answer *sharedQuery) {
 		r.recent = append(r.recent[:0], r.recent[1:]...)
 	}
 	r.recent = append(r.recent, freshness{asked: answer.asked, index: answer.index})
+}
+
+// callLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit.
+func (r *reads) callLeader(ctx context.Context, id, addr string, kind byte, body []byte) ([]byte, error) {
+	b, err := r.call(ctx, link.To(id, addr), kind, body)
+	if err != nil {
+		return nil, err
+	}
+	return protocol.LearnCommit(r.transport, id, addr, b)
 }

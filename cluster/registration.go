@@ -3,12 +3,17 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -18,85 +23,105 @@ const registrationInterval = 200 * time.Millisecond
 
 // registration makes the cluster know what has changed with the start of this node. It tells the leader this node's address for
 // clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see claimant.
-type registration struct{ *group }
+type registration struct {
+	self         protocol.Self
+	tasks        *tasks.Set
+	state        *raftstate.State
+	members      *membership
+	progress     *raftstate.Progress
+	dir          *datadir.Dir
+	joiner       *join.Client
+	requests     *memberRequests
+	voter        *lease.Voter
+	log          *slog.Logger
+	leaseTimeout time.Duration
+
+	// These are the fields of cluster.Options with the same names.
+	clientAddr string
+	replica    bool
+	wantsVote  func() bool
+	leaseClock func() time.Duration
+
+	// fatal stops the node.
+	fatal func(error)
+}
 
 // run returns when all is done, or the group stops.
-func (g registration) run() {
+func (r *registration) run() {
 	ticker := time.NewTicker(registrationInterval)
 	defer ticker.Stop()
 	for {
-		if g.step() {
+		if r.step() {
 			return
 		}
 		select {
 		case <-ticker.C:
-		case <-g.tasks.Done():
+		case <-r.tasks.Done():
 			return
 		}
 	}
 }
 
 // step takes the next step, and reports whether it was the last.
-func (g registration) step() bool {
-	n := g.node
-	if g.claimant.isNewcomer() {
+func (r *registration) step() bool {
+	if r.members.isNewcomer() {
 		return false
 	}
-	id := g.dir.Identity()
-	if id.ClientAddr != g.options.ClientAddr {
-		if !g.request(join.KindAnnounce) {
+	id := r.dir.Identity()
+	if id.ClientAddr != r.clientAddr {
+		if !r.request(join.KindAnnounce) {
 			return false
 		}
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.ClientAddr = g.options.ClientAddr })
+		r.dir.TrySave(r.log, func(id *datadir.Identity) { id.ClientAddr = r.clientAddr })
 	}
 	// node.json may record longer leases of before the start. It is lowered when they are over; see Node.saveLeaseDuration.
-	if own := g.options.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
-		if g.options.LeaseClock() < g.voter.StartupEnd() {
+	if own := r.leaseTimeout.Milliseconds(); id.LeaseMS > own {
+		if r.leaseClock() < r.voter.StartupEnd() {
 			return false
 		}
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.LeaseMS = own })
+		r.dir.TrySave(r.log, func(id *datadir.Identity) { id.LeaseMS = own })
 	}
 	if !id.Joining {
 		return true
 	}
-	if g.progress.Index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
+	if r.progress.Index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
 		return false
 	}
-	self, ok := g.members.find(n.id)
-	needsNoVote := g.options.Replica || self.Suffrage == raft.Voter || g.members.hadVote.Load() // a demoted node does not ask again
+	self, ok := r.members.find(r.self.ID)
+	needsNoVote := r.replica || self.Suffrage == raft.Voter || r.members.hasHadVote() // a demoted node does not ask again
 	if ok && needsNoVote {
-		g.dir.TrySave(g.log, func(id *datadir.Identity) { id.Joining = false })
+		r.dir.TrySave(r.log, func(id *datadir.Identity) { id.Joining = false })
 		return true
 	}
-	if ok && g.options.WantsVote() {
-		g.request(join.KindPromote)
+	if ok && r.wantsVote() {
+		r.request(join.KindPromote)
 	}
 	return false
 }
 
 // request makes a request to the leader, which may be this node itself, and reports whether it was granted. A node that
 // does not know the leader asks the other members.
-func (g registration) request(kind string) bool {
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+func (r *registration) request(kind string) bool {
+	ctx, cancel := context.WithTimeout(r.tasks.Context(), proposal.Timeout)
 	defer cancel()
-	request := g.joiner.NewRequest(kind, g.progress.Index())
-	if g.state.Leadership() != nil {
-		response := memberRequests(g).handle(ctx, request, nil)
-		return g.granted(kind, &response.Response, nil)
+	request := r.joiner.NewRequest(kind, r.progress.Index())
+	if r.state.Leadership() != nil {
+		response := r.requests.handle(ctx, request, nil)
+		return r.granted(kind, &response.Response, nil)
 	}
 	var targets []string
-	if addr, id := g.state.Leader(); addr != "" {
+	if addr, id := r.state.Leader(); addr != "" {
 		targets = append(targets, link.To(id, addr))
 	} else {
-		for _, s := range g.members.all() {
-			if s.ID != g.node.raftID() {
-				targets = append(targets, g.locate(s))
+		for _, s := range r.members.all() {
+			if s.ID != r.self.RaftID() {
+				targets = append(targets, r.members.locate(s))
 			}
 		}
 	}
 	for _, addr := range targets {
-		response, err := g.joiner.Send(ctx, addr, request)
-		if g.granted(kind, response, err) {
+		response, err := r.joiner.Send(ctx, addr, request)
+		if r.granted(kind, response, err) {
 			return true
 		}
 	}
@@ -105,17 +130,25 @@ func (g registration) request(kind string) bool {
 
 // granted reports whether a request was granted. A permanent refusal in group 0 ends this node. In a data group the request is repeated
 // until the group is dropped.
-func (g registration) granted(kind string, response *join.Response, err error) bool {
+func (r *registration) granted(kind string, response *join.Response, err error) bool {
 	if err == nil {
 		err = response.Err()
 	}
-	if permanent := join.Permanent(err); permanent != nil && g.number == 0 {
-		g.node.fatal(fmt.Errorf("%s: %w", kind, permanent))
+	if permanent := join.Permanent(err); permanent != nil && r.self.Group == 0 {
+		r.fatal(fmt.Errorf("%s: %w", kind, permanent))
 		return false
 	}
 	if err != nil {
-		g.log.Debug("the leader has not granted a request of this node", "request", kind, "error", err)
+		r.log.Debug("the leader has not granted a request of this node", "request", kind, "error", err)
 		return false
 	}
 	return response.Leader == nil
+}
+
+// correctAddress announces this node's address if the membership has a placeholder for it. That happens if another node had the
+// address for a while. step sends nothing then, because this node's own address has not changed.
+func (r *registration) correctAddress() {
+	if self, ok := r.members.find(r.self.ID); ok && isPlaceholder(self) {
+		r.request(join.KindAnnounce)
+	}
 }

@@ -42,23 +42,6 @@ func (g *group) rejoinIfRemoved() {
 	n.fatal(&restartNeeded{cause: errRemoved, immediately: true})
 }
 
-// handleRemoved takes step 2. The committed entry must be of the same term in which the leader saw that the node is no member.
-func (g memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
-	term := g.state.Raft().CurrentTerm()
-	if _, member := g.members.find(request.ID); member {
-		return nil
-	}
-	if g.state.Leadership() == nil {
-		return errLeaderChanged
-	}
-	if err := g.confirmMajority(ctx, nil, response); err != nil {
-		return err
-	}
-	_, member := g.members.find(request.ID)
-	response.Removed = !member && response.Term == term
-	return nil
-}
-
 // forgetMembership takes step 4, if node.json says that the node was removed. The node gets a new id unless the options name one.
 func forgetMembership(dir *datadir.Dir, o *Options) error {
 	if !dir.Identity().Removed || o.Discovery == nil {
@@ -71,12 +54,4 @@ func forgetMembership(dir *datadir.Dir, o *Options) error {
 			id.NodeID = datadir.RandomID()
 		}
 	})
-}
-
-// correctAddress announces this node's address if the membership has a placeholder for it. That happens if another node had the
-// address for a while. registration sends nothing then, because this node's own address has not changed.
-func (g *group) correctAddress() {
-	if self, ok := g.members.find(g.node.id); ok && isPlaceholder(self) {
-		registration{g}.request(join.KindAnnounce)
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -25,50 +28,70 @@ const candidateTimeout = 3 * time.Second
 // replacer lets new nodes take the place of members that are gone, while this node leads. Package replacement has the rules. Without
 // Options.Discovery the replacer is nil, and the operator replaces members. mayPromote and prepareJoin may be called on a nil replacer.
 type replacer struct {
-	group  *group
-	policy replacement.Policy
-	kept   string // the last member that Options.MayRemove has kept; only run uses it
+	replacerConfig
+
+	kept string // the last member that Options.MayRemove has kept; only run uses it
 
 	mu      sync.Mutex
 	silence map[raft.ServerID]time.Duration // of the members that did not answer in the last round; only replaced, never changed
 	asked   map[raft.ServerID]time.Time     // when a candidate last asked for its vote
 }
 
-func newReplacer(g *group) *replacer {
-	d := g.options.Discovery
-	if d == nil {
-		return nil
-	}
-	return &replacer{group: g, policy: replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout}, asked: map[raft.ServerID]time.Time{}}
+// replacerConfig has what a replacer needs. All fields are required.
+type replacerConfig struct {
+	self    protocol.Self
+	tasks   *tasks.Set
+	state   *raftstate.State
+	members *membership
+	peers   *peers
+	names   *names
+	changes *memberChanges
+	link    *link.Link
+	call    protocol.CallFunc
+	log     *slog.Logger
+
+	policy replacement.Policy
+
+	// These are the functions of cluster.Options with the same names.
+	mayRemove func(id string) error
+	isStandby func(id string) bool
+	// rejoinIfRemoved asks the leader whether this node was removed. If so, it restarts the node, which then joins again.
+	rejoinIfRemoved func()
+	// correctAddress announces this node's address if the membership has a placeholder for it.
+	correctAddress func()
+}
+
+// newReplacer returns a replacer. It does nothing until run is called.
+func newReplacer(c replacerConfig) *replacer {
+	return &replacer{replacerConfig: c, asked: map[raft.ServerID]time.Time{}}
 }
 
 // run returns when the group stops. Each second, a leader measures the silence of the members, and removes those that are gone. A node
 // without a leader asks whether it was removed itself. A node with a leader corrects its address in the membership (rejoin.go).
 func (r *replacer) run() {
-	g := r.group
 	var measuredBy *proposal.Leadership
 	for leaderless := 0; ; {
 		select {
 		case <-time.After(periodic.UntilNextRun(protocol.StatusInterval)):
-		case <-g.tasks.Done():
+		case <-r.tasks.Done():
 			return
 		}
-		if leadership := g.state.Leadership(); leadership != measuredBy {
+		if leadership := r.state.Leadership(); leadership != measuredBy {
 			measuredBy = leadership
 			r.setSilence(nil)
 		}
 		leaderless++
-		if _, leader := g.state.Leader(); leader != "" && !g.members.removed.Load() {
+		if _, leader := r.state.Leader(); leader != "" && !r.members.wasRemoved() {
 			leaderless = 0
 		}
 		switch {
 		case measuredBy != nil:
 			r.removeGone()
 		case leaderless >= 2: // an election alone is no reason to ask
-			g.rejoinIfRemoved()
+			r.rejoinIfRemoved()
 		}
 		if leaderless == 0 {
-			g.correctAddress()
+			r.correctAddress()
 		}
 	}
 }
@@ -82,49 +105,47 @@ func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 // removeGone makes one round of requests, and removes a member if the rules say so. A round counts as protocol.StatusInterval however long it
 // takes, so that a pause of the leader does not count as silence of the others.
 func (r *replacer) removeGone() {
-	g := r.group
-	suspects := slices.DeleteFunc(slices.Clone(g.members.all()), func(s raft.Server) bool { return g.peers.failure(string(s.ID)) == nil })
+	suspects := slices.DeleteFunc(slices.Clone(r.members.all()), func(s raft.Server) bool { return r.peers.failure(string(s.ID)) == nil })
 	silence := map[raft.ServerID]time.Duration{}
-	for _, s := range r.silent(g.tasks.Context(), suspects) {
+	for _, s := range r.silent(r.tasks.Context(), suspects) {
 		silence[s.ID] = r.silence[s.ID] + protocol.StatusInterval // only this goroutine sets r.silence
 	}
 	r.setSilence(silence)
-	gone, ok := r.policy.Remove(r.members())
+	gone, ok := r.policy.Remove(r.assess())
 	if !ok {
 		return
 	}
-	member, _ := g.members.find(gone.ID)
-	name := g.names.of(member)
-	if !g.node.Leads(g.number) { // MayRemove needs the state of this term
+	member, _ := r.members.find(gone.ID)
+	name := r.names.of(member)
+	if !r.state.LeadsAndIsReady() { // MayRemove needs the state of this term
 		return
 	}
-	if err := g.options.MayRemove(gone.ID); err != nil {
+	if err := r.mayRemove(gone.ID); err != nil {
 		if r.kept != gone.ID {
-			g.log.Warn(name+" does not answer, and cannot be replaced yet: start it again if you can", "reason", err)
+			r.log.Warn(name+" does not answer, and cannot be replaced yet: start it again if you can", "reason", err)
 		}
 		r.kept = gone.ID
 		return
 	}
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), proposal.Timeout)
+	ctx, cancel := context.WithTimeout(r.tasks.Context(), proposal.Timeout)
 	defer cancel()
-	if err := g.changes.remove(ctx, gone.ID); err != nil {
-		g.log.Debug("a member that is gone could not be removed yet", "node", name, "error", err)
+	if err := r.changes.remove(ctx, gone.ID); err != nil {
+		r.log.Debug("a member that is gone could not be removed yet", "node", name, "error", err)
 		return
 	}
-	g.log.Info("this node has removed "+name+", because it does not answer and other nodes have taken its place", "silent", gone.Silence)
+	r.log.Info("this node has removed "+name+", because it does not answer and other nodes have taken its place", "silent", gone.Silence)
 }
 
 // silent asks members for their status, and returns those of which no process answers. A refusal is an answer: the node is loading
 // its data, or recovers.
 func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Server {
-	g := r.group
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
 	errs := make([]error, len(members))
 	var requests sync.WaitGroup
 	for i, s := range members {
-		if s.ID != g.node.raftID() {
-			requests.Go(panics.Guard(g.node.fatal, func() { _, errs[i] = g.call(ctx, g.locate(s), protocol.CallStatus, nil) }))
+		if s.ID != r.self.RaftID() {
+			requests.Go(panics.Guard(r.tasks.OnPanic, func() { _, errs[i] = r.call(ctx, r.members.locate(s), protocol.CallStatus, nil) }))
 		}
 	}
 	requests.Wait()
@@ -137,9 +158,9 @@ func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Ser
 	return silent
 }
 
-// members returns the members with what this node knows of them. It forgets candidates that no longer ask.
-func (r *replacer) members() []replacement.Member {
-	servers := r.group.members.all()
+// assess returns the members with what this node knows of them. It forgets candidates that no longer ask.
+func (r *replacer) assess() []replacement.Member {
+	servers := r.members.all()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, at := range r.asked {
@@ -151,7 +172,7 @@ func (r *replacer) members() []replacement.Member {
 	for i, s := range servers {
 		_, asked := r.asked[s.ID]
 		members[i] = replacement.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Candidate: asked && s.Suffrage != raft.Voter,
-			Standby: s.Suffrage != raft.Voter && r.group.options.IsStandby(string(s.ID)), Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
+			Standby: s.Suffrage != raft.Voter && r.isStandby(string(s.ID)), Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
 	}
 	return members
 }
@@ -165,11 +186,11 @@ func (r *replacer) mayPromote(ctx context.Context, id string) bool {
 	r.mu.Lock()
 	r.asked[raft.ServerID(id)] = time.Now()
 	r.mu.Unlock()
-	members := r.members()
+	members := r.assess()
 	if !r.policy.MayPromote(members) {
 		return false
 	}
-	for _, s := range r.silent(ctx, r.group.members.voters()) {
+	for _, s := range r.silent(ctx, r.members.voters()) {
 		if i := slices.IndexFunc(members, func(m replacement.Member) bool { return m.ID == string(s.ID) }); i >= 0 {
 			members[i].Silence = protocol.StatusInterval
 		}
@@ -187,25 +208,19 @@ func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error
 	if r == nil {
 		return nil
 	}
-	g := r.group
-	other, taken := g.members.at(request.Addr)
-	member, known := g.members.find(request.ID)
-	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !(memberRequests{g}).isRunning(ctx, member)
+	other, taken := r.members.at(request.Addr)
+	member, known := r.members.find(request.ID)
+	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !r.peers.isRunning(ctx, member)
 	if displaces := taken && !known; !displaces && !moves {
 		return nil
 	}
 	reach, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	if id, err := g.node.link.Identify(reach, request.Addr); err != nil || id != request.ID {
+	if id, err := r.link.Identify(reach, request.Addr); err != nil || id != request.ID {
 		return errors.Join(fmt.Errorf("the leader does not find the joining node at %s", request.Addr), err)
 	}
 	if moves {
-		return g.changes.changeAddress(ctx, request.ID, request.Addr)
+		return r.changes.changeAddress(ctx, request.ID, request.Addr)
 	}
-	g.changes.mu.Lock()
-	defer g.changes.mu.Unlock()
-	if now, _ := g.members.at(request.Addr); now != other {
-		return errors.New("the membership has changed meanwhile")
-	}
-	return g.changes.displace(ctx, other)
+	return r.changes.displaceIfAt(ctx, other, request.Addr)
 }

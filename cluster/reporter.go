@@ -2,45 +2,58 @@ package cluster
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 )
 
 // reporter logs one line for each election and each change of the membership, on every node. It runs on a goroutine of its own, because
 // it may have to wait for the name of a node.
 type reporter struct {
-	group *group
+	reporterConfig
+
 	queue chan func() // what run has to log
 
-	leaders atomic.Uint64 // how many leaders were logged; see Status.LeaderChanges
+	leaders atomic.Uint64 // how many leaders were logged
 
 	// Only run uses these.
 	term   uint64 // of the last leader that was logged
 	leader string // its name
 
-	// Only the applier uses these.
+	// Once Raft runs, only the applier uses these.
 	members    []raft.Server // as of the last entry that was applied
 	startIndex uint64        // changes up to this index were made before the start, and are not logged again
+}
+
+// reporterConfig has what a reporter needs. All fields are required.
+type reporterConfig struct {
+	self  protocol.Self
+	tasks *tasks.Set
+	names *names
+	log   *slog.Logger
 }
 
 // reporterQueue is how many lines may wait for the reporter. Further ones are dropped, so that Raft never waits.
 const reporterQueue = 256
 
-func newReporter(g *group) *reporter {
-	return &reporter{group: g, queue: make(chan func(), reporterQueue)}
+// newReporter returns a reporter. It logs nothing until run is called.
+func newReporter(c reporterConfig) *reporter {
+	return &reporter{reporterConfig: c, queue: make(chan func(), reporterQueue)}
 }
 
 // run returns when the group stops, and everything is logged.
 func (r *reporter) run() {
-	for !r.group.tasks.Stopping() || len(r.queue) > 0 {
+	for !r.tasks.Stopping() || len(r.queue) > 0 {
 		select {
 		case log := <-r.queue:
 			log()
-		case <-r.group.tasks.Done():
+		case <-r.tasks.Done():
 		}
 	}
 }
@@ -61,23 +74,15 @@ func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
 		if term <= r.term {
 			return
 		}
-		name := r.group.names.await(leader)
-		text := fmt.Sprintf("%s is the leader%s in term %d", r.subject(leader, name), event.Of(r.group.number), term)
+		name := r.names.await(leader)
+		text := fmt.Sprintf("%s is the leader%s in term %d", r.names.subject(leader, name), event.Of(r.self.Group), term)
 		if r.leader != "" && r.leader != name {
 			text += ", after " + r.leader
 		}
 		r.term, r.leader = term, name
 		r.leaders.Add(1)
-		r.group.log.Info(text, event.Election.Attr())
+		r.log.Info(text, event.Election.Attr())
 	})
-}
-
-// subject returns the name of a member, and says so if the member is this node.
-func (r *reporter) subject(s raft.Server, name string) string {
-	if s.ID == r.group.node.raftID() {
-		return name + " (this node)"
-	}
-	return name
 }
 
 // membersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
@@ -85,31 +90,31 @@ func (r *reporter) subject(s raft.Server, name string) string {
 //
 // It leaves out what happened before this node joined. Package join logs this node's own joining, and membership.markRemoved its removal.
 func (r *reporter) membersApplied(index uint64, now []raft.Server) {
-	g, before := r.group, r.members
+	before := r.members
 	r.members = now
-	if _, wasMember := findServer(before, g.node.raftID()); !wasMember || index <= r.startIndex {
+	if _, wasMember := findServer(before, r.self.RaftID()); !wasMember || r.isReplayed(index) {
 		return
 	}
 	for _, s := range before {
-		g.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
-		if _, stays := findServer(now, s.ID); !stays && s.ID != g.node.raftID() {
+		r.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
+		if _, stays := findServer(now, s.ID); !stays && s.ID != r.self.RaftID() {
 			r.enqueue(func() {
-				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(g.number), now)
-				g.names.forget(string(s.ID))
+				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(r.self.Group), now)
+				r.names.forget(string(s.ID))
 			})
 		}
 	}
 	for _, s := range now {
-		if what := describeChange(g.number, before, s); what != "" {
-			r.enqueue(func() { r.logChange(s, g.names.await(s), what, now) })
+		if what := describeChange(r.self.Group, before, s); what != "" {
+			r.enqueue(func() { r.logChange(s, r.names.await(s), what, now) })
 		}
 	}
 }
 
 // formerName returns the name of a removed member. If one of the members has its address for clients now, the name tells the two apart.
 func (r *reporter) formerName(removed raft.Server, members []raft.Server) string {
-	name := r.group.names.of(removed)
-	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.group.names.of(s) == name }) {
+	name := r.names.of(removed)
+	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.names.of(s) == name }) {
 		return fmt.Sprintf("the earlier node at %s (id %s)", name, removed.ID)
 	}
 	return name
@@ -123,7 +128,7 @@ func (r *reporter) logChange(s raft.Server, name, what string, members []raft.Se
 			voters++
 		}
 	}
-	r.group.log.Info(r.subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
+	r.log.Info(r.names.subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
 }
 
 // describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
@@ -147,3 +152,16 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 	}
 	return ""
 }
+
+// leaderChanges returns how many leaders were logged.
+func (r *reporter) leaderChanges() uint64 { return r.leaders.Load() }
+
+// setFirstMembers sets the membership of a group whose first snapshot is not restored, because the Machine has its state already. It must be
+// called before Raft starts.
+func (r *reporter) setFirstMembers(members []raft.Server) { r.members = members }
+
+// setStartIndex records the last entry that this node had before its start. It must be called before Raft starts.
+func (r *reporter) setStartIndex(index uint64) { r.startIndex = index }
+
+// isReplayed reports whether the entry at index is from before the start, and so must not be logged again.
+func (r *reporter) isReplayed(index uint64) bool { return index <= r.startIndex }

@@ -11,19 +11,19 @@ import (
 // they would cost more processor time than they save in waiting. See docs/internals/decisions/batching.md.
 const longRoundTrip = 3 * time.Millisecond
 
-// adaptToRoundTrip tells the parts of a group whether the round trip is long. Housekeeping calls it. Only speed depends on the result.
-func adaptToRoundTrip(g *group) {
-	d := roundTrip(g)
+// adaptToRoundTrip tells the components of a group whether the round trip is long. Housekeeping calls it. Only speed depends on the result.
+func (g *group) adaptToRoundTrip() {
+	d := g.roundTrip()
 	if d < longRoundTrip {
 		d = 0
 	}
 	g.transport.SetDistant(d > 0)
 	g.proposer.SetRoundTrip(d)
-	g.reads.roundTrip.Store(int64(d))
+	g.reads.setRoundTrip(d)
 }
 
 // roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.
-func roundTrip(g *group) time.Duration {
+func (g *group) roundTrip() time.Duration {
 	switch addr, id := g.state.Leader(); {
 	case addr == "":
 		return 0
@@ -35,7 +35,7 @@ func roundTrip(g *group) time.Duration {
 	for _, v := range voters {
 		if v.ID == g.node.raftID() {
 			known = append(known, 0)
-		} else if d := g.node.link.RoundTrip(g.locate(v)); d > 0 {
+		} else if d := g.node.link.RoundTrip(g.members.locate(v)); d > 0 {
 			known = append(known, d)
 		}
 	}

@@ -78,11 +78,7 @@ func runStaleReadSchedule(t *simtest.T) error {
 		})
 	}
 	verified := g.state.Raft().VerifyLeader()
-	redistest.Eventually(t, "the reads to query the voters", func() bool {
-		g.reads.voterQueries.mu.Lock()
-		defer g.reads.voterQueries.mu.Unlock()
-		return g.reads.voterQueries.running
-	})
+	redistest.Eventually(t, "the reads to query the voters", g.reads.isQueryingVoters)
 	gate.admitOne()
 	time.Sleep(5 * time.Millisecond) // the answer is read in this time; there is no condition to wait for
 	disks[old].GoOn()

@@ -17,7 +17,7 @@ func (n *Node) DialSession(ctx context.Context, id string) (net.Conn, error) {
 	if !ok {
 		return nil, errNoMember
 	}
-	return n.link.DialSession(ctx, g.locate(member))
+	return n.link.DialSession(ctx, g.members.locate(member))
 }
 
 // admitsSession reports whether a node may open a stream with DialSession: only members of group 0 may.

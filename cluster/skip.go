@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,10 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
@@ -37,10 +42,32 @@ import (
 // skipRetryInterval is how long a node waits before it compares the lists again.
 const skipRetryInterval = 100 * time.Millisecond
 
+// skipMachine is what an entrySkipper reads of the state machine; see cluster.Machine.
+type skipMachine interface {
+	Applied() (index, term uint64)
+	Skipped() []string
+}
+
 // entrySkipper decides which entries are skipped. The applier asks it before each entry.
 type entrySkipper struct {
-	group        *group
-	standalone   bool          // this node's list decides alone, because there are no other nodes; see salvage.go
+	self            protocol.Self
+	tasks           *tasks.Set
+	state           *raftstate.State
+	members         *membership
+	peers           *peers
+	progress        *raftstate.Progress
+	dir             *datadir.Dir
+	joiner          *join.Client
+	call            protocol.CallFunc
+	log             *slog.Logger
+	electionTimeout time.Duration
+
+	machine skipMachine
+	// discardState stops the node, and makes its next start fetch the leader's state.
+	discardState func(why string)
+	// standalone says that this node's list decides alone, because there are no other nodes; see cluster/salvage.go.
+	standalone bool
+
 	comparedTerm atomic.Uint64 // the term of the last comparison, or 0 to make another one
 	awaitsVoters atomic.Bool   // a decision depends on voters that have not answered
 	anyListed    atomic.Bool   // skipped or undecided is not empty
@@ -77,40 +104,12 @@ func skipEntriesOf(number int, all []string) (names []string, err error) {
 	return names, nil
 }
 
-// qualified returns the name of an entry as Options.SkipEntries has it.
-func (b *groupBase) qualified(name string) string {
-	if b.number == 0 {
-		return name
-	}
-	return strconv.Itoa(b.number) + "/" + name
-}
-
-// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
-func (b *groupBase) saveSkipEntries() error {
-	names, err := skipEntriesOf(b.number, b.options.SkipEntries)
-	if err != nil {
-		return err
-	}
-	known := b.dir.Identity().SkipEntries
-	all := slices.Clip(known)
-	for _, name := range names {
-		if !slices.Contains(all, name) {
-			all = append(all, name)
-		}
-	}
-	if len(all) == len(known) {
-		return nil
-	}
-	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
-}
-
 // list returns this node's list of entries to skip. A caller that needs the applied index as well has to read that first:
 // otherwise an entry that is skipped in between would seem to have been applied.
 func (s *entrySkipper) list() []string {
-	g := s.group
-	applied := g.progress.Index()
-	list := slices.Clone(g.machine.Skipped())
-	for _, name := range g.dir.Identity().SkipEntries {
+	applied := s.progress.Index()
+	list := slices.Clone(s.machine.Skipped())
+	for _, name := range s.dir.Identity().SkipEntries {
 		if index, _ := entry.ParseName(name); index > applied && !slices.Contains(list, name) {
 			list = append(list, name)
 		}
@@ -136,8 +135,8 @@ func (s *entrySkipper) shouldSkip(l *raft.Log) (bool, error) {
 			return skip, nil
 		}
 		s.warned.Do(func() {
-			s.group.log.Warn("some nodes were told to skip an entry, and too few to be a majority: this node waits in front of it. "+
-				"Start the others with the same --skip-entry", "entry", s.group.qualified(name))
+			s.log.Warn("some nodes were told to skip an entry, and too few to be a majority: this node waits in front of it. "+
+				"Start the others with the same --skip-entry", "entry", s.qualified(name))
 		})
 		if err := s.wait(); err != nil {
 			return false, err
@@ -158,24 +157,23 @@ func (s *entrySkipper) wait() error {
 	select {
 	case <-time.After(skipRetryInterval):
 		return nil
-	case <-s.group.tasks.Done():
+	case <-s.tasks.Done():
 		return proposal.ErrStopping
 	}
 }
 
 // compare compares the lists of the voters, unless that was done in this term. It waits for a majority.
 func (s *entrySkipper) compare() error {
-	g := s.group
-	if !g.state.AwaitRaft(g.tasks.Context()) {
+	if !s.state.AwaitRaft(s.tasks.Context()) {
 		return proposal.ErrStopping
 	}
-	if s.comparedTerm.Load() == g.state.Raft().CurrentTerm() {
+	if s.comparedTerm.Load() == s.state.Raft().CurrentTerm() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		term := g.state.Raft().CurrentTerm()
+		term := s.state.Raft().CurrentTerm()
 		if s.comparedTerm.Load() == term {
 			return nil
 		}
@@ -204,8 +202,8 @@ func (s *entrySkipper) decide(lists skipLists) error {
 	}
 	s.skipped, s.undecided = nil, nil
 	s.awaitsVoters.Store(false)
-	here, _ := s.group.machine.Applied() // before the list, as for list
-	own := s.group.machine.Skipped()
+	here, _ := s.machine.Applied() // before the list, as for list
+	own := s.machine.Skipped()
 	majority := lists.Voters/2 + 1
 	for name := range names {
 		index, err := entry.ParseName(name)
@@ -245,7 +243,7 @@ func (s *entrySkipper) decide(lists skipLists) error {
 // diverged ends this node, because its state is not that of the others.
 func (s *entrySkipper) diverged(name string) error {
 	what := "this node and a majority of the others have treated entry " + name + " differently: the state here is of no use"
-	s.group.fatal(s.group.discardState(what, 0))
+	s.discardState(what)
 	return proposal.ErrStopping
 }
 
@@ -254,7 +252,7 @@ func (s *entrySkipper) recheck() {
 	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
 		s.mu.Unlock()
 		s.comparedTerm.Store(0)
-		s.group.tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
+		s.tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
 	}
 }
 
@@ -262,8 +260,8 @@ func (s *entrySkipper) recheck() {
 // term, when members are started again with --skip-entry.
 func (s *entrySkipper) othersListMore() bool {
 	own := s.list()
-	for _, member := range s.group.members.all() {
-		last, _ := s.group.peers.last(string(member.ID))
+	for _, member := range s.members.all() {
+		last, _ := s.peers.last(string(member.ID))
 		for _, name := range last.Skipped {
 			if !slices.Contains(own, name) {
 				return true
@@ -272,3 +270,14 @@ func (s *entrySkipper) othersListMore() bool {
 	}
 	return false
 }
+
+// qualified returns the name of an entry in the form that Options.SkipEntries takes.
+func (s *entrySkipper) qualified(name string) string {
+	if s.self.Group == 0 {
+		return name
+	}
+	return strconv.Itoa(s.self.Group) + "/" + name
+}
+
+// isWaitingForVoters reports whether the decision about an entry depends on voters that have not answered.
+func (s *entrySkipper) isWaitingForVoters() bool { return s.awaitsVoters.Load() }

@@ -35,7 +35,7 @@ func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
 // fullestLists collects the lists. If no majority answers, or the last comparison has left an entry undecided, it also asks the leader, who
 // may reach more voters. The caller holds mu.
 func (s *entrySkipper) fullestLists() skipLists {
-	own := s.collectLists(s.group.members.voters())
+	own := s.collectLists(s.members.voters())
 	if !own.hasMajority() {
 		return s.leadersLists()
 	}
@@ -52,18 +52,17 @@ func (s *entrySkipper) fullestLists() skipLists {
 // collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
 // all voters, for the election timeout at most.
 func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
-	g := s.group
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.electionTimeout)
 	defer cancel()
 	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
 	for _, v := range voters {
-		if v.ID == g.node.raftID() {
-			applied := g.progress.Index()
+		if v.ID == s.self.RaftID() {
+			applied := s.progress.Index()
 			answers <- &voterSkipList{Names: s.list(), Applied: applied}
 			continue
 		}
-		asking := g.tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
-			status, err := g.peers.request(ctx, v)
+		asking := s.tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
+			status, err := s.peers.request(ctx, v)
 			if err != nil {
 				return nil
 			}
@@ -92,15 +91,14 @@ func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
 // A follower may reach only its leader, and one that catches up knows only old voters, which may be gone. It must not wait for them:
 // Raft takes no more entries while the applier waits, and the leader may need this node for its majority.
 func (s *entrySkipper) leadersLists() skipLists {
-	g := s.group
-	addr, id := g.state.Leader()
-	if id == "" || id == g.node.id {
+	addr, id := s.state.Leader()
+	if id == "" || id == s.self.ID {
 		return skipLists{}
 	}
 	leader := link.To(id, addr)
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout+protocol.ReachTimeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.electionTimeout+protocol.ReachTimeout)
 	defer cancel()
-	answer, err := g.call(ctx, leader, protocol.CallSkipLists, nil)
+	answer, err := s.call(ctx, leader, protocol.CallSkipLists, nil)
 	if protocol.IsUnknownCall(err) {
 		return s.collectLists(s.votersOf(ctx, leader))
 	}
@@ -113,12 +111,12 @@ func (s *entrySkipper) leadersLists() skipLists {
 
 // handleCall answers protocol.CallSkipLists.
 func (s *entrySkipper) handleCall() ([]byte, error) {
-	return json.Marshal(s.collectLists(s.group.members.voters()))
+	return json.Marshal(s.collectLists(s.members.voters()))
 }
 
 // votersOf asks a leader of an earlier version for the voters. It returns nil if the leader does not answer.
 func (s *entrySkipper) votersOf(ctx context.Context, leader string) []raft.Server {
-	joiner := s.group.joiner
+	joiner := s.joiner
 	response, err := joiner.Send(ctx, leader, joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {
 		return nil

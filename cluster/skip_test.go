@@ -144,7 +144,7 @@ func TestSkipNeedsMajority(t *testing.T) {
 		c.restart(c.nodes[1], nil)
 		redistest.Eventually(t, "two nodes to wait for the answer of the third", func() bool {
 			a, b := c.nodes[0].groups()[0], c.nodes[1].groups()[0]
-			return a.skipper.awaitsVoters.Load() && b.skipper.awaitsVoters.Load()
+			return a.skipper.isWaitingForVoters() && b.skipper.isWaitingForVoters()
 		})
 		if slices.ContainsFunc(c.nodes[:2], func(n *testNode) bool { return len(n.fatalErrors()) > 0 || len(n.machine.Skipped()) > 0 }) {
 			t.Error("the entry was applied or skipped before a majority had decided")
@@ -225,38 +225,6 @@ func TestSkippedInNewCluster(t *testing.T) {
 		c.restart(n, func(o *Options) { o.ForceNewCluster, o.SkipEntries = old, []string{name} })
 		if got := n.state(); got != "map[a:1] ["+name+"]" || n.ClusterID() == old {
 			t.Errorf("the state is %s in cluster %s, want a new cluster without the skipped entry", got, n.ClusterID())
-		}
-	})
-}
-
-// skippingMachine skips an entry right after a call of Skipped, as if another goroutine had done so.
-type skippingMachine struct {
-	*testMachine
-	name string
-}
-
-func (m *skippingMachine) Skipped() []string {
-	defer func() {
-		index, term := m.testMachine.Applied()
-		m.testMachine.Skip(index+1, term, m.name)
-	}()
-	return m.testMachine.Skipped()
-}
-
-// TestSkipDuringComparison: a node skips an entry while it compares its list of skipped entries with those of the voters. The
-// comparison must not conclude that the node has applied this entry.
-func TestSkipDuringComparison(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		c := newTestCluster(t, 1, nil)
-		n := c.leader()
-		n.put("a=1")
-		index, _ := n.machine.Applied()
-		name := entry.Name(index+1, []byte("abcd"))
-		// The goroutines of the node's group read its machine, so the skipper gets a group of its own.
-		skipper := &entrySkipper{group: &group{groupBase: n.rootBase(), machine: &skippingMachine{n.machine, name}}}
-		list := voterSkipList{Names: []string{name}, Applied: index}
-		if err := skipper.decide(skipLists{Voters: 3, Answers: []voterSkipList{list, list}}); err != nil {
-			t.Errorf("decide returned %v; fatal errors: %v", err, n.fatalErrors())
 		}
 	})
 }

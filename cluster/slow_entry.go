@@ -14,10 +14,9 @@ const slowEntryLimit = 10 * time.Second
 
 // slowEntry logs the name of an entry that takes too long to apply, so that operators can have it skipped.
 type slowEntry struct {
-	group    *group
 	index    atomic.Uint64 // of the entry that is being applied, or was applied last
 	since    atomic.Int64  // when the entry began, in ns since the epoch; 0 if none is being applied
-	reported uint64        // the index that was logged; only check uses it
+	reported uint64        // the index that was logged; only checkSlowEntry uses it
 }
 
 // begin is called before an entry is applied, and end after it.
@@ -28,8 +27,9 @@ func (s *slowEntry) begin(index uint64, at time.Time) {
 
 func (s *slowEntry) end() { s.since.Store(0) }
 
-// check logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
-func (s *slowEntry) check(now time.Time) {
+// checkSlowEntry logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
+func (a *applier) checkSlowEntry(now time.Time) {
+	s := &a.slow
 	since, index := s.since.Load(), s.index.Load()
 	took := now.Sub(time.Unix(0, since))
 	if since == 0 || index == s.reported || took < slowEntryLimit {
@@ -37,9 +37,9 @@ func (s *slowEntry) check(now time.Time) {
 	}
 	s.reported = index
 	var l raft.Log
-	if err := s.group.stores.Log.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
+	if err := a.stores.Log.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
 		return
 	}
-	s.group.log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
-	s.group.log.Warn(skipAdvice, "entry", entry.Name(l.Index, l.Data))
+	a.log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
+	a.log.Warn(skipAdvice, "entry", entry.Name(l.Index, l.Data))
 }

@@ -4,21 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
-	"github.com/redraftdb/redraft/cluster/internal/protocol"
-	"github.com/redraftdb/redraft/cluster/link"
-	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
-
-// trailingDefault is how many bytes of the log stay behind a snapshot, for followers that lag, unless KeepLog sets another
-// number.
-const trailingDefault = 64 << 20
 
 const (
 	// replayLimit is how long the Machine may have taken for the entries since the last snapshot before another one is taken. A
@@ -31,8 +27,6 @@ const (
 	// urgentFactor is by how many times the log has to exceed snapshotBytes for a snapshot to be taken although one is being
 	// sent.
 	urgentFactor = 4
-	// electionPoll is how often proposeEmpty checks whether the notice of this node's election has arrived.
-	electionPoll = 5 * time.Millisecond
 )
 
 // snapshotter takes snapshots when enough was applied since the last one, and compacts the log after each. The library's own
@@ -42,8 +36,12 @@ const (
 // would need that one next, and so on, for as long as installing a snapshot takes longer than the time between two snapshots.
 // Only a log that grows far beyond its limit overrides this.
 type snapshotter struct {
-	group *group
-	wake  chan struct{}
+	snapshotterConfig
+
+	space         *spaceMonitor
+	wake          chan struct{}
+	sinceSnapshot replayCost
+	cancelled     atomic.Pointer[atomic.Bool] // of the snapshot that is being taken, or nil
 	// requested says that a snapshot has to be taken even if little was applied.
 	requested atomic.Bool
 	// inProgress is held while a snapshot is taken, and while one from the leader is installed.
@@ -51,6 +49,41 @@ type snapshotter struct {
 
 	mu      sync.Mutex // guards history
 	history snapshotHistory
+}
+
+// snapshotterConfig has what a snapshotter needs. All fields are required unless their comment says otherwise.
+type snapshotterConfig struct {
+	tasks    *tasks.Set
+	state    *raftstate.State
+	stores   *raftstate.Stores
+	progress *raftstate.Progress
+	log      *slog.Logger
+
+	// maxEntries and maxBytes say how much may be applied before the next snapshot is due.
+	maxEntries uint64
+	maxBytes   int64
+	// logLimit returns the limit for this group's log in bytes, or 0 for no limit.
+	logLimit func() int64
+	// keepLog returns how many bytes of the log should stay behind a snapshot.
+	keepLog func() int64
+	// turn is shared by the groups of a node, and has room for one value. It holds a value while a group takes a snapshot that was due.
+	turn chan struct{}
+
+	// dataBytes returns about how large a snapshot would be now. It may be nil.
+	dataBytes func() int64
+	// uploadedBytes returns the size of the unfinished uploads in the Machine. It may be nil.
+	uploadedBytes func() int64
+	// archive returns the group's archive, or nil if it has none.
+	archive func() archiveCopier
+	// sending reports whether a snapshot is being sent to a follower.
+	sending func() bool
+
+	// proposeEmpty has the leader append an empty entry, and waits until this node has applied something.
+	proposeEmpty func(context.Context) error
+	// onTaken is called after each snapshot, with its last index and its size.
+	onTaken func(index uint64, size int64, took time.Duration)
+	// onCompact is called before the entries up to last are removed from the log.
+	onCompact func(last uint64)
 }
 
 // snapshotHistory describes the attempts to take a snapshot since the start of the node.
@@ -65,8 +98,22 @@ type snapshotHistory struct {
 	failures uint64 // attempts that have failed since the last successful one
 }
 
-func newSnapshotter(g *group) *snapshotter {
-	return &snapshotter{group: g, wake: make(chan struct{}, 1)}
+// newSnapshotter returns the snapshotter and the spaceMonitor of a group, which work together. It measures the disk once.
+func newSnapshotter(c snapshotterConfig, space spaceConfig) (*snapshotter, *spaceMonitor) {
+	s := &snapshotter{snapshotterConfig: c, wake: make(chan struct{}, 1)}
+	s.space = &spaceMonitor{spaceConfig: space, snapshotter: s, wake: make(chan struct{}, 1)}
+	s.space.measure()
+	return s, s.space
+}
+
+// cancelFlag returns the flag that cancels the snapshot being taken, or nil if none is being taken; see takeUnless.
+func (s *snapshotter) cancelFlag() *atomic.Bool { return s.cancelled.Load() }
+
+// attempts describes the attempts to take a snapshot since the node started.
+func (s *snapshotter) attempts() snapshotHistory {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.history
 }
 
 // notify makes run check whether a snapshot is due.
@@ -96,15 +143,15 @@ func (s *snapshotter) run() {
 	for {
 		select {
 		case <-s.wake:
-		case <-s.group.tasks.Done():
+		case <-s.tasks.Done():
 			return
 		}
 		err := s.takeIfDue()
-		if err == nil || s.group.tasks.Stopping() {
+		if err == nil || s.tasks.Stopping() {
 			delay = minSnapshotRetryDelay
 			continue
 		}
-		s.group.log.Warn("no snapshot could be taken, and the log goes on growing", "error", err)
+		s.log.Warn("no snapshot could be taken, and the log goes on growing", "error", err)
 		s.awaitRetry(delay)
 		delay = min(2*delay, maxSnapshotRetryDelay)
 		s.notify()
@@ -114,15 +161,14 @@ func (s *snapshotter) run() {
 // awaitRetry waits for the delay after a failure. It returns early if space gets short meanwhile, because the log could fill the
 // disk in the rest of the time. If space is short already, it waits all the same: that may be why the snapshot has failed.
 func (s *snapshotter) awaitRetry(delay time.Duration) {
-	g := s.group
-	wasShort := g.space.snapshotPays()
+	wasShort := s.space.snapshotPays()
 	elapsed := time.After(delay)
-	for wasShort || !g.space.snapshotPays() {
+	for wasShort || !s.space.snapshotPays() {
 		select {
 		case <-s.wake:
 		case <-elapsed:
 			return
-		case <-g.tasks.Done():
+		case <-s.tasks.Done():
 			return
 		}
 	}
@@ -134,17 +180,16 @@ func (s *snapshotter) takeIfDue() error {
 	if !s.due() {
 		return nil
 	}
-	g := s.group
 	select {
-	case g.node.snapshotTurn <- struct{}{}:
-	case <-g.tasks.Done():
-		return g.tasks.Context().Err()
+	case s.turn <- struct{}{}:
+	case <-s.tasks.Done():
+		return s.tasks.Context().Err()
 	}
-	defer func() { <-g.node.snapshotTurn }()
+	defer func() { <-s.turn }()
 	if !s.due() {
 		return nil
 	}
-	return s.take(g.tasks.Context())
+	return s.take(s.tasks.Context())
 }
 
 // due reports whether enough was applied, and no snapshot that is being sent forbids another one.
@@ -152,15 +197,14 @@ func (s *snapshotter) due() bool {
 	if s.requested.Load() {
 		return true
 	}
-	g, o := s.group, s.group.options
-	entries := g.applier.sinceSnapshot.entries.Load()
-	bytes := g.applier.sinceSnapshot.bytes.Load()
-	replay := time.Duration(g.applier.sinceSnapshot.nanos.Load())
-	pays := g.space.snapshotPays()
-	if entries < o.SnapshotEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {
+	entries := s.sinceSnapshot.entries.Load()
+	bytes := s.sinceSnapshot.bytes.Load()
+	replay := time.Duration(s.sinceSnapshot.nanos.Load())
+	pays := s.space.snapshotPays()
+	if entries < s.maxEntries && bytes < s.snapshotBytes() && replay < replayLimit && !pays {
 		return false
 	}
-	return !g.transport.Sending() || bytes >= urgentFactor*s.snapshotBytes() || pays
+	return !s.sending() || bytes >= urgentFactor*s.snapshotBytes() || pays
 }
 
 // take takes a snapshot now, and records the attempt.
@@ -207,7 +251,7 @@ func (s *snapshotter) attempt(ctx context.Context, cancelled *atomic.Bool) error
 	if !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
-	if err := s.group.proposeEmpty(ctx); err != nil {
+	if err := s.proposeEmpty(ctx); err != nil {
 		return fmt.Errorf("nothing was written since this node started, and no empty entry could be proposed: %w", err)
 	}
 	return s.takeDuringChanges(ctx, cancelled)
@@ -220,15 +264,14 @@ const maxChanges = 5
 // the Machine has seen it, and its error does not tell this reason from others. So after an error with entries that are committed
 // and not applied, it waits for the next one to be applied, and tries again.
 func (s *snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.Bool) error {
-	g := s.group
 	for range maxChanges {
-		before := g.progress.Index()
+		before := s.progress.Index()
 		err := s.takeOnce(cancelled)
-		if err == nil || cancelled.Load() || g.state.Raft().CommitIndex() <= before {
+		if err == nil || cancelled.Load() || s.state.Raft().CommitIndex() <= before {
 			return err
 		}
 		soon, cancel := context.WithTimeout(ctx, time.Second)
-		applied := g.progress.Wait(soon, before+1)
+		applied := s.progress.Wait(soon, before+1)
 		cancel()
 		if applied != nil {
 			return err // there was another reason, or the entry is a no-op
@@ -241,39 +284,16 @@ func (s *snapshotter) takeDuringChanges(ctx context.Context, cancelled *atomic.B
 func (s *snapshotter) takeOnce(cancelled *atomic.Bool) error {
 	s.inProgress.Lock()
 	defer s.inProgress.Unlock()
-	s.group.applier.snapshotCancelled.Store(cancelled)
-	defer s.group.applier.snapshotCancelled.Store(nil)
+	s.cancelled.Store(cancelled)
+	defer s.cancelled.Store(nil)
 	began := time.Now()
-	if err := s.group.state.Raft().Snapshot().Error(); err != nil {
+	if err := s.state.Raft().Snapshot().Error(); err != nil {
 		return err
 	}
-	taken := s.group.stores.Snapshots.Newest()
-	s.group.loads.logSnapshot("this node has taken a snapshot", taken.Index, taken.Size, time.Since(began))
+	taken := s.stores.Snapshots.Newest()
+	s.onTaken(taken.Index, taken.Size, time.Since(began))
 	s.awaitArchive()
 	s.compact()
-	s.group.space.notify()
+	s.space.notify()
 	return nil
-}
-
-// proposeEmpty puts an empty entry in the log, through the leader, and waits until something has been applied here.
-func (g *group) proposeEmpty(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, proposal.Timeout)
-	defer cancel()
-	from := g.progress.Index()
-	addr, id := g.state.Leader()
-	for id == g.node.id && g.state.Leadership() == nil && ctx.Err() == nil { // it has just been elected
-		time.Sleep(electionPoll)
-		addr, id = g.state.Leader()
-	}
-	if g.state.Leadership() != nil {
-		_, err := g.proposer.Propose(ctx, nil, nil)
-		return err
-	}
-	if addr == "" {
-		return g.state.NotLeader()
-	}
-	if _, err := g.call(ctx, link.To(id, addr), protocol.CallProposeEmpty, nil); err != nil {
-		return err
-	}
-	return g.progress.Wait(ctx, from+1)
 }

@@ -1,12 +1,18 @@
 package cluster
 
 import (
+	"context"
+	"log/slog"
 	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/periodic"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -37,50 +43,55 @@ const (
 // So nodes whose disks are equally large stop writing before the first of them is full. A single node whose disk is smaller than
 // the others' does not hold them up.
 type spaceMonitor struct {
-	group *group
-	wake  chan struct{}
-	usage atomic.Pointer[diskspace.Usage] // the last measurement
+	spaceConfig
 
-	admission *diskspace.Admission // of proposals
+	snapshotter *snapshotter
+	wake        chan struct{}
+	usage       atomic.Pointer[diskspace.Usage] // the last measurement
 
 	// Only run uses these:
 	stages     spaceStages
 	aloneSince time.Time // since when only this leader's disk is short; zero if it is not
 }
 
-func newSpaceMonitor(g *group) *spaceMonitor {
-	s := &spaceMonitor{group: g, wake: make(chan struct{}, 1)}
-	s.admission = diskspace.NewAdmission(func() bool { return g.state.Leadership() != nil }, g.options.NeedsSpace, s.notify)
-	s.measure()
-	return s
+// spaceConfig has what a spaceMonitor needs. All fields are required.
+type spaceConfig struct {
+	self      protocol.Self
+	tasks     *tasks.Set
+	state     *raftstate.State
+	stores    *raftstate.Stores
+	members   *membership
+	peers     *peers
+	names     *names
+	admission *diskspace.Admission
+	log       *slog.Logger
+
+	undo *undo.Store
+
+	// diskSpace returns the free and the total bytes of the file system.
+	diskSpace func() (free, total int64, err error)
+	// otherGroups returns how many other groups run on this node, and how many bytes they need together.
+	otherGroups func() (count, need int64)
+	// transferLeadership makes the voter with the given ID the leader.
+	transferLeadership func(ctx context.Context, id string) error
+	// onCheck is called after each check, with the size of the disk.
+	onCheck func(now time.Time, total int64)
 }
 
-// firstSegment returns how many bytes a new segment of the log takes, before there is a group to ask.
-func (n *Node) firstSegment() int64 {
-	_, total, err := n.options.Disk.Space(n.dir.Path())
-	if err != nil {
-		total = 0
-	}
-	return storage.SegmentBytes(n.logLimit(), total/int64(max(1, len(n.groups()))))
-}
+// lastUsage returns the last measurement.
+func (s *spaceMonitor) lastUsage() *diskspace.Usage { return s.usage.Load() }
 
 // measure measures the disk now. If the file system does not answer, or does not say how large it is, there is plenty of space.
 func (s *spaceMonitor) measure() *diskspace.Usage {
-	g := s.group
-	free, total, err := g.options.Disk.Space(g.node.dir.Path())
+	free, total, err := s.diskSpace()
 	if err != nil || total == 0 || seeded.Bug == seeded.FullDisks {
 		free, total = math.MaxInt64/2, 0
 	}
 	u := &diskspace.Usage{Free: free, Total: total}
-	for _, other := range g.node.groups() {
-		if other.number != g.number {
-			u.OtherGroups++
-			u.OthersReserved += other.space.usage.Load().Need()
-		}
-	}
-	u.Segment = storage.SegmentBytes(g.node.logLimit(), total/(1+u.OtherGroups))
-	if g.stores.Snapshots != nil {
-		u.Snapshot = g.snapshotter.bytesLeft()
+	u.OtherGroups, u.OthersReserved = s.otherGroups()
+	u.Segment = storage.SegmentBytes(s.snapshotter.logLimit(), total/(1+u.OtherGroups))
+	if s.stores.Snapshots != nil {
+		u.Snapshot = s.snapshotter.bytesLeft()
 	}
 	s.usage.Store(u)
 	return u
@@ -93,7 +104,7 @@ func (s *spaceMonitor) segmentBytes() int64 { return s.usage.Load().Segment }
 // or for the rest of the snapshot, as far as its size is known. The latter takes the room for the next segment, and is right all
 // the same: only a complete snapshot lets the log be truncated, which frees more than one segment.
 func (s *spaceMonitor) allowsSnapshot() bool {
-	s.group.node.undo.Release(s.isShortNow)
+	s.undo.Release(s.isShortNow)
 	u := s.measure()
 	return u.Free > u.Segment*(1+u.OtherGroups) || u.Snapshot > 0 && u.Free > u.Snapshot+minFree
 }
@@ -101,27 +112,27 @@ func (s *spaceMonitor) allowsSnapshot() bool {
 // minDisk returns the size up to which a disk has no spare space, however short the log is. It holds the last snapshot, a segment
 // of the log, and the reserve.
 func (s *spaceMonitor) minDisk(u *diskspace.Usage) int64 {
-	return s.group.stores.Snapshots.Newest().Size + u.Segment + u.Reserved()
+	return s.stores.Snapshots.Newest().Size + u.Segment + u.Reserved()
 }
 
 // isShort reports whether there is so little space that snapshots are taken early.
 func (s *spaceMonitor) isShort() bool {
-	return s.usage.Load().Spare() < s.group.snapshotter.snapshotBytes()
+	return s.usage.Load().Spare() < s.snapshotter.snapshotBytes()
 }
 
 // isShortNow is isShort after a new measurement.
 func (s *spaceMonitor) isShortNow() bool {
-	return s.measure().Spare() < s.group.snapshotter.snapshotBytes()
+	return s.measure().Spare() < s.snapshotter.snapshotBytes()
 }
 
 // snapshotPays reports whether a snapshot would free more than what is spare.
 func (s *spaceMonitor) snapshotPays() bool {
-	g, u := s.group, s.usage.Load()
-	if g.applier.sinceSnapshot.entries.Load() == 0 {
+	u := s.usage.Load()
+	if s.snapshotter.sinceSnapshot.entries.Load() == 0 {
 		return false
 	}
-	gain := g.applier.sinceSnapshot.bytes.Load()
-	if last, next := g.stores.Snapshots.Newest().Size, g.snapshotter.expectedSize(); next < last/2 { // much was deleted
+	gain := s.snapshotter.sinceSnapshot.bytes.Load()
+	if last, next := s.stores.Snapshots.Newest().Size, s.snapshotter.expectedSize(); next < last/2 { // much was deleted
 		gain += last - next
 	}
 	return gain >= max(u.Segment, u.Spare())
@@ -143,7 +154,7 @@ func (s *spaceMonitor) run() {
 		select {
 		case <-s.wake:
 		case <-timer.C:
-		case <-s.group.tasks.Done():
+		case <-s.tasks.Done():
 			return
 		}
 		waited := s.admission.HasWaiting()
@@ -164,20 +175,19 @@ func (s *spaceMonitor) run() {
 
 // check measures the disk, frees space if it is short, updates the leader's limits, and wakes the proposals that wait.
 func (s *spaceMonitor) check(now time.Time) {
-	g := s.group
-	g.node.undo.Release(s.isShortNow)
+	s.undo.Release(s.isShortNow)
 	u := s.measure()
 	if s.isShort() {
-		if err := g.stores.Snapshots.RemoveOld(g.lastSnapshotIndex()); err != nil {
-			g.log.Warn("an older snapshot cannot be removed", "error", err)
+		if err := s.stores.Snapshots.RemoveOld(s.snapshotter.lastSnapshotIndex()); err != nil {
+			s.log.Warn("an older snapshot cannot be removed", "error", err)
 		}
-		g.snapshotter.compactIfIdle()
-		g.node.undo.Release(s.isShortNow) // it may have links to what was just removed
+		s.snapshotter.compactIfIdle()
+		s.undo.Release(s.isShortNow) // it may have links to what was just removed
 		u = s.measure()
 	}
 	s.updateLimits(now, u)
 	s.logStages(now, u)
-	g.snapshotter.notifyIfDue()
+	s.snapshotter.notifyIfDue()
 	s.admission.Checked()
-	g.undo.tick(now, u.Total)
+	s.onCheck(now, u.Total)
 }

@@ -9,34 +9,29 @@ import (
 	"github.com/redraftdb/redraft/cluster/diskspace"
 )
 
-const (
-	// maxReportAge is how old the report of a voter may be to count.
-	maxReportAge = 5 * time.Second
-	// aloneLimit is for how long only this node's disk has to be short before it transfers its leadership, or tries that again.
-	aloneLimit = 5 * time.Second
-)
+// aloneLimit is for how long only this node's disk has to be short before it transfers its leadership, or tries that again.
+const aloneLimit = 5 * time.Second
 
 // updateLimits calculates how much this node may propose, if it leads.
 func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
-	g := s.group
-	l := g.state.Leadership()
+	l := s.state.Leadership()
 	if l == nil {
 		s.admission.Reset()
 		return
 	}
 	if s.admission.HasWaiting() || own.Spare() <= 0 { // what fills this disk may fill the others' too
-		g.peers.requestAll()
+		s.peers.requestAll()
 	}
-	proposed, voters := s.admission.ProposedBytes(), g.members.voters()
+	proposed, voters := s.admission.ProposedBytes(), s.members.voters()
 	reported := make([]diskspace.Voter, 0, len(voters))
 	for _, v := range voters {
-		if v.ID == g.node.raftID() {
-			reported = append(reported, diskspace.Voter{ID: g.node.id, Spare: proposed + own.Spare(), SpareForDeletes: proposed + own.SpareForDeletes()})
+		if v.ID == s.self.RaftID() {
+			reported = append(reported, diskspace.Voter{ID: s.self.ID, Spare: proposed + own.Spare(), SpareForDeletes: proposed + own.SpareForDeletes()})
 			continue
 		}
-		status, ok := g.peers.last(string(v.ID))
+		status, ok := s.peers.last(string(v.ID))
 		switch {
-		case !ok || now.Sub(status.requestedAt) > maxReportAge || status.requestedAt.Before(l.ElectedAt()):
+		case !ok || now.Sub(status.requestedAt) > maxStatusAge || status.requestedAt.Before(l.ElectedAt()):
 			// It does not answer, or it last did before this node was elected: another leader may have sent it entries since.
 		case !status.Space.Known:
 			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: math.MaxInt64, SpareForDeletes: math.MaxInt64})
@@ -64,12 +59,11 @@ func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter
 		return
 	}
 	s.aloneSince = now
-	g := s.group
 	best := slices.MaxFunc(reported, func(a, b diskspace.Voter) int { return cmp.Compare(a.Spare, b.Spare) })
-	g.tasks.Spawn(func() {
-		g.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", g.names.ofID(best.ID))
-		if err := g.changes.transfer(g.tasks.Context(), best.ID); err != nil {
-			g.log.Warn("the leadership could not be transferred", "error", err)
+	s.tasks.Spawn(func() {
+		s.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", s.names.ofID(best.ID))
+		if err := s.transferLeadership(s.tasks.Context(), best.ID); err != nil {
+			s.log.Warn("the leadership could not be transferred", "error", err)
 		}
 	})
 }

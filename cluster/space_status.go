@@ -14,7 +14,7 @@ type spaceStages struct {
 
 // logStages logs which stages have begun or ended.
 func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
-	log := s.group.log.With("free", u.Free, "reserved", u.Reserved(), "total", u.Total)
+	log := s.log.With("free", u.Free, "reserved", u.Reserved(), "total", u.Total)
 	s.logSmallDisk(now, u, log)
 	began, ended := s.stages.earlySnapshots.Change(s.isShort(), now)
 	switch {
@@ -24,7 +24,7 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	case ended:
 		log.Info("the disk has enough space again: snapshots are taken as usual")
 	}
-	sn := s.group.snapshotter
+	sn := s.snapshotter
 	began, ended = s.stages.shortLog.Change(sn.trailingBytes() < sn.trailingTarget(), now)
 	switch {
 	case began:
@@ -37,7 +37,7 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	switch {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
-			"give these nodes larger disks", "nodes", s.group.names.list(s.admission.Limits().Short))
+			"give these nodes larger disks", "nodes", s.names.list(s.admission.Limits().Short))
 	case ended && s.admission.Limits() != nil: // otherwise another node leads, and its log says so
 		log.Info("there is space on the disks again: writes are accepted")
 	}
@@ -58,59 +58,4 @@ func (s *spaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog
 	case ended:
 		log.Info("the disk is large enough again")
 	}
-}
-
-// DiskStatus says how much space a group has on this node's disk, in bytes.
-type DiskStatus struct {
-	// Free is the free space of the file system, and Reserved how much of that is reserved for the next snapshot and the log.
-	Free, Reserved int64
-	// Total is the size of the file system, or 0 if that is unknown.
-	Total int64
-	// MaxLog is about how large the log may get.
-	MaxLog int64
-	// Refuses says that this node leads and refuses writes that need space. Short lists the ids of the voters that have none to
-	// spare: on a leader all that it knows of, on another node only itself.
-	Refuses bool
-	Short   []string
-}
-
-// Disk returns how much space a group had on this node's disk when that was last measured.
-func (n *Node) Disk(number int) DiskStatus {
-	g, err := n.group(number)
-	if err != nil {
-		return DiskStatus{}
-	}
-	u := g.space.usage.Load()
-	status := DiskStatus{Free: u.Free, Reserved: u.Reserved(), Total: u.Total, MaxLog: g.snapshotter.maxLog(),
-		Refuses: g.space.admission.Refuses()}
-	if l := g.space.admission.Limits(); l != nil {
-		status.Short = l.Short
-	} else if u.Spare() <= 0 {
-		status.Short = []string{n.id}
-	}
-	return status
-}
-
-// DisksFull reports whether this node leads and refuses writes that need space. It costs next to nothing.
-func (n *Node) DisksFull(number int) bool {
-	g, err := n.group(number)
-	return err == nil && g.space.admission.Refuses()
-}
-
-// LimitLog limits the logs on this node's disk to about so many bytes together. 0 removes the limit: then KeepLog and
-// Options.SnapshotBytes decide how large each log gets.
-func (n *Node) LimitLog(bytes int64) {
-	n.maxLog.Store(bytes)
-	for _, g := range n.groups() {
-		g.space.notify()
-	}
-}
-
-// logLimit returns the limit in bytes for the log of one group, which is an equal part of that of LimitLog. 0 means no limit.
-func (n *Node) logLimit() int64 {
-	limit := n.maxLog.Load()
-	if limit <= 0 {
-		return 0
-	}
-	return max(1, limit/int64(max(1, len(n.groups()))))
 }

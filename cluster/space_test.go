@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
@@ -424,31 +423,6 @@ func openFiles(t testing.TB, word string) []string {
 		}
 	}
 	return open
-}
-
-// TestReportOfFormerLeader: a node that refused writes as the leader, and no longer leads, must not log that writes are accepted
-// again.
-func TestReportOfFormerLeader(t *testing.T) {
-	simtest.Run(t, func(t *simtest.T) {
-		c, _ := newSmallDiskCluster(t, 1)
-		running := c.leader().groups()[0]
-		for _, leads := range []bool{false, true} {
-			var log bytes.Buffer
-			s := &spaceMonitor{group: &group{groupBase: groupBase{log: slog.New(slog.NewTextHandler(&log, nil))}, snapshotter: running.snapshotter},
-				admission: diskspace.NewAdmission(nil, nil, nil)}
-			if leads {
-				s.admission.Update(time.Now(), nil, 1, 0, 0)
-			}
-			f := &diskspace.Usage{Free: 1 << 40}
-			s.usage.Store(f)
-			now := time.Now()
-			s.stages.refusing.Change(true, now.Add(-time.Minute))
-			s.logStages(now, f)
-			if said := strings.Contains(log.String(), "writes are accepted"); said != leads {
-				t.Errorf("leader %v: the log is %q, want the message that writes are accepted only from a leader", leads, log.String())
-			}
-		}
-	})
 }
 
 // TestUnknownDiskSize: some file systems, like ramfs, do not report their size. Writes must be accepted there.

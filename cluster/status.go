@@ -104,16 +104,15 @@ func (n *Node) Status(number int) Status {
 		Role:          roleName(g.state.Raft().State()),
 		Replica:       g.options.Replica,
 		Joining:       g.dir.Identity().Joining,
-		Moving:        g.claimant.isNewcomer(),
-		Removed:       g.members.removed.Load(),
+		Moving:        g.members.isNewcomer(),
+		Removed:       g.members.wasRemoved(),
 		Term:          g.state.Raft().CurrentTerm(),
-		LeaderChanges: g.reporter.leaders.Load(),
+		LeaderChanges: g.reporter.leaderChanges(),
 		Commit:        g.state.Raft().CommitIndex(),
 		Applied:       g.progress.Index(),
-		SinceEntries:  g.applier.sinceSnapshot.entries.Load(),
-		SinceBytes:    g.applier.sinceSnapshot.bytes.Load(),
 		QueueBytes:    g.proposer.QueuedBytes(),
 	}
+	s.SinceEntries, s.SinceBytes = g.snapshotter.sinceLast()
 	s.Last, s.LastTerm = g.stores.LastEntry(g.state.Raft())
 	s.LeaderAddr, s.LeaderID = g.state.Leader()
 	s.First, _ = g.stores.Log.FirstIndex()
@@ -124,7 +123,7 @@ func (n *Node) Status(number int) Status {
 	s.Contact = g.state.SinceLeaderContact()
 	g.fillPeerStatus(&s)
 	if g.clockMonitor != nil {
-		s.Clocks = *g.clockMonitor.result.Load()
+		s.Clocks = Clocks(g.clockMonitor.lastResult())
 	}
 	return s
 }
@@ -132,7 +131,7 @@ func (n *Node) Status(number int) Status {
 // Removed reports whether this node was removed from a group. It costs next to nothing.
 func (n *Node) Removed(number int) bool {
 	g, err := n.group(number)
-	return err == nil && g.members.removed.Load()
+	return err == nil && g.members.wasRemoved()
 }
 
 // AskMembers updates Status.Peers on a node that does not lead. The leader does that every second by itself. AskMembers returns when
@@ -158,15 +157,14 @@ func (g *group) fillSnapshotStatus(s *Status) {
 	s.SnapshotBytes = last.Size
 	s.SnapshotAt = last.Completed
 	s.SnapshotTook = -1
-	g.snapshotter.updateHistory(func(h *snapshotHistory) {
-		if h.running > 0 {
-			s.SnapshotBegan = h.began
-		}
-		if h.tried {
-			s.SnapshotFailed, s.SnapshotTook = h.failed, h.took
-		}
-		s.Snapshots, s.SnapshotFailures = h.count, h.failures
-	})
+	h := g.snapshotter.attempts()
+	if h.running > 0 {
+		s.SnapshotBegan = h.began
+	}
+	if h.tried {
+		s.SnapshotFailed, s.SnapshotTook = h.failed, h.took
+	}
+	s.Snapshots, s.SnapshotFailures = h.count, h.failures
 }
 
 // LogBytes returns the size of the files of a group's log. It may be more than the log holds, because some log stores create
@@ -239,3 +237,15 @@ func (n *Node) ReplicationBytes() (received, sent int64) { return n.link.StreamB
 
 // Connections returns the connections for calls between this node and the others, oldest first.
 func (n *Node) Connections() []link.Connection { return n.link.Connections() }
+
+// Clocks says which clocks differ, as of this node's last comparison.
+type Clocks struct {
+	// Offset is by how much this node's wall clock is ahead of the median of the other members' clocks; negative if it is behind.
+	Offset time.Duration
+	// LogOffset is by how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
+	// among the groups that this node leads.
+	LogOffset time.Duration
+	// Wrong names the members whose clocks are more than a second from the median of the others, by their addresses for clients.
+	// Commas separate them.
+	Wrong string
+}

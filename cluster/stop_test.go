@@ -48,7 +48,7 @@ func TestAbortWithUnappliedEntries(t *testing.T) {
 		n.machine.applying.Lock()
 		var waiting sync.WaitGroup
 		for range 30 { // before each, Raft chooses at random between the entry and the shutdown
-			future := proposalGroup{g}.Apply(entry.Append(nil, entry.Head{}, nil), 0)
+			future := (&proposalGroup{state: g.state}).Apply(entry.Append(nil, entry.Head{}, nil), 0)
 			waiting.Go(func() { _ = future.Error() })
 			synctest.Wait()
 		}

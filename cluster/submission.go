@@ -46,7 +46,7 @@ func (s *Submission) Forward(group int, frame []byte, items int, sinks []any) {
 		if s.forwarder == nil {
 			s.forwarder = newForwarder(s.ready)
 		}
-		s.forwarder.start(g, frame, items, sinks)
+		s.forwarder.start(g.route, frame, items, sinks)
 	}
 }
 

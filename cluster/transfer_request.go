@@ -30,7 +30,7 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 	if !ok {
 		return g.state.NotLeader()
 	}
-	_, err = g.call(ctx, g.locate(leader), protocol.CallTransfer, request)
+	_, err = g.call(ctx, g.members.locate(leader), protocol.CallTransfer, request)
 	if protocol.IsUnknownCall(err) {
 		return errLeaderTooOld
 	}

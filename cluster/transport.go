@@ -1,7 +1,9 @@
 package cluster
 
 import (
+	"context"
 	"errors"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -56,7 +58,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		BugInstallLate:     seeded.Bug == seeded.LateSnapshot,
 		BugIgnoreChecksums: seeded.Bug == seeded.DamagedLog,
 	})
-	g.branch = newBranchGuard(g)
+	g.branch = g.newBranchGuard()
 	g.transport = transport.New(transport.Options{
 		Streams:          g.node.link.GuardedStreams(g.number, g.admitsStream),
 		ID:               g.node.raftID(),
@@ -72,7 +74,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 			return entry.Term, entry.Index
 		},
 		Locate: func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
-			return raft.ServerAddress(g.locate(raft.Server{ID: id, Address: target}))
+			return raft.ServerAddress(g.members.locate(raft.Server{ID: id, Address: target}))
 		},
 		SendTimeoutNow:     g.sendTimeoutNow,
 		Reach:              g.ping,
@@ -86,4 +88,15 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Log:                g.log,
 		LibraryLog:         lines,
 	})
+}
+
+// mayVoteWith reports whether a vote may pass between this node and another. It exchanges positions first if that has not been
+// done since this node's start.
+func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
+	if g.positions.Exchanged(string(id)) {
+		return !g.transport.Silenced()
+	}
+	ctx, cancel := context.WithTimeout(g.tasks.Context(), min(g.options.ElectionTimeout, time.Second))
+	defer cancel()
+	return g.positions.Exchange(ctx, string(id), g.members.locate(raft.Server{ID: id, Address: addr}))
 }

@@ -2,12 +2,9 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"sync"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
-	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/join"
 )
 
@@ -22,66 +19,6 @@ import (
 
 // withdrawTimeout limits steps 2 and 3.
 const withdrawTimeout = 3 * time.Second
-
-var errNotNewMember = errors.New("the leader has changed since the node has joined, or the node has joined again")
-
-// unfitSettings is an error of Options.CheckJoinSettings. It refuses a node for good.
-type unfitSettings struct{ error }
-
-// checkSettings refuses a node that would end because of its settings, so that it does not become a member in the first place. A leader
-// that has not applied an entry of its term may have an old state, and refuses nobody.
-func (g memberRequests) checkSettings(request *join.Request) error {
-	if g.options.CheckJoinSettings == nil || !g.node.Leads(0) {
-		return nil
-	}
-	if err := g.options.CheckJoinSettings(request.Settings); err != nil {
-		return unfitSettings{err}
-	}
-	return nil
-}
-
-// newMembers has the result of step 1. The zero value is empty.
-type newMembers struct {
-	mu      sync.Mutex
-	term    uint64
-	entries map[string]uint64 // by node id: an index in term
-}
-
-// joined records the response to a join.
-func (c *newMembers) joined(id string, response *join.Response) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.term != response.Term {
-		c.term, c.entries = response.Term, map[string]uint64{}
-	}
-	if response.Added {
-		c.entries[id] = response.Index
-	} else {
-		delete(c.entries, id)
-	}
-}
-
-// has reports whether a node has become a member with the entry at an index and in a term.
-func (c *newMembers) has(id string, term, index uint64) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return index != 0 && c.term == term && c.entries[id] == index
-}
-
-// handleWithdraw takes step 3.
-func (g memberRequests) handleWithdraw(ctx context.Context, request *join.Request) error {
-	if !g.newMembers.has(request.ID, g.state.Raft().CurrentTerm(), request.Applied) {
-		return errNotNewMember
-	}
-	if err := g.options.MayRemove(request.ID); err != nil {
-		return err
-	}
-	if err := g.changes.remove(ctx, request.ID); err != nil {
-		return err
-	}
-	g.log.Info("this node has removed "+request.Name()+", which has just joined and cannot start: its log says why", event.Membership.Attr())
-	return nil
-}
 
 // Withdraw asks the leader to remove this node again, if Open has made it a new member. Otherwise it does nothing. It is for a node that
 // ends because of an error before it has served clients, and may be called after Options.Fatal. The node has to end afterwards.

@@ -1,0 +1,59 @@
+package cluster
+
+import (
+	"context"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+)
+
+// appliedLog implements archive.Log.
+type appliedLog struct {
+	machine          Machine
+	stores           *raftstate.Stores
+	progress         *raftstate.Progress
+	installed        func() uint64 // the index of the last snapshot from a leader since the start, or 0
+	clockLag         func() int64  // see Node.ClockLag
+	waitLinearizable func(context.Context) error
+}
+
+// Range leaves out the entries that a snapshot from the leader covers. Raft empties the log only after the Machine has loaded
+// that snapshot. Until then the log may have entries with these indexes that were never committed.
+func (l *appliedLog) Range() (first, last uint64) {
+	last = l.progress.Index() // before installed, which the applier sets first
+	first, err := l.stores.Log.FirstIndex()
+	if err != nil || first == 0 {
+		first = last + 1
+	}
+	return max(first, l.installed()+1), last
+}
+
+func (l *appliedLog) Read(index uint64) (archive.Entry, error) {
+	var e raft.Log
+	if err := l.stores.Log.ReadCommitted(index, &e); err != nil {
+		return archive.Entry{}, err
+	}
+	return archivedEntry(&e), nil
+}
+
+func archivedEntry(e *raft.Log) archive.Entry {
+	archived := archive.Entry{Index: e.Index, Term: e.Term, Kind: archive.NoOp}
+	switch e.Type {
+	case raft.LogCommand:
+		archived.Kind, archived.Data = archive.Command, e.Data
+	case raft.LogConfiguration:
+		archived.Kind = archive.Membership
+	}
+	return archived
+}
+
+func (l *appliedLog) Skipped() []string { return l.machine.Skipped() }
+
+// Confirm returns the group's present time in ms since the epoch, and an index that covers all that was acknowledged until then.
+func (l *appliedLog) Confirm(ctx context.Context) (index uint64, timestamp int64, err error) {
+	timestamp = l.machine.Clock() + l.clockLag()
+	err = l.waitLinearizable(ctx)
+	return l.progress.Index(), timestamp, err
+}

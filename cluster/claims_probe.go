@@ -1,0 +1,28 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/link"
+)
+
+// peerAt returns the process that listens at a cluster address. After an error the Peer is zero.
+func peerAt(ctx context.Context, l *link.Link, addr string) (link.Peer, error) {
+	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
+	defer cancel()
+	return l.PeerAt(ctx, addr)
+}
+
+// hasOriginalAt reports whether another process with this node's ID answers at a cluster address.
+func hasOriginalAt(ctx context.Context, l *link.Link, addr string) bool {
+	_, err := peerAt(ctx, l, addr)
+	return isOriginal(err)
+}
+
+// isOriginal reports whether an error of peerAt means that another process with this node's ID has answered.
+func isOriginal(err error) bool {
+	return errors.Is(err, link.ErrSameID) && !errors.Is(err, link.ErrSelf) && seeded.Bug != seeded.CopiedMember
+}

@@ -1,0 +1,63 @@
+package cluster
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// replayCost is what has been applied since the last snapshot. A node that restarts has to apply it again.
+type replayCost struct {
+	entries atomic.Uint64
+	bytes   atomic.Int64
+	nanos   atomic.Int64 // the time that the Machine took
+	data    atomic.Int64 // not a sum: the size of the data at the last snapshot
+}
+
+// sinceLast returns how much of the log has been applied since the last snapshot.
+func (s *snapshotter) sinceLast() (entries uint64, bytes int64) {
+	return s.sinceSnapshot.entries.Load(), s.sinceSnapshot.bytes.Load()
+}
+
+// noteApplyTime records how long the Machine took for an entry.
+func (s *snapshotter) noteApplyTime(d time.Duration) { s.sinceSnapshot.nanos.Add(int64(d)) }
+
+// noteApplied records that an entry of the given size was applied, and wakes run if a snapshot is due.
+func (s *snapshotter) noteApplied(bytes int) {
+	entries := s.sinceSnapshot.entries.Add(1)
+	size := s.sinceSnapshot.bytes.Add(int64(bytes))
+	if entries >= s.maxEntries || size >= s.snapshotBytes() || s.sinceSnapshot.nanos.Load() >= int64(replayLimit) {
+		s.notify()
+	}
+}
+
+// noteFrozen is called when the Machine has frozen its state for a snapshot. The caller calls completed when that snapshot is on disk,
+// which subtracts what the snapshot covers from the counters.
+func (s *snapshotter) noteFrozen() (completed func()) {
+	cost := &s.sinceSnapshot
+	entries := cost.entries.Load()
+	bytes := cost.bytes.Load()
+	nanos := cost.nanos.Load()
+	data := s.dataSize()
+	return func() {
+		cost.entries.Add(-entries)
+		cost.bytes.Add(-bytes)
+		cost.nanos.Add(-nanos)
+		cost.data.Store(data)
+	}
+}
+
+// noteRestored resets the counters after the Machine has loaded a snapshot.
+func (s *snapshotter) noteRestored() {
+	s.sinceSnapshot.entries.Store(0)
+	s.sinceSnapshot.bytes.Store(0)
+	s.sinceSnapshot.nanos.Store(0)
+	s.sinceSnapshot.data.Store(s.dataSize())
+}
+
+// dataSize returns about how many bytes a snapshot would take now, or 0 if the Machine does not say.
+func (s *snapshotter) dataSize() int64 {
+	if s.dataBytes == nil {
+		return 0
+	}
+	return s.dataBytes()
+}

@@ -1,0 +1,540 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/internal/undo"
+	"github.com/redraftdb/redraft/cluster/join"
+	"github.com/redraftdb/redraft/cluster/lease"
+	"github.com/redraftdb/redraft/cluster/proposal"
+	"github.com/redraftdb/redraft/cluster/replacement"
+	"github.com/redraftdb/redraft/cluster/rollback"
+)
+
+// This file creates the components of a group, and hands each one what it uses. No component gets the group itself.
+//
+// There are two rounds. newGroup creates what must exist before the stores are opened. wireToTransport creates the rest, once the transport
+// exists, and before Raft starts. Where a component needs something that is created after it, it gets a function literal that reads the
+// field of the group at each call. A method value such as g.transport.Sending would keep the nil pointer.
+
+// newGroup returns a group without its stores, its transport and Raft. That is enough to apply entries; see Node.replay.
+func newGroup(base groupBase) *group {
+	n := base.node
+	g := &group{
+		groupBase:         base,
+		machine:           base.options.Machine,
+		self:              protocol.Self{ID: n.id, Addr: n.addr, Group: base.number},
+		tasks:             tasks.New(n.fatal),
+		state:             raftstate.New(n.id),
+		stores:            new(raftstate.Stores),
+		leaderTime:        new(raftstate.LeaderTime),
+		gate:              new(fence.Gate),
+		leadershipNotices: make(chan bool, 16),
+	}
+	g.progress = raftstate.NewProgress(g.tasks.Done())
+	leads := func() bool { return g.state.Leadership() != nil }
+	g.admission = diskspace.NewAdmission(leads, g.options.NeedsSpace, func() { g.space.notify() })
+	g.wireRoster()
+	g.wireClaims()
+	g.wireReports()
+	g.wireClocks()
+	g.wireCompaction()
+	g.wireProposer()
+	g.wireUndo()
+	g.wireApplier()
+	return g
+}
+
+// wireToTransport creates the components that need the transport.
+func (g *group) wireToTransport() {
+	g.wireReads()
+	g.wireForwarding()
+	g.wireChanges()
+	g.wireEnrollment()
+}
+
+// wireRoster creates the components that know the other members.
+func (g *group) wireRoster() {
+	g.members = &membership{
+		self:        g.self,
+		state:       g.state,
+		dir:         g.dir,
+		gate:        g.gate,
+		log:         g.log,
+		rejoins:     g.options.Discovery != nil,
+		rootAddress: g.node.addressOf,
+	}
+	g.positions = rollback.New(g.self.ID, &positionsGroup{
+		self:         g.self,
+		state:        g.state,
+		members:      g.members,
+		progress:     g.progress,
+		dir:          g.dir,
+		gate:         g.gate,
+		call:         g.call,
+		discardState: g.discardState,
+	})
+	g.positions.IgnoreLoss = seeded.Bug == seeded.EmptiedVoter
+	g.peers = newPeers(peersConfig{
+		self:            g.self,
+		tasks:           g.tasks,
+		state:           g.state,
+		members:         g.members,
+		progress:        g.progress,
+		leaderTime:      g.leaderTime,
+		admission:       g.admission,
+		positions:       g.positions,
+		call:            g.call,
+		electionTimeout: g.options.ElectionTimeout,
+		lastAnswer:      func(id raft.ServerID) time.Time { return g.transport.LastAnswer(id) },
+		recall:          g.recallMember,
+	})
+	g.names = &names{
+		self:       g.self,
+		tasks:      g.tasks,
+		state:      g.state,
+		members:    g.members,
+		peers:      g.peers,
+		call:       g.call,
+		ownAddr:    g.options.ClientAddr,
+		storedAddr: g.options.ClientAddrOf,
+	}
+}
+
+// wireClaims creates the components that decide which process counts as each member.
+func (g *group) wireClaims() {
+	g.claimant = &claimant{
+		self:       g.self,
+		tasks:      g.tasks,
+		state:      g.state,
+		stores:     g.stores,
+		progress:   g.progress,
+		members:    g.members,
+		gate:       g.gate,
+		dir:        g.dir,
+		joiner:     g.joiner,
+		link:       g.node.link,
+		call:       g.call,
+		log:        g.log,
+		listen:     g.options.Listen,
+		clientAddr: g.options.ClientAddr,
+		moveSelf: func(ctx context.Context, request *join.Request, response *join.Response) error {
+			return g.requests.handleMove(ctx, request, response)
+		},
+		granted: func(kind string, response *join.Response, err error) bool {
+			return g.registration.granted(kind, response, err)
+		},
+		showWait:       g.node.showWait,
+		markRejected:   g.node.markRejected,
+		fatal:          g.fatal,
+		stopAsDiverged: g.stopAsDiverged,
+		discardState:   func(why string) { g.discardState(why, 0) },
+	}
+	locks := &memberLocks{self: g.self, tasks: g.tasks, stores: g.stores, members: g.members, claimant: g.claimant}
+	g.judge = newClaims(claimsConfig{
+		self:            g.self,
+		state:           g.state,
+		stores:          g.stores,
+		progress:        g.progress,
+		members:         g.members,
+		peers:           g.peers,
+		names:           g.names,
+		gate:            g.gate,
+		claimant:        g.claimant,
+		locks:           locks,
+		link:            g.node.link,
+		log:             g.log,
+		electionTimeout: g.options.ElectionTimeout,
+	})
+	g.search = &memberSearch{
+		self:         g.self,
+		tasks:        g.tasks,
+		state:        g.state,
+		members:      g.members,
+		peers:        g.peers,
+		dir:          g.dir,
+		joiner:       g.joiner,
+		link:         g.node.link,
+		claimant:     g.claimant,
+		judge:        g.judge,
+		locks:        locks,
+		log:          g.log,
+		memberIDs:    g.memberIDs,
+		askIfRemoved: g.askIfRemoved,
+	}
+}
+
+// wireReports creates the components that write to the operator's log.
+func (g *group) wireReports() {
+	g.reporter = newReporter(reporterConfig{self: g.self, tasks: g.tasks, names: g.names, log: g.log})
+	g.loads = &loadReporter{
+		self:                 g.self,
+		tasks:                g.tasks,
+		state:                g.state,
+		stores:               g.stores,
+		progress:             g.progress,
+		names:                g.names,
+		log:                  g.log,
+		onLoad:               g.options.OnLoad,
+		onReceive:            g.options.OnReceive,
+		savedKeys:            g.options.SavedKeys,
+		verifySnapshot:       g.options.VerifySnapshot,
+		appliedSinceSnapshot: func() (uint64, int64) { return g.snapshotter.sinceLast() },
+	}
+}
+
+// wireClocks connects the group to the node's clocks.
+func (g *group) wireClocks() {
+	g.clock = &clockGroup{
+		self:            g.self,
+		tasks:           g.tasks,
+		state:           g.state,
+		members:         g.members,
+		leaderTime:      g.leaderTime,
+		call:            g.call,
+		log:             g.log,
+		electionTimeout: g.options.ElectionTimeout,
+		machineClock:    g.machine.Clock,
+		lastApplied:     func() *proposal.Reading { return g.applier.lastClock.Load() },
+		wakeProposer:    func() { g.proposer.Notify() },
+	}
+	if g.number == 0 {
+		g.clockMonitor = newClockMonitor(g.node.clocks, g.clock, g.names, housekeepingInterval)
+	}
+}
+
+// wireCompaction creates the components that take snapshots and watch the disk.
+func (g *group) wireCompaction() {
+	n := g.node
+	var uploadedBytes func() int64
+	if m, ok := g.machine.(interface{ UploadedBytes() int64 }); ok {
+		uploadedBytes = m.UploadedBytes
+	}
+	snapshots := snapshotterConfig{
+		tasks:         g.tasks,
+		state:         g.state,
+		stores:        g.stores,
+		progress:      g.progress,
+		log:           g.log,
+		maxEntries:    g.options.SnapshotEntries,
+		maxBytes:      g.options.SnapshotBytes,
+		logLimit:      n.logLimit,
+		keepLog:       n.trailing.Load,
+		turn:          n.snapshotTurn,
+		dataBytes:     g.options.DataBytes,
+		uploadedBytes: uploadedBytes,
+		archive:       func() archiveCopier { return g.options.Archive }, // a data group gets it in openArchive
+		sending:       func() bool { return g.transport.Sending() },
+		proposeEmpty:  g.proposeEmpty,
+		onTaken:       g.loads.taken,
+		onCompact:     func(last uint64) { g.branch.Compacting(last) },
+	}
+	space := spaceConfig{
+		self:               g.self,
+		tasks:              g.tasks,
+		state:              g.state,
+		stores:             g.stores,
+		members:            g.members,
+		peers:              g.peers,
+		names:              g.names,
+		admission:          g.admission,
+		log:                g.log,
+		undo:               n.undo,
+		diskSpace:          func() (free, total int64, err error) { return g.options.Disk.Space(n.dir.Path()) },
+		otherGroups:        func() (count, need int64) { return n.groupsBeside(g.number) },
+		transferLeadership: func(ctx context.Context, id string) error { return g.changes.transfer(ctx, id) },
+		onCheck:            func(now time.Time, total int64) { g.undo.tick(now, total) },
+	}
+	g.snapshotter, g.space = newSnapshotter(snapshots, space)
+}
+
+// wireProposer creates the component that turns proposals into entries.
+func (g *group) wireProposer() {
+	view := &proposalGroup{
+		machine:      g.machine,
+		state:        g.state,
+		stores:       g.stores,
+		peers:        g.peers,
+		clocks:       g.node.clocks,
+		clock:        g.clock,
+		initialItems: g.initialItems,
+		fatal:        g.fatal,
+	}
+	g.proposer = proposal.New(view, g.admission, proposal.Options{
+		NodeID:          g.self.ID,
+		MaxItemBytes:    g.options.MaxItemBytes,
+		QueueBytes:      g.options.QueueBytes,
+		ElectionTimeout: g.options.ElectionTimeout,
+		RefuseInDoubt:   seeded.Bug == seeded.Definite,
+	})
+}
+
+// wireUndo creates the components that make applied entries available to archives and to other processes.
+func (g *group) wireUndo() {
+	g.appliedLog = &appliedLog{
+		machine:          g.machine,
+		stores:           g.stores,
+		progress:         g.progress,
+		installed:        func() uint64 { return g.applier.installed.Load() },
+		clockLag:         g.clockLag,
+		waitLinearizable: func(ctx context.Context) error { return g.node.WaitLinearizable(ctx, g.number, false) },
+	}
+	g.undo = &groupUndo{
+		store:      g.node.undo,
+		publisher:  undo.Publisher{Disk: g.options.Disk, Dir: g.dir.Stores()},
+		self:       g.self,
+		state:      g.state,
+		members:    g.members,
+		peers:      g.peers,
+		progress:   g.progress,
+		leaderTime: g.leaderTime,
+		dir:        g.dir,
+		reporter:   g.reporter,
+		space:      g.space,
+		log:        g.log,
+		appliedLog: g.appliedLog,
+	}
+	g.undo.flushes, _ = g.machine.(FlushReporter)
+	g.undo.Recorder = g.node.undo.NewRecorder(undo.Group{
+		Cluster: g.dir.Identity().ClusterID,
+		Number:  g.number,
+		Stores:  g.dir.Stores(),
+		Skipped: g.machine.Skipped,
+		Preserve: func(dir string, first, last uint64) error {
+			return g.stores.Log.Preserve(dir, first, last, g.undo.checkSpace)
+		},
+	})
+}
+
+// wireApplier creates the components that apply committed entries.
+func (g *group) wireApplier() {
+	g.skipper = &entrySkipper{
+		self:            g.self,
+		tasks:           g.tasks,
+		state:           g.state,
+		members:         g.members,
+		peers:           g.peers,
+		progress:        g.progress,
+		dir:             g.dir,
+		joiner:          g.joiner,
+		call:            g.call,
+		log:             g.log,
+		electionTimeout: g.options.ElectionTimeout,
+		machine:         g.machine,
+		discardState:    func(why string) { g.discardState(why, 0) },
+	}
+	g.applier = &applier{
+		machine:     g.machine,
+		tasks:       g.tasks,
+		state:       g.state,
+		stores:      g.stores,
+		progress:    g.progress,
+		members:     g.members,
+		proposer:    g.proposer,
+		skipper:     g.skipper,
+		snapshotter: g.snapshotter,
+		space:       g.space,
+		reporter:    g.reporter,
+		loads:       g.loads,
+		log:         g.log,
+		fatal:       g.fatal,
+		aborted:     g.isAborted,
+		tellCommits: g.tellCommits,
+		onApply:     g.undo.applied,
+		onCommit:    g.options.OnCommit,
+	}
+}
+
+// wireReads creates the components that make reads linearizable.
+func (g *group) wireReads() {
+	view := &leaseGroup{state: g.state, members: g.members, transport: g.transport, voter: g.voter, call: g.call}
+	g.lease = lease.NewHolder(view, g.self.ID, g.options.LeaseTimeout)
+	g.lease.Now = g.options.LeaseClock
+	g.lease.Fatal = g.node.fatal
+	g.lease.IgnoreExpiry = seeded.Bug == seeded.Lease
+	g.reads = newReads(readsConfig{
+		self:            g.self,
+		tasks:           g.tasks,
+		state:           g.state,
+		members:         g.members,
+		peers:           g.peers,
+		progress:        g.progress,
+		proposer:        g.proposer,
+		lease:           g.lease,
+		committed:       g.committed,
+		transport:       g.transport,
+		call:            g.call,
+		electionTimeout: g.options.ElectionTimeout,
+		due:             g.machine.Due,
+		leaseClock:      g.options.LeaseClock,
+		leaseClockStops: g.options.leaseClockStops,
+	})
+}
+
+// wireForwarding creates the route on which this node forwards writes to the leader.
+func (g *group) wireForwarding() {
+	g.route = &forwardRoute{
+		self:          g.self,
+		tasks:         g.tasks,
+		state:         g.state,
+		proposer:      g.proposer,
+		transport:     g.transport,
+		link:          g.node.link,
+		knowsRequests: func() bool { return knowsRequests(g.machine) },
+		sendOnce:      g.node.forwardOnce,
+	}
+}
+
+// wireChanges creates the component that changes the membership.
+func (g *group) wireChanges() {
+	g.changes = &memberChanges{
+		self:             g.self,
+		tasks:            g.tasks,
+		state:            g.state,
+		members:          g.members,
+		gate:             g.gate,
+		proposer:         g.proposer,
+		lease:            g.lease,
+		transport:        g.transport,
+		poller:           g.node.poller,
+		log:              g.log,
+		heartbeatTimeout: g.options.HeartbeatTimeout,
+		electionTimeout:  g.options.ElectionTimeout,
+		forgetItem:       g.options.ForgetItem,
+		beforePromotion:  func() { g.node.clocks.readBeforePromotion(g.clock) },
+	}
+}
+
+// wireEnrollment creates the components that make and answer a node's requests about its own membership.
+func (g *group) wireEnrollment() {
+	if d := g.options.Discovery; d != nil {
+		g.replacer = newReplacer(replacerConfig{
+			self:            g.self,
+			tasks:           g.tasks,
+			state:           g.state,
+			members:         g.members,
+			peers:           g.peers,
+			names:           g.names,
+			changes:         g.changes,
+			link:            g.node.link,
+			call:            g.call,
+			log:             g.log,
+			policy:          replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout},
+			mayRemove:       g.options.MayRemove,
+			isStandby:       g.options.IsStandby,
+			rejoinIfRemoved: g.rejoinIfRemoved,
+			correctAddress:  func() { g.registration.correctAddress() },
+		})
+	}
+	g.requests = &memberRequests{
+		self:              g.self,
+		state:             g.state,
+		stores:            g.stores,
+		members:           g.members,
+		peers:             g.peers,
+		names:             g.names,
+		changes:           g.changes,
+		proposer:          g.proposer,
+		judge:             g.judge,
+		search:            g.search,
+		link:              g.node.link,
+		log:               g.log,
+		heartbeatTimeout:  g.options.HeartbeatTimeout,
+		leaseTimeout:      g.options.LeaseTimeout,
+		replacer:          g.replacer,
+		clusterID:         g.node.ClusterID,
+		featureLevels:     g.machine.FeatureLevels,
+		membershipIndex:   g.applier.membershipIndex.Load,
+		nodeItem:          g.options.NodeItem,
+		mayRemove:         g.options.MayRemove,
+		checkJoinSettings: g.options.CheckJoinSettings,
+		admitToCluster:    g.options.Admit,
+		admitToGroup:      g.admits,
+	}
+	g.registration = &registration{
+		self:         g.self,
+		tasks:        g.tasks,
+		state:        g.state,
+		members:      g.members,
+		progress:     g.progress,
+		dir:          g.dir,
+		joiner:       g.joiner,
+		requests:     g.requests,
+		voter:        g.voter,
+		log:          g.log,
+		leaseTimeout: g.options.LeaseTimeout,
+		clientAddr:   g.options.ClientAddr,
+		replica:      g.options.Replica,
+		wantsVote:    g.options.WantsVote,
+		leaseClock:   g.options.LeaseClock,
+		fatal:        g.node.fatal,
+	}
+}
+
+// newHousekeeping returns the group's periodic tasks.
+func (g *group) newHousekeeping() *housekeeping {
+	outages := g.newOutages()
+	level := g.newLevelRaiser()
+	return &housekeeping{
+		tasks:       g.tasks,
+		stores:      g.stores,
+		diskTimeout: g.options.diskTimeout,
+		fatal:       g.fatal,
+		eachRound: func(now time.Time) {
+			g.proposer.Expire(now)
+			g.snapshotter.notifyIfDue()
+			g.members.save(g.tasks.SpawnChild)
+			g.transport.CloseStuckPipelines()
+			g.judge.noteLeader()
+			g.adaptToRoundTrip()
+			if g.clockMonitor != nil {
+				g.clockMonitor.startIfDue(now)
+			}
+		},
+		eachSecond: func(now time.Time) {
+			g.peers.requestAll()
+			outages.check(now)
+			level.check()
+			g.skipper.recheck()
+			g.applier.checkSlowEntry(now)
+			g.stores.Log.TrimCache()
+		},
+	}
+}
+
+func (g *group) newOutages() *outages {
+	return &outages{
+		self:             g.self,
+		state:            g.state,
+		members:          g.members,
+		peers:            g.peers,
+		names:            g.names,
+		log:              g.log,
+		heartbeatTimeout: g.options.HeartbeatTimeout,
+		lastAnswer:       g.transport.LastAnswer,
+	}
+}
+
+func (g *group) newLevelRaiser() *levelRaiser {
+	return &levelRaiser{
+		machine:     g.machine,
+		self:        g.self,
+		tasks:       g.tasks,
+		state:       g.state,
+		members:     g.members,
+		peers:       g.peers,
+		proposer:    g.proposer,
+		log:         g.log,
+		newestLevel: g.options.newestLevel,
+		levelItem:   g.options.LevelItem,
+	}
+}
