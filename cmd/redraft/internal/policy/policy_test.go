@@ -359,6 +359,11 @@ func clusterImports() map[string][]string {
 
 		"cluster/internal/stdlog":       {"cluster/internal/stdlog/saved"},
 		"cluster/internal/stdlog/saved": nil,
+
+		"cluster/internal/protocol": {"cluster/diskspace", "cluster/internal/fence", "cluster/join", "cluster/link", "cluster/transport"},
+		"cluster/internal/tasks":    nil,
+		"cluster/internal/raftstate": {"cluster/entry", "cluster/internal/clocks", "cluster/internal/protocol", "cluster/internal/seeded",
+			"cluster/join", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
 	}
 }
 
