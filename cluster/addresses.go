@@ -3,6 +3,7 @@ package cluster
 import (
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -18,9 +19,9 @@ func (n *Node) addressOf(id string) (addr string, ok bool) {
 	if id == n.id {
 		return n.addr, true
 	}
-	s, ok := root.members.find(id)
-	s.Address = raft.ServerAddress(root.members.address(s))
-	return string(s.Address), ok && !isPlaceholder(s)
+	s, ok := root.members.Find(id)
+	s.Address = raft.ServerAddress(root.members.Address(s))
+	return string(s.Address), ok && !roster.IsPlaceholder(s)
 }
 
 // recognizes reports whether this node takes part in the group, and knows no other address for a peer. A peer of an earlier version
@@ -34,8 +35,8 @@ func (g *group) recognizes(p link.Peer) bool {
 	case p.Addr == "" || g.follows(p):
 		return true
 	}
-	if member, ok := g.members.find(p.ID); ok {
-		return g.members.address(member) == p.Addr
+	if member, ok := g.members.Find(p.ID); ok {
+		return g.members.Address(member) == p.Addr
 	}
 	addr, known := g.node.addressOf(p.ID)
 	return !known || addr == p.Addr
@@ -56,6 +57,6 @@ func (g *group) admitsStream(p link.Peer, incoming bool) bool {
 	if _, leader := g.state.Leader(); !incoming || leader == "" || leader == p.ID {
 		return true
 	}
-	_, member := g.members.find(p.ID)
+	_, member := g.members.Find(p.ID)
 	return member
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -47,7 +48,7 @@ type applier struct {
 	state       *raftstate.State
 	stores      *raftstate.Stores
 	progress    *raftstate.Progress
-	members     *membership
+	members     *roster.Members
 	proposer    *proposal.Proposer
 	skipper     *entrySkipper
 	snapshotter *snapshotter
@@ -251,14 +252,14 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	}()
 	term := advanceMachine(a.machine, index, a.stores.Log.Term(index))
 	a.membershipIndex.Store(index)
-	a.members.setCommitted(members.Servers)
-	a.members.noteVote(index, members)
+	a.members.SetCommitted(members.Servers)
+	a.members.NoteVote(index, members)
 	a.proposer.LogAdvanced(index)
 	a.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
 	a.reporter.membersApplied(index, members.Servers)
 	if a.state.AwaitRaft(a.tasks.Context()) {
-		a.members.applied(members)
+		a.members.Applied(members)
 	}
 }
 
@@ -316,7 +317,7 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		}
 	}
 	if about != nil {
-		a.members.setCommitted(about.Configuration.Servers)
+		a.members.SetCommitted(about.Configuration.Servers)
 		a.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
 	}
 	a.restored()

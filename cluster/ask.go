@@ -25,19 +25,19 @@ func ask(ctx context.Context, n *Node, number int, id string, kind byte, request
 	if err != nil {
 		return nil, err
 	}
-	member, ok := g.members.find(id)
+	member, ok := g.members.Find(id)
 	if !ok {
 		return nil, errNoMember
 	}
-	return g.call(ctx, g.members.locate(member), kind, request)
+	return g.call(ctx, g.members.Locate(member), kind, request)
 }
 
 // handleAsk answers a request that another node has sent with Ask. Since that node is up, this one may connect to it again at once.
 func (g *group) handleAsk(ctx context.Context, from string, request []byte) ([]byte, error) {
-	member, ok := g.members.find(from)
+	member, ok := g.members.Find(from)
 	if !ok || g.options.HandleAsk == nil {
 		return nil, errNoMember
 	}
-	g.node.link.DialAgain(g.members.locate(member))
+	g.node.link.DialAgain(g.members.Locate(member))
 	return g.options.HandleAsk(ctx, from, request)
 }

@@ -123,7 +123,7 @@ func (g *group) ping(at raft.ServerAddress) error {
 // ownStatus returns this node's status for the node with an id.
 func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 	_, leader := g.state.Leader()
-	_, member := g.members.find(caller)
+	_, member := g.members.Find(caller)
 	level := g.options.newestLevel()
 	var logTime int64
 	if g.number == 0 {

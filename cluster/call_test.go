@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 )
 
@@ -78,17 +79,17 @@ func TestCanceledStatusRequest(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newTestCluster(t, 2, avoidElections)
 		g := c.followers()[0].groups()[0]
-		peer, _ := g.members.find(c.leader().ID())
+		peer, _ := g.members.Find(c.leader().ID())
 		canceled, cancel := context.WithCancel(testContext(t))
 		cancel()
-		p := newPeers(g.peers.peersConfig)
-		if _, err := p.request(canceled, peer); err == nil || p.failure(string(peer.ID)) != nil {
-			t.Errorf("a canceled request returns %v, and the failure of the member is %v", err, p.failure(string(peer.ID)))
+		p := roster.NewPeers(g.peers.PeersConfig)
+		if _, err := p.Request(canceled, peer); err == nil || p.Failure(string(peer.ID)) != nil {
+			t.Errorf("a canceled request returns %v, and the failure of the member is %v", err, p.Failure(string(peer.ID)))
 		}
 		expired, cancel := context.WithTimeout(testContext(t), 0)
 		defer cancel()
-		if _, err := p.request(expired, peer); err == nil || p.failure(string(peer.ID)) == nil {
-			t.Errorf("a request that timed out returns %v, and the failure of the member is %v", err, p.failure(string(peer.ID)))
+		if _, err := p.Request(expired, peer); err == nil || p.Failure(string(peer.ID)) == nil {
+			t.Errorf("a request that timed out returns %v, and the failure of the member is %v", err, p.Failure(string(peer.ID)))
 		}
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -31,7 +32,7 @@ type claimant struct {
 	state    *raftstate.State
 	stores   *raftstate.Stores
 	progress *raftstate.Progress
-	members  *membership
+	members  *roster.Members
 	gate     *fence.Gate
 	dir      *datadir.Dir
 	joiner   *join.Client
@@ -62,7 +63,7 @@ type claimant struct {
 
 // begin records where the directory runs. It is called before Raft starts.
 func (c *claimant) begin() error {
-	if c.members.isNewcomer() {
+	if c.members.IsNewcomer() {
 		return c.becomeNewcomer()
 	}
 	if lock := c.dir.LockID(); c.dir.Identity().Place.Lock != lock {
@@ -88,7 +89,7 @@ func (c *claimant) becomeNewcomer() error {
 
 // claim returns what this node tells the others about itself.
 func (c *claimant) claim() fence.Claim {
-	claim := fence.Claim{Addr: c.self.Addr, Newcomer: c.members.isNewcomer()}
+	claim := fence.Claim{Addr: c.self.Addr, Newcomer: c.members.IsNewcomer()}
 	claim.Last.Index, claim.Last.Term = c.stores.LastEntry(c.state.Raft())
 	if confirmed := fence.Position(c.dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
@@ -167,7 +168,7 @@ func (c *claimant) askLeader(leader finding) bool {
 		c.stopAsCopy(response.Incumbent)
 	case !c.granted(join.KindAnnounce, &response.Response, err):
 		return false
-	case c.members.isOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
+	case c.members.IsOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
 		c.discardState("the directory is an old copy, from when this node was the only voter")
 	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
 		// The leader has made that entry after the request. With an open gate, this node could depose the leader by its longer log.
@@ -224,8 +225,8 @@ func (c *claimant) stopAsCopy(original string) {
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
 func (c *claimant) giveWay(found []finding) {
 	for _, f := range found {
-		member, ok := c.members.find(f.id)
-		if !ok || c.members.address(member) != f.addr {
+		member, ok := c.members.Find(f.id)
+		if !ok || c.members.Address(member) != f.addr {
 			continue
 		}
 		switch {

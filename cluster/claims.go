@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/link"
 )
@@ -39,9 +40,9 @@ type claimsConfig struct {
 	state           *raftstate.State
 	stores          *raftstate.Stores
 	progress        *raftstate.Progress
-	members         *membership
-	peers           *peers
-	names           *names
+	members         *roster.Members
+	peers           *roster.Peers
+	names           *roster.Names
 	gate            *fence.Gate
 	claimant        *claimant
 	locks           *memberLocks
@@ -82,11 +83,11 @@ func (c *claims) setLeaderReported(reported bool) {
 
 // judge decides whether a process counts as the member with an ID, and updates the gate. It may wait for other nodes.
 func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.Verdict {
-	member, ok := c.members.find(id)
+	member, ok := c.members.Find(id)
 	if !ok || id == c.self.ID {
 		return fence.Undecided
 	}
-	if claim.Newcomer && c.members.checkRootAddress(id, claim.Addr) != nil {
+	if claim.Newcomer && c.members.CheckRootAddress(id, claim.Addr) != nil {
 		return fence.Undecided
 	}
 	claim = claim.CheckedAgainst(c.locks.last(id))
@@ -94,7 +95,7 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
 		return fence.Undecided
 	}
-	current, incumbent := c.members.address(member), fence.Silent
+	current, incumbent := c.members.Address(member), fence.Silent
 	if current != claim.Addr {
 		if there, _ := peerAt(ctx, c.link, claim.Addr); there.ID != id { // the claim has arrived late
 			return fence.Undecided
@@ -103,12 +104,12 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 	}
 	facts := c.facts(member)
 	facts.Claim, facts.Incumbent = claim, incumbent
-	if now, _ := c.members.find(id); now != member || facts.Current != current || ctx.Err() != nil {
+	if now, _ := c.members.Find(id); now != member || facts.Current != current || ctx.Err() != nil {
 		return fence.Undecided
 	}
 	verdict := facts.Decide()
 	if verdict == fence.Accepted && current != claim.Addr {
-		c.log.Info("a member was found at a new address", "node", c.names.of(member), "cluster_address", claim.Addr)
+		c.log.Info("a member was found at a new address", "node", c.names.Of(member), "cluster_address", claim.Addr)
 		c.gate.Accept(id, string(member.Address), claim.Addr)
 	}
 	if verdict == fence.Accepted && !claim.Newcomer {
@@ -120,8 +121,8 @@ func (c *claims) judge(ctx context.Context, id string, claim fence.Claim) fence.
 // judgeEarlierVersion is judge for a node whose version makes no claims. Such a node cannot be fenced. It is accepted at a new address if
 // this node has no leader, and the old address is silent.
 func (c *claims) judgeEarlierVersion(ctx context.Context, id, addr string) {
-	member, ok := c.members.find(id)
-	if !ok || c.members.address(member) == addr {
+	member, ok := c.members.Find(id)
+	if !ok || c.members.Address(member) == addr {
 		return
 	}
 	c.judge(ctx, id, fence.Claim{Addr: addr, Newcomer: true, Vacated: []string{string(member.Address)}})
@@ -140,17 +141,17 @@ func (c *claims) noteClaim(id string, claim fence.Claim) {
 
 // facts returns what this node knows about a member and about itself.
 func (c *claims) facts(member raft.Server) fence.Case {
-	facts := fence.Case{Current: c.members.address(member), Applied: c.progress.Index(), HasLeader: c.hadLeaderRecently()}
+	facts := fence.Case{Current: c.members.Address(member), Applied: c.progress.Index(), HasLeader: c.hadLeaderRecently()}
 	facts.Last.Index, facts.Last.Term = c.stores.LastEntry(c.state.Raft())
-	if !isPlaceholder(member) {
+	if !roster.IsPlaceholder(member) {
 		facts.Listed = string(member.Address)
-		facts.Committed = c.members.isCommitted(member)
+		facts.Committed = c.members.IsCommitted(member)
 	}
 	c.noteClaim(c.self.ID, c.claimant.claim())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	facts.LeaderReported = c.leaderReported
-	for _, voter := range c.members.voters() {
+	for _, voter := range c.members.Voters() {
 		facts.Voters++
 		if at, ok := c.copies[string(voter.ID)]; ok && time.Since(at) < claimMemory {
 			facts.Copies++
@@ -161,8 +162,8 @@ func (c *claims) facts(member raft.Server) fence.Case {
 
 // probeIncumbent finds out what answers at the address of a member, whose place a process wants. claimed is that process's address.
 func (c *claims) probeIncumbent(ctx context.Context, member raft.Server, claimed string) fence.Incumbent {
-	addr := c.members.address(member)
-	if addr == placeholderAddr(member) || seeded.Bug == seeded.CopiedMember {
+	addr := c.members.Address(member)
+	if addr == roster.PlaceholderAddr(member) || seeded.Bug == seeded.CopiedMember {
 		return fence.Silent
 	}
 	there, _ := peerAt(ctx, c.link, addr)
@@ -174,7 +175,7 @@ func (c *claims) probeIncumbent(ctx context.Context, member raft.Server, claimed
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	if status, err := c.peers.request(ctx, member); err == nil && status.LeaderID != "" {
+	if status, err := c.peers.Request(ctx, member); err == nil && status.LeaderID != "" {
 		return fence.Following
 	}
 	return fence.Running

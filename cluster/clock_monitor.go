@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 )
 
 // clockInterval is how often each node compares the members' clocks. After a change of the membership it does so more often.
@@ -29,7 +30,7 @@ type clockComparison struct {
 type clockMonitor struct {
 	group  *clockGroup // group 0
 	clocks *memberClocks
-	names  *names
+	names  *roster.Names
 	tick   time.Duration // how often startIfDue is called
 
 	busy   atomic.Bool // a comparison is running
@@ -46,7 +47,7 @@ type clockMonitor struct {
 }
 
 // newClockMonitor returns the clockMonitor of a node. root is group 0, and tick is how often the caller calls startIfDue.
-func newClockMonitor(c *memberClocks, root *clockGroup, names *names, tick time.Duration) *clockMonitor {
+func newClockMonitor(c *memberClocks, root *clockGroup, names *roster.Names, tick time.Duration) *clockMonitor {
 	m := &clockMonitor{group: root, clocks: c, names: names, tick: tick, wrongClocks: map[raft.ServerID]string{}}
 	m.result.Store(&clockComparison{})
 	return m
@@ -60,7 +61,7 @@ func (m *clockMonitor) tryBegin() bool { return m.busy.CompareAndSwap(false, tru
 
 // startIfDue begins a comparison if one is due. It does not wait.
 func (m *clockMonitor) startIfDue(now time.Time) {
-	if members := len(m.group.members.all()); members != m.members {
+	if members := len(m.group.members.All()); members != m.members {
 		m.members, m.pause = members, 0 // a new member may not answer yet, so the pauses grow from here
 	}
 	if now.Sub(m.last) < m.pause || !m.tryBegin() {
@@ -77,11 +78,11 @@ func (m *clockMonitor) startIfDue(now time.Time) {
 // compare reads all clocks, and reports those that are wrong.
 func (m *clockMonitor) compare() {
 	g := m.group
-	members := g.members.all()
+	members := g.members.All()
 	r := m.clocks.ask(g, g, len(members), nil)
 	m.clocks.storeAheadUntil(r)
 	maps.DeleteFunc(m.wrongClocks, func(id raft.ServerID, _ string) bool {
-		_, stays := findServer(members, id)
+		_, stays := roster.FindServer(members, id)
 		return !stays
 	})
 	for i, member := range r.members {
@@ -102,17 +103,17 @@ func (m *clockMonitor) compare() {
 // checkClock logs whether the clock of a member has become wrong or right.
 func (m *clockMonitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
-	name := m.names.of(member)
+	name := m.names.Of(member)
 	_, was := m.wrongClocks[member.ID]
 	switch is := isFarOff(ahead, was); {
 	case is && !was:
 		g.log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
-			m.names.subject(member, name), describeOffset(ahead)))
+			m.names.Subject(member, name), describeOffset(ahead)))
 		fallthrough
 	case is:
 		m.wrongClocks[member.ID] = name
 	case was:
-		g.log.Info("the clock of " + m.names.subject(member, name) + " agrees with the other nodes' clocks again")
+		g.log.Info("the clock of " + m.names.Subject(member, name) + " agrees with the other nodes' clocks again")
 		delete(m.wrongClocks, member.ID)
 	}
 }

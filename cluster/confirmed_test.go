@@ -69,7 +69,7 @@ func TestEmptiedFounder(t *testing.T) {
 			o.NodeID, o.Join = id, c.joinAddr
 			o.wrapLog = func(l storage.Backend) storage.Backend { return watchedLog{l, func() { c.net.cut(addr) }} }
 		})
-		redistest.Eventually(t, "the beginning of the log", first.groups()[0].members.isOnlyVoter)
+		redistest.Eventually(t, "the beginning of the log", first.groups()[0].members.IsOnlyVoter)
 		acknowledgeNothing(t, first)
 		g := first.groups()[0]
 		for range 2 * cap(g.leadershipNotices) { // as in the moment between an election and its first entry
@@ -95,14 +95,14 @@ func TestEmptiedVoterWithRemovedNodes(t *testing.T) {
 		removed, emptied := followers[:2], followers[2]
 		rest := []*testNode{c.leader(), followers[3]}
 		for _, n := range removed {
-			redistest.Eventually(t, "a node to know all voters", func() bool { return len(n.groups()[0].members.voters()) == 5 })
+			redistest.Eventually(t, "a node to know all voters", func() bool { return len(n.groups()[0].members.Voters()) == 5 })
 			n.kill()
 		}
 		for _, n := range removed {
 			redistest.Eventually(t, "the removal of a node", func() bool {
 				g := c.leader().groups()[0]
 				_ = g.changes.remove(testContext(t), n.ID())
-				_, member := g.members.find(n.ID())
+				_, member := g.members.Find(n.ID())
 				return !member
 			})
 		}
@@ -147,7 +147,7 @@ func TestRemovedVoterJoinsWithOldID(t *testing.T) {
 		redistest.Eventually(t, "the removal of the node", func() bool {
 			g := c.leader().groups()[0]
 			_ = g.changes.remove(testContext(t), id)
-			_, member := g.members.find(id)
+			_, member := g.members.Find(id)
 			return !member
 		})
 		var cut sync.Once
@@ -157,12 +157,12 @@ func TestRemovedVoterJoinsWithOldID(t *testing.T) {
 				return watchedLog{l, func() { cut.Do(func() { c.net.cut(addr) }) }}
 			}
 		})
-		redistest.Eventually(t, "the old membership", func() bool { return len(n.groups()[0].members.voters()) == 3 })
+		redistest.Eventually(t, "the old membership", func() bool { return len(n.groups()[0].members.Voters()) == 3 })
 		n.groups()[0].registration.step()
 		if !n.dir.Identity().Joining {
 			t.Fatal("the node takes its old vote for a new one, and will never ask")
 		}
 		c.net.heal(addr)
-		redistest.Eventually(t, "the new vote", func() bool { return len(c.leader().groups()[0].members.voters()) == 3 })
+		redistest.Eventually(t, "the new vote", func() bool { return len(c.leader().groups()[0].members.Voters()) == 3 })
 	})
 }

@@ -97,7 +97,7 @@ func (n *testNode) awaitConfirmed(number int) {
 	n.t.Helper()
 	g, err := n.group(number)
 	check(n.t, err)
-	redistest.Eventually(n.t, "the address to be confirmed", func() bool { return !g.members.isNewcomer() && g.gate.IsOpen() })
+	redistest.Eventually(n.t, "the address to be confirmed", func() bool { return !g.members.IsNewcomer() && g.gate.IsOpen() })
 }
 
 // expect checks a key on all running nodes, none of which may have failed.
@@ -360,7 +360,7 @@ func TestAcceptanceSurvivesRestart(t *testing.T) {
 		o := c.copyOf(leader)
 		o.Join = unconfirmed.contact
 		moved.start(o).awaitConfirmed(0)
-		if !unconfirmed.groups()[0].members.isNewcomer() {
+		if !unconfirmed.groups()[0].members.IsNewcomer() {
 			t.Fatal("both addresses are confirmed")
 		}
 		moved.stopAll()

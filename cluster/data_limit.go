@@ -1,6 +1,10 @@
 package cluster
 
-import "time"
+import (
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/roster"
+)
 
 // DataLimit returns the smallest result of Options.DataLimit that the other voters of a group have reported in the last seconds, and the
 // name of that voter for the log. It returns 0 if none has reported a limit, or if this node does not lead.
@@ -11,13 +15,13 @@ func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 	if err != nil || g.state.Leadership() == nil {
 		return 0, ""
 	}
-	for _, v := range g.members.voters() {
-		s, ok := g.peers.last(string(v.ID))
-		if !ok || v.ID == n.raftID() || time.Since(s.requestedAt) > maxStatusAge {
+	for _, v := range g.members.Voters() {
+		s, ok := g.peers.Last(string(v.ID))
+		if !ok || v.ID == n.raftID() || time.Since(s.RequestedAt) > roster.MaxStatusAge {
 			continue
 		}
 		if s.DataLimit > 0 && (bytes == 0 || s.DataLimit < bytes) {
-			bytes, voter = s.DataLimit, g.names.ofID(string(v.ID))
+			bytes, voter = s.DataLimit, g.names.OfID(string(v.ID))
 		}
 	}
 	return bytes, voter

@@ -58,6 +58,6 @@ func (g *group) askIfRemoved(ctx context.Context) {
 		return
 	}
 	if response, err := g.joiner.Send(ctx, addr, g.joiner.NewRequest(join.KindRemoved, 0)); err == nil && response.Removed {
-		g.members.markRemoved()
+		g.members.MarkRemoved()
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -94,11 +95,11 @@ func TestOldRemovalIsIgnored(t *testing.T) {
 					id.Confirmed.Index = 1
 				}
 			}))
-			m := &membership{self: protocol.Self{ID: "another", Group: 1}, state: g.state, dir: g.dir, log: g.log}
-			m.applied(raft.Configuration{Servers: []raft.Server{{ID: "another"}}})
-			m.applied(raft.Configuration{Servers: m.all()})
-			if m.wasRemoved() != caughtUp {
-				t.Errorf("caught up: %v, removed: %v", caughtUp, m.wasRemoved())
+			m := &roster.Members{Self: protocol.Self{ID: "another", Group: 1}, State: g.state, Dir: g.dir, Log: g.log}
+			m.Applied(raft.Configuration{Servers: []raft.Server{{ID: "another"}}})
+			m.Applied(raft.Configuration{Servers: m.All()})
+			if m.WasRemoved() != caughtUp {
+				t.Errorf("caught up: %v, removed: %v", caughtUp, m.WasRemoved())
 			}
 		}
 	})

@@ -167,7 +167,7 @@ func TestDataGroups(t *testing.T) {
 			one.mustOpen(n, true)
 			one.expect(n, "k", "one")
 			redistest.Eventually(t, "the membership to have the new address", func() bool {
-				self, _ := n.groups()[1].members.find(n.ID())
+				self, _ := n.groups()[1].members.Find(n.ID())
 				return string(self.Address) == n.Addr() && n.dir.Identity().ClusterAddr == n.Addr()
 			})
 		}

@@ -58,7 +58,7 @@ func (n *Node) ownReport() ([]byte, error) {
 			}
 		}
 	}
-	if g, err := n.group(0); err == nil && !g.members.wasRemoved() {
+	if g, err := n.group(0); err == nil && !g.members.WasRemoved() {
 		_, leader := g.state.Leader()
 		r.Leads = n.Leads(0)
 		r.KnowsLeader = r.Leads || leader != "" && leader != n.id
@@ -215,8 +215,8 @@ func (n *Node) AwaitVoters(ctx context.Context) error {
 	isFounder := n.dir.Identity().Founding.Promise != founding.Promise{}
 	waiting := n.newRoundWaiter("this node serves no clients yet")
 	for {
-		self, _ := g.members.find(n.id)
-		voters := g.members.voters()
+		self, _ := g.members.Find(n.id)
+		voters := g.members.Voters()
 		why := fmt.Sprintf("the cluster has %d of the %d voters that bootstrap-expect asks for", len(voters), expect)
 		if !slices.Contains(voters, self) {
 			why = "it gets its vote when it has caught up, and when each voter answers or has been silent for replace-timeout"

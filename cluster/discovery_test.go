@@ -151,9 +151,9 @@ func (f *fleet) stayOutside(nodes ...*starting) {
 func (f *fleet) awaitMembers(item string, nodes ...*testNode) {
 	f.t.Helper()
 	redistest.Eventually(f.t, fmt.Sprintf("%d members with %q", len(nodes), item), func() bool {
-		members := nodes[0].groups()[0].members.all()
+		members := nodes[0].groups()[0].members.All()
 		return len(members) == len(nodes) && !slices.ContainsFunc(nodes, func(n *testNode) bool {
-			m, _ := nodes[0].groups()[0].members.find(n.id)
+			m, _ := nodes[0].groups()[0].members.Find(n.id)
 			return string(m.Address) != n.Addr() || !n.Status(0).Voter || n.machine.get(item) != "yes"
 		})
 	})

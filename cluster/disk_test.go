@@ -58,7 +58,7 @@ func TestStopAwaitsChange(t *testing.T) {
 		disks[f[0]].Hang()
 		g, result := leader.groups()[0], make(chan error, 1)
 		go func() { result <- leader.Demote(testContext(t), 0, f[1].ID()) }()
-		redistest.Eventually(t, "the change to begin", func() bool { return len(g.members.voters()) == 2 })
+		redistest.Eventually(t, "the change to begin", func() bool { return len(g.members.Voters()) == 2 })
 		time.AfterFunc(50*time.Millisecond, disks[f[0]].GoOn)
 		leader.dead = true
 		check(t, leader.stop())
@@ -236,7 +236,7 @@ func TestDiskHangsInIdentity(test *testing.T) {
 	if err := old.AddMember(testContext(t), 0, "x", "127.0.0.1:1"); err != nil { // this makes the node write node.json
 		t.Fatal(err)
 	}
-	redistest.Eventually(t, "node.json to be written", func() bool { return old.groups()[0].members.isSaving() })
+	redistest.Eventually(t, "node.json to be written", func() bool { return old.groups()[0].members.IsSaving() })
 	disks[old].Hang()
 	go func() { _, _ = old.Propose(testContext(t), 0, [][]byte{[]byte("a=2")}, nil) }()
 	redistest.Eventually(t, "the node to report a fatal error", func() bool { return len(old.fatalErrors()) > 0 })

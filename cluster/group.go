@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
@@ -65,12 +66,12 @@ type group struct {
 	clock             *clockGroup
 
 	// The other nodes.
-	members      *membership
+	members      *roster.Members
 	changes      *memberChanges
 	requests     *memberRequests
 	registration *registration
 	replacer     *replacer // nil without Options.Discovery
-	peers        *peers
+	peers        *roster.Peers
 	positions    *rollback.Detector
 
 	// Which process counts as each member.
@@ -89,7 +90,7 @@ type group struct {
 	lease    *lease.Holder
 
 	// What the operator is told.
-	names        *names
+	names        *roster.Names
 	reporter     *reporter
 	loads        *loadReporter
 	clockMonitor *clockMonitor // nil in a data group
@@ -106,7 +107,7 @@ type group struct {
 
 // start starts the group's goroutines.
 func (g *group) start() {
-	g.members.started()
+	g.members.Started()
 	g.tasks.Spawn(g.reporter.run)
 	g.tasks.Spawn(g.watchLeadership)
 	g.tasks.Spawn(g.watchLeader)
@@ -179,7 +180,7 @@ func (g *group) clockLag() int64 {
 
 // transferBeforeStop transfers the leadership to another voter, if this node leads and there is another voter.
 func (g *group) transferBeforeStop(ctx context.Context) {
-	if g.state.Raft().State() != raft.Leader || len(g.members.voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
+	if g.state.Raft().State() != raft.Leader || len(g.members.Voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
 		return
 	}
 	if err := g.changes.transfer(ctx, ""); err != nil {

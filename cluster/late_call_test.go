@@ -26,7 +26,7 @@ func TestLateVotes(t *testing.T) {
 		l.append(l.base, l.baseTerm, nil, l.base)
 		l.c.net.heal(string(l.header.Addr))
 		l.nextTerm()
-		candidates := l.f.groups()[0].members.voters()
+		candidates := l.f.groups()[0].members.Voters()
 		ask := func(from raft.Server, term uint64) *raft.RequestVoteResponse {
 			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(from.ID), Addr: []byte(from.Address)}
 			return l.send(&raft.RequestVoteRequest{RPCHeader: header, Term: term, LastLogIndex: l.base + 100, LastLogTerm: term - 1,
@@ -156,7 +156,7 @@ func TestLateMemberCalls(t *testing.T) {
 		n.kill()
 		c.restart(n, func(o *Options) { o.Listen = "127.0.0.2:0" })
 		at := func() string {
-			if s, ok := g.members.find(n.ID()); ok {
+			if s, ok := g.members.Find(n.ID()); ok {
 				return string(s.Address)
 			}
 			return ""

@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
@@ -14,7 +15,7 @@ import (
 // leaseGroup is a group as its lease.Holder sees it.
 type leaseGroup struct {
 	state     *raftstate.State
-	members   *membership
+	members   *roster.Members
 	transport *transport.Transport
 	voter     *lease.Voter
 	call      protocol.CallFunc
@@ -39,10 +40,10 @@ func (g *leaseGroup) Failed() bool { return g.transport.Silenced() }
 
 // Voters returns the voters of the newest membership.
 func (g *leaseGroup) Voters() []lease.Peer {
-	voters := g.members.voters()
+	voters := g.members.Voters()
 	peers := make([]lease.Peer, len(voters))
 	for i, v := range voters {
-		peers[i] = lease.Peer{ID: string(v.ID), Addr: g.members.locate(v)}
+		peers[i] = lease.Peer{ID: string(v.ID), Addr: g.members.Locate(v)}
 	}
 	return peers
 }

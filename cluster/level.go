@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -19,7 +20,7 @@ import (
 //
 //  1. Each node says, in its answer to protocol.CallStatus, which feature level its Machine can apply at most. A version that says nothing
 //     knows level 0.
-//  2. When every member, voter or not, has told the leader within maxStatusAge that it knows a higher level than the current one,
+//  2. When every member, voter or not, has told the leader within roster.MaxStatusAge that it knows a higher level than the current one,
 //     the leader proposes an entry that raises the level.
 //  3. Each node changes its behaviour when it applies that entry.
 //  4. From then on a node that does not know the level cannot join. A member that does not know it stops at that entry, or at a
@@ -42,8 +43,8 @@ type levelRaiser struct {
 	self     protocol.Self
 	tasks    *tasks.Set
 	state    *raftstate.State
-	members  *membership
-	peers    *peers
+	members  *roster.Members
+	peers    *roster.Peers
 	proposer *proposal.Proposer
 	log      *slog.Logger
 
@@ -88,15 +89,15 @@ func (r *levelRaiser) propose(ctx context.Context, level uint64) error {
 }
 
 // commonLevel returns the highest feature level that all other members know, or 0 if the status of one is older than
-// maxStatusAge.
+// roster.MaxStatusAge.
 func (r *levelRaiser) commonLevel(now time.Time) uint64 {
 	common := ^uint64(0)
-	for _, member := range r.members.all() {
+	for _, member := range r.members.All() {
 		if member.ID == r.self.RaftID() {
 			continue
 		}
-		s, ok := r.peers.last(string(member.ID))
-		if !ok || now.Sub(s.requestedAt) > maxStatusAge {
+		s, ok := r.peers.Last(string(member.ID))
+		if !ok || now.Sub(s.RequestedAt) > roster.MaxStatusAge {
 			return 0
 		}
 		common = min(common, s.FeatureLevel)

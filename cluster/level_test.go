@@ -37,7 +37,7 @@ func TestFeatureLevelWaitsForAll(t *testing.T) {
 			return leader.Status(0).Ready
 		})
 		redistest.Eventually(t, "the leader to get the status of the old node", func() bool {
-			_, ok := leader.groups()[0].peers.last(old.ID())
+			_, ok := leader.groups()[0].peers.Last(old.ID())
 			return ok
 		})
 		for range 3 {

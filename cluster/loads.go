@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -27,7 +28,7 @@ type loadReporter struct {
 	state    *raftstate.State
 	stores   *raftstate.Stores
 	progress *raftstate.Progress
-	names    *names
+	names    *roster.Names
 	log      *slog.Logger
 
 	// These are the functions of cluster.Options with the same names. savedKeys and verifySnapshot may be nil.
@@ -98,7 +99,7 @@ func (l *loadReporter) verify(data io.Reader) error {
 
 // Sending implements transport.SnapshotObserver.
 func (l *loadReporter) Sending(to raft.ServerID, request *raft.InstallSnapshotRequest, data io.Reader) (io.Reader, func(error)) {
-	name := l.names.ofID(string(to))
+	name := l.names.OfID(string(to))
 	m := meter.New(request.Size, meter.Bytes)
 	stop := m.Log(l.log, "sending a snapshot to "+name)
 	return m.Reader(data), func(err error) {

@@ -9,6 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/waitlock"
@@ -23,7 +24,7 @@ type memberLocks struct {
 	self     protocol.Self
 	tasks    *tasks.Set
 	stores   *raftstate.Stores
-	members  *membership
+	members  *roster.Members
 	claimant *claimant
 
 	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
@@ -35,7 +36,7 @@ type memberLocks struct {
 // or whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
 // memberSearch.run may call tell.
 func (l *memberLocks) tell() {
-	for _, member := range l.members.all() {
+	for _, member := range l.members.All() {
 		if member.ID == l.self.RaftID() {
 			continue
 		}
@@ -50,7 +51,7 @@ func (l *memberLocks) tellMember(member raft.Server) {
 	ctx, cancel := context.WithTimeout(l.tasks.Context(), searchTimeout)
 	defer cancel()
 	var response protocol.MemberResponse
-	err := l.claimant.sendClaim(ctx, l.members.locate(member), join.KindCheck, &response)
+	err := l.claimant.sendClaim(ctx, l.members.Locate(member), join.KindCheck, &response)
 	if err == nil && response.Lock != "" {
 		l.recordIfUnknown(string(member.ID), response.Lock)
 	}

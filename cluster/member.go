@@ -24,7 +24,7 @@ func (n *Node) Members(number int) []Member {
 		return nil
 	}
 	var out []Member
-	for _, m := range g.members.located() {
+	for _, m := range g.members.Located() {
 		out = append(out, Member{ID: m.ID, Addr: m.Addr, Voter: m.Voter})
 	}
 	return out

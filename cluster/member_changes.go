@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -41,7 +42,7 @@ type memberChanges struct {
 	self             protocol.Self
 	tasks            *tasks.Set
 	state            *raftstate.State
-	members          *membership
+	members          *roster.Members
 	gate             *fence.Gate
 	proposer         *proposal.Proposer
 	lease            *lease.Holder
@@ -85,7 +86,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 		return err
 	}
 	if s.Suffrage != raft.Voter {
-		if err := c.checkMajority(ctx, append(c.members.voters(), s), id); err != nil {
+		if err := c.checkMajority(ctx, append(c.members.Voters(), s), id); err != nil {
 			return err
 		}
 	}
@@ -96,7 +97,7 @@ func (c *memberChanges) promote(ctx context.Context, id string) error {
 func (c *memberChanges) promoteIf(ctx context.Context, id string, ready func() bool) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s, ok := c.members.find(id)
+	s, ok := c.members.Find(id)
 	if !ok {
 		return false, protocol.ErrMemberUnknown
 	}
@@ -125,10 +126,10 @@ func (c *memberChanges) demote(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if c.members.isLastVoter(s) {
+	if c.members.IsLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, c.members.votersWithout(s), ""); err != nil {
+	if err := c.checkMajority(ctx, c.members.VotersWithout(s), ""); err != nil {
 		return err
 	}
 	return c.change(ctx, func() raft.Future { return c.state.Raft().DemoteVoter(s.ID, 0, proposal.Timeout) })
@@ -141,7 +142,7 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 	if c.state.Leadership() == nil {
 		return c.state.NotLeader()
 	}
-	for _, s := range c.members.all() {
+	for _, s := range c.members.All() {
 		switch {
 		case string(s.ID) == id && string(s.Address) == addr:
 			return nil
@@ -162,14 +163,14 @@ func (c *memberChanges) add(ctx context.Context, id, addr string) error {
 func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	member, ok := c.members.find(id)
+	member, ok := c.members.Find(id)
 	if !ok {
 		return protocol.ErrMemberUnknown
 	}
 	if string(member.Address) == addr {
 		return nil
 	}
-	if other, taken := c.members.at(addr); taken {
+	if other, taken := c.members.At(addr); taken {
 		if err := c.displace(ctx, other); err != nil {
 			return err
 		}
@@ -183,7 +184,7 @@ func (c *memberChanges) changeAddress(ctx context.Context, id, addr string) erro
 func (c *memberChanges) vacate(ctx context.Context, addr, id string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if other, taken := c.members.at(addr); taken && string(other.ID) != id {
+	if other, taken := c.members.At(addr); taken && string(other.ID) != id {
 		return c.displace(ctx, other)
 	}
 	return nil
@@ -193,7 +194,7 @@ func (c *memberChanges) vacate(ctx context.Context, addr, id string) error {
 func (c *memberChanges) displaceIfAt(ctx context.Context, member raft.Server, addr string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if now, _ := c.members.at(addr); now != member {
+	if now, _ := c.members.At(addr); now != member {
 		return errors.New("the membership has changed meanwhile")
 	}
 	return c.displace(ctx, member)
@@ -201,10 +202,10 @@ func (c *memberChanges) displaceIfAt(ctx context.Context, member raft.Server, ad
 
 // displace gives a member a placeholder, so that another one can have its address. The caller holds mu.
 func (c *memberChanges) displace(ctx context.Context, s raft.Server) error {
-	free := placeholderAddr(s)
-	release := c.gate.Reserve(string(s.ID), c.members.address(s))
+	free := roster.PlaceholderAddr(s)
+	release := c.gate.Reserve(string(s.ID), c.members.Address(s))
 	defer release()
-	c.gate.Accept(string(s.ID), free, c.members.address(s))
+	c.gate.Accept(string(s.ID), free, c.members.Address(s))
 	return c.setAddress(ctx, s, free)
 }
 
@@ -226,10 +227,10 @@ func (c *memberChanges) remove(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	if c.members.isLastVoter(s) {
+	if c.members.IsLastVoter(s) {
 		return errMemberLast
 	}
-	if err := c.checkMajority(ctx, c.members.votersWithout(s), ""); err != nil {
+	if err := c.checkMajority(ctx, c.members.VotersWithout(s), ""); err != nil {
 		return err
 	}
 	self := id == c.self.ID
@@ -264,12 +265,12 @@ func (c *memberChanges) transfer(ctx context.Context, id string) error {
 		return c.state.NotLeader()
 	}
 	if id == "" {
-		if len(c.members.voters()) < 2 {
+		if len(c.members.Voters()) < 2 {
 			return errNoOtherVoter
 		}
-		return c.transferLeadership(ctx, c.members.voters(), c.state.Raft().LeadershipTransfer)
+		return c.transferLeadership(ctx, c.members.Voters(), c.state.Raft().LeadershipTransfer)
 	}
-	s, ok := c.members.find(id)
+	s, ok := c.members.Find(id)
 	switch {
 	case !ok:
 		return protocol.ErrMemberUnknown
@@ -404,7 +405,7 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 	if c.state.Leadership() == nil {
 		return raft.Server{}, c.state.NotLeader()
 	}
-	s, ok := c.members.find(id)
+	s, ok := c.members.Find(id)
 	if !ok {
 		return s, protocol.ErrMemberUnknown
 	}

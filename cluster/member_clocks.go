@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -66,7 +67,7 @@ type clockGroup struct {
 	self            protocol.Self
 	tasks           *tasks.Set
 	state           *raftstate.State
-	members         *membership
+	members         *roster.Members
 	leaderTime      *raftstate.LeaderTime
 	call            protocol.CallFunc
 	log             *slog.Logger
@@ -167,12 +168,12 @@ func (c *memberClocks) start(g *clockGroup, l *proposal.Leadership, newest int64
 	if len(root) == 0 {
 		return newest // the node is stopping
 	}
-	if seeded.Bug == seeded.OwnClock && g.members.isOnlyVoter() {
+	if seeded.Bug == seeded.OwnClock && g.members.IsOnlyVoter() {
 		return max(newest, c.wallClock().UnixMilli())
 	}
 	for {
-		r := c.ask(g, root[0], len(g.members.voters())/2+1, l.Ended())
-		if c.agreed.Load().Known() || r.hasMostOf(root[0].members.voters()) {
+		r := c.ask(g, root[0], len(g.members.Voters())/2+1, l.Ended())
+		if c.agreed.Load().Known() || r.hasMostOf(root[0].members.Voters()) {
 			return max(newest, c.firstTimestamp(g, root[0], newest, r))
 		}
 		select {
@@ -251,7 +252,7 @@ func (c *memberClocks) storeAheadUntil(r clockRound) {
 // the cluster has its voters. Later a key may have a deadline, which prevents the skip.
 func (c *memberClocks) readBeforePromotion(g *clockGroup) {
 	if g.self.Group == 0 {
-		c.ask(g, g, len(g.members.all()), nil)
+		c.ask(g, g, len(g.members.All()), nil)
 	}
 }
 
@@ -262,7 +263,7 @@ func (c *memberClocks) readBeforePromotion(g *clockGroup) {
 func (c *memberClocks) ask(g, root *clockGroup, enough int, stop <-chan struct{}) clockRound {
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.electionTimeout)
 	defer cancel()
-	members := root.members.all()
+	members := root.members.All()
 	open := 0
 	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
@@ -314,7 +315,7 @@ func (c *memberClocks) readOwn() clocks.Range {
 // read asks another member for its clock.
 func (c *memberClocks) read(ctx context.Context, root *clockGroup, member raft.Server) clockAnswer {
 	asked := c.elapsed()
-	addr := root.members.locate(member)
+	addr := root.members.Locate(member)
 	b, err := root.call(ctx, addr, protocol.CallStatus, nil)
 	if err != nil {
 		c.dialAgain(addr) // a more urgent call must not fail because this one has

@@ -29,9 +29,9 @@ func (e *originalRuns) Unwrap() error { return errMemberRunning }
 // already votes and acknowledges entries. A node of an earlier version does not say which it is.
 func (r *memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
-	member, ok := r.members.find(request.ID)
+	member, ok := r.members.Find(request.ID)
 	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
-	if ok && !mayMove && r.members.address(member) != request.Addr {
+	if ok && !mayMove && r.members.Address(member) != request.Addr {
 		return protocol.ErrFenced
 	}
 	return r.handleMove(ctx, request, response)
@@ -39,7 +39,7 @@ func (r *memberRequests) handleAnnounce(ctx context.Context, request *join.Reque
 
 // handleMove gives a member the address in a request, and sets the confirmed entry in response.
 func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, response *join.Response) error {
-	if err := r.members.checkRootAddress(request.ID, request.Addr); err != nil {
+	if err := r.members.CheckRootAddress(request.ID, request.Addr); err != nil {
 		return err
 	}
 	if err := r.checkReachable(ctx, request); err != nil {
@@ -54,7 +54,7 @@ func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, 
 	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
-	if member, _ := r.members.find(request.ID); string(member.Address) != request.Addr {
+	if member, _ := r.members.Find(request.ID); string(member.Address) != request.Addr {
 		return errors.New("another copy of the node has taken its place meanwhile")
 	}
 	return nil
@@ -63,20 +63,20 @@ func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, 
 // checkOriginal returns an error unless the member of a request may be fenced. It must be silent, and the group must be able to commit
 // without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
 func (r *memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
-	member, ok := r.members.find(request.ID)
+	member, ok := r.members.Find(request.ID)
 	if !ok {
 		return protocol.ErrMemberUnknown
 	}
-	if request.ID == r.self.ID || r.members.address(member) == request.Addr {
+	if request.ID == r.self.ID || r.members.Address(member) == request.Addr {
 		return nil
 	}
 	if incumbent := r.judge.probeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
 		if r.self.Group != 0 { // group 0 has fenced it, so it is about to stop
-			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.members.address(member))
+			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.members.Address(member))
 		}
-		r.log.Warn("a copy of the data directory of "+r.names.of(member)+" was started, and is refused", event.Membership.Attr(),
+		r.log.Warn("a copy of the data directory of "+r.names.Of(member)+" was started, and is refused", event.Membership.Attr(),
 			"copy", request.Name())
-		return &originalRuns{id: request.ID, addr: r.members.address(member)}
+		return &originalRuns{id: request.ID, addr: r.members.Address(member)}
 	}
 	_, err := r.proposer.Propose(ctx, nil, nil)
 	return err

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -40,9 +41,9 @@ type memberRequests struct {
 	self             protocol.Self
 	state            *raftstate.State
 	stores           *raftstate.Stores
-	members          *membership
-	peers            *peers
-	names            *names
+	members          *roster.Members
+	peers            *roster.Peers
+	names            *roster.Names
 	changes          *memberChanges
 	proposer         *proposal.Proposer
 	judge            *claims
@@ -97,7 +98,7 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 		} else if link.Caller(ctx).Addr == "" {
 			r.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
 		}
-		response.Members = r.members.located()
+		response.Members = r.members.Located()
 		index, term := r.stores.LastEntry(r.state.Raft())
 		response.LastIndex, response.LastTerm = &index, term
 		return response
@@ -187,8 +188,8 @@ func (r *memberRequests) handleJoin(ctx context.Context, request *join.Request, 
 	if err := r.replacer.prepareJoin(ctx, request); err != nil {
 		return err
 	}
-	member, known := r.members.find(request.ID)
-	if known && string(member.Address) == request.Addr && r.peers.isRunning(ctx, member) {
+	member, known := r.members.Find(request.ID)
+	if known && string(member.Address) == request.Addr && r.peers.IsRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
 	if err := r.checkReachable(ctx, request); err != nil {
@@ -230,7 +231,7 @@ func isLoopback(addr string) bool {
 // checkReachable returns an error unless the node that has sent a request answers at the address in it. It does not check the address
 // of a node that joins if a member has that address already; the caller has to.
 func (r *memberRequests) checkReachable(ctx context.Context, request *join.Request) error {
-	member, known := r.members.at(request.Addr)
+	member, known := r.members.At(request.Addr)
 	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
 	if request.ID == r.self.ID || needsNoCheck {
 		return nil
@@ -284,11 +285,11 @@ func (r *memberRequests) handleRecover(ctx context.Context, request *join.Reques
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
 	}
-	member, ok := r.members.find(request.ID)
+	member, ok := r.members.Find(request.ID)
 	if !ok {
 		return fmt.Errorf("node id %s: %w: start it with an empty directory to let it join anew", request.ID, protocol.ErrMemberUnknown)
 	}
-	if r.peers.isRunning(ctx, member) {
+	if r.peers.IsRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
 	if string(member.Address) != request.Addr {
@@ -314,7 +315,7 @@ func (r *memberRequests) admit(ctx context.Context, request *join.Request) error
 		}
 		return r.checkSettings(request)
 	}
-	if err := r.members.checkRootAddress(request.ID, request.Addr); err != nil {
+	if err := r.members.CheckRootAddress(request.ID, request.Addr); err != nil {
 		return err
 	}
 	if r.admitToGroup != nil {
@@ -328,7 +329,7 @@ func (r *memberRequests) admit(ctx context.Context, request *join.Request) error
 // adoptAddress lets a node join a data group at the address that it has in group 0. If it is a member at another address, that is changed.
 // If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
 func (r *memberRequests) adoptAddress(ctx context.Context, request *join.Request) error {
-	if _, member := r.members.find(request.ID); member {
+	if _, member := r.members.Find(request.ID); member {
 		return r.changes.changeAddress(ctx, request.ID, request.Addr)
 	}
 	return r.changes.vacate(ctx, request.Addr, request.ID)
@@ -337,7 +338,7 @@ func (r *memberRequests) adoptAddress(ctx context.Context, request *join.Request
 // handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the leader saw that the node is no member.
 func (r *memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
 	term := r.state.Raft().CurrentTerm()
-	if _, member := r.members.find(request.ID); member {
+	if _, member := r.members.Find(request.ID); member {
 		return nil
 	}
 	if r.state.Leadership() == nil {
@@ -346,7 +347,7 @@ func (r *memberRequests) handleRemoved(ctx context.Context, request *join.Reques
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
 	}
-	_, member := r.members.find(request.ID)
+	_, member := r.members.Find(request.ID)
 	response.Removed = !member && response.Term == term
 	return nil
 }

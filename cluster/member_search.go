@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -41,8 +42,8 @@ type memberSearch struct {
 	self     protocol.Self
 	tasks    *tasks.Set
 	state    *raftstate.State
-	members  *membership
-	peers    *peers
+	members  *roster.Members
+	peers    *roster.Peers
 	dir      *datadir.Dir
 	joiner   *join.Client
 	link     *link.Link
@@ -77,12 +78,12 @@ func (s *memberSearch) run() {
 		if _, leader := s.state.Leader(); leader != "" {
 			leaderless = 0
 		}
-		if !s.members.isNewcomer() {
+		if !s.members.IsNewcomer() {
 			s.locks.tell()
 		}
 		interval := protocol.StatusInterval
 		switch {
-		case s.members.isNewcomer():
+		case s.members.IsNewcomer():
 			s.claimant.advance(s.search())
 			interval = newcomerInterval
 		case leaderless >= 2: // an election alone needs no search
@@ -92,7 +93,7 @@ func (s *memberSearch) run() {
 			if !s.claimant.reachedSelf {
 				s.claimant.checkOwnAddress()
 			}
-			s.claimant.giveWay(s.askAll(s.tasks.Context(), s.peers.rejecting()))
+			s.claimant.giveWay(s.askAll(s.tasks.Context(), s.peers.Rejecting()))
 		}
 		if leaderless >= 2 && s.self.Group != 0 {
 			s.askIfRemoved(s.tasks.Context())
@@ -167,12 +168,12 @@ func (s *memberSearch) known() []string {
 	if s.memberIDs != nil {
 		ids = slices.Clone(s.memberIDs())
 	}
-	for _, m := range slices.Concat(s.members.located(), datadir.Members(s.members.all())) {
+	for _, m := range slices.Concat(s.members.Located(), datadir.Members(s.members.All())) {
 		addrs = append(addrs, m.Addr)
 		ids = append(ids, m.ID)
 	}
 	for _, id := range ids {
-		if addr, ok := s.members.rootAddress(id); ok {
+		if addr, ok := s.members.RootAddress(id); ok {
 			addrs = append(addrs, addr)
 		}
 	}
@@ -239,10 +240,10 @@ func (s *memberSearch) ask(ctx context.Context, addr string) *finding {
 // answer judges the claim of the node with an ID, and adds the verdict and what this node knows to response.
 func (s *memberSearch) answer(ctx context.Context, id string, claim fence.Claim, response *protocol.MemberResponse) {
 	response.Verdict = s.judge.judge(ctx, id, claim)
-	if member, ok := s.members.find(id); ok && response.Verdict == fence.Duplicate {
-		response.Incumbent = s.members.address(member)
+	if member, ok := s.members.Find(id); ok && response.Verdict == fence.Duplicate {
+		response.Incumbent = s.members.Address(member)
 	}
-	if !s.members.isNewcomer() {
+	if !s.members.IsNewcomer() {
 		response.Lock = s.dir.LockID()
 	}
 	_, leader := s.state.Leader()

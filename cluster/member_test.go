@@ -222,7 +222,7 @@ func TestMovedNodeAnnouncesItself(t *testing.T) {
 			t.Fatal(err)
 		}
 		redistest.Eventually(t, "node.json to have the new address", func() bool { return f.dir.Identity().ClusterAddr == f.Addr() })
-		if s, ok := leader.groups()[0].members.find(f.ID()); !ok || string(s.Address) != f.Addr() {
+		if s, ok := leader.groups()[0].members.Find(f.ID()); !ok || string(s.Address) != f.Addr() {
 			t.Errorf("the membership has the old address %s", s.Address)
 		}
 	})
@@ -236,7 +236,7 @@ func TestSingleNodeMoves(t *testing.T) {
 		n.kill()
 		c.restart(n, func(o *Options) { o.Listen = t.FreeAddr() })
 		redistest.Eventually(t, "the membership to have the new address", func() bool {
-			m := n.groups()[0].members.all()
+			m := n.groups()[0].members.All()
 			return len(m) == 1 && string(m[0].Address) == n.Addr()
 		})
 		c.add(nil).checkRead(t)
@@ -275,7 +275,7 @@ func TestOldMembershipDoesNotRemove(t *testing.T) {
 		c := newTestCluster(t, 2, avoidElections)
 		f := c.followers()[0]
 		alone := raft.Server{ID: raft.ServerID(c.leader().ID()), Address: raft.ServerAddress(c.leader().Addr())}
-		f.groups()[0].members.applied(raft.Configuration{Servers: []raft.Server{alone}})
+		f.groups()[0].members.Applied(raft.Configuration{Servers: []raft.Server{alone}})
 		if f.Status(0).Removed {
 			t.Error("the node believes that it was removed")
 		}
@@ -311,7 +311,7 @@ func TestMembersKnownFromSetRaft(t *testing.T) {
 		g := newGroup(n.rootBase())
 		defer g.tasks.Cancel()
 		g.state.SetRaft(n.groups()[0].state.Raft())
-		if members := g.members.all(); len(members) != 1 {
+		if members := g.members.All(); len(members) != 1 {
 			t.Errorf("the members are %v, want one", members)
 		}
 	})
@@ -340,8 +340,8 @@ func TestMembershipAppliedBeforeStart(t *testing.T) {
 		}
 		g.state.SetRaft(running.state.Raft())
 		<-done
-		if errs := n.fatalErrors(); len(errs) > 0 || g.members.wasRemoved() {
-			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.wasRemoved())
+		if errs := n.fatalErrors(); len(errs) > 0 || g.members.WasRemoved() {
+			t.Errorf("fatal errors: %v; removed: %v", errs, g.members.WasRemoved())
 		}
 	})
 }

@@ -26,7 +26,7 @@ func (c *testCluster) checkAddresses() {
 	c.t.Helper()
 	redistest.Eventually(c.t, "the membership to have the new addresses", func() bool {
 		for _, n := range c.nodes {
-			if s, ok := c.leader().groups()[0].members.find(n.ID()); !ok || string(s.Address) != n.Addr() {
+			if s, ok := c.leader().groups()[0].members.Find(n.ID()); !ok || string(s.Address) != n.Addr() {
 				return false
 			}
 		}

@@ -167,7 +167,7 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 // recallMember tells the node at the address of a member, which has another id, that this node leads a cluster with that member.
 func (g *group) recallMember(ctx context.Context, member raft.Server) {
 	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
-	_, _ = g.call(ctx, link.To("", g.members.address(member)), protocol.CallRecall, notice)   // it is sent again a second later
+	_, _ = g.call(ctx, link.To("", g.members.Address(member)), protocol.CallRecall, notice)   // it is sent again a second later
 }
 
 // memberCallPause is the pause before each connection of callMembersMeanwhile.

@@ -227,7 +227,7 @@ func TestMinorityDoesNotRecall(t *testing.T) {
 		c.restart(other, nil)
 		g, _ := c.leader(n).group(0)
 		redistest.Eventually(t, "the old leader to be refused", func() bool {
-			err := g.peers.failure(n.ID())
+			err := g.peers.Failure(n.ID())
 			return err != nil && strings.Contains(err.Error(), "another cluster")
 		})
 		n.put("b=new")

@@ -305,8 +305,8 @@ func (n *Node) expectedID(addr string) string {
 	if at, id := g.state.Leader(); at == addr {
 		return id
 	}
-	for _, s := range g.members.all() {
-		if g.members.address(s) == addr {
+	for _, s := range g.members.All() {
+		if g.members.Address(s) == addr {
 			return string(s.ID)
 		}
 	}

@@ -37,5 +37,5 @@ func (n *Node) nameOf(id string) string {
 	if err != nil {
 		return "node " + id
 	}
-	return root.names.ofID(id)
+	return root.names.OfID(id)
 }

@@ -82,13 +82,13 @@ func TestCopyOfFirstNode(t *testing.T) {
 		c.add(nil)
 		c.add(nil)
 		for _, n := range c.nodes {
-			redistest.Eventually(t, "three voters", func() bool { return len(n.groups()[0].members.voters()) == 3 })
+			redistest.Eventually(t, "three voters", func() bool { return len(n.groups()[0].members.Voters()) == 3 })
 		}
 		first.kill()
 		c.put("a=1")
 		o.Join = c.followers()[0].contact
 		early := c.start(o)
-		if early.groups()[0].members.isOnlyVoter() {
+		if early.groups()[0].members.IsOnlyVoter() {
 			t.Fatal("the copy is a cluster of its own")
 		}
 		c.expect("a", "1")

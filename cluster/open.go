@@ -76,7 +76,7 @@ func (g *group) open() (err error) {
 		return fmt.Errorf("starting raft: %w", err)
 	}
 	g.election = &electionTimer{raft: g.state.Raft(), transport: g.transport, timeout: g.options.HeartbeatTimeout, log: g.log}
-	if g.members.isOnlyVoter() {
+	if g.members.IsOnlyVoter() {
 		return g.election.checkLeaderNow() // there can be no other leader to wait for
 	}
 	return nil

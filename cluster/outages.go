@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
@@ -29,9 +30,9 @@ const absenceAfter = time.Minute
 type outages struct {
 	self             protocol.Self
 	state            *raftstate.State
-	members          *membership
-	peers            *peers
-	names            *names
+	members          *roster.Members
+	peers            *roster.Peers
+	names            *roster.Names
 	log              *slog.Logger
 	heartbeatTimeout time.Duration
 
@@ -61,7 +62,7 @@ func (o *outages) check(now time.Time) {
 		return
 	}
 	o.followers = map[raft.ServerID]outage{}
-	for _, s := range o.members.all() {
+	for _, s := range o.members.All() {
 		if last, ok := before[s.ID]; ok {
 			o.followers[s.ID] = o.checkPeer(s, last, now, limit)
 		} else if s.ID != o.self.RaftID() {
@@ -74,7 +75,7 @@ func (o *outages) check(now time.Time) {
 func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
 	if answered := o.lastAnswer(s.ID); answered.After(last.heard) {
 		if last.logged || last.absent {
-			o.log.Info(o.names.of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
+			o.log.Info(o.names.Of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
 		}
 		return outage{heard: answered}
 	}
@@ -82,20 +83,20 @@ func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if last.logged || silence < limit {
 		return last
 	}
-	log, err := o.log, o.peers.failure(string(s.ID))
+	log, err := o.log, o.peers.Failure(string(s.ID))
 	if err != nil {
 		log = log.With("error", err)
 	}
 	switch runs := o.self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
 	case runs && !last.noted:
 		last.noted = true
-		log.Info(o.names.of(s) + " runs, but takes no part in " + event.Subject(o.self.Group) + " yet")
+		log.Info(o.names.Of(s) + " runs, but takes no part in " + event.Subject(o.self.Group) + " yet")
 	case runs && !last.absent && silence >= absenceAfter:
 		last.absent = true
-		log.Warn(o.names.of(s) + " runs, but still takes no part in " + event.Subject(o.self.Group) + ": see its log")
+		log.Warn(o.names.Of(s) + " runs, but still takes no part in " + event.Subject(o.self.Group) + ": see its log")
 	case !runs:
 		last.logged = true
-		log.Warn(o.names.of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
+		log.Warn(o.names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}
 	return last
 }
@@ -105,19 +106,19 @@ func (o *outages) checkLeader(now time.Time, limit time.Duration) {
 	switch _, id := o.state.Leader(); {
 	case id != "":
 		if o.leader.logged {
-			o.log.Info("this node reaches a leader again", "leader", o.names.ofID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
+			o.log.Info("this node reaches a leader again", "leader", o.names.OfID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
 		}
 		o.leader = outage{heard: now}
-	case o.leader.heard.IsZero() || o.leader.logged || o.members.wasRemoved():
+	case o.leader.heard.IsZero() || o.leader.logged || o.members.WasRemoved():
 	case now.Sub(o.leader.heard) >= limit:
 		o.leader.logged = true
 		var silent []string
-		for _, s := range o.members.voters() {
-			if o.peers.failure(string(s.ID)) != nil {
+		for _, s := range o.members.Voters() {
+			if o.peers.Failure(string(s.ID)) != nil {
 				silent = append(silent, string(s.ID))
 			}
 		}
 		o.log.Warn("this node reaches no leader"+event.Of(o.self.Group)+", so it refuses writes: check that a majority of the voters runs "+
-			"and can be reached", "unreachable", o.names.list(silent))
+			"and can be reached", "unreachable", o.names.List(silent))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/rollback"
 )
 
@@ -14,7 +15,7 @@ import (
 type positionsGroup struct {
 	self     protocol.Self
 	state    *raftstate.State
-	members  *membership
+	members  *roster.Members
 	progress *raftstate.Progress
 	dir      *datadir.Dir
 	gate     *fence.Gate
@@ -31,7 +32,7 @@ func (g *positionsGroup) State() rollback.State {
 		Applied:       g.progress.Index(),
 		Term:          g.state.Raft().CurrentTerm(),
 	}
-	if !g.members.isNewcomer() {
+	if !g.members.IsNewcomer() {
 		state.Addr = g.self.Addr
 	}
 	return state
@@ -40,7 +41,7 @@ func (g *positionsGroup) State() rollback.State {
 // Members returns the ids of the members.
 func (g *positionsGroup) Members() []string {
 	var ids []string
-	for _, s := range g.members.all() {
+	for _, s := range g.members.All() {
 		ids = append(ids, string(s.ID))
 	}
 	return ids

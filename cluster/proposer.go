@@ -6,6 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -14,7 +15,7 @@ type proposalGroup struct {
 	machine Machine
 	state   *raftstate.State
 	stores  *raftstate.Stores
-	peers   *peers
+	peers   *roster.Peers
 	clocks  *memberClocks
 
 	clock        *clockGroup // this group, as clocks sees it
@@ -39,7 +40,7 @@ func (g *proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err e
 	if !found && newest == 0 {
 		items = g.initialItems()
 	}
-	g.peers.requestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
+	g.peers.RequestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
 	l.StartClock(g.clocks.start(g.clock, l, newest))
 	return items, nil
 }

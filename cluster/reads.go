@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/lease"
@@ -60,8 +61,8 @@ type readsConfig struct {
 	self            protocol.Self
 	tasks           *tasks.Set
 	state           *raftstate.State
-	members         *membership
-	peers           *peers
+	members         *roster.Members
+	peers           *roster.Peers
 	progress        *raftstate.Progress
 	proposer        *proposal.Proposer
 	lease           *lease.Holder
@@ -157,7 +158,7 @@ func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64,
 	if !strict && r.lease.Valid(l) {
 		return index, ready
 	}
-	leadsAlone := r.members.isOnlyVoter() && r.state.Raft().State() == raft.Leader
+	leadsAlone := r.members.IsOnlyVoter() && r.state.Raft().State() == raft.Leader
 	return index, ready && leadsAlone
 }
 
@@ -197,7 +198,7 @@ func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
 		return index, raftstate.AbandonOnShutdown(r.state, r.state.Raft().VerifyLeader()).Error()
 	}
 	term := l.Term()
-	voters := r.members.voters()
+	voters := r.members.Voters()
 	index := r.committed.Index()
 	need := len(voters)/2 + 1
 	others := make([]raft.Server, 0, len(voters))
@@ -241,7 +242,7 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 			open++
 			r.setUnanswered(v.ID, 1)
 			r.tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
-				s, err := r.peers.request(ctx, v)
+				s, err := r.peers.Request(ctx, v)
 				return vote{v.ID, err == nil && s.Term <= term}
 			}))
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
@@ -27,7 +28,7 @@ type registration struct {
 	self         protocol.Self
 	tasks        *tasks.Set
 	state        *raftstate.State
-	members      *membership
+	members      *roster.Members
 	progress     *raftstate.Progress
 	dir          *datadir.Dir
 	joiner       *join.Client
@@ -64,7 +65,7 @@ func (r *registration) run() {
 
 // step takes the next step, and reports whether it was the last.
 func (r *registration) step() bool {
-	if r.members.isNewcomer() {
+	if r.members.IsNewcomer() {
 		return false
 	}
 	id := r.dir.Identity()
@@ -87,8 +88,8 @@ func (r *registration) step() bool {
 	if r.progress.Index() < id.Confirmed.Index { // an earlier membership may have a removed voter with this node's id
 		return false
 	}
-	self, ok := r.members.find(r.self.ID)
-	needsNoVote := r.replica || self.Suffrage == raft.Voter || r.members.hasHadVote() // a demoted node does not ask again
+	self, ok := r.members.Find(r.self.ID)
+	needsNoVote := r.replica || self.Suffrage == raft.Voter || r.members.HasHadVote() // a demoted node does not ask again
 	if ok && needsNoVote {
 		r.dir.TrySave(r.log, func(id *datadir.Identity) { id.Joining = false })
 		return true
@@ -113,9 +114,9 @@ func (r *registration) request(kind string) bool {
 	if addr, id := r.state.Leader(); addr != "" {
 		targets = append(targets, link.To(id, addr))
 	} else {
-		for _, s := range r.members.all() {
+		for _, s := range r.members.All() {
 			if s.ID != r.self.RaftID() {
-				targets = append(targets, r.members.locate(s))
+				targets = append(targets, r.members.Locate(s))
 			}
 		}
 	}
@@ -148,7 +149,7 @@ func (r *registration) granted(kind string, response *join.Response, err error) 
 // correctAddress announces this node's address if the membership has a placeholder for it. That happens if another node had the
 // address for a while. step sends nothing then, because this node's own address has not changed.
 func (r *registration) correctAddress() {
-	if self, ok := r.members.find(r.self.ID); ok && isPlaceholder(self) {
+	if self, ok := r.members.Find(r.self.ID); ok && roster.IsPlaceholder(self) {
 		r.request(join.KindAnnounce)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -42,9 +43,9 @@ type replacerConfig struct {
 	self    protocol.Self
 	tasks   *tasks.Set
 	state   *raftstate.State
-	members *membership
-	peers   *peers
-	names   *names
+	members *roster.Members
+	peers   *roster.Peers
+	names   *roster.Names
 	changes *memberChanges
 	link    *link.Link
 	call    protocol.CallFunc
@@ -81,7 +82,7 @@ func (r *replacer) run() {
 			r.setSilence(nil)
 		}
 		leaderless++
-		if _, leader := r.state.Leader(); leader != "" && !r.members.wasRemoved() {
+		if _, leader := r.state.Leader(); leader != "" && !r.members.WasRemoved() {
 			leaderless = 0
 		}
 		switch {
@@ -105,7 +106,7 @@ func (r *replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 // removeGone makes one round of requests, and removes a member if the rules say so. A round counts as protocol.StatusInterval however long it
 // takes, so that a pause of the leader does not count as silence of the others.
 func (r *replacer) removeGone() {
-	suspects := slices.DeleteFunc(slices.Clone(r.members.all()), func(s raft.Server) bool { return r.peers.failure(string(s.ID)) == nil })
+	suspects := slices.DeleteFunc(slices.Clone(r.members.All()), func(s raft.Server) bool { return r.peers.Failure(string(s.ID)) == nil })
 	silence := map[raft.ServerID]time.Duration{}
 	for _, s := range r.silent(r.tasks.Context(), suspects) {
 		silence[s.ID] = r.silence[s.ID] + protocol.StatusInterval // only this goroutine sets r.silence
@@ -115,8 +116,8 @@ func (r *replacer) removeGone() {
 	if !ok {
 		return
 	}
-	member, _ := r.members.find(gone.ID)
-	name := r.names.of(member)
+	member, _ := r.members.Find(gone.ID)
+	name := r.names.Of(member)
 	if !r.state.LeadsAndIsReady() { // MayRemove needs the state of this term
 		return
 	}
@@ -145,7 +146,7 @@ func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Ser
 	var requests sync.WaitGroup
 	for i, s := range members {
 		if s.ID != r.self.RaftID() {
-			requests.Go(panics.Guard(r.tasks.OnPanic, func() { _, errs[i] = r.call(ctx, r.members.locate(s), protocol.CallStatus, nil) }))
+			requests.Go(panics.Guard(r.tasks.OnPanic, func() { _, errs[i] = r.call(ctx, r.members.Locate(s), protocol.CallStatus, nil) }))
 		}
 	}
 	requests.Wait()
@@ -160,7 +161,7 @@ func (r *replacer) silent(ctx context.Context, members []raft.Server) []raft.Ser
 
 // assess returns the members with what this node knows of them. It forgets candidates that no longer ask.
 func (r *replacer) assess() []replacement.Member {
-	servers := r.members.all()
+	servers := r.members.All()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, at := range r.asked {
@@ -172,7 +173,7 @@ func (r *replacer) assess() []replacement.Member {
 	for i, s := range servers {
 		_, asked := r.asked[s.ID]
 		members[i] = replacement.Member{ID: string(s.ID), Voter: s.Suffrage == raft.Voter, Candidate: asked && s.Suffrage != raft.Voter,
-			Standby: s.Suffrage != raft.Voter && r.isStandby(string(s.ID)), Displaced: isPlaceholder(s), Silence: r.silence[s.ID]}
+			Standby: s.Suffrage != raft.Voter && r.isStandby(string(s.ID)), Displaced: roster.IsPlaceholder(s), Silence: r.silence[s.ID]}
 	}
 	return members
 }
@@ -190,7 +191,7 @@ func (r *replacer) mayPromote(ctx context.Context, id string) bool {
 	if !r.policy.MayPromote(members) {
 		return false
 	}
-	for _, s := range r.silent(ctx, r.members.voters()) {
+	for _, s := range r.silent(ctx, r.members.Voters()) {
 		if i := slices.IndexFunc(members, func(m replacement.Member) bool { return m.ID == string(s.ID) }); i >= 0 {
 			members[i].Silence = protocol.StatusInterval
 		}
@@ -208,9 +209,9 @@ func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error
 	if r == nil {
 		return nil
 	}
-	other, taken := r.members.at(request.Addr)
-	member, known := r.members.find(request.ID)
-	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !r.peers.isRunning(ctx, member)
+	other, taken := r.members.At(request.Addr)
+	member, known := r.members.Find(request.ID)
+	moves := known && member.Suffrage != raft.Voter && string(member.Address) != request.Addr && !r.peers.IsRunning(ctx, member)
 	if displaces := taken && !known; !displaces && !moves {
 		return nil
 	}

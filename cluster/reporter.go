@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 )
 
@@ -35,7 +36,7 @@ type reporter struct {
 type reporterConfig struct {
 	self  protocol.Self
 	tasks *tasks.Set
-	names *names
+	names *roster.Names
 	log   *slog.Logger
 }
 
@@ -74,8 +75,8 @@ func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
 		if term <= r.term {
 			return
 		}
-		name := r.names.await(leader)
-		text := fmt.Sprintf("%s is the leader%s in term %d", r.names.subject(leader, name), event.Of(r.self.Group), term)
+		name := r.names.Await(leader)
+		text := fmt.Sprintf("%s is the leader%s in term %d", r.names.Subject(leader, name), event.Of(r.self.Group), term)
 		if r.leader != "" && r.leader != name {
 			text += ", after " + r.leader
 		}
@@ -88,33 +89,33 @@ func (r *reporter) leaderSeen(leader raft.Server, term uint64) {
 // membersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
 // and for each snapshot that it restores.
 //
-// It leaves out what happened before this node joined. Package join logs this node's own joining, and membership.markRemoved its removal.
+// It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its removal.
 func (r *reporter) membersApplied(index uint64, now []raft.Server) {
 	before := r.members
 	r.members = now
-	if _, wasMember := findServer(before, r.self.RaftID()); !wasMember || r.isReplayed(index) {
+	if _, wasMember := roster.FindServer(before, r.self.RaftID()); !wasMember || r.isReplayed(index) {
 		return
 	}
 	for _, s := range before {
-		r.names.clientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
-		if _, stays := findServer(now, s.ID); !stays && s.ID != r.self.RaftID() {
+		r.names.ClientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
+		if _, stays := roster.FindServer(now, s.ID); !stays && s.ID != r.self.RaftID() {
 			r.enqueue(func() {
 				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(r.self.Group), now)
-				r.names.forget(string(s.ID))
+				r.names.Forget(string(s.ID))
 			})
 		}
 	}
 	for _, s := range now {
 		if what := describeChange(r.self.Group, before, s); what != "" {
-			r.enqueue(func() { r.logChange(s, r.names.await(s), what, now) })
+			r.enqueue(func() { r.logChange(s, r.names.Await(s), what, now) })
 		}
 	}
 }
 
 // formerName returns the name of a removed member. If one of the members has its address for clients now, the name tells the two apart.
 func (r *reporter) formerName(removed raft.Server, members []raft.Server) string {
-	name := r.names.of(removed)
-	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.names.of(s) == name }) {
+	name := r.names.Of(removed)
+	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.names.Of(s) == name }) {
 		return fmt.Sprintf("the earlier node at %s (id %s)", name, removed.ID)
 	}
 	return name
@@ -128,7 +129,7 @@ func (r *reporter) logChange(s raft.Server, name, what string, members []raft.Se
 			voters++
 		}
 	}
-	r.log.Info(r.names.subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
+	r.log.Info(r.names.Subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
 }
 
 // describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
@@ -137,7 +138,7 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 	if group != 0 {
 		where = " in " + event.Subject(group)
 	}
-	old, known := findServer(before, s.ID)
+	old, known := roster.FindServer(before, s.ID)
 	switch votes := s.Suffrage == raft.Voter; {
 	case !known && votes:
 		return "has joined " + event.Subject(group) + ", and has been given a vote"
@@ -147,7 +148,7 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 		return "has been given a vote" + where
 	case !votes && old.Suffrage == raft.Voter:
 		return "has no vote" + where + " any more"
-	case s.Address != old.Address && !isPlaceholder(s):
+	case s.Address != old.Address && !roster.IsPlaceholder(s):
 		return "has the new cluster address " + string(s.Address) + where
 	}
 	return ""

@@ -31,7 +31,7 @@ func (g *group) watchLeader() {
 		case <-changes:
 			g.state.NotifyLeaderChanged()
 			if _, id := g.state.Raft().LeaderWithID(); id != former && g.number == 0 {
-				g.peers.poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
+				g.peers.Poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
 				former = id
 			}
 		case <-g.tasks.Done():

@@ -30,12 +30,12 @@ func (g *group) roundTrip() time.Duration {
 	case id != g.node.id:
 		return g.node.link.RoundTrip(link.To(id, addr))
 	}
-	voters := g.members.voters()
+	voters := g.members.Voters()
 	var known []time.Duration
 	for _, v := range voters {
 		if v.ID == g.node.raftID() {
 			known = append(known, 0)
-		} else if d := g.node.link.RoundTrip(g.members.locate(v)); d > 0 {
+		} else if d := g.node.link.RoundTrip(g.members.Locate(v)); d > 0 {
 			known = append(known, d)
 		}
 	}

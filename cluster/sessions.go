@@ -13,11 +13,11 @@ func (n *Node) DialSession(ctx context.Context, id string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	member, ok := g.members.find(id)
+	member, ok := g.members.Find(id)
 	if !ok {
 		return nil, errNoMember
 	}
-	return n.link.DialSession(ctx, g.members.locate(member))
+	return n.link.DialSession(ctx, g.members.Locate(member))
 }
 
 // admitsSession reports whether a node may open a stream with DialSession: only members of group 0 may.
@@ -29,6 +29,6 @@ func (n *Node) admitsSession(from string) bool {
 	if err != nil {
 		return false
 	}
-	_, ok := g.members.find(from)
+	_, ok := g.members.Find(from)
 	return ok
 }

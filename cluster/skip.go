@@ -16,6 +16,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -53,8 +54,8 @@ type entrySkipper struct {
 	self            protocol.Self
 	tasks           *tasks.Set
 	state           *raftstate.State
-	members         *membership
-	peers           *peers
+	members         *roster.Members
+	peers           *roster.Peers
 	progress        *raftstate.Progress
 	dir             *datadir.Dir
 	joiner          *join.Client
@@ -260,8 +261,8 @@ func (s *entrySkipper) recheck() {
 // term, when members are started again with --skip-entry.
 func (s *entrySkipper) othersListMore() bool {
 	own := s.list()
-	for _, member := range s.members.all() {
-		last, _ := s.peers.last(string(member.ID))
+	for _, member := range s.members.All() {
+		last, _ := s.peers.Last(string(member.ID))
 		for _, name := range last.Skipped {
 			if !slices.Contains(own, name) {
 				return true

@@ -35,7 +35,7 @@ func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
 // fullestLists collects the lists. If no majority answers, or the last comparison has left an entry undecided, it also asks the leader, who
 // may reach more voters. The caller holds mu.
 func (s *entrySkipper) fullestLists() skipLists {
-	own := s.collectLists(s.members.voters())
+	own := s.collectLists(s.members.Voters())
 	if !own.hasMajority() {
 		return s.leadersLists()
 	}
@@ -62,7 +62,7 @@ func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
 			continue
 		}
 		asking := s.tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
-			status, err := s.peers.request(ctx, v)
+			status, err := s.peers.Request(ctx, v)
 			if err != nil {
 				return nil
 			}
@@ -111,7 +111,7 @@ func (s *entrySkipper) leadersLists() skipLists {
 
 // handleCall answers protocol.CallSkipLists.
 func (s *entrySkipper) handleCall() ([]byte, error) {
-	return json.Marshal(s.collectLists(s.members.voters()))
+	return json.Marshal(s.collectLists(s.members.Voters()))
 }
 
 // votersOf asks a leader of an earlier version for the voters. It returns nil if the leader does not answer.

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
@@ -60,9 +61,9 @@ type spaceConfig struct {
 	tasks     *tasks.Set
 	state     *raftstate.State
 	stores    *raftstate.Stores
-	members   *membership
-	peers     *peers
-	names     *names
+	members   *roster.Members
+	peers     *roster.Peers
+	names     *roster.Names
 	admission *diskspace.Admission
 	log       *slog.Logger
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 )
 
 // aloneLimit is for how long only this node's disk has to be short before it transfers its leadership, or tries that again.
@@ -20,24 +21,24 @@ func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 		return
 	}
 	if s.admission.HasWaiting() || own.Spare() <= 0 { // what fills this disk may fill the others' too
-		s.peers.requestAll()
+		s.peers.RequestAll()
 	}
-	proposed, voters := s.admission.ProposedBytes(), s.members.voters()
+	proposed, voters := s.admission.ProposedBytes(), s.members.Voters()
 	reported := make([]diskspace.Voter, 0, len(voters))
 	for _, v := range voters {
 		if v.ID == s.self.RaftID() {
 			reported = append(reported, diskspace.Voter{ID: s.self.ID, Spare: proposed + own.Spare(), SpareForDeletes: proposed + own.SpareForDeletes()})
 			continue
 		}
-		status, ok := s.peers.last(string(v.ID))
+		status, ok := s.peers.Last(string(v.ID))
 		switch {
-		case !ok || now.Sub(status.requestedAt) > maxStatusAge || status.requestedAt.Before(l.ElectedAt()):
+		case !ok || now.Sub(status.RequestedAt) > roster.MaxStatusAge || status.RequestedAt.Before(l.ElectedAt()):
 			// It does not answer, or it last did before this node was elected: another leader may have sent it entries since.
 		case !status.Space.Known:
 			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: math.MaxInt64, SpareForDeletes: math.MaxInt64})
 		default:
-			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: status.proposedBytes + status.Space.Spare,
-				SpareForDeletes: status.proposedBytes + status.Space.SpareForDeletes})
+			reported = append(reported, diskspace.Voter{ID: string(v.ID), Spare: status.ProposedBytes + status.Space.Spare,
+				SpareForDeletes: status.ProposedBytes + status.Space.SpareForDeletes})
 		}
 	}
 	limits := s.admission.Update(now, reported, len(voters), proposed, own.Segment/2)
@@ -61,7 +62,7 @@ func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter
 	s.aloneSince = now
 	best := slices.MaxFunc(reported, func(a, b diskspace.Voter) int { return cmp.Compare(a.Spare, b.Spare) })
 	s.tasks.Spawn(func() {
-		s.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", s.names.ofID(best.ID))
+		s.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", s.names.OfID(best.ID))
 		if err := s.transferLeadership(s.tasks.Context(), best.ID); err != nil {
 			s.log.Warn("the leadership could not be transferred", "error", err)
 		}

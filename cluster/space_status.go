@@ -37,7 +37,7 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	switch {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
-			"give these nodes larger disks", "nodes", s.names.list(s.admission.Limits().Short))
+			"give these nodes larger disks", "nodes", s.names.List(s.admission.Limits().Short))
 	case ended && s.admission.Limits() != nil: // otherwise another node leads, and its log says so
 		log.Info("there is space on the disks again: writes are accepted")
 	}

@@ -104,8 +104,8 @@ func (n *Node) Status(number int) Status {
 		Role:          roleName(g.state.Raft().State()),
 		Replica:       g.options.Replica,
 		Joining:       g.dir.Identity().Joining,
-		Moving:        g.members.isNewcomer(),
-		Removed:       g.members.wasRemoved(),
+		Moving:        g.members.IsNewcomer(),
+		Removed:       g.members.WasRemoved(),
 		Term:          g.state.Raft().CurrentTerm(),
 		LeaderChanges: g.reporter.leaderChanges(),
 		Commit:        g.state.Raft().CommitIndex(),
@@ -131,14 +131,14 @@ func (n *Node) Status(number int) Status {
 // Removed reports whether this node was removed from a group. It costs next to nothing.
 func (n *Node) Removed(number int) bool {
 	g, err := n.group(number)
-	return err == nil && g.members.wasRemoved()
+	return err == nil && g.members.WasRemoved()
 }
 
 // AskMembers updates Status.Peers on a node that does not lead. The leader does that every second by itself. AskMembers returns when
 // all members have answered, or ctx ends.
 func (n *Node) AskMembers(ctx context.Context, number int) {
 	if g, err := n.group(number); err == nil && g.state.Leadership() == nil {
-		g.peers.ask(ctx)
+		g.peers.Ask(ctx)
 	}
 }
 
@@ -146,7 +146,7 @@ func (n *Node) AskMembers(ctx context.Context, number int) {
 // and may be called often: at most one such request to each member is on its way.
 func (n *Node) AskForEntry(number int, index uint64) {
 	if g, err := n.group(number); err == nil {
-		g.peers.askForEntry(index)
+		g.peers.AskForEntry(index)
 	}
 }
 
@@ -182,7 +182,7 @@ func (g *group) fillPeerStatus(s *Status) {
 	if s.LeaderID == s.NodeID {
 		s.LeaderClient = g.options.ClientAddr
 	}
-	for _, server := range g.members.all() {
+	for _, server := range g.members.All() {
 		voter := server.Suffrage == raft.Voter
 		if string(server.ID) == s.NodeID {
 			s.Voter = voter
@@ -190,14 +190,14 @@ func (g *group) fillPeerStatus(s *Status) {
 		}
 		p := Peer{Member: Member{ID: string(server.ID), Addr: string(server.Address), Voter: voter}}
 		p.Silent = g.isSilent(server.ID)
-		p.Down = p.Silent || g.peers.failure(p.ID) != nil && !g.peers.follows(server.ID)
-		if last, ok := g.peers.last(p.ID); ok {
-			p.Known, p.Age = true, time.Since(last.requestedAt)
+		p.Down = p.Silent || g.peers.Failure(p.ID) != nil && !g.peers.Follows(server.ID)
+		if last, ok := g.peers.Last(p.ID); ok {
+			p.Known, p.Age = true, time.Since(last.RequestedAt)
 			p.Client = last.ClientAddr
 			p.Last = last.LastIndex
 			p.Applied = last.Applied
 			p.SentinelPort, p.Replica = int(last.SentinelPort), last.IsReplica
-			p.Ahead = last.aheadAfter(p.Age, s.Applied)
+			p.Ahead = last.AheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client
 			}

@@ -26,11 +26,11 @@ func (n *Node) RequestTransfer(ctx context.Context, number int, term uint64, id 
 	if leaderID == n.id {
 		return g.handleTransfer(ctx, n.id, request)
 	}
-	leader, ok := g.members.find(leaderID)
+	leader, ok := g.members.Find(leaderID)
 	if !ok {
 		return g.state.NotLeader()
 	}
-	_, err = g.call(ctx, g.members.locate(leader), protocol.CallTransfer, request)
+	_, err = g.call(ctx, g.members.Locate(leader), protocol.CallTransfer, request)
 	if protocol.IsUnknownCall(err) {
 		return errLeaderTooOld
 	}
@@ -43,7 +43,7 @@ func (g *group) handleTransfer(ctx context.Context, from string, request []byte)
 	if len(request) < termSize {
 		return protocol.ErrMalformed
 	}
-	if _, member := g.members.find(from); !member {
+	if _, member := g.members.Find(from); !member {
 		return errNoMember
 	}
 	if binary.BigEndian.Uint64(request) != g.state.Raft().CurrentTerm() {

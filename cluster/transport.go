@@ -74,7 +74,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 			return entry.Term, entry.Index
 		},
 		Locate: func(id raft.ServerID, target raft.ServerAddress) raft.ServerAddress {
-			return raft.ServerAddress(g.members.locate(raft.Server{ID: id, Address: target}))
+			return raft.ServerAddress(g.members.Locate(raft.Server{ID: id, Address: target}))
 		},
 		SendTimeoutNow:     g.sendTimeoutNow,
 		Reach:              g.ping,
@@ -84,7 +84,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Restart:            func(cause error) { g.fatal(&restartNeeded{cause: cause, immediately: true}) },
 		Fatal:              g.node.fatal,
 		Observer:           g.loads,
-		Name:               g.names.ofID,
+		Name:               g.names.OfID,
 		Log:                g.log,
 		LibraryLog:         lines,
 	})
@@ -98,5 +98,5 @@ func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
 	}
 	ctx, cancel := context.WithTimeout(g.tasks.Context(), min(g.options.ElectionTimeout, time.Second))
 	defer cancel()
-	return g.positions.Exchange(ctx, string(id), g.members.locate(raft.Server{ID: id, Address: addr}))
+	return g.positions.Exchange(ctx, string(id), g.members.Locate(raft.Server{ID: id, Address: addr}))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -42,8 +43,8 @@ type groupUndo struct {
 
 	self       protocol.Self
 	state      *raftstate.State
-	members    *membership
-	peers      *peers
+	members    *roster.Members
+	peers      *roster.Peers
 	progress   *raftstate.Progress
 	leaderTime *raftstate.LeaderTime
 	dir        *datadir.Dir
@@ -121,13 +122,13 @@ func (u *groupUndo) currentAt() time.Time {
 // confirmedAt returns the last time in the log at which a majority of the voters was in the term of l, or zero. A leader that was paused or
 // cut off may not know of its successor.
 func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
-	voters, now := u.members.voters(), time.UnixMilli(l.Now())
+	voters, now := u.members.Voters(), time.UnixMilli(l.Now())
 	var ages []time.Duration
 	for _, v := range voters {
 		if v.ID == u.self.RaftID() {
 			ages = append(ages, 0)
-		} else if s, ok := u.peers.last(string(v.ID)); ok && s.Term == l.Term() {
-			ages = append(ages, time.Since(s.requestedAt))
+		} else if s, ok := u.peers.Last(string(v.ID)); ok && s.Term == l.Term() {
+			ages = append(ages, time.Since(s.RequestedAt))
 		}
 	}
 	slices.Sort(ages)

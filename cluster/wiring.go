@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
@@ -64,14 +65,14 @@ func (g *group) wireToTransport() {
 
 // wireRoster creates the components that know the other members.
 func (g *group) wireRoster() {
-	g.members = &membership{
-		self:        g.self,
-		state:       g.state,
-		dir:         g.dir,
-		gate:        g.gate,
-		log:         g.log,
-		rejoins:     g.options.Discovery != nil,
-		rootAddress: g.node.addressOf,
+	g.members = &roster.Members{
+		Self:        g.self,
+		State:       g.state,
+		Dir:         g.dir,
+		Gate:        g.gate,
+		Log:         g.log,
+		Rejoins:     g.options.Discovery != nil,
+		RootAddress: g.node.addressOf,
 	}
 	g.positions = rollback.New(g.self.ID, &positionsGroup{
 		self:         g.self,
@@ -84,29 +85,29 @@ func (g *group) wireRoster() {
 		discardState: g.discardState,
 	})
 	g.positions.IgnoreLoss = seeded.Bug == seeded.EmptiedVoter
-	g.peers = newPeers(peersConfig{
-		self:            g.self,
-		tasks:           g.tasks,
-		state:           g.state,
-		members:         g.members,
-		progress:        g.progress,
-		leaderTime:      g.leaderTime,
-		admission:       g.admission,
-		positions:       g.positions,
-		call:            g.call,
-		electionTimeout: g.options.ElectionTimeout,
-		lastAnswer:      func(id raft.ServerID) time.Time { return g.transport.LastAnswer(id) },
-		recall:          g.recallMember,
+	g.peers = roster.NewPeers(roster.PeersConfig{
+		Self:            g.self,
+		Tasks:           g.tasks,
+		State:           g.state,
+		Members:         g.members,
+		Progress:        g.progress,
+		LeaderTime:      g.leaderTime,
+		Admission:       g.admission,
+		Positions:       g.positions,
+		Call:            g.call,
+		ElectionTimeout: g.options.ElectionTimeout,
+		LastAnswer:      func(id raft.ServerID) time.Time { return g.transport.LastAnswer(id) },
+		Recall:          g.recallMember,
 	})
-	g.names = &names{
-		self:       g.self,
-		tasks:      g.tasks,
-		state:      g.state,
-		members:    g.members,
-		peers:      g.peers,
-		call:       g.call,
-		ownAddr:    g.options.ClientAddr,
-		storedAddr: g.options.ClientAddrOf,
+	g.names = &roster.Names{
+		Self:       g.self,
+		Tasks:      g.tasks,
+		State:      g.state,
+		Members:    g.members,
+		Peers:      g.peers,
+		Call:       g.call,
+		OwnAddr:    g.options.ClientAddr,
+		StoredAddr: g.options.ClientAddrOf,
 	}
 }
 
@@ -492,7 +493,7 @@ func (g *group) newHousekeeping() *housekeeping {
 		eachRound: func(now time.Time) {
 			g.proposer.Expire(now)
 			g.snapshotter.notifyIfDue()
-			g.members.save(g.tasks.SpawnChild)
+			g.members.Save(g.tasks.SpawnChild)
 			g.transport.CloseStuckPipelines()
 			g.judge.noteLeader()
 			g.adaptToRoundTrip()
@@ -501,7 +502,7 @@ func (g *group) newHousekeeping() *housekeeping {
 			}
 		},
 		eachSecond: func(now time.Time) {
-			g.peers.requestAll()
+			g.peers.RequestAll()
 			outages.check(now)
 			level.check()
 			g.skipper.recheck()

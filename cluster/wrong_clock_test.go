@@ -238,7 +238,7 @@ func newOffsetCluster(t *simtest.T, offset time.Duration, change func(*Options),
 	}
 	c.add(nil)
 	c.add(nil)
-	redistest.Eventually(t, "three voters", func() bool { return len(c.leader().groups()[0].members.voters()) == 3 })
+	redistest.Eventually(t, "three voters", func() bool { return len(c.leader().groups()[0].members.Voters()) == 3 })
 	return c
 }
 

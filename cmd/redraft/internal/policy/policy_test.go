@@ -364,6 +364,8 @@ func clusterImports() map[string][]string {
 		"cluster/internal/tasks":    nil,
 		"cluster/internal/raftstate": {"cluster/entry", "cluster/internal/clocks", "cluster/internal/protocol", "cluster/internal/seeded",
 			"cluster/join", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
+		"cluster/internal/roster": {"cluster/datadir", "cluster/diskspace", "cluster/event", "cluster/internal/fence",
+			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/tasks", "cluster/link", "cluster/rollback"},
 	}
 }
 
