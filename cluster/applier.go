@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/entry"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
@@ -53,8 +54,8 @@ type applier struct {
 	skipper     *entrySkipper
 	snapshotter *snapshotter
 	space       *spaceMonitor
-	reporter    *reporter
-	loads       *loadReporter
+	reporter    *reporting.Reporter
+	loads       *reporting.Loads
 	log         *slog.Logger
 
 	// fatal stops the node, unless the group has stopped already.
@@ -257,7 +258,7 @@ func (a *applier) StoreConfiguration(index uint64, members raft.Configuration) {
 	a.proposer.LogAdvanced(index)
 	a.proposer.Requests().Applied(nil, index, term, 0)
 	a.advance(index, 0)
-	a.reporter.membersApplied(index, members.Servers)
+	a.reporter.MembersApplied(index, members.Servers)
 	if a.state.AwaitRaft(a.tasks.Context()) {
 		a.members.Applied(members)
 	}
@@ -277,7 +278,7 @@ func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 		write:     write,
 		release:   release,
 		paced:     a.pacedUntilCancelled,
-		report:    a.loads.writing,
+		report:    a.loads.Writing,
 		fatal:     a.tasks.OnPanic,
 		completed: a.snapshotter.noteFrozen(),
 	}, nil
@@ -306,7 +307,7 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 		a.unload()
 	}
 	about := snapshotMeta(source)
-	if err := a.loads.load(about, source, a.machine.Restore); err != nil {
+	if err := a.loads.Load(about, source, a.machine.Restore); err != nil {
 		// The store compares the checksum only at the end. Unless it notices the damage, the snapshot counts as one of another version.
 		_, _ = io.Copy(io.Discard, source)
 		return err
@@ -318,7 +319,7 @@ func (a *applier) Restore(source io.ReadCloser) (err error) {
 	}
 	if about != nil {
 		a.members.SetCommitted(about.Configuration.Servers)
-		a.reporter.membersApplied(about.ConfigurationIndex, about.Configuration.Servers)
+		a.reporter.MembersApplied(about.ConfigurationIndex, about.Configuration.Servers)
 	}
 	a.restored()
 	return nil

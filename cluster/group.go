@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -91,8 +92,8 @@ type group struct {
 
 	// What the operator is told.
 	names        *roster.Names
-	reporter     *reporter
-	loads        *loadReporter
+	reporter     *reporting.Reporter
+	loads        *reporting.Loads
 	clockMonitor *clockMonitor // nil in a data group
 
 	// The disk.
@@ -108,7 +109,7 @@ type group struct {
 // start starts the group's goroutines.
 func (g *group) start() {
 	g.members.Started()
-	g.tasks.Spawn(g.reporter.run)
+	g.tasks.Spawn(g.reporter.Run)
 	g.tasks.Spawn(g.watchLeadership)
 	g.tasks.Spawn(g.watchLeader)
 	g.tasks.Spawn(g.proposer.Run)

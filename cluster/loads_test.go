@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 	"github.com/redraftdb/redraft/snapshot/meter"
@@ -89,7 +90,7 @@ type slowMachine struct {
 
 func (m *slowMachine) Apply(index, term uint64, timestamp int64, seed uint64, items [][]byte, sinks []any) int {
 	if m.slow.Load() {
-		time.Sleep(replayPoll)
+		time.Sleep(reporting.ReplayPoll)
 	}
 	return m.testMachine.Apply(index, term, timestamp, seed, items, sinks)
 }
@@ -131,7 +132,7 @@ func TestMissingLeaderIsLoggedOnce(t *testing.T) {
 		o := n.groups()[0].newOutages()
 		now := time.Now()
 		redistest.Eventually(t, "a leader", func() bool {
-			o.check(now)
+			o.Check(now)
 			return n.Status(0).LeaderID != ""
 		})
 		c.net.cut(n.Addr())
@@ -140,7 +141,7 @@ func TestMissingLeaderIsLoggedOnce(t *testing.T) {
 		before := lines.count.Load()
 		for range 60 {
 			now = now.Add(time.Second)
-			o.check(now)
+			o.Check(now)
 		}
 		if got := lines.count.Load() - before; got != 1 {
 			t.Errorf("there are %d warnings, want 1", got)

@@ -70,7 +70,7 @@ func (g *group) open() (err error) {
 	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
 		g.applier.restored()
-		g.reporter.setFirstMembers([]raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}})
+		g.reporter.SetFirstMembers([]raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}})
 	}
 	if err := g.startRaft(config); err != nil {
 		return fmt.Errorf("starting raft: %w", err)
@@ -98,7 +98,7 @@ func (g *group) snapshotOptions() snapshots.Options {
 	return snapshots.Options{
 		Disk:          g.options.Disk,
 		Log:           g.log,
-		Verify:        g.loads.verify,
+		Verify:        g.loads.Verify,
 		OnNewest:      g.snapshotCompleted,
 		Replace:       g.snapshotter.request,
 		HasSpace:      g.space.allowsSnapshot,
@@ -123,13 +123,13 @@ func (g *group) startRaft(config *raft.Config) error {
 		return err
 	}
 	from := g.stores.Snapshots.Newest().Index
-	g.reporter.setStartIndex(max(last, from, g.joiner.Confirmed()))
+	g.reporter.SetStartIndex(max(last, from, g.joiner.Confirmed()))
 	r, err := g.newRaft(config)
 	if err != nil {
 		return err
 	}
 	g.state.SetRaft(r)
-	g.tasks.Spawn(func() { g.loads.replay(from, last) })
+	g.tasks.Spawn(func() { g.loads.Replay(from, last) })
 	return nil
 }
 

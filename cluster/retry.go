@@ -15,7 +15,7 @@ func (g *group) watchLeader() {
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		seen, ok := o.Data.(raft.LeaderObservation)
 		if ok { // Raft calls this function on its main loop, so the term is still that of the leader
-			g.reporter.leaderSeen(raft.Server{ID: seen.LeaderID, Address: seen.LeaderAddr}, o.Raft.CurrentTerm())
+			g.reporter.LeaderSeen(raft.Server{ID: seen.LeaderID, Address: seen.LeaderAddr}, o.Raft.CurrentTerm())
 		}
 		return ok
 	})
@@ -23,7 +23,7 @@ func (g *group) watchLeader() {
 	defer g.state.Raft().DeregisterObserver(observer)
 	term := g.state.Raft().CurrentTerm()
 	if addr, id := g.state.Raft().LeaderWithID(); term == g.state.Raft().CurrentTerm() { // Raft may have found it before there was an observer
-		g.reporter.leaderSeen(raft.Server{ID: id, Address: addr}, term)
+		g.reporter.LeaderSeen(raft.Server{ID: id, Address: addr}, term)
 	}
 	_, former := g.state.Raft().LeaderWithID()
 	for {

@@ -107,7 +107,7 @@ func (n *Node) Status(number int) Status {
 		Moving:        g.members.IsNewcomer(),
 		Removed:       g.members.WasRemoved(),
 		Term:          g.state.Raft().CurrentTerm(),
-		LeaderChanges: g.reporter.leaderChanges(),
+		LeaderChanges: g.reporter.LeaderChanges(),
 		Commit:        g.state.Raft().CommitIndex(),
 		Applied:       g.progress.Index(),
 		QueueBytes:    g.proposer.QueuedBytes(),

@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -48,7 +49,7 @@ type groupUndo struct {
 	progress   *raftstate.Progress
 	leaderTime *raftstate.LeaderTime
 	dir        *datadir.Dir
-	reporter   *reporter
+	reporter   *reporting.Reporter
 	space      *spaceMonitor
 	log        *slog.Logger
 	appliedLog *appliedLog
@@ -75,7 +76,7 @@ func (u *groupUndo) applied(index uint64, timestamp int64) {
 	}
 	details, _ := json.Marshal(flush) // the flush can be undone without them
 	u.Add(undo.Flush{Index: index, Item: item, Time: timestamp, Details: details})
-	if !u.reporter.isReplayed(index) {
+	if !u.reporter.IsReplayed(index) {
 		at := time.UnixMilli(timestamp).UTC().Format("2006-01-02T15:04:05.000Z")
 		u.log.Info(fmt.Sprintf("%v was applied in entry %d%s, at %s", flush, index, event.Of(u.self.Group), at), event.Flush.Attr())
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
@@ -176,20 +177,20 @@ func (g *group) wireClaims() {
 
 // wireReports creates the components that write to the operator's log.
 func (g *group) wireReports() {
-	g.reporter = newReporter(reporterConfig{self: g.self, tasks: g.tasks, names: g.names, log: g.log})
-	g.loads = &loadReporter{
-		self:                 g.self,
-		tasks:                g.tasks,
-		state:                g.state,
-		stores:               g.stores,
-		progress:             g.progress,
-		names:                g.names,
-		log:                  g.log,
-		onLoad:               g.options.OnLoad,
-		onReceive:            g.options.OnReceive,
-		savedKeys:            g.options.SavedKeys,
-		verifySnapshot:       g.options.VerifySnapshot,
-		appliedSinceSnapshot: func() (uint64, int64) { return g.snapshotter.sinceLast() },
+	g.reporter = reporting.NewReporter(reporting.ReporterConfig{Self: g.self, Tasks: g.tasks, Names: g.names, Log: g.log})
+	g.loads = &reporting.Loads{
+		Self:                 g.self,
+		Tasks:                g.tasks,
+		State:                g.state,
+		Stores:               g.stores,
+		Progress:             g.progress,
+		Names:                g.names,
+		Log:                  g.log,
+		OnLoad:               g.options.OnLoad,
+		OnReceive:            g.options.OnReceive,
+		SavedKeys:            g.options.SavedKeys,
+		VerifySnapshot:       g.options.VerifySnapshot,
+		AppliedSinceSnapshot: func() (uint64, int64) { return g.snapshotter.sinceLast() },
 	}
 }
 
@@ -236,7 +237,7 @@ func (g *group) wireCompaction() {
 		archive:       func() archiveCopier { return g.options.Archive }, // a data group gets it in openArchive
 		sending:       func() bool { return g.transport.Sending() },
 		proposeEmpty:  g.proposeEmpty,
-		onTaken:       g.loads.taken,
+		onTaken:       g.loads.Taken,
 		onCompact:     func(last uint64) { g.branch.Compacting(last) },
 	}
 	space := spaceConfig{
@@ -503,7 +504,7 @@ func (g *group) newHousekeeping() *housekeeping {
 		},
 		eachSecond: func(now time.Time) {
 			g.peers.RequestAll()
-			outages.check(now)
+			outages.Check(now)
 			level.check()
 			g.skipper.recheck()
 			g.applier.checkSlowEntry(now)
@@ -512,16 +513,16 @@ func (g *group) newHousekeeping() *housekeeping {
 	}
 }
 
-func (g *group) newOutages() *outages {
-	return &outages{
-		self:             g.self,
-		state:            g.state,
-		members:          g.members,
-		peers:            g.peers,
-		names:            g.names,
-		log:              g.log,
-		heartbeatTimeout: g.options.HeartbeatTimeout,
-		lastAnswer:       g.transport.LastAnswer,
+func (g *group) newOutages() *reporting.Outages {
+	return &reporting.Outages{
+		Self:             g.self,
+		State:            g.state,
+		Members:          g.members,
+		Peers:            g.peers,
+		Names:            g.names,
+		Log:              g.log,
+		HeartbeatTimeout: g.options.HeartbeatTimeout,
+		LastAnswer:       g.transport.LastAnswer,
 	}
 }
 

@@ -366,6 +366,8 @@ func clusterImports() map[string][]string {
 			"cluster/join", "cluster/proposal", "cluster/storage", "cluster/storage/snapshots"},
 		"cluster/internal/roster": {"cluster/datadir", "cluster/diskspace", "cluster/event", "cluster/internal/fence",
 			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/tasks", "cluster/link", "cluster/rollback"},
+		"cluster/internal/reporting": {"cluster/event", "cluster/internal/protocol", "cluster/internal/raftstate",
+			"cluster/internal/roster", "cluster/internal/tasks", "cluster/link", "snapshot/meter"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package reporting
 
 import (
 	"bytes"
@@ -14,8 +14,8 @@ import (
 func TestFailingTransferIsLoggedOnce(t *testing.T) {
 	t.Parallel()
 	var lines bytes.Buffer
-	l := &loadReporter{tasks: tasks.New(nil), log: slog.New(slog.NewTextHandler(&lines, nil))}
-	defer l.tasks.Cancel()
+	l := &Loads{Tasks: tasks.New(nil), Log: slog.New(slog.NewTextHandler(&lines, nil))}
+	defer l.Tasks.Cancel()
 	full := errors.New("the disk is full")
 	for _, err := range []error{full, full, full, nil, full} {
 		l.noteResult("other", err, "failed")

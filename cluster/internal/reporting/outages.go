@@ -1,4 +1,4 @@
-package cluster
+package reporting
 
 import (
 	"errors"
@@ -25,19 +25,19 @@ const (
 // first, and a node that starts opens its groups last.
 const absenceAfter = time.Minute
 
-// outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
+// Outages logs one warning when a member stops answering the leader, and one line when it is back. On the other nodes it does the
 // same when they lose the leader. Only housekeeping uses it.
-type outages struct {
-	self             protocol.Self
-	state            *raftstate.State
-	members          *roster.Members
-	peers            *roster.Peers
-	names            *roster.Names
-	log              *slog.Logger
-	heartbeatTimeout time.Duration
+type Outages struct {
+	Self             protocol.Self
+	State            *raftstate.State
+	Members          *roster.Members
+	Peers            *roster.Peers
+	Names            *roster.Names
+	Log              *slog.Logger
+	HeartbeatTimeout time.Duration
 
-	// lastAnswer returns when a member last answered one of Raft's messages.
-	lastAnswer func(raft.ServerID) time.Time
+	// LastAnswer returns when a member last answered one of Raft's messages.
+	LastAnswer func(raft.ServerID) time.Time
 
 	followers map[raft.ServerID]outage // the other members, while this node leads
 	// leader says when this node last knew any leader. Until it has known one, the caller of Open logs what the node waits for.
@@ -52,30 +52,30 @@ type outage struct {
 	noted, absent bool
 }
 
-// check is called once a second.
-func (o *outages) check(now time.Time) {
-	limit := max(outageAfter, outageTimeouts*o.heartbeatTimeout)
+// Check is called once a second.
+func (o *Outages) Check(now time.Time) {
+	limit := max(outageAfter, outageTimeouts*o.HeartbeatTimeout)
 	o.checkLeader(now, limit)
 	before := o.followers
-	if o.state.Leadership() == nil {
+	if o.State.Leadership() == nil {
 		o.followers = nil
 		return
 	}
 	o.followers = map[raft.ServerID]outage{}
-	for _, s := range o.members.All() {
+	for _, s := range o.Members.All() {
 		if last, ok := before[s.ID]; ok {
 			o.followers[s.ID] = o.checkPeer(s, last, now, limit)
-		} else if s.ID != o.self.RaftID() {
+		} else if s.ID != o.Self.RaftID() {
 			o.followers[s.ID] = outage{heard: now}
 		}
 	}
 }
 
 // checkPeer logs whether a member has stopped answering or is back, and returns its new state.
-func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
-	if answered := o.lastAnswer(s.ID); answered.After(last.heard) {
+func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit time.Duration) outage {
+	if answered := o.LastAnswer(s.ID); answered.After(last.heard) {
 		if last.logged || last.absent {
-			o.log.Info(o.names.Of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
+			o.Log.Info(o.Names.Of(s)+" answers again", "after", answered.Sub(last.heard).Round(time.Second))
 		}
 		return outage{heard: answered}
 	}
@@ -83,42 +83,42 @@ func (o *outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if last.logged || silence < limit {
 		return last
 	}
-	log, err := o.log, o.peers.Failure(string(s.ID))
+	log, err := o.Log, o.Peers.Failure(string(s.ID))
 	if err != nil {
 		log = log.With("error", err)
 	}
-	switch runs := o.self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
+	switch runs := o.Self.Group != 0 && (err == nil || errors.Is(err, link.ErrRemote)); {
 	case runs && !last.noted:
 		last.noted = true
-		log.Info(o.names.Of(s) + " runs, but takes no part in " + event.Subject(o.self.Group) + " yet")
+		log.Info(o.Names.Of(s) + " runs, but takes no part in " + event.Subject(o.Self.Group) + " yet")
 	case runs && !last.absent && silence >= absenceAfter:
 		last.absent = true
-		log.Warn(o.names.Of(s) + " runs, but still takes no part in " + event.Subject(o.self.Group) + ": see its log")
+		log.Warn(o.Names.Of(s) + " runs, but still takes no part in " + event.Subject(o.Self.Group) + ": see its log")
 	case !runs:
 		last.logged = true
-		log.Warn(o.names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
+		log.Warn(o.Names.Of(s) + " does not answer: check that it runs and can be reached. If it is gone for good, send RAFT REMOVE")
 	}
 	return last
 }
 
 // checkLeader logs whether this node has been without a leader for limit, or has one again.
-func (o *outages) checkLeader(now time.Time, limit time.Duration) {
-	switch _, id := o.state.Leader(); {
+func (o *Outages) checkLeader(now time.Time, limit time.Duration) {
+	switch _, id := o.State.Leader(); {
 	case id != "":
 		if o.leader.logged {
-			o.log.Info("this node reaches a leader again", "leader", o.names.OfID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
+			o.Log.Info("this node reaches a leader again", "leader", o.Names.OfID(id), "after", now.Sub(o.leader.heard).Round(time.Second))
 		}
 		o.leader = outage{heard: now}
-	case o.leader.heard.IsZero() || o.leader.logged || o.members.WasRemoved():
+	case o.leader.heard.IsZero() || o.leader.logged || o.Members.WasRemoved():
 	case now.Sub(o.leader.heard) >= limit:
 		o.leader.logged = true
 		var silent []string
-		for _, s := range o.members.Voters() {
-			if o.peers.Failure(string(s.ID)) != nil {
+		for _, s := range o.Members.Voters() {
+			if o.Peers.Failure(string(s.ID)) != nil {
 				silent = append(silent, string(s.ID))
 			}
 		}
-		o.log.Warn("this node reaches no leader"+event.Of(o.self.Group)+", so it refuses writes: check that a majority of the voters runs "+
-			"and can be reached", "unreachable", o.names.List(silent))
+		o.Log.Warn("this node reaches no leader"+event.Of(o.Self.Group)+", so it refuses writes: check that a majority of the voters runs "+
+			"and can be reached", "unreachable", o.Names.List(silent))
 	}
 }

@@ -1,0 +1,168 @@
+package reporting
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/roster"
+	"github.com/redraftdb/redraft/cluster/internal/tasks"
+)
+
+// Reporter logs one line for each election and each change of the membership, on every node. It runs on a goroutine of its own, because
+// it may have to wait for the name of a node.
+type Reporter struct {
+	ReporterConfig
+
+	queue chan func() // what run has to log
+
+	leaders atomic.Uint64 // how many leaders were logged
+
+	// Only run uses these.
+	term   uint64 // of the last leader that was logged
+	leader string // its name
+
+	// Once Raft runs, only the applier uses these.
+	members    []raft.Server // as of the last entry that was applied
+	startIndex uint64        // changes up to this index were made before the start, and are not logged again
+}
+
+// ReporterConfig has what a reporter needs. All fields are required.
+type ReporterConfig struct {
+	Self  protocol.Self
+	Tasks *tasks.Set
+	Names *roster.Names
+	Log   *slog.Logger
+}
+
+// reporterQueue is how many lines may wait for the reporter. Further ones are dropped, so that Raft never waits.
+const reporterQueue = 256
+
+// NewReporter returns a reporter. It logs nothing until run is called.
+func NewReporter(c ReporterConfig) *Reporter {
+	return &Reporter{ReporterConfig: c, queue: make(chan func(), reporterQueue)}
+}
+
+// Run returns when the group stops, and everything is logged.
+func (r *Reporter) Run() {
+	for !r.Tasks.Stopping() || len(r.queue) > 0 {
+		select {
+		case log := <-r.queue:
+			log()
+		case <-r.Tasks.Done():
+		}
+	}
+}
+
+func (r *Reporter) enqueue(log func()) {
+	select {
+	case r.queue <- log:
+	default:
+	}
+}
+
+// LeaderSeen is called when this node learns that a node leads in a term. It may be called again for the same term. It does not wait.
+func (r *Reporter) LeaderSeen(leader raft.Server, term uint64) {
+	if leader.ID == "" {
+		return
+	}
+	r.enqueue(func() {
+		if term <= r.term {
+			return
+		}
+		name := r.Names.Await(leader)
+		text := fmt.Sprintf("%s is the leader%s in term %d", r.Names.Subject(leader, name), event.Of(r.Self.Group), term)
+		if r.leader != "" && r.leader != name {
+			text += ", after " + r.leader
+		}
+		r.term, r.leader = term, name
+		r.leaders.Add(1)
+		r.Log.Info(text, event.Election.Attr())
+	})
+}
+
+// MembersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
+// and for each snapshot that it restores.
+//
+// It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its removal.
+func (r *Reporter) MembersApplied(index uint64, now []raft.Server) {
+	before := r.members
+	r.members = now
+	if _, wasMember := roster.FindServer(before, r.Self.RaftID()); !wasMember || r.IsReplayed(index) {
+		return
+	}
+	for _, s := range before {
+		r.Names.ClientAddr(string(s.ID)) // remembers it: the next entry deletes the address of a removed member
+		if _, stays := roster.FindServer(now, s.ID); !stays && s.ID != r.Self.RaftID() {
+			r.enqueue(func() {
+				r.logChange(s, r.formerName(s, now), "was removed from "+event.Subject(r.Self.Group), now)
+				r.Names.Forget(string(s.ID))
+			})
+		}
+	}
+	for _, s := range now {
+		if what := describeChange(r.Self.Group, before, s); what != "" {
+			r.enqueue(func() { r.logChange(s, r.Names.Await(s), what, now) })
+		}
+	}
+}
+
+// formerName returns the name of a removed member. If one of the members has its address for clients now, the name tells the two apart.
+func (r *Reporter) formerName(removed raft.Server, members []raft.Server) string {
+	name := r.Names.Of(removed)
+	if slices.ContainsFunc(members, func(s raft.Server) bool { return r.Names.Of(s) == name }) {
+		return fmt.Sprintf("the earlier node at %s (id %s)", name, removed.ID)
+	}
+	return name
+}
+
+// logChange logs what has happened to a member. members is the membership after the change.
+func (r *Reporter) logChange(s raft.Server, name, what string, members []raft.Server) {
+	voters := 0
+	for _, m := range members {
+		if m.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	r.Log.Info(r.Names.Subject(s, name)+" "+what, event.Membership.Attr(), "members", len(members), "voters", voters)
+}
+
+// describeChange says how a member differs from the membership before. It returns "" if there is nothing to say.
+func describeChange(group int, before []raft.Server, s raft.Server) string {
+	where := ""
+	if group != 0 {
+		where = " in " + event.Subject(group)
+	}
+	old, known := roster.FindServer(before, s.ID)
+	switch votes := s.Suffrage == raft.Voter; {
+	case !known && votes:
+		return "has joined " + event.Subject(group) + ", and has been given a vote"
+	case !known:
+		return "has joined " + event.Subject(group)
+	case votes && old.Suffrage != raft.Voter:
+		return "has been given a vote" + where
+	case !votes && old.Suffrage == raft.Voter:
+		return "has no vote" + where + " any more"
+	case s.Address != old.Address && !roster.IsPlaceholder(s):
+		return "has the new cluster address " + string(s.Address) + where
+	}
+	return ""
+}
+
+// LeaderChanges returns how many leaders were logged.
+func (r *Reporter) LeaderChanges() uint64 { return r.leaders.Load() }
+
+// SetFirstMembers sets the membership of a group whose first snapshot is not restored, because the Machine has its state already. It must be
+// called before Raft starts.
+func (r *Reporter) SetFirstMembers(members []raft.Server) { r.members = members }
+
+// SetStartIndex records the last entry that this node had before its start. It must be called before Raft starts.
+func (r *Reporter) SetStartIndex(index uint64) { r.startIndex = index }
+
+// IsReplayed reports whether the entry at index is from before the start, and so must not be logged again.
+func (r *Reporter) IsReplayed(index uint64) bool { return index <= r.startIndex }
