@@ -1,111 +1,27 @@
 package cluster
 
-import (
-	"fmt"
-	"strings"
+import "github.com/redraftdb/redraft/cluster/internal/quorum"
 
-	"github.com/redraftdb/redraft/cluster/event"
-	"github.com/redraftdb/redraft/cluster/internal/protocol"
+type (
+	// Voter is a voter of a group. Name is what errors call it.
+	Voter = quorum.Voter
+	// VoterState is what a voter's answer has shown. Only VoterCurrent counts toward a majority.
+	VoterState = quorum.VoterState
 )
-
-// VoterState is what a voter's answer has shown. Only VoterCurrent counts for a majority.
-type VoterState int
 
 // The states of a voter.
 const (
-	VoterSilent   VoterState = iota // it has not answered, or was not asked
-	VoterNoCopy                     // its process answers, but does not run the group: it loads its data, or has lost them
-	VoterStopping                   // it shuts down
-	VoterBehind                     // it does not follow the leader, or lacks entries that the leader had before it was asked
-	VoterCurrent                    // it is up, has its data, and has caught up
+	VoterSilent   = quorum.VoterSilent   // it has not answered, or was not asked
+	VoterNoCopy   = quorum.VoterNoCopy   // its process answers, but does not run the group: it is loading its data, or has lost it
+	VoterStopping = quorum.VoterStopping // it is shutting down
+	VoterBehind   = quorum.VoterBehind   // it does not follow the leader, or lacks entries that the leader had before it was asked
+	VoterCurrent  = quorum.VoterCurrent  // it is up, has its data, and has caught up
 )
 
-// String returns the state as the rest of a sentence that begins with the voter's name.
-func (s VoterState) String() string {
-	switch s {
-	case VoterNoCopy:
-		return "has not loaded its data"
-	case VoterStopping:
-		return "is shutting down"
-	case VoterBehind:
-		return "has not caught up"
-	case VoterCurrent:
-		return "is up"
-	}
-	return "does not answer"
-}
-
-// Voter is a voter of a group. Name is what errors call it.
-type Voter struct {
-	ID, Name string
-	State    VoterState
-}
-
-// CheckMajority returns nil if a majority of a group's voters is current, not counting the node with the id without. That node need not be
+// CheckMajority returns nil if a majority of a group's voters is current, not counting the node whose ID is without. That node need not be
 // a voter, and without may be empty. voters is empty if no leader has named them; that is an error too.
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {
-	subject, need := event.Subject(group), len(voters)/2+1
-	var current int
-	var problems []string
-	for _, v := range voters {
-		switch {
-		case v.ID == without:
-		case v.State == VoterCurrent:
-			current++
-		default:
-			problems = append(problems, v.Name+" "+v.State.String())
-		}
-	}
-	switch {
-	case current >= need:
-		return nil
-	case len(voters) == 0:
-		return &majorityError{summary: subject + " has no leader that answers"}
-	case len(voters) == 1 && len(problems) == 0:
-		return &majorityError{summary: subject + " has no other voter"}
-	case len(problems) == 0:
-		return &majorityError{summary: subject + " has only two voters, and needs both"}
-	}
-	return &majorityError{fmt.Sprintf("%s needs %d of its %d voters, and would have %d", subject, need, len(voters), current), problems}
-}
-
-// majorityError is the error of CheckMajority. problems has a sentence for each voter that does not count.
-type majorityError struct {
-	summary  string
-	problems []string
-}
-
-// Error returns the summary and the problems.
-func (e *majorityError) Error() string {
-	if len(e.problems) == 0 {
-		return e.summary
-	}
-	return e.summary + ": " + strings.Join(e.problems, ", ")
-}
-
-// Summary returns the text without the names of nodes.
-func (e *majorityError) Summary() string { return e.summary }
-
-// leaderMark is a leader, its term, and the last index of its log, before its voters are asked.
-type leaderMark struct {
-	id         string
-	term, last uint64
-}
-
-// stateOf returns the state of the voter with an id that has answered with a status.
-//
-// It compares the applied index, because the end of a follower's log may be from another leader. A voter that was emptied has its vote and
-// answers long before it has applied the mark.
-func (m leaderMark) stateOf(id string, s *protocol.NodeStatus) VoterState {
-	follows := s.Term == m.term && s.LeaderID == m.id
-	lacksEntries := id != m.id && s.Applied < m.last
-	switch {
-	case s.IsStopping:
-		return VoterStopping
-	case !follows || lacksEntries:
-		return VoterBehind
-	}
-	return VoterCurrent
+	return quorum.CheckMajority(group, voters, without)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/quorum"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
@@ -47,7 +48,7 @@ type memberChanges struct {
 	proposer         *proposal.Proposer
 	lease            *lease.Holder
 	transport        *transport.Transport
-	poller           *poller
+	poller           *quorum.Poller
 	log              *slog.Logger
 	heartbeatTimeout time.Duration
 	electionTimeout  time.Duration
@@ -325,10 +326,10 @@ func (c *memberChanges) transferLeadership(ctx context.Context, targets []raft.S
 func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Server, failedAt time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, c.electionTimeout)
 	defer cancel()
-	hasCaughtUp := func(v Voter) bool {
-		return v.ID != c.self.ID && v.State == VoterCurrent && c.transport.LastAccepted(raft.ServerID(v.ID)).After(failedAt)
+	hasCaughtUp := func(v quorum.Voter) bool {
+		return v.ID != c.self.ID && v.State == quorum.VoterCurrent && c.transport.LastAccepted(raft.ServerID(v.ID)).After(failedAt)
 	}
-	return c.pollVoters(ctx, voters, func(voters []Voter) error {
+	return c.pollVoters(ctx, voters, func(voters []quorum.Voter) error {
 		if slices.ContainsFunc(voters, hasCaughtUp) {
 			return nil
 		}
@@ -338,13 +339,13 @@ func (c *memberChanges) awaitAnyCurrent(ctx context.Context, voters []raft.Serve
 
 // pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of check,
 // unless this node has lost its leadership.
-func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, check func([]Voter) error) error {
+func (c *memberChanges) pollVoters(ctx context.Context, voters []raft.Server, check func([]quorum.Voter) error) error {
 	var ids []string
 	for _, v := range voters {
 		ids = append(ids, string(v.ID))
 	}
-	mark := leaderMark{id: c.self.ID, term: c.state.Raft().CurrentTerm(), last: c.state.Raft().LastIndex()}
-	err := c.poller.pollUntil(ctx, c.self.Group, mark, ids, check)
+	mark := quorum.LeaderMark{ID: c.self.ID, Term: c.state.Raft().CurrentTerm(), Last: c.state.Raft().LastIndex()}
+	err := c.poller.PollUntil(ctx, c.self.Group, mark, ids, check)
 	if err != nil && c.state.Leadership() == nil {
 		return c.state.NotLeader()
 	}
@@ -418,11 +419,11 @@ func (c *memberChanges) target(id string) (raft.Server, error) {
 func (c *memberChanges) checkMajority(ctx context.Context, voters []raft.Server, promoted string) error {
 	ctx, cancel := context.WithTimeout(ctx, protocol.StatusInterval)
 	defer cancel()
-	return c.pollVoters(ctx, voters, func(voters []Voter) error {
-		if i := slices.IndexFunc(voters, func(v Voter) bool { return v.ID == promoted && v.State == VoterBehind }); i >= 0 {
-			voters[i].State = VoterCurrent
+	return c.pollVoters(ctx, voters, func(voters []quorum.Voter) error {
+		if i := slices.IndexFunc(voters, func(v quorum.Voter) bool { return v.ID == promoted && v.State == quorum.VoterBehind }); i >= 0 {
+			voters[i].State = quorum.VoterCurrent
 		}
-		if err := CheckMajority(c.self.Group, voters, ""); err != nil {
+		if err := quorum.CheckMajority(c.self.Group, voters, ""); err != nil {
 			return fmt.Errorf("%w (%w)", errNoMajorityLeft, err)
 		}
 		return nil

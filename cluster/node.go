@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/quorum"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -36,7 +37,7 @@ type Node struct {
 	failed          sync.Once
 	joiner          *join.Client
 	clocks          *memberClocks
-	poller          *poller
+	poller          *quorum.Poller
 	undo            *undo.Store
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
 
@@ -112,7 +113,7 @@ func newNode(o Options) (*Node, error) {
 	n.undo = n.openUndo()
 	root := n.rootBase()
 	n.joiner = root.newJoiner(n.findMember(), time.Now())
-	n.poller = &poller{call: n.callNode, nameOf: n.nameOf, joiner: n.joiner, onPanic: n.fatal}
+	n.poller = &quorum.Poller{Call: n.callNode, NameOf: n.nameOf, Joiner: n.joiner, OnPanic: n.fatal}
 	return n, nil
 }
 

@@ -368,6 +368,8 @@ func clusterImports() map[string][]string {
 			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/tasks", "cluster/link", "cluster/rollback"},
 		"cluster/internal/reporting": {"cluster/event", "cluster/internal/protocol", "cluster/internal/raftstate",
 			"cluster/internal/roster", "cluster/internal/tasks", "cluster/link", "snapshot/meter"},
+		"cluster/internal/quorum": {"cluster/event", "cluster/internal/protocol", "cluster/internal/tasks", "cluster/join",
+			"cluster/link"},
 	}
 }
 

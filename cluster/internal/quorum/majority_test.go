@@ -1,4 +1,4 @@
-package cluster
+package quorum
 
 import (
 	"fmt"
@@ -41,7 +41,7 @@ func TestCheckMajority(t *testing.T) {
 
 func TestStateOfVoter(t *testing.T) {
 	t.Parallel()
-	mark := leaderMark{id: "a", term: 5, last: 100}
+	mark := LeaderMark{ID: "a", Term: 5, Last: 100}
 	for _, test := range []struct {
 		id     string
 		status protocol.NodeStatus

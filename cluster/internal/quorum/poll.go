@@ -1,4 +1,4 @@
-package cluster
+package quorum
 
 import (
 	"context"
@@ -15,15 +15,15 @@ import (
 )
 
 // A poller asks the members of any group about their state. A node has one poller for all groups.
-type poller struct {
-	// call calls a group on the node with the given ID, which may be this node.
-	call func(ctx context.Context, group int, id string, kind byte, body []byte) ([]byte, error)
-	// nameOf returns what errors call the node with the given ID.
-	nameOf func(id string) string
-	// joiner makes the request for a group's membership.
-	joiner *join.Client
-	// onPanic stops the node.
-	onPanic func(error)
+type Poller struct {
+	// Call calls a group on the node with the given ID, which may be this node.
+	Call func(ctx context.Context, group int, id string, kind byte, body []byte) ([]byte, error)
+	// NameOf returns what errors call the node with the given ID.
+	NameOf func(id string) string
+	// Joiner makes the request for a group's membership.
+	Joiner *join.Client
+	// OnPanic stops the node.
+	OnPanic func(error)
 }
 
 // askAgainPause is how long a poll waits before it asks a member again.
@@ -31,22 +31,22 @@ const askAgainPause = 50 * time.Millisecond
 
 // FindLeader returns the id and the term of a node that says that it leads a group. It asks the nodes with the ids, each once. The first
 // should be the likely leader, because the others are asked only if its answer is no or late. id is empty if none leads.
-func (p *poller) FindLeader(ctx context.Context, number int, ids []string) (id string, term uint64) {
+func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id string, term uint64) {
 	var requests sync.WaitGroup
 	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	answers := make(chan leaderMark, len(ids))
+	answers := make(chan LeaderMark, len(ids))
 	late := time.After(askAgainPause)
 	open := 0
 	atOnce := min(1, len(ids))
 	for open > 0 || len(ids) > 0 {
 		for _, id := range ids[:atOnce] {
-			requests.Go(panics.Guard(p.onPanic, panics.Reply(answers, leaderMark{}, func() leaderMark {
+			requests.Go(panics.Guard(p.OnPanic, panics.Reply(answers, LeaderMark{}, func() LeaderMark {
 				if s, err := p.askStatus(ctx, number, id); err == nil && s.IsLeader && s.LeaderID == id {
-					return leaderMark{id: id, term: s.Term}
+					return LeaderMark{ID: id, Term: s.Term}
 				}
-				return leaderMark{}
+				return LeaderMark{}
 			})))
 		}
 		open += atOnce
@@ -55,8 +55,8 @@ func (p *poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 		select {
 		case m := <-answers:
 			open--
-			if m.id != "" {
-				return m.id, m.term
+			if m.ID != "" {
+				return m.ID, m.Term
 			}
 		case <-late:
 		}
@@ -66,13 +66,13 @@ func (p *poller) FindLeader(ctx context.Context, number int, ids []string) (id s
 
 // CheckWithout returns nil as soon as a group proves to have a majority without the node with an id. Otherwise it returns the error of
 // CheckMajority when ctx ends, so ctx needs a deadline. ids are the nodes to ask for the leader, as for FindLeader.
-func (p *poller) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
+func (p *Poller) CheckWithout(ctx context.Context, number int, ids []string, id string) error {
 	check := func(voters []Voter) error { return CheckMajority(number, voters, id) }
 	err := check(nil)
 	for ok := true; ok; ok = tasks.Pause(ctx, askAgainPause) {
 		attempt, cancel := context.WithTimeout(ctx, 2*protocol.StatusInterval) // the leader may change
 		if mark, voters := p.askLeader(attempt, number, ids); len(voters) > 0 {
-			err = p.pollUntil(attempt, number, mark, voters, check)
+			err = p.PollUntil(attempt, number, mark, voters, check)
 		}
 		cancel()
 		if err == nil {
@@ -83,18 +83,18 @@ func (p *poller) CheckWithout(ctx context.Context, number int, ids []string, id 
 }
 
 // askLeader finds the leader of a group, and returns its mark and the ids of its voters. They are empty if no leader answers.
-func (p *poller) askLeader(ctx context.Context, number int, ids []string) (mark leaderMark, voters []string) {
-	mark.id, mark.term = p.FindLeader(ctx, number, ids)
-	if mark.id == "" {
+func (p *Poller) askLeader(ctx context.Context, number int, ids []string) (mark LeaderMark, voters []string) {
+	mark.ID, mark.Term = p.FindLeader(ctx, number, ids)
+	if mark.ID == "" {
 		return mark, nil
 	}
-	request, _ := json.Marshal(p.joiner.NewRequest(join.KindCheck, 0)) // cannot fail
-	answer, err := p.call(ctx, number, mark.id, protocol.CallMember, request)
+	request, _ := json.Marshal(p.Joiner.NewRequest(join.KindCheck, 0)) // cannot fail
+	answer, err := p.Call(ctx, number, mark.ID, protocol.CallMember, request)
 	var response join.Response
 	if err != nil || json.Unmarshal(answer, &response) != nil || response.LastIndex == nil {
 		return mark, nil
 	}
-	mark.last = *response.LastIndex
+	mark.Last = *response.LastIndex
 	for _, m := range response.Members {
 		if m.Voter {
 			voters = append(voters, m.ID)
@@ -103,15 +103,15 @@ func (p *poller) askLeader(ctx context.Context, number int, ids []string) (mark 
 	return mark, voters
 }
 
-// pollUntil asks the voters with the ids again and again, until check accepts their states or ctx ends. It returns the last result of check.
-func (p *poller) pollUntil(ctx context.Context, number int, mark leaderMark, ids []string, check func([]Voter) error) error {
+// PollUntil asks the voters with the ids again and again, until check accepts their states or ctx ends. It returns the last result of check.
+func (p *Poller) PollUntil(ctx context.Context, number int, mark LeaderMark, ids []string, check func([]Voter) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var requests sync.WaitGroup
 	var mu sync.Mutex // for voters and result
 	voters := make([]Voter, len(ids))
 	for i, id := range ids {
-		voters[i] = Voter{ID: id, Name: p.nameOf(id)}
+		voters[i] = Voter{ID: id, Name: p.NameOf(id)}
 	}
 	result := check(voters)
 	record := func(i int, state VoterState) {
@@ -126,7 +126,7 @@ func (p *poller) pollUntil(ctx context.Context, number int, mark leaderMark, ids
 		}
 	}
 	for i, id := range ids {
-		requests.Go(panics.Guard(p.onPanic, func() {
+		requests.Go(panics.Guard(p.OnPanic, func() {
 			for ok := true; ok; ok = tasks.Pause(ctx, askAgainPause) {
 				record(i, p.askState(ctx, number, mark, id))
 			}
@@ -137,7 +137,7 @@ func (p *poller) pollUntil(ctx context.Context, number int, mark leaderMark, ids
 }
 
 // askState asks a voter for its status, and compares that with a mark.
-func (p *poller) askState(ctx context.Context, number int, mark leaderMark, id string) VoterState {
+func (p *Poller) askState(ctx context.Context, number int, mark LeaderMark, id string) VoterState {
 	s, err := p.askStatus(ctx, number, id)
 	switch {
 	case err == nil:
@@ -149,8 +149,8 @@ func (p *poller) askState(ctx context.Context, number int, mark leaderMark, id s
 }
 
 // askStatus returns the status in a group of the node with an id, which may be this node.
-func (p *poller) askStatus(ctx context.Context, number int, id string) (protocol.NodeStatus, error) {
-	answer, err := p.call(ctx, number, id, protocol.CallStatus, nil)
+func (p *Poller) askStatus(ctx context.Context, number int, id string) (protocol.NodeStatus, error) {
+	answer, err := p.Call(ctx, number, id, protocol.CallStatus, nil)
 	if err != nil {
 		return protocol.NodeStatus{}, err
 	}
