@@ -127,7 +127,7 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 	level := g.options.newestLevel()
 	var logTime int64
 	if g.number == 0 {
-		logTime = g.node.clocks.latestLogTime()
+		logTime = g.node.clocks.LatestLogTime()
 	}
 	return &protocol.NodeStatus{
 		// The term has to be read first: what is said about the log may be newer than the term, but never older.
@@ -145,7 +145,7 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 		Skipped:        g.skipper.list(),
 		Space:          g.space.measure().Report(),
 		SentinelPort:   uint64(g.options.SentinelPort),
-		AgreedTime:     g.node.clocks.agreedTime(),
+		AgreedTime:     g.node.clocks.AgreedTime(),
 		LogTime:        logTime,
 		DataLimit:      g.options.DataLimit(g.number),
 	}

@@ -150,7 +150,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	waiting := n.newRoundWaiter("this node belongs to no cluster yet")
 	defer n.showWait("", nil)
 	for {
-		before, asked := n.dir.Identity().Founding, n.clocks.elapsed()
+		before, asked := n.dir.Identity().Founding, n.clocks.Elapsed()
 		answers := n.askAll(ctx)
 		d := founding.Step(expect, before, answers)
 		if d.State != before {
@@ -162,7 +162,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		switch {
 		case d.Found:
 			n.log.Info("all expected nodes are there and empty: this node founds the cluster", "nodes", expect)
-			n.clocks.found(answers, asked)
+			n.clocks.Found(answers, asked)
 			if err := n.createCluster(); err != nil {
 				return err
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -64,7 +65,7 @@ type group struct {
 
 	leadershipNotices chan bool // from Raft: whether this node leads
 	leaderTime        *raftstate.LeaderTime
-	clock             *clockGroup
+	clock             *timekeeping.Group
 
 	// The other nodes.
 	members      *roster.Members
@@ -94,7 +95,7 @@ type group struct {
 	names        *roster.Names
 	reporter     *reporting.Reporter
 	loads        *reporting.Loads
-	clockMonitor *clockMonitor // nil in a data group
+	clockMonitor *timekeeping.Monitor // nil in a data group
 
 	// The disk.
 	admission   *diskspace.Admission

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
@@ -26,7 +27,7 @@ type hostedGroups struct {
 // runningGroups lists the groups that run. Both slices have the same order.
 type runningGroups struct {
 	groups []*group
-	clocks []*clockGroup
+	clocks []*timekeeping.Group
 }
 
 // groupChange is an OpenGroup or a DropGroup that is under way.
@@ -49,7 +50,7 @@ func (h *hostedGroups) all() []*group {
 }
 
 // clockGroups is like all, for package timekeeping.
-func (h *hostedGroups) clockGroups() []*clockGroup {
+func (h *hostedGroups) clockGroups() []*timekeeping.Group {
 	if p := h.running.Load(); p != nil {
 		return p.clocks
 	}

@@ -71,7 +71,7 @@ func TestClocksWithoutAnswers(t *testing.T) {
 			c.net.cut(f.Addr())
 			offsets[f].Store(int64(off))
 			began := time.Now()
-			first := f.clocks.start(f.groups()[0].clock, proposal.BeginLeadership(f.clocks), 0)
+			first := f.clocks.Start(f.groups()[0].clock, proposal.BeginLeadership(f.clocks), 0)
 			if base := time.Until(time.UnixMilli(first)); base.Abs() > time.Minute || time.Since(began) > testWait/2 {
 				t.Errorf("a leader whose clock is off by %v: the first timestamp is %v ahead after %v", off, base, time.Since(began))
 			}
@@ -90,15 +90,15 @@ func TestMemberClocks(t *testing.T) {
 			offsets[f].Store(int64(time.Duration(i+1) * time.Hour))
 		}
 		redistest.Eventually(t, "the clocks of all members", func() bool {
-			seen, r := map[time.Duration]bool{}, leader.clocks.ask(g.clock, g.clock, 3, nil)
-			for _, reading := range r.readings {
-				seen[reading.Ahead(r.readings[0]).Round(time.Hour)] = true
+			seen, r := map[time.Duration]bool{}, leader.clocks.Ask(g.clock, g.clock, 3, nil)
+			for _, reading := range r.Readings {
+				seen[reading.Ahead(r.Readings[0]).Round(time.Hour)] = true
 			}
 			return seen[0] && seen[time.Hour] && seen[2*time.Hour]
 		})
 		c.net.cut(c.followers()[0].Addr())
 		began := time.Now()
-		if n := len(leader.clocks.ask(g.clock, g.clock, 2, nil).readings); n == 3 || time.Since(began) > testWait/2 {
+		if n := len(leader.clocks.Ask(g.clock, g.clock, 2, nil).Readings); n == 3 || time.Since(began) > testWait/2 {
 			t.Errorf("got %d clocks after %v with a disconnected member", n, time.Since(began))
 		}
 	})
@@ -109,6 +109,6 @@ func (c *testCluster) readClocks() {
 	c.t.Helper()
 	for _, n := range c.nodes {
 		g := n.groups()[0]
-		redistest.Eventually(c.t, "all clocks", func() bool { return len(n.clocks.ask(g.clock, g.clock, len(c.nodes), nil).readings) == len(c.nodes) })
+		redistest.Eventually(c.t, "all clocks", func() bool { return len(n.clocks.Ask(g.clock, g.clock, len(c.nodes), nil).Readings) == len(c.nodes) })
 	}
 }

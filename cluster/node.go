@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/quorum"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -36,7 +37,7 @@ type Node struct {
 	log             *slog.Logger
 	failed          sync.Once
 	joiner          *join.Client
-	clocks          *memberClocks
+	clocks          *timekeeping.Clocks
 	poller          *quorum.Poller
 	undo            *undo.Store
 	createdFromData bool // by this start, so the Machine has the state of the first snapshot already
@@ -101,14 +102,14 @@ func newNode(o Options) (*Node, error) {
 	n.log = o.Log
 	n.snapshotTurn = make(chan struct{}, 1)
 	n.hosted.init()
-	n.clocks = newMemberClocks(clocksConfig{
-		nodeID:    n.raftID(),
-		dir:       dir,
-		log:       n.log,
-		wallClock: o.WallClock,
-		isSpread:  o.IsSpread,
-		groups:    n.hosted.clockGroups,
-		dialAgain: func(to string) { n.link.DialAgain(to) }, // the port is opened later
+	n.clocks = timekeeping.NewClocks(timekeeping.Config{
+		NodeID:    n.raftID(),
+		Dir:       dir,
+		Log:       n.log,
+		WallClock: o.WallClock,
+		IsSpread:  o.IsSpread,
+		Groups:    n.hosted.clockGroups,
+		DialAgain: func(to string) { n.link.DialAgain(to) }, // the port is opened later
 	})
 	n.undo = n.openUndo()
 	root := n.rootBase()

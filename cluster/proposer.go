@@ -7,6 +7,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
+	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -16,9 +17,9 @@ type proposalGroup struct {
 	state   *raftstate.State
 	stores  *raftstate.Stores
 	peers   *roster.Peers
-	clocks  *memberClocks
+	clocks  *timekeeping.Clocks
 
-	clock        *clockGroup // this group, as clocks sees it
+	clock        *timekeeping.Group // this group, as clocks sees it
 	initialItems func() [][]byte
 	fatal        func(error)
 }
@@ -41,7 +42,7 @@ func (g *proposalGroup) BeginTerm(l *proposal.Leadership) (items [][]byte, err e
 		items = g.initialItems()
 	}
 	g.peers.RequestAll() // the first writes may depend on the statuses. The answers arrive with those about the clocks
-	l.StartClock(g.clocks.start(g.clock, l, newest))
+	l.StartClock(g.clocks.Start(g.clock, l, newest))
 	return items, nil
 }
 

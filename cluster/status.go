@@ -123,7 +123,7 @@ func (n *Node) Status(number int) Status {
 	s.Contact = g.state.SinceLeaderContact()
 	g.fillPeerStatus(&s)
 	if g.clockMonitor != nil {
-		s.Clocks = Clocks(g.clockMonitor.lastResult())
+		s.Clocks = Clocks(g.clockMonitor.LastResult())
 	}
 	return s
 }

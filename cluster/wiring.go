@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
+	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
@@ -196,21 +197,21 @@ func (g *group) wireReports() {
 
 // wireClocks connects the group to the node's clocks.
 func (g *group) wireClocks() {
-	g.clock = &clockGroup{
-		self:            g.self,
-		tasks:           g.tasks,
-		state:           g.state,
-		members:         g.members,
-		leaderTime:      g.leaderTime,
-		call:            g.call,
-		log:             g.log,
-		electionTimeout: g.options.ElectionTimeout,
-		machineClock:    g.machine.Clock,
-		lastApplied:     func() *proposal.Reading { return g.applier.lastClock.Load() },
-		wakeProposer:    func() { g.proposer.Notify() },
+	g.clock = &timekeeping.Group{
+		Self:            g.self,
+		Tasks:           g.tasks,
+		State:           g.state,
+		Members:         g.members,
+		LeaderTime:      g.leaderTime,
+		Call:            g.call,
+		Log:             g.log,
+		ElectionTimeout: g.options.ElectionTimeout,
+		MachineClock:    g.machine.Clock,
+		LastApplied:     func() *proposal.Reading { return g.applier.lastClock.Load() },
+		WakeProposer:    func() { g.proposer.Notify() },
 	}
 	if g.number == 0 {
-		g.clockMonitor = newClockMonitor(g.node.clocks, g.clock, g.names, housekeepingInterval)
+		g.clockMonitor = timekeeping.NewMonitor(g.node.clocks, g.clock, g.names, housekeepingInterval)
 	}
 }
 
@@ -412,7 +413,7 @@ func (g *group) wireChanges() {
 		heartbeatTimeout: g.options.HeartbeatTimeout,
 		electionTimeout:  g.options.ElectionTimeout,
 		forgetItem:       g.options.ForgetItem,
-		beforePromotion:  func() { g.node.clocks.readBeforePromotion(g.clock) },
+		beforePromotion:  func() { g.node.clocks.ReadBeforePromotion(g.clock) },
 	}
 }
 
@@ -499,7 +500,7 @@ func (g *group) newHousekeeping() *housekeeping {
 			g.judge.noteLeader()
 			g.adaptToRoundTrip()
 			if g.clockMonitor != nil {
-				g.clockMonitor.startIfDue(now)
+				g.clockMonitor.StartIfDue(now)
 			}
 		},
 		eachSecond: func(now time.Time) {

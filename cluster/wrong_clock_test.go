@@ -139,7 +139,7 @@ func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
 				if restarted {
 					next.groups()[0].leaderTime.Replace(nil)
 				}
-				first := next.clocks.start(next.groups()[0].clock, proposal.BeginLeadership(next.clocks), newest)
+				first := next.clocks.Start(next.groups()[0].clock, proposal.BeginLeadership(next.clocks), newest)
 				lost, leaned := before-time.Until(time.UnixMilli(first)), time.Since(began)/10
 				if (lost - leaned).Abs() > gap/2 {
 					t.Errorf("the time has lost %v, want %v", lost, leaned)
@@ -222,7 +222,7 @@ func TestRestartedNodeLearnsAgreedTime(t *testing.T) {
 		restarted := followers[1]
 		c.restart(restarted, nil)
 		g := restarted.groups()[0]
-		redistest.Eventually(t, "the other node's clock", func() bool { return len(restarted.clocks.ask(g.clock, g.clock, 2, nil).readings) == 2 })
+		redistest.Eventually(t, "the other node's clock", func() bool { return len(restarted.clocks.Ask(g.clock, g.clock, 2, nil).Readings) == 2 })
 		if got := restarted.clocks.Nearest(0) - time.Duration(time.Now().UnixNano()); got.Abs() > 10*time.Second {
 			t.Errorf("the earliest time that the node takes for possible is %v ahead", got)
 		}
@@ -248,7 +248,7 @@ func TestFirstNodeIsBehind(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		c := newOffsetCluster(t, -time.Hour, avoidElections, func(c *testCluster) {
 			monitor := c.leader().groups()[0].clockMonitor
-			redistest.Eventually(t, "the last comparison", func() bool { return monitor.tryBegin() })
+			redistest.Eventually(t, "the last comparison", func() bool { return monitor.TryBegin() })
 		})
 		expectTime(t, c.leader(), 0, 0, time.Second)
 	})
@@ -285,7 +285,7 @@ func TestLateReportOfTheTime(t *testing.T) {
 		f := c.followers()[0]
 		g, old := f.groups()[0], &proposal.Reading{Timestamp: time.Now().Add(-idleTime).UnixMilli(), At: time.Now()}
 		g.leaderTime.Replace(old)
-		if lag := time.Since(time.UnixMilli(f.clocks.start(g.clock, proposal.BeginLeadership(f.clocks), old.Timestamp))); lag > time.Minute {
+		if lag := time.Since(time.UnixMilli(f.clocks.Start(g.clock, proposal.BeginLeadership(f.clocks), old.Timestamp))); lag > time.Minute {
 			t.Errorf("the first timestamp is %v behind", lag)
 		}
 	})
@@ -310,7 +310,7 @@ func TestReportFromBeforePartition(t *testing.T) {
 			t.Errorf("a follower computes times to live from %v ago", lag)
 		}
 		next.groups()[0].applier.lastClock.Store(nil) // as after a restart
-		first := next.clocks.start(next.groups()[0].clock, proposal.BeginLeadership(next.clocks), next.machine.Clock())
+		first := next.clocks.Start(next.groups()[0].clock, proposal.BeginLeadership(next.clocks), next.machine.Clock())
 		if lag := time.Since(time.UnixMilli(first)); lag > noticeableDrift {
 			t.Errorf("the first timestamp is %v behind", lag)
 		}
@@ -375,8 +375,8 @@ func TestRestartKeepsTimeThatIsAhead(t *testing.T) {
 				c.readClocks()
 				for _, n := range c.nodes {
 					monitor := n.groups()[0].clockMonitor
-					redistest.Eventually(t, "the last comparison", func() bool { return monitor.tryBegin() })
-					monitor.compare()
+					redistest.Eventually(t, "the last comparison", func() bool { return monitor.TryBegin() })
+					monitor.Compare()
 				}
 				for _, n := range c.nodes {
 					n.kill()

@@ -370,6 +370,9 @@ func clusterImports() map[string][]string {
 			"cluster/internal/roster", "cluster/internal/tasks", "cluster/link", "snapshot/meter"},
 		"cluster/internal/quorum": {"cluster/event", "cluster/internal/protocol", "cluster/internal/tasks", "cluster/join",
 			"cluster/link"},
+		"cluster/internal/timekeeping": {"cluster/datadir", "cluster/event", "cluster/founding", "cluster/internal/clocks",
+			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/seeded",
+			"cluster/internal/tasks", "cluster/proposal"},
 	}
 }
 

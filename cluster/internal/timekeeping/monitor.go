@@ -1,4 +1,4 @@
-package cluster
+package timekeeping
 
 import (
 	"fmt"
@@ -18,23 +18,23 @@ import (
 // clockInterval is how often each node compares the members' clocks. After a change of the membership it does so more often.
 const clockInterval = 5 * time.Second
 
-// A clockComparison is the result of comparing the members' clocks. cluster.Clocks documents the fields.
-type clockComparison struct {
+// A Comparison is the result of comparing the members' clocks. cluster.Clocks documents the fields.
+type Comparison struct {
 	Offset    time.Duration
 	LogOffset time.Duration
 	Wrong     string
 }
 
-// clockMonitor compares the members' clocks regularly, so that the node knows the time when it becomes a leader. It logs one warning
+// Monitor compares the members' clocks regularly, so that the node knows the time when it becomes a leader. It logs one warning
 // when a clock or a group's time is wrong, and one line when it is right again. It belongs to group 0.
-type clockMonitor struct {
-	group  *clockGroup // group 0
-	clocks *memberClocks
+type Monitor struct {
+	group  *Group // group 0
+	clocks *Clocks
 	names  *roster.Names
-	tick   time.Duration // how often startIfDue is called
+	tick   time.Duration // how often StartIfDue is called
 
 	busy   atomic.Bool // a comparison is running
-	result atomic.Pointer[clockComparison]
+	result atomic.Pointer[Comparison]
 
 	// Only housekeeping uses these.
 	members int           // their number at the last comparison
@@ -46,40 +46,40 @@ type clockMonitor struct {
 	wrongGroups map[int]bool
 }
 
-// newClockMonitor returns the clockMonitor of a node. root is group 0, and tick is how often the caller calls startIfDue.
-func newClockMonitor(c *memberClocks, root *clockGroup, names *roster.Names, tick time.Duration) *clockMonitor {
-	m := &clockMonitor{group: root, clocks: c, names: names, tick: tick, wrongClocks: map[raft.ServerID]string{}}
-	m.result.Store(&clockComparison{})
+// NewMonitor returns the Monitor of a node. root is group 0, and tick is how often the caller calls StartIfDue.
+func NewMonitor(c *Clocks, root *Group, names *roster.Names, tick time.Duration) *Monitor {
+	m := &Monitor{group: root, clocks: c, names: names, tick: tick, wrongClocks: map[raft.ServerID]string{}}
+	m.result.Store(&Comparison{})
 	return m
 }
 
-// lastResult returns the result of the last comparison.
-func (m *clockMonitor) lastResult() clockComparison { return *m.result.Load() }
+// LastResult returns the result of the last comparison.
+func (m *Monitor) LastResult() Comparison { return *m.result.Load() }
 
-// tryBegin reserves the right to call compare. It returns false if another comparison is running.
-func (m *clockMonitor) tryBegin() bool { return m.busy.CompareAndSwap(false, true) }
+// TryBegin reserves the right to call compare. It returns false if another comparison is running.
+func (m *Monitor) TryBegin() bool { return m.busy.CompareAndSwap(false, true) }
 
-// startIfDue begins a comparison if one is due. It does not wait.
-func (m *clockMonitor) startIfDue(now time.Time) {
-	if members := len(m.group.members.All()); members != m.members {
+// StartIfDue begins a comparison if one is due. It does not wait.
+func (m *Monitor) StartIfDue(now time.Time) {
+	if members := len(m.group.Members.All()); members != m.members {
 		m.members, m.pause = members, 0 // a new member may not answer yet, so the pauses grow from here
 	}
-	if now.Sub(m.last) < m.pause || !m.tryBegin() {
+	if now.Sub(m.last) < m.pause || !m.TryBegin() {
 		return
 	}
 	m.last = now
 	m.pause = min(2*m.pause+m.tick/2, clockInterval)
-	m.group.tasks.SpawnChild(func() {
+	m.group.Tasks.SpawnChild(func() {
 		defer m.busy.Store(false)
-		m.compare()
+		m.Compare()
 	})
 }
 
-// compare reads all clocks, and reports those that are wrong.
-func (m *clockMonitor) compare() {
+// Compare reads all clocks, and reports those that are wrong.
+func (m *Monitor) Compare() {
 	g := m.group
-	members := g.members.All()
-	r := m.clocks.ask(g, g, len(members), nil)
+	members := g.Members.All()
+	r := m.clocks.Ask(g, g, len(members), nil)
 	m.clocks.storeAheadUntil(r)
 	maps.DeleteFunc(m.wrongClocks, func(id raft.ServerID, _ string) bool {
 		_, stays := roster.FindServer(members, id)
@@ -87,59 +87,59 @@ func (m *clockMonitor) compare() {
 	})
 	for i, member := range r.members {
 		if len(r.members) > 1 { // alone, this node learns nothing
-			m.checkClock(member, clocks.AheadOfOthers(r.readings, i))
+			m.checkClock(member, clocks.AheadOfOthers(r.Readings, i))
 		}
 	}
 	if len(members) == 1 {
 		clear(m.wrongClocks)
 	}
-	m.result.Store(&clockComparison{
-		Offset:    clocks.AheadOfOthers(r.readings, 0),
+	m.result.Store(&Comparison{
+		Offset:    clocks.AheadOfOthers(r.Readings, 0),
 		LogOffset: m.checkGroups(),
 		Wrong:     strings.Join(slices.Sorted(maps.Values(m.wrongClocks)), ","),
 	})
 }
 
 // checkClock logs whether the clock of a member has become wrong or right.
-func (m *clockMonitor) checkClock(member raft.Server, ahead time.Duration) {
+func (m *Monitor) checkClock(member raft.Server, ahead time.Duration) {
 	g := m.group
 	name := m.names.Of(member)
 	_, was := m.wrongClocks[member.ID]
 	switch is := isFarOff(ahead, was); {
 	case is && !was:
-		g.log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
+		g.Log.Warn(fmt.Sprintf("the clock of %s is %s the other nodes' clocks: check the synchronisation of time on that host",
 			m.names.Subject(member, name), describeOffset(ahead)))
 		fallthrough
 	case is:
 		m.wrongClocks[member.ID] = name
 	case was:
-		g.log.Info("the clock of " + m.names.Subject(member, name) + " agrees with the other nodes' clocks again")
+		g.Log.Info("the clock of " + m.names.Subject(member, name) + " agrees with the other nodes' clocks again")
 		delete(m.wrongClocks, member.ID)
 	}
 }
 
-// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns clockComparison.LogOffset.
-func (m *clockMonitor) checkGroups() (largest time.Duration) {
+// checkGroups logs whether the time of a group that this node leads has become wrong or right. It returns Comparison.LogOffset.
+func (m *Monitor) checkGroups() (largest time.Duration) {
 	before := m.wrongGroups
 	m.wrongGroups = map[int]bool{}
-	for _, g := range m.clocks.groups() {
-		l := g.state.Leadership()
+	for _, g := range m.clocks.Groups() {
+		l := g.State.Leadership()
 		if l == nil {
 			continue
 		}
-		g.wakeProposer() // so that the time of an idle log follows the clocks too
+		g.WakeProposer() // so that the time of an idle log follows the clocks too
 		ahead := l.Offset()
 		if ahead.Abs() > largest.Abs() {
 			largest = ahead
 		}
-		subject := "the time in the log" + event.Of(g.self.Group)
-		m.wrongGroups[g.self.Group] = isFarOff(ahead, before[g.self.Group])
+		subject := "the time in the log" + event.Of(g.Self.Group)
+		m.wrongGroups[g.Self.Group] = isFarOff(ahead, before[g.Self.Group])
 		switch {
-		case m.wrongGroups[g.self.Group] && !before[g.self.Group]:
-			g.log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
+		case m.wrongGroups[g.Self.Group] && !before[g.Self.Group]:
+			g.Log.Warn(subject + " is " + describeOffset(ahead) + " the nodes' clocks, so keys may expire at the wrong time: " +
 				"it approaches them by a second every ten seconds")
-		case before[g.self.Group] && !m.wrongGroups[g.self.Group]:
-			g.log.Info(subject + " agrees with the nodes' clocks again")
+		case before[g.Self.Group] && !m.wrongGroups[g.Self.Group]:
+			g.Log.Info(subject + " agrees with the nodes' clocks again")
 		}
 	}
 	return largest

@@ -1,4 +1,4 @@
-package cluster
+package timekeeping
 
 import (
 	"context"
@@ -31,10 +31,10 @@ const (
 	skipPeriod = time.Minute
 )
 
-// memberClocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
+// Clocks finds out the time from the wall clocks of all members of the cluster, with or without a vote. All groups of the node
 // take their timestamps from it, so a group with one voter is as safe as the cluster. Package clocks has the rules.
-type memberClocks struct {
-	clocksConfig
+type Clocks struct {
+	Config
 
 	origin time.Time // where the monotonic clock shows 0
 
@@ -47,49 +47,49 @@ type memberClocks struct {
 	steps    clocks.StepDetector
 }
 
-// clocksConfig has what a memberClocks needs. All fields are required.
-type clocksConfig struct {
-	nodeID    raft.ServerID
-	dir       *datadir.Dir
-	log       *slog.Logger
-	wallClock func() time.Time
+// Config has what a Clocks needs. All fields are required.
+type Config struct {
+	NodeID    raft.ServerID
+	Dir       *datadir.Dir
+	Log       *slog.Logger
+	WallClock func() time.Time
 
-	// isSpread reports whether the cluster is sharded. Then no log may skip forward.
-	isSpread func() bool
-	// groups returns the groups that run on this node, group 0 first.
-	groups func() []*clockGroup
-	// dialAgain lets the next call to a link address connect at once, even though the last attempt failed.
-	dialAgain func(to string)
+	// IsSpread reports whether the cluster is sharded. Then no log may skip forward.
+	IsSpread func() bool
+	// Groups returns the groups that run on this node, group 0 first.
+	Groups func() []*Group
+	// DialAgain lets the next call to a link address connect at once, even though the last attempt failed.
+	DialAgain func(to string)
 }
 
-// A clockGroup is what this package uses of one Raft group.
-type clockGroup struct {
-	self            protocol.Self
-	tasks           *tasks.Set
-	state           *raftstate.State
-	members         *roster.Members
-	leaderTime      *raftstate.LeaderTime
-	call            protocol.CallFunc
-	log             *slog.Logger
-	electionTimeout time.Duration
+// A Group is what this package uses of one Raft group.
+type Group struct {
+	Self            protocol.Self
+	Tasks           *tasks.Set
+	State           *raftstate.State
+	Members         *roster.Members
+	LeaderTime      *raftstate.LeaderTime
+	Call            protocol.CallFunc
+	Log             *slog.Logger
+	ElectionTimeout time.Duration
 
-	// machineClock returns the timestamp of the last applied entry, or 0.
-	machineClock func() int64
-	// lastApplied returns that timestamp together with the moment when the entry was applied, or nil.
-	lastApplied func() *proposal.Reading
-	// wakeProposer makes a leader adjust the time in its log.
-	wakeProposer func()
+	// MachineClock returns the timestamp of the last applied entry, or 0.
+	MachineClock func() int64
+	// LastApplied returns that timestamp together with the moment when the entry was applied, or nil.
+	LastApplied func() *proposal.Reading
+	// WakeProposer makes a leader adjust the time in its log.
+	WakeProposer func()
 }
 
-// clockRound is the result of asking all members for their clocks.
-type clockRound struct {
+// Round is the result of asking all members for their clocks.
+type Round struct {
 	members    []raft.Server  // those that have answered; this node is the first
-	readings   []clocks.Range // their wall clocks
+	Readings   []clocks.Range // their wall clocks
 	remembered []clocks.Range // the agreed times of the other members that know one
 	logTime    time.Duration  // the latest time that they know of in any log, as an offset; 0 for none
 }
 
-// clockAnswer is a member's answer in a clockRound.
+// clockAnswer is a member's answer in a Round.
 type clockAnswer struct {
 	member          raft.Server
 	reading, agreed clocks.Range // agreed is Unknown if the member does not know it
@@ -97,9 +97,9 @@ type clockAnswer struct {
 	err             error
 }
 
-func (r *clockRound) add(a clockAnswer) {
+func (r *Round) add(a clockAnswer) {
 	r.members = append(r.members, a.member)
-	r.readings = append(r.readings, a.reading)
+	r.Readings = append(r.Readings, a.reading)
 	r.logTime = max(r.logTime, a.logTime)
 	if a.agreed.Known() {
 		r.remembered = append(r.remembered, a.agreed)
@@ -107,7 +107,7 @@ func (r *clockRound) add(a clockAnswer) {
 }
 
 // hasMostOf reports whether a majority of servers has answered.
-func (r *clockRound) hasMostOf(servers []raft.Server) bool {
+func (r *Round) hasMostOf(servers []raft.Server) bool {
 	answered := 0
 	for _, s := range servers {
 		if slices.ContainsFunc(r.members, func(m raft.Server) bool { return m.ID == s.ID }) {
@@ -117,63 +117,63 @@ func (r *clockRound) hasMostOf(servers []raft.Server) bool {
 	return answered > len(servers)/2
 }
 
-// newMemberClocks returns a memberClocks that does not know the time yet.
-func newMemberClocks(config clocksConfig) *memberClocks {
-	c := &memberClocks{clocksConfig: config, origin: time.Now()}
+// NewClocks returns a Clocks that does not know the time yet.
+func NewClocks(config Config) *Clocks {
+	c := &Clocks{Config: config, origin: time.Now()}
 	unknown := clocks.Unknown()
 	c.agreed.Store(&unknown)
 	return c
 }
 
-// elapsed returns what the monotonic clock shows.
-func (c *memberClocks) elapsed() time.Duration { return time.Since(c.origin) }
+// Elapsed returns what the monotonic clock shows.
+func (c *Clocks) Elapsed() time.Duration { return time.Since(c.origin) }
 
-// agreedTime returns the agreed time in ms since the epoch, or 0 if its range is too wide to tell the time.
-func (c *memberClocks) agreedTime() int64 {
+// AgreedTime returns the agreed time in ms since the epoch, or 0 if its range is too wide to tell the time.
+func (c *Clocks) AgreedTime() int64 {
 	agreed := c.agreed.Load()
 	if !agreed.Narrow() {
 		return 0
 	}
-	return (c.elapsed() + agreed.Earliest).Milliseconds()
+	return (c.Elapsed() + agreed.Earliest).Milliseconds()
 }
 
 // Nearest implements proposal.Clocks.
-func (c *memberClocks) Nearest(t time.Duration) time.Duration {
+func (c *Clocks) Nearest(t time.Duration) time.Duration {
 	if seeded.Bug == seeded.OwnClock {
-		return time.Duration(c.wallClock().UnixNano())
+		return time.Duration(c.WallClock().UnixNano())
 	}
-	now := c.elapsed()
+	now := c.Elapsed()
 	return now + c.agreed.Load().Nearest(t-now)
 }
 
 // SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
 // log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
 // ahead for a moment. Nor may it in a spread cluster, where keys in other groups may have deadlines.
-func (c *memberClocks) SkipTo() time.Duration {
-	now := c.elapsed()
-	if now >= time.Duration(c.skipUntil.Load()) || c.isSpread() {
+func (c *Clocks) SkipTo() time.Duration {
+	now := c.Elapsed()
+	if now >= time.Duration(c.skipUntil.Load()) || c.IsSpread() {
 		return 0
 	}
 	return now + c.agreed.Load().Earliest
 }
 
-func (c *memberClocks) allowSkip() { c.skipUntil.Store(int64(c.elapsed() + skipPeriod)) }
+func (c *Clocks) allowSkip() { c.skipUntil.Store(int64(c.Elapsed() + skipPeriod)) }
 
-// start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
+// Start returns the first timestamp of a new leadership in g, in ms since the epoch. newest is the newest one in its log.
 //
 // A node that has just started may not know the agreed time, and the majority of a data group may be a minority with wrong clocks. Then
 // start waits for the clocks of most voters of group 0, without which this node serves no client anyway, or for the end of the leadership.
-func (c *memberClocks) start(g *clockGroup, l *proposal.Leadership, newest int64) int64 {
-	root := c.groups()
+func (c *Clocks) Start(g *Group, l *proposal.Leadership, newest int64) int64 {
+	root := c.Groups()
 	if len(root) == 0 {
 		return newest // the node is stopping
 	}
-	if seeded.Bug == seeded.OwnClock && g.members.IsOnlyVoter() {
-		return max(newest, c.wallClock().UnixMilli())
+	if seeded.Bug == seeded.OwnClock && g.Members.IsOnlyVoter() {
+		return max(newest, c.WallClock().UnixMilli())
 	}
 	for {
-		r := c.ask(g, root[0], len(g.members.Voters())/2+1, l.Ended())
-		if c.agreed.Load().Known() || r.hasMostOf(root[0].members.Voters()) {
+		r := c.Ask(g, root[0], len(g.Members.Voters())/2+1, l.Ended())
+		if c.agreed.Load().Known() || r.hasMostOf(root[0].Members.Voters()) {
 			return max(newest, c.firstTimestamp(g, root[0], newest, r))
 		}
 		select {
@@ -186,19 +186,19 @@ func (c *memberClocks) start(g *clockGroup, l *proposal.Leadership, newest int64
 
 // firstTimestamp returns the present time for a new leadership in g, from the answers in r. root is group 0, and newest is the newest
 // timestamp in the log of g. If the log lags by more than clocks.Tolerance, firstTimestamp allows a skip.
-func (c *memberClocks) firstTimestamp(g, root *clockGroup, newest int64, r clockRound) int64 {
-	now := c.elapsed()
+func (c *Clocks) firstTimestamp(g, root *Group, newest int64, r Round) int64 {
+	now := c.Elapsed()
 	offset := func(timestamp int64) time.Duration { return max(0, time.Duration(timestamp)*time.Millisecond-now) }
 	logged := newest
-	if last := g.lastApplied(); last != nil {
+	if last := g.LastApplied(); last != nil {
 		logged = max(logged, last.Now())
 	}
-	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.latestLogTime()))}
+	logs := clocks.Logs{Own: offset(max(newest, c.logTime(g))), Latest: max(r.logTime, offset(c.LatestLogTime()))}
 	if newest == 0 { // a new group
-		logs.Own = offset(max(root.machineClock(), c.logTime(root)))
+		logs.Own = offset(max(root.MachineClock(), c.logTime(root)))
 	}
-	ahead := clocks.AheadUntil(c.dir.Identity().AheadUntil)
-	start := clocks.Start(*c.agreed.Load(), r.readings, offset(ahead.ClockTime(logged)))
+	ahead := clocks.AheadUntil(c.Dir.Identity().AheadUntil)
+	start := clocks.Start(*c.agreed.Load(), r.Readings, offset(ahead.ClockTime(logged)))
 	logs.Stored = offset(ahead.LogTime((now + start).Milliseconds()))
 	first := clocks.Continue(start, logs)
 	if start-first > clocks.Tolerance {
@@ -209,76 +209,76 @@ func (c *memberClocks) firstTimestamp(g, root *clockGroup, newest int64, r clock
 }
 
 // logTime returns the present time in the log of g, in ms since the epoch, or 0 if this node does not know it.
-func (c *memberClocks) logTime(g *clockGroup) int64 {
-	if l := g.state.Leadership(); l != nil && l.Now() != 0 {
+func (c *Clocks) logTime(g *Group) int64 {
+	if l := g.State.Leadership(); l != nil && l.Now() != 0 {
 		return l.Now()
 	}
-	if told := g.leaderTime.Last(); told != nil {
+	if told := g.LeaderTime.Last(); told != nil {
 		return told.Continued(c)
 	}
 	return 0
 }
 
-// latestLogTime returns the latest logTime of this node's groups.
-func (c *memberClocks) latestLogTime() (latest int64) {
-	for _, g := range c.groups() {
+// LatestLogTime returns the latest logTime of this node's groups.
+func (c *Clocks) LatestLogTime() (latest int64) {
+	for _, g := range c.Groups() {
 		latest = max(latest, c.logTime(g))
 	}
 	return latest
 }
 
 // storeAheadUntil updates clocks.AheadUntil in node.json after a round, if this node knows the time.
-func (c *memberClocks) storeAheadUntil(r clockRound) {
-	log, clock := c.latestLogTime(), c.agreedTime()
+func (c *Clocks) storeAheadUntil(r Round) {
+	log, clock := c.LatestLogTime(), c.AgreedTime()
 	if r.logTime != 0 {
-		log = max(log, (c.elapsed() + r.logTime).Milliseconds())
+		log = max(log, (c.Elapsed() + r.logTime).Milliseconds())
 	}
 	if log == 0 || clock == 0 {
 		return
 	}
 	until := clocks.NewAheadUntil(log, clock)
-	stored := clocks.AheadUntil(c.dir.Identity().AheadUntil)
+	stored := clocks.AheadUntil(c.Dir.Identity().AheadUntil)
 	c.mu.Lock()
 	if c.steps.SteppedBack() {
 		until = min(until, stored)
 	}
 	c.mu.Unlock()
 	if !until.Near(stored) {
-		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
+		c.Dir.TrySave(c.Log, func(id *datadir.Identity) { id.AheadUntil = int64(until) })
 	}
 }
 
-// readBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a log that lags has skipped by the time
+// ReadBeforePromotion reads the clocks on the leader of g, before a new member gets its vote. So a log that lags has skipped by the time
 // the cluster has its voters. Later a key may have a deadline, which prevents the skip.
-func (c *memberClocks) readBeforePromotion(g *clockGroup) {
-	if g.self.Group == 0 {
-		c.ask(g, g, len(g.members.All()), nil)
+func (c *Clocks) ReadBeforePromotion(g *Group) {
+	if g.Self.Group == 0 {
+		c.Ask(g, g, len(g.Members.All()), nil)
 	}
 }
 
-// ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests end with g.
+// Ask reads the clocks of the members of root, which is group 0, and updates the agreed time. Its requests end with g.
 //
 // It returns when all have answered, the election timeout is over, or stop is closed. If the time is known and it has enough clocks, it
 // returns after clockGracePeriod.
-func (c *memberClocks) ask(g, root *clockGroup, enough int, stop <-chan struct{}) clockRound {
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.electionTimeout)
+func (c *Clocks) Ask(g, root *Group, enough int, stop <-chan struct{}) Round {
+	ctx, cancel := context.WithTimeout(g.Tasks.Context(), g.ElectionTimeout)
 	defer cancel()
-	members := root.members.All()
+	members := root.Members.All()
 	open := 0
 	answers := make(chan clockAnswer, len(members))
 	for _, m := range members {
-		if m.ID != c.nodeID {
+		if m.ID != c.NodeID {
 			open++
-			g.tasks.Spawn(func() { answers <- c.read(ctx, root, m) })
+			g.Tasks.Spawn(func() { answers <- c.read(ctx, root, m) })
 		}
 	}
-	r := clockRound{members: []raft.Server{{ID: c.nodeID}}, readings: []clocks.Range{c.readOwn()}}
+	r := Round{members: []raft.Server{{ID: c.NodeID}}, Readings: []clocks.Range{c.readOwn()}}
 	// While a node catches up, its membership may be one from before it joined, or one in which it was alone.
-	current := open < len(members) && (open > 0 || root.state.Leadership() != nil)
+	current := open < len(members) && (open > 0 || root.State.Leadership() != nil)
 	grace := time.After(clockGracePeriod)
 	graceOver := false
 	for open > 0 {
-		if graceOver && len(r.readings) >= enough && c.knows(r, len(members)) {
+		if graceOver && len(r.Readings) >= enough && c.knows(r, len(members)) {
 			break
 		}
 		select {
@@ -302,42 +302,42 @@ func (c *memberClocks) ask(g, root *clockGroup, enough int, stop <-chan struct{}
 }
 
 // knows reports whether this node knows both the agreed time and the time in the logs, given the answers of a round.
-func (c *memberClocks) knows(r clockRound, members int) bool {
-	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.readings, members), r.remembered)
-	return agreed.Narrow() && (r.logTime != 0 || c.latestLogTime() != 0)
+func (c *Clocks) knows(r Round, members int) bool {
+	agreed := clocks.Agree(*c.agreed.Load(), clocks.Majority(r.Readings, members), r.remembered)
+	return agreed.Narrow() && (r.logTime != 0 || c.LatestLogTime() != 0)
 }
 
-func (c *memberClocks) readOwn() clocks.Range {
-	asked := c.elapsed()
-	return clocks.Reading(c.wallClock().UnixMilli(), asked, c.elapsed())
+func (c *Clocks) readOwn() clocks.Range {
+	asked := c.Elapsed()
+	return clocks.Reading(c.WallClock().UnixMilli(), asked, c.Elapsed())
 }
 
 // read asks another member for its clock.
-func (c *memberClocks) read(ctx context.Context, root *clockGroup, member raft.Server) clockAnswer {
-	asked := c.elapsed()
-	addr := root.members.Locate(member)
-	b, err := root.call(ctx, addr, protocol.CallStatus, nil)
+func (c *Clocks) read(ctx context.Context, root *Group, member raft.Server) clockAnswer {
+	asked := c.Elapsed()
+	addr := root.Members.Locate(member)
+	b, err := root.Call(ctx, addr, protocol.CallStatus, nil)
 	if err != nil {
-		c.dialAgain(addr) // a more urgent call must not fail because this one has
+		c.DialAgain(addr) // a more urgent call must not fail because this one has
 		return clockAnswer{err: err}
 	}
 	s, err := protocol.DecodeStatus(b)
-	a := clockAnswer{member: member, reading: clocks.Reading(s.WallClock, asked, c.elapsed()), agreed: clocks.Unknown(), err: err}
-	a.logTime = clocks.Reading(s.LogTime, asked, c.elapsed()).Earliest
+	a := clockAnswer{member: member, reading: clocks.Reading(s.WallClock, asked, c.Elapsed()), agreed: clocks.Unknown(), err: err}
+	a.logTime = clocks.Reading(s.LogTime, asked, c.Elapsed()).Earliest
 	if s.AgreedTime != 0 {
-		a.agreed = clocks.Reading(s.AgreedTime, asked, c.elapsed())
+		a.agreed = clocks.Reading(s.AgreedTime, asked, c.Elapsed())
 	}
 	return a
 }
 
 // agree updates the agreed time with the clocks of some of the members.
-func (c *memberClocks) agree(r clockRound, members int) {
+func (c *Clocks) agree(r Round, members int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if members >= c.founders {
 		c.founders = 0
 	}
-	majority := clocks.Majority(r.readings, max(members, c.founders))
+	majority := clocks.Majority(r.Readings, max(members, c.founders))
 	c.steps.Observe(majority, members)
 	agreed := clocks.Agree(*c.agreed.Load(), majority, r.remembered)
 	c.agreed.Store(&agreed)
@@ -347,17 +347,17 @@ func (c *memberClocks) agree(r clockRound, members int) {
 	c.members = members
 }
 
-// found takes the time from the nodes with which this one founds the cluster. It began to ask them at asked, on the monotonic clock.
-func (c *memberClocks) found(answers []founding.Answer, asked time.Duration) {
+// Found takes the time from the nodes with which this one founds the cluster. It began to ask them at asked, on the monotonic clock.
+func (c *Clocks) Found(answers []founding.Answer, asked time.Duration) {
 	readings, seen := []clocks.Range{c.readOwn()}, map[string]bool{}
 	for _, a := range answers {
 		if a.Err == nil && a.Report.Clock != 0 && !seen[a.Report.Token] { // a node may have several addresses
 			seen[a.Report.Token] = true
-			readings = append(readings, clocks.Reading(a.Report.Clock, asked, c.elapsed()))
+			readings = append(readings, clocks.Reading(a.Report.Clock, asked, c.Elapsed()))
 		}
 	}
 	c.mu.Lock()
 	c.founders = len(readings)
 	c.mu.Unlock()
-	c.agree(clockRound{readings: readings}, 1)
+	c.agree(Round{Readings: readings}, 1)
 }
