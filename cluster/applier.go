@@ -18,6 +18,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -51,7 +52,7 @@ type applier struct {
 	progress    *raftstate.Progress
 	members     *roster.Members
 	proposer    *proposal.Proposer
-	skipper     *entrySkipper
+	skipper     *skipping.Skipper
 	snapshotter *snapshotter
 	space       *spaceMonitor
 	reporter    *reporting.Reporter
@@ -118,7 +119,7 @@ func (a *applier) Apply(l *raft.Log) any {
 		panic(err)
 	}
 	intact = true
-	skip, err := a.skipper.shouldSkip(l)
+	skip, err := a.skipper.ShouldSkip(l)
 	if err != nil { // the group stops
 		a.stopped.Store(true)
 		return nil
@@ -225,7 +226,7 @@ func (a *applier) fail(index uint64, name string, cause any, b *proposal.Batch) 
 	a.log.Error("an entry cannot be applied, this node stops", "index", index, "cause", cause,
 		"stack", string(debug.Stack()))
 	if newer, ok := cause.(interface{ NeedsUpgrade() bool }); name != "" && !(ok && newer.NeedsUpgrade()) {
-		a.log.Error(skipAdvice, "entry", a.skipper.qualified(name))
+		a.log.Error(skipping.Advice, "entry", a.skipper.Qualified(name))
 	}
 	if b != nil {
 		a.proposer.Fail(b, &proposal.UnknownError{Cause: err})

@@ -92,7 +92,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	case protocol.CallAsk, protocol.CallAskSlow:
 		return g.handleAsk(ctx, from, body)
 	case protocol.CallSkipLists:
-		return g.skipper.handleCall()
+		return g.skipper.HandleCall()
 	case protocol.CallProposeEmpty:
 		_, err := g.proposer.Propose(ctx, nil, nil)
 		return nil, err
@@ -142,7 +142,7 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 		LeaderID:       leader,
 		ClientAddr:     g.options.ClientAddr,
 		FeatureLevel:   level,
-		Skipped:        g.skipper.list(),
+		Skipped:        g.skipper.List(),
 		Space:          g.space.measure().Report(),
 		SentinelPort:   uint64(g.options.SentinelPort),
 		AgreedTime:     g.node.clocks.AgreedTime(),

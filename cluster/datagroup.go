@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/join"
 )
 
@@ -213,7 +214,7 @@ func (n *Node) StoredGroups() []int {
 
 // saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
 func (b *groupBase) saveSkipEntries() error {
-	names, err := skipEntriesOf(b.number, b.options.SkipEntries)
+	names, err := skipping.EntriesOf(b.number, b.options.SkipEntries)
 	if err != nil {
 		return err
 	}

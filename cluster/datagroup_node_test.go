@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -34,7 +35,7 @@ func TestSkippedEntryOfDataGroup(t *testing.T) {
 		}
 		l, _, err := n.groups()[1].stores.Log.LastCommand()
 		check(t, err)
-		name := n.groups()[1].skipper.qualified(entry.Name(l.Index, l.Data))
+		name := n.groups()[1].skipper.Qualified(entry.Name(l.Index, l.Data))
 		n.kill()
 		c.restart(n, skip(name))
 		g.mustOpen(n, false)
@@ -43,7 +44,7 @@ func TestSkippedEntryOfDataGroup(t *testing.T) {
 			t.Errorf("group 0 is to skip %v", names)
 		}
 		for _, wrong := range []string{"x/1:00000000", "-1/1:00000000", "3/", "1/2/3:00000000"} {
-			if _, err := skipEntriesOf(0, []string{wrong}); err == nil {
+			if _, err := skipping.EntriesOf(0, []string{wrong}); err == nil {
 				t.Errorf("%q is taken for a name", wrong)
 			}
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -85,7 +86,7 @@ type group struct {
 	// Writes and reads.
 	proposer *proposal.Proposer
 	applier  *applier
-	skipper  *entrySkipper
+	skipper  *skipping.Skipper
 	progress *raftstate.Progress
 	reads    *reads
 	route    *forwardRoute

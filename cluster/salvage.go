@@ -106,7 +106,7 @@ func (n *Node) salvage(from, to string) (last uint64, err error) {
 func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) raft.FSM) (err error) {
 	g := newGroup(n.rootBase())
 	defer g.tasks.Cancel()
-	g.skipper.standalone = true
+	g.skipper.Standalone = true
 	lines := liblog.New(g.log, "raft")
 	g.stores.Stable, err = storage.OpenStableOn(n.options.Disk, dir, n.fatal)
 	if err != nil {

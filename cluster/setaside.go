@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
@@ -82,7 +83,7 @@ func (n *Node) readStores(ctx context.Context, number int, aside *datadir.Aside,
 	}
 	defer func() { _ = left.Close() }() // it was only read
 	if m != nil {
-		skipped, _ := skipEntriesOf(number, n.options.SkipEntries) // Open has checked the names
+		skipped, _ := skipping.EntriesOf(number, n.options.SkipEntries) // Open has checked the names
 		err = n.restoreLinked(m, left, links)
 		if err == nil {
 			err = applySalvaged(ctx, m, left, slices.Concat(skipped, aside.Identity.SkipEntries, m.Skipped()))

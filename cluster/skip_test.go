@@ -144,7 +144,7 @@ func TestSkipNeedsMajority(t *testing.T) {
 		c.restart(c.nodes[1], nil)
 		redistest.Eventually(t, "two nodes to wait for the answer of the third", func() bool {
 			a, b := c.nodes[0].groups()[0], c.nodes[1].groups()[0]
-			return a.skipper.isWaitingForVoters() && b.skipper.isWaitingForVoters()
+			return a.skipper.IsWaitingForVoters() && b.skipper.IsWaitingForVoters()
 		})
 		if slices.ContainsFunc(c.nodes[:2], func(n *testNode) bool { return len(n.fatalErrors()) > 0 || len(n.machine.Skipped()) > 0 }) {
 			t.Error("the entry was applied or skipped before a majority had decided")

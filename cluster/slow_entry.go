@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 )
 
 // slowEntryLimit is how long an entry may take to apply before the node logs its name.
@@ -41,5 +42,5 @@ func (a *applier) checkSlowEntry(now time.Time) {
 		return
 	}
 	a.log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
-	a.log.Warn(skipAdvice, "entry", entry.Name(l.Index, l.Data))
+	a.log.Warn(skipping.Advice, "entry", entry.Name(l.Index, l.Data))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/internal/timekeeping"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
@@ -320,20 +321,20 @@ func (g *group) wireUndo() {
 
 // wireApplier creates the components that apply committed entries.
 func (g *group) wireApplier() {
-	g.skipper = &entrySkipper{
-		self:            g.self,
-		tasks:           g.tasks,
-		state:           g.state,
-		members:         g.members,
-		peers:           g.peers,
-		progress:        g.progress,
-		dir:             g.dir,
-		joiner:          g.joiner,
-		call:            g.call,
-		log:             g.log,
-		electionTimeout: g.options.ElectionTimeout,
-		machine:         g.machine,
-		discardState:    func(why string) { g.discardState(why, 0) },
+	g.skipper = &skipping.Skipper{
+		Self:            g.self,
+		Tasks:           g.tasks,
+		State:           g.state,
+		Members:         g.members,
+		Peers:           g.peers,
+		Progress:        g.progress,
+		Dir:             g.dir,
+		Joiner:          g.joiner,
+		Call:            g.call,
+		Log:             g.log,
+		ElectionTimeout: g.options.ElectionTimeout,
+		Machine:         g.machine,
+		DiscardState:    func(why string) { g.discardState(why, 0) },
 	}
 	g.applier = &applier{
 		machine:     g.machine,
@@ -507,7 +508,7 @@ func (g *group) newHousekeeping() *housekeeping {
 			g.peers.RequestAll()
 			outages.Check(now)
 			level.check()
-			g.skipper.recheck()
+			g.skipper.Recheck()
 			g.applier.checkSlowEntry(now)
 			g.stores.Log.TrimCache()
 		},

@@ -373,6 +373,8 @@ func clusterImports() map[string][]string {
 		"cluster/internal/timekeeping": {"cluster/datadir", "cluster/event", "cluster/founding", "cluster/internal/clocks",
 			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/seeded",
 			"cluster/internal/tasks", "cluster/proposal"},
+		"cluster/internal/skipping": {"cluster/datadir", "cluster/entry", "cluster/internal/protocol", "cluster/internal/raftstate",
+			"cluster/internal/roster", "cluster/internal/tasks", "cluster/join", "cluster/link", "cluster/proposal"},
 	}
 }
 

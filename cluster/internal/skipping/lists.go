@@ -1,4 +1,4 @@
-package cluster
+package skipping
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file collects the voters' lists of entries to skip: step 2 in skip.go.
+// This file collects the voters' lists of entries to skip: step 2 in the package comment.
 
 // skipLists is what the voters have answered. Its JSON is the answer to protocol.CallSkipLists.
 type skipLists struct {
@@ -34,8 +34,8 @@ func (l skipLists) missing() int { return l.Voters - len(l.Answers) }
 
 // fullestLists collects the lists. If no majority answers, or the last comparison has left an entry undecided, it also asks the leader, who
 // may reach more voters. The caller holds mu.
-func (s *entrySkipper) fullestLists() skipLists {
-	own := s.collectLists(s.members.Voters())
+func (s *Skipper) fullestLists() skipLists {
+	own := s.collectLists(s.Members.Voters())
 	if !own.hasMajority() {
 		return s.leadersLists()
 	}
@@ -51,18 +51,18 @@ func (s *entrySkipper) fullestLists() skipLists {
 
 // collectLists asks the voters for their lists. It returns when a majority has answered. If a list is not empty, it waits for
 // all voters, for the election timeout at most.
-func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
-	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.electionTimeout)
+func (s *Skipper) collectLists(voters []raft.Server) skipLists {
+	ctx, cancel := context.WithTimeout(s.Tasks.Context(), s.ElectionTimeout)
 	defer cancel()
 	answers := make(chan *voterSkipList, len(voters)) // nil from a voter that does not answer
 	for _, v := range voters {
-		if v.ID == s.self.RaftID() {
-			applied := s.progress.Index()
-			answers <- &voterSkipList{Names: s.list(), Applied: applied}
+		if v.ID == s.Self.RaftID() {
+			applied := s.Progress.Index()
+			answers <- &voterSkipList{Names: s.List(), Applied: applied}
 			continue
 		}
-		asking := s.tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
-			status, err := s.peers.Request(ctx, v)
+		asking := s.Tasks.Spawn(panics.Reply(answers, nil, func() *voterSkipList {
+			status, err := s.Peers.Request(ctx, v)
 			if err != nil {
 				return nil
 			}
@@ -90,15 +90,15 @@ func (s *entrySkipper) collectLists(voters []raft.Server) skipLists {
 //
 // A follower may reach only its leader, and one that catches up knows only old voters, which may be gone. It must not wait for them:
 // Raft takes no more entries while the applier waits, and the leader may need this node for its majority.
-func (s *entrySkipper) leadersLists() skipLists {
-	addr, id := s.state.Leader()
-	if id == "" || id == s.self.ID {
+func (s *Skipper) leadersLists() skipLists {
+	addr, id := s.State.Leader()
+	if id == "" || id == s.Self.ID {
 		return skipLists{}
 	}
 	leader := link.To(id, addr)
-	ctx, cancel := context.WithTimeout(s.tasks.Context(), s.electionTimeout+protocol.ReachTimeout)
+	ctx, cancel := context.WithTimeout(s.Tasks.Context(), s.ElectionTimeout+protocol.ReachTimeout)
 	defer cancel()
-	answer, err := s.call(ctx, leader, protocol.CallSkipLists, nil)
+	answer, err := s.Call(ctx, leader, protocol.CallSkipLists, nil)
 	if protocol.IsUnknownCall(err) {
 		return s.collectLists(s.votersOf(ctx, leader))
 	}
@@ -109,14 +109,14 @@ func (s *entrySkipper) leadersLists() skipLists {
 	return lists
 }
 
-// handleCall answers protocol.CallSkipLists.
-func (s *entrySkipper) handleCall() ([]byte, error) {
-	return json.Marshal(s.collectLists(s.members.Voters()))
+// HandleCall answers protocol.CallSkipLists.
+func (s *Skipper) HandleCall() ([]byte, error) {
+	return json.Marshal(s.collectLists(s.Members.Voters()))
 }
 
 // votersOf asks a leader of an earlier version for the voters. It returns nil if the leader does not answer.
-func (s *entrySkipper) votersOf(ctx context.Context, leader string) []raft.Server {
-	joiner := s.joiner
+func (s *Skipper) votersOf(ctx context.Context, leader string) []raft.Server {
+	joiner := s.Joiner
 	response, err := joiner.Send(ctx, leader, joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {
 		return nil

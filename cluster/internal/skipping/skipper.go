@@ -1,4 +1,4 @@
-package cluster
+package skipping
 
 import (
 	"fmt"
@@ -23,51 +23,34 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// This file lets a cluster go on without an entry that cannot be applied.
-//
-// An entry that makes the Machine panic or hang does so on every node, and again after every start. Operators can start the nodes
-// with Options.SkipEntries, which names the entry. All nodes must treat an entry alike, or their states differ. So a majority of
-// the voters decides:
-//
-//  1. Each node has a list of entries to skip: those that it has skipped, and those that it was told to skip and has not reached
-//     yet. The latter are kept in node.json, so that a later start need not name them again. The node's status contains the list.
-//  2. In each term, before it applies an entry, a node compares the lists of a majority of the voters, itself included. A healthy
-//     start does not wait for this: nothing is applied without a leader, and a leader needs a majority as well. A node that gets
-//     to know a list with an entry that its own does not have compares again. If too few of the voters in its own log
-//     answer, the leader collects the lists for it.
-//  3. An entry that a majority lists is skipped, even by a node that was not told to. An entry that cannot get a majority any
-//     more is applied, even by a node that was told to skip it. While the decision depends on voters that have not answered, a
-//     node waits in front of the entry.
-//  4. A node that has already treated an entry differently from a majority discards its state, and fetches the leader's.
-
 // skipRetryInterval is how long a node waits before it compares the lists again.
 const skipRetryInterval = 100 * time.Millisecond
 
-// skipMachine is what an entrySkipper reads of the state machine; see cluster.Machine.
-type skipMachine interface {
+// Machine is what an Skipper reads of the state machine; see cluster.Machine.
+type Machine interface {
 	Applied() (index, term uint64)
 	Skipped() []string
 }
 
-// entrySkipper decides which entries are skipped. The applier asks it before each entry.
-type entrySkipper struct {
-	self            protocol.Self
-	tasks           *tasks.Set
-	state           *raftstate.State
-	members         *roster.Members
-	peers           *roster.Peers
-	progress        *raftstate.Progress
-	dir             *datadir.Dir
-	joiner          *join.Client
-	call            protocol.CallFunc
-	log             *slog.Logger
-	electionTimeout time.Duration
+// Skipper decides which entries are skipped. The applier asks it before each entry.
+type Skipper struct {
+	Self            protocol.Self
+	Tasks           *tasks.Set
+	State           *raftstate.State
+	Members         *roster.Members
+	Peers           *roster.Peers
+	Progress        *raftstate.Progress
+	Dir             *datadir.Dir
+	Joiner          *join.Client
+	Call            protocol.CallFunc
+	Log             *slog.Logger
+	ElectionTimeout time.Duration
 
-	machine skipMachine
-	// discardState stops the node, and makes its next start fetch the leader's state.
-	discardState func(why string)
-	// standalone says that this node's list decides alone, because there are no other nodes; see cluster/salvage.go.
-	standalone bool
+	Machine Machine
+	// DiscardState stops the node, and makes its next start fetch the leader's state.
+	DiscardState func(why string)
+	// Standalone says that this node's list decides alone, because there are no other nodes; see cluster/salvage.go.
+	Standalone bool
 
 	comparedTerm atomic.Uint64 // the term of the last comparison, or 0 to make another one
 	awaitsVoters atomic.Bool   // a decision depends on voters that have not answered
@@ -79,13 +62,13 @@ type entrySkipper struct {
 	skipped, undecided []string
 }
 
-// skipAdvice is logged after an entry that could not be applied.
-const skipAdvice = "if this entry stops every node, and again after a start, the cluster can go on without it: start all nodes with " +
+// Advice is logged after an entry that could not be applied.
+const Advice = "if this entry stops every node, and again after a start, the cluster can go on without it: start all nodes with " +
 	"--skip-entry and the name of the entry, as it stands here"
 
-// skipEntriesOf returns the names in Options.SkipEntries that belong to a group, without its number. It returns an error if a name of any
+// EntriesOf returns the names in Options.SkipEntries that belong to a group, without its number. It returns an error if a name of any
 // group is malformed.
-func skipEntriesOf(number int, all []string) (names []string, err error) {
+func EntriesOf(number int, all []string) (names []string, err error) {
 	for _, name := range all {
 		group := 0
 		if before, rest, found := strings.Cut(name, "/"); found {
@@ -105,12 +88,12 @@ func skipEntriesOf(number int, all []string) (names []string, err error) {
 	return names, nil
 }
 
-// list returns this node's list of entries to skip. A caller that needs the applied index as well has to read that first:
+// List returns this node's list of entries to skip. A caller that needs the applied index as well has to read that first:
 // otherwise an entry that is skipped in between would seem to have been applied.
-func (s *entrySkipper) list() []string {
-	applied := s.progress.Index()
-	list := slices.Clone(s.machine.Skipped())
-	for _, name := range s.dir.Identity().SkipEntries {
+func (s *Skipper) List() []string {
+	applied := s.Progress.Index()
+	list := slices.Clone(s.Machine.Skipped())
+	for _, name := range s.Dir.Identity().SkipEntries {
 		if index, _ := entry.ParseName(name); index > applied && !slices.Contains(list, name) {
 			list = append(list, name)
 		}
@@ -118,11 +101,11 @@ func (s *entrySkipper) list() []string {
 	return list
 }
 
-// shouldSkip reports whether to skip an entry, whose checksum is right. It waits until that is decided, and returns an error if
+// ShouldSkip reports whether to skip an entry, whose checksum is right. It waits until that is decided, and returns an error if
 // the group stops before.
-func (s *entrySkipper) shouldSkip(l *raft.Log) (bool, error) {
-	if s.standalone {
-		return slices.Contains(s.list(), entry.Name(l.Index, l.Data)), nil
+func (s *Skipper) ShouldSkip(l *raft.Log) (bool, error) {
+	if s.Standalone {
+		return slices.Contains(s.List(), entry.Name(l.Index, l.Data)), nil
 	}
 	for {
 		if err := s.compare(); err != nil {
@@ -136,8 +119,8 @@ func (s *entrySkipper) shouldSkip(l *raft.Log) (bool, error) {
 			return skip, nil
 		}
 		s.warned.Do(func() {
-			s.log.Warn("some nodes were told to skip an entry, and too few to be a majority: this node waits in front of it. "+
-				"Start the others with the same --skip-entry", "entry", s.qualified(name))
+			s.Log.Warn("some nodes were told to skip an entry, and too few to be a majority: this node waits in front of it. "+
+				"Start the others with the same --skip-entry", "entry", s.Qualified(name))
 		})
 		if err := s.wait(); err != nil {
 			return false, err
@@ -147,34 +130,34 @@ func (s *entrySkipper) shouldSkip(l *raft.Log) (bool, error) {
 }
 
 // decision returns the result of the last comparison for an entry.
-func (s *entrySkipper) decision(name string) (skip, decided bool) {
+func (s *Skipper) decision(name string) (skip, decided bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Contains(s.skipped, name), !slices.Contains(s.undecided, name)
 }
 
 // wait waits for skipRetryInterval. It returns an error if the group stops.
-func (s *entrySkipper) wait() error {
+func (s *Skipper) wait() error {
 	select {
 	case <-time.After(skipRetryInterval):
 		return nil
-	case <-s.tasks.Done():
+	case <-s.Tasks.Done():
 		return proposal.ErrStopping
 	}
 }
 
 // compare compares the lists of the voters, unless that was done in this term. It waits for a majority.
-func (s *entrySkipper) compare() error {
-	if !s.state.AwaitRaft(s.tasks.Context()) {
+func (s *Skipper) compare() error {
+	if !s.State.AwaitRaft(s.Tasks.Context()) {
 		return proposal.ErrStopping
 	}
-	if s.comparedTerm.Load() == s.state.Raft().CurrentTerm() {
+	if s.comparedTerm.Load() == s.State.Raft().CurrentTerm() {
 		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		term := s.state.Raft().CurrentTerm()
+		term := s.State.Raft().CurrentTerm()
 		if s.comparedTerm.Load() == term {
 			return nil
 		}
@@ -194,7 +177,7 @@ func (s *entrySkipper) compare() error {
 
 // decide decides about every entry in the lists. It returns an error if this node has treated an entry differently from a majority. The
 // caller holds mu.
-func (s *entrySkipper) decide(lists skipLists) error {
+func (s *Skipper) decide(lists skipLists) error {
 	names := map[string]bool{}
 	for _, l := range lists.Answers {
 		for _, name := range l.Names {
@@ -203,8 +186,8 @@ func (s *entrySkipper) decide(lists skipLists) error {
 	}
 	s.skipped, s.undecided = nil, nil
 	s.awaitsVoters.Store(false)
-	here, _ := s.machine.Applied() // before the list, as for list
-	own := s.machine.Skipped()
+	here, _ := s.Machine.Applied() // before the list, as for list
+	own := s.Machine.Skipped()
 	majority := lists.Voters/2 + 1
 	for name := range names {
 		index, err := entry.ParseName(name)
@@ -242,27 +225,27 @@ func (s *entrySkipper) decide(lists skipLists) error {
 }
 
 // diverged ends this node, because its state is not that of the others.
-func (s *entrySkipper) diverged(name string) error {
+func (s *Skipper) diverged(name string) error {
 	what := "this node and a majority of the others have treated entry " + name + " differently: the state here is of no use"
-	s.discardState(what)
+	s.DiscardState(what)
 	return proposal.ErrStopping
 }
 
-// recheck has the lists compared again if the result may have changed. Housekeeping calls it every second.
-func (s *entrySkipper) recheck() {
+// Recheck has the lists compared again if the result may have changed. Housekeeping calls it every second.
+func (s *Skipper) Recheck() {
 	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
 		s.mu.Unlock()
 		s.comparedTerm.Store(0)
-		s.tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
+		s.Tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
 	}
 }
 
 // othersListMore reports whether a member's last status lists an entry that this node does not list. That may happen within a
 // term, when members are started again with --skip-entry.
-func (s *entrySkipper) othersListMore() bool {
-	own := s.list()
-	for _, member := range s.members.All() {
-		last, _ := s.peers.Last(string(member.ID))
+func (s *Skipper) othersListMore() bool {
+	own := s.List()
+	for _, member := range s.Members.All() {
+		last, _ := s.Peers.Last(string(member.ID))
 		for _, name := range last.Skipped {
 			if !slices.Contains(own, name) {
 				return true
@@ -272,13 +255,13 @@ func (s *entrySkipper) othersListMore() bool {
 	return false
 }
 
-// qualified returns the name of an entry in the form that Options.SkipEntries takes.
-func (s *entrySkipper) qualified(name string) string {
-	if s.self.Group == 0 {
+// Qualified returns the name of an entry in the form that Options.SkipEntries takes.
+func (s *Skipper) Qualified(name string) string {
+	if s.Self.Group == 0 {
 		return name
 	}
-	return strconv.Itoa(s.self.Group) + "/" + name
+	return strconv.Itoa(s.Self.Group) + "/" + name
 }
 
-// isWaitingForVoters reports whether the decision about an entry depends on voters that have not answered.
-func (s *entrySkipper) isWaitingForVoters() bool { return s.awaitsVoters.Load() }
+// IsWaitingForVoters reports whether the decision about an entry depends on voters that have not answered.
+func (s *Skipper) IsWaitingForVoters() bool { return s.awaitsVoters.Load() }

@@ -1,4 +1,4 @@
-package cluster
+package skipping
 
 import (
 	"testing"
@@ -28,9 +28,9 @@ func TestSkipDuringComparison(t *testing.T) {
 	t.Parallel()
 	const index = 3
 	name := entry.Name(index+1, []byte("abcd"))
-	skipper := &entrySkipper{
-		machine:      &skippingMachine{index: index, name: name},
-		discardState: func(why string) { t.Errorf("the node discards its state: %s", why) },
+	skipper := &Skipper{
+		Machine:      &skippingMachine{index: index, name: name},
+		DiscardState: func(why string) { t.Errorf("the node discards its state: %s", why) },
 	}
 	list := voterSkipList{Names: []string{name}, Applied: index}
 	if err := skipper.decide(skipLists{Voters: 3, Answers: []voterSkipList{list, list}}); err != nil {
