@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/guarded"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
@@ -53,8 +54,8 @@ type applier struct {
 	members     *roster.Members
 	proposer    *proposal.Proposer
 	skipper     *skipping.Skipper
-	snapshotter *snapshotter
-	space       *spaceMonitor
+	snapshotter *compaction.Snapshotter
+	space       *compaction.SpaceMonitor
 	reporter    *reporting.Reporter
 	loads       *reporting.Loads
 	log         *slog.Logger
@@ -141,7 +142,7 @@ func (a *applier) Apply(l *raft.Log) any {
 	a.slow.end()
 	a.onApply(l.Index, head.Timestamp)
 	now := time.Now()
-	a.snapshotter.noteApplyTime(now.Sub(began))
+	a.snapshotter.NoteApplyTime(now.Sub(began))
 	clear(a.items)
 	a.lastClock.Store(&proposal.Reading{Timestamp: head.Timestamp, At: now})
 	a.advance(l.Index, len(l.Data))
@@ -239,7 +240,7 @@ func (a *applier) fail(index uint64, name string, cause any, b *proposal.Batch) 
 func (a *applier) advance(index uint64, bytes int) {
 	a.progress.Advance(index)
 	a.tellCommits()
-	a.snapshotter.noteApplied(bytes)
+	a.snapshotter.NoteApplied(bytes)
 }
 
 // StoreConfiguration handles a committed change of the membership.
@@ -281,7 +282,7 @@ func (a *applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 		paced:     a.pacedUntilCancelled,
 		report:    a.loads.Writing,
 		fatal:     a.tasks.OnPanic,
-		completed: a.snapshotter.noteFrozen(),
+		completed: a.snapshotter.NoteFrozen(),
 	}, nil
 }
 
@@ -335,7 +336,7 @@ func (a *applier) unload() {
 	if !ok {
 		return
 	}
-	large := a.snapshotter.dataSize() >= collectFrom
+	large := a.snapshotter.DataSize() >= collectFrom
 	m.Unload()
 	if large { // by default the next collection would come when the heap has doubled
 		debug.FreeOSMemory()
@@ -348,7 +349,7 @@ func (a *applier) restored() {
 	if a.state.Runs() {
 		a.installed.Store(index)
 	}
-	a.snapshotter.noteRestored()
+	a.snapshotter.NoteRestored()
 	a.lastClock.Store(&proposal.Reading{Timestamp: a.machine.Clock(), At: time.Now()})
 	a.proposer.SnapshotRestored(index)
 	a.proposer.Requests().Restored(term)

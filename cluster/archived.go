@@ -25,7 +25,7 @@ func (n *Node) OpenSnapshot(ctx context.Context, number int) (io.ReadCloser, int
 	applied := g.progress.Index()
 	if g.stores.Snapshots.Newest().Index < applied {
 		// An error does not matter if the leader has sent a snapshot meanwhile.
-		if err := g.snapshotter.take(ctx); err != nil && g.stores.Snapshots.Newest().Index < applied {
+		if err := g.snapshotter.Take(ctx); err != nil && g.stores.Snapshots.Newest().Index < applied {
 			return nil, 0, fmt.Errorf("taking a snapshot: %w", err)
 		}
 	}

@@ -93,7 +93,7 @@ func TestLogWaitsForArchive(t *testing.T) {
 			}
 			return n.Status(0).First
 		}
-		if n.groups()[0].space.isShort() {
+		if n.groups()[0].space.IsShort() {
 			t.Skip("skipped: the disk is nearly full")
 		}
 		if first := firstAfterSnapshot(); first != 1 || archived.flushes.Load() == 0 {

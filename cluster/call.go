@@ -143,7 +143,7 @@ func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 		ClientAddr:     g.options.ClientAddr,
 		FeatureLevel:   level,
 		Skipped:        g.skipper.List(),
-		Space:          g.space.measure().Report(),
+		Space:          g.space.Measure().Report(),
 		SentinelPort:   uint64(g.options.SentinelPort),
 		AgreedTime:     g.node.clocks.AgreedTime(),
 		LogTime:        logTime,

@@ -62,7 +62,7 @@ func TestGroupsShareTheDisk(t *testing.T) {
 		n := c.nodes[0]
 		newTestGroup(t, 1, n).put(c, "k=v")
 		redistest.Eventually(t, "the groups to divide the spare space", func() bool {
-			a, b := n.groups()[0].space.measure(), n.groups()[1].space.measure()
+			a, b := n.groups()[0].space.Measure(), n.groups()[1].space.Measure()
 			return a.Spare() > 0 && 2*(a.Spare()+b.Spare())+a.Need()+b.Need() <= free
 		})
 		if sum := n.Disk(0).MaxLog + n.Disk(1).MaxLog; sum != maxLog {
@@ -70,7 +70,7 @@ func TestGroupsShareTheDisk(t *testing.T) {
 		}
 
 		n.snapshotTurn <- struct{}{} // as another group does
-		n.groups()[1].snapshotter.request()
+		n.groups()[1].snapshotter.Request()
 		for range 20 {
 			n.put("time=passes")
 		}

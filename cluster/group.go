@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
@@ -101,8 +102,8 @@ type group struct {
 	// The disk.
 	admission   *diskspace.Admission
 	appliedLog  *appliedLog
-	snapshotter *snapshotter
-	space       *spaceMonitor
+	snapshotter *compaction.Snapshotter
+	space       *compaction.SpaceMonitor
 	undo        *groupUndo
 	committed   *committed.Storage // the stores as other nodes' messages see them
 	branch      *branch.Guard
@@ -115,8 +116,8 @@ func (g *group) start() {
 	g.tasks.Spawn(g.watchLeadership)
 	g.tasks.Spawn(g.watchLeader)
 	g.tasks.Spawn(g.proposer.Run)
-	g.tasks.Spawn(g.snapshotter.run)
-	g.tasks.Spawn(g.space.run)
+	g.tasks.Spawn(g.snapshotter.Run)
+	g.tasks.Spawn(g.space.Run)
 	g.tasks.Spawn(func() { g.undo.Run(g.tasks.Context()) })
 	g.tasks.Spawn(g.newHousekeeping().run)
 	if !g.options.leaseClockStops {
@@ -143,7 +144,7 @@ func (g *group) watchLeadership() {
 				g.admission.Reset() // of an earlier leadership
 				g.state.BeginLeadership(proposal.BeginLeadership(g.node.clocks))
 				g.lease.Wake()
-				g.space.notify()
+				g.space.Notify()
 			}
 			g.proposer.Notify()
 		case <-g.tasks.Done():
@@ -205,8 +206,8 @@ func (g *group) stop() error {
 	g.proposer.Requests().SetAllUnknown()
 	g.state.SetDown()
 	g.tasks.Wait()
-	g.snapshotter.inProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
-	defer g.snapshotter.inProgress.Unlock()
+	g.snapshotter.InProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
+	defer g.snapshotter.InProgress.Unlock()
 	if !g.transport.Silenced() { // otherwise the disk may hang
 		g.undo.close()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -27,9 +28,9 @@ const (
 	// HistoryFile is the name of a file that each History has.
 	HistoryFile = undo.AppliedFile
 	// HistoryDelay is how long it takes, on a node that is not overloaded, until a History has an entry that was applied.
-	HistoryDelay = spaceInterval + 400*time.Millisecond
+	HistoryDelay = compaction.SpaceInterval + 400*time.Millisecond
 	// HistoryCurrentDelay is how far History.Current is behind the time in the log, at most, on such a node.
-	HistoryCurrentDelay = protocol.StatusInterval + spaceInterval + time.Second
+	HistoryCurrentDelay = protocol.StatusInterval + compaction.SpaceInterval + time.Second
 )
 
 // ReadHistory describes the History in dir.

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/internal/undo"
 	"github.com/redraftdb/redraft/cluster/periodic"
@@ -14,9 +15,9 @@ func TestHistoryDelay(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		n := newTestCluster(t, 1, nil).leader()
 		g := n.groups()[0]
-		for phase := 10 * time.Millisecond; phase < spaceInterval; phase += 50 * time.Millisecond {
-			time.Sleep(periodic.UntilNextMultiple(spaceInterval) + phase)
-			g.space.notify()
+		for phase := 10 * time.Millisecond; phase < compaction.SpaceInterval; phase += 50 * time.Millisecond {
+			time.Sleep(periodic.UntilNextMultiple(compaction.SpaceInterval) + phase)
+			g.space.Notify()
 			time.Sleep(time.Millisecond)
 			n.put("a=1")
 			applied := n.Status(0).Applied

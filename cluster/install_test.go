@@ -25,14 +25,14 @@ func (n *testNode) compact() error {
 		return err
 	}
 	g := n.groups()[0]
-	g.snapshotter.inProgress.Lock()
-	defer g.snapshotter.inProgress.Unlock()
+	g.snapshotter.InProgress.Lock()
+	defer g.snapshotter.InProgress.Unlock()
 	first, err := g.stores.Log.FirstIndex()
 	if err != nil {
 		return err
 	}
 	last, err := g.stores.Log.LastIndex()
-	if to := min(last-min(last, trailingEntries), g.snapshotter.lastSnapshotIndex()); err == nil && first <= to {
+	if to := min(last-min(last, trailingEntries), g.snapshotter.LastSnapshotIndex()); err == nil && first <= to {
 		err = g.stores.Log.DeleteRange(first, to)
 	}
 	return err

@@ -88,8 +88,8 @@ func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced fu
 	if err != nil {
 		return err
 	}
-	g.snapshotter.inProgress.Lock()
-	defer g.snapshotter.inProgress.Unlock()
+	g.snapshotter.InProgress.Lock()
+	defer g.snapshotter.InProgress.Unlock()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (n *Node) TakeSnapshot(ctx context.Context, number int) error {
 	if err != nil {
 		return err
 	}
-	return g.snapshotter.take(ctx)
+	return g.snapshotter.Take(ctx)
 }
 
 // TakeSnapshotUnless is TakeSnapshot, but it stops writing and returns an error once cancelled is set. The last snapshot and the log then
@@ -115,5 +115,5 @@ func (n *Node) TakeSnapshotUnless(ctx context.Context, number int, cancelled *at
 	if err != nil {
 		return err
 	}
-	return g.snapshotter.takeUnless(ctx, cancelled)
+	return g.snapshotter.TakeUnless(ctx, cancelled)
 }

@@ -42,8 +42,8 @@ func (n *Node) Disk(number int) DiskStatus {
 	if err != nil {
 		return DiskStatus{}
 	}
-	u := g.space.lastUsage()
-	status := DiskStatus{Free: u.Free, Reserved: u.Reserved(), Total: u.Total, MaxLog: g.snapshotter.maxLog(),
+	u := g.space.LastUsage()
+	status := DiskStatus{Free: u.Free, Reserved: u.Reserved(), Total: u.Total, MaxLog: g.snapshotter.MaxLog(),
 		Refuses: g.admission.Refuses()}
 	if l := g.admission.Limits(); l != nil {
 		status.Short = l.Short
@@ -64,7 +64,7 @@ func (n *Node) DisksFull(number int) bool {
 func (n *Node) LimitLog(bytes int64) {
 	n.maxLog.Store(bytes)
 	for _, g := range n.groups() {
-		g.space.notify()
+		g.space.Notify()
 	}
 }
 
@@ -99,7 +99,7 @@ func (n *Node) groupsBeside(number int) (count, need int64) {
 	for _, other := range n.groups() {
 		if other.number != number {
 			count++
-			need += other.space.lastUsage().Need()
+			need += other.space.LastUsage().Need()
 		}
 	}
 	return count, need

@@ -89,7 +89,7 @@ func (g *group) logOptions() storage.Options {
 	o.Leads = g.state.LeadsOthers
 	o.NewestSnapshot = g.stores.Snapshots.Newest
 	o.Stored = g.options.OnLogWrite
-	o.SegmentBytes, o.Grown = g.space.segmentBytes, g.space.notify
+	o.SegmentBytes, o.Grown = g.space.SegmentBytes, g.space.Notify
 	o.WrapLog = g.options.wrapLog
 	return o
 }
@@ -100,9 +100,9 @@ func (g *group) snapshotOptions() snapshots.Options {
 		Log:           g.log,
 		Verify:        g.loads.Verify,
 		OnNewest:      g.snapshotCompleted,
-		Replace:       g.snapshotter.request,
-		HasSpace:      g.space.allowsSnapshot,
-		SpaceShort:    g.space.isShort,
+		Replace:       g.snapshotter.Request,
+		HasSpace:      g.space.AllowsSnapshot,
+		SpaceShort:    g.space.IsShort,
 		BugUseDamaged: seeded.Bug == seeded.DamagedSnapshot,
 		BugKeepFailed: seeded.Bug == seeded.FullDisks,
 	}

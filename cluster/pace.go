@@ -61,14 +61,14 @@ func (a *applier) paced(w io.Writer) io.Writer {
 // snapshot urgently.
 func (a *applier) yieldsToWrites() bool {
 	last := a.lastClock.Load()
-	return last != nil && time.Since(last.At) < busyWithin && !a.space.isShort()
+	return last != nil && time.Since(last.At) < busyWithin && !a.space.IsShort()
 }
 
 var errSnapshotCancelled = errors.New("the snapshot was cancelled")
 
 // pacedUntilCancelled is paced for the snapshot that is being taken.
 func (a *applier) pacedUntilCancelled(w io.Writer) io.Writer {
-	if cancelled := a.snapshotter.cancelFlag(); cancelled != nil {
+	if cancelled := a.snapshotter.CancelFlag(); cancelled != nil {
 		w = cancellableWriter{w, cancelled}
 	}
 	return a.paced(w)

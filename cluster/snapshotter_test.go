@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -100,7 +101,7 @@ func TestSnapshotRetryOnShortDisk(t *testing.T) {
 
 		before = failures()
 		disk.now.Store(16 << 20)
-		time.Sleep(maxSnapshotRetryDelay / 2)
+		time.Sleep(compaction.MaxSnapshotRetryDelay / 2)
 		if attempts := failures() - before; attempts != 1 {
 			t.Errorf("%d attempts since the disk got short, want 1", attempts)
 		}

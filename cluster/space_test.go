@@ -19,6 +19,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -264,7 +265,7 @@ func TestShortLeaderRequestsStatus(t *testing.T) {
 		disks[leader].now.Store(1 << 19)
 		before, began := disks[follower].statCalls.Load(), time.Now()
 		for range 100 {
-			space.notify()
+			space.Notify()
 			time.Sleep(5 * time.Millisecond)
 		}
 		// Without these requests, the follower's disk is measured twice a second: once for the leader, and once for the follower
@@ -323,8 +324,8 @@ func TestPartialSnapshot(t *testing.T) {
 		g := n.groups()[0]
 		defer g.writeSnapshot(t, g.stores.Snapshots.Newest().Size)()
 		disks[n].now.Store(4 << 20)
-		g.space.measure()
-		if g.space.snapshotPays() {
+		g.space.Measure()
+		if g.space.SnapshotPays() {
 			t.Error("the node wants another snapshot while one is being written")
 		}
 	})
@@ -382,27 +383,27 @@ func TestSnapshotMakesRoom(t *testing.T) {
 		n.machine.disableHistory() // with a history, the snapshot would contain each value twice
 		n.put("key=" + strings.Repeat("x", 300<<10))
 		g := n.groups()[0]
-		segment, expected := g.space.segmentBytes(), g.snapshotter.expectedSize()
+		segment, expected := g.space.SegmentBytes(), g.snapshotter.ExpectedSize()
 		for _, test := range []struct {
 			free, written int64
 			want          bool
 		}{
 			{segment + 1, 0, true},
-			{expected + minFree + 1, 0, true},
-			{expected + minFree, 0, false},
-			{expected/2 + minFree + 1, expected - expected/2, true},
+			{expected + compaction.MinFree + 1, 0, true},
+			{expected + compaction.MinFree, 0, false},
+			{expected/2 + compaction.MinFree + 1, expected - expected/2, true},
 			{segment, expected, false},
 			{segment + 1, expected, true},
 		} {
 			disks[n].now.Store(test.free)
 			cancel := g.writeSnapshot(t, test.written)
-			if got := g.space.allowsSnapshot(); got != test.want {
+			if got := g.space.AllowsSnapshot(); got != test.want {
 				t.Errorf("allowsSnapshot with %d bytes free, %d of %d expected bytes written, and segments of %d bytes: %v, want %v",
 					test.free, test.written, expected, segment, got, test.want)
 			}
 			cancel()
 		}
-		disks[n].now.Store(expected + minFree + 1)
+		disks[n].now.Store(expected + compaction.MinFree + 1)
 		if err := n.TakeSnapshot(testContext(t), 0); err != nil {
 			t.Error(err)
 		}

@@ -112,7 +112,7 @@ func (n *Node) Status(number int) Status {
 		Applied:       g.progress.Index(),
 		QueueBytes:    g.proposer.QueuedBytes(),
 	}
-	s.SinceEntries, s.SinceBytes = g.snapshotter.sinceLast()
+	s.SinceEntries, s.SinceBytes = g.snapshotter.SinceLast()
 	s.Last, s.LastTerm = g.stores.LastEntry(g.state.Raft())
 	s.LeaderAddr, s.LeaderID = g.state.Leader()
 	s.First, _ = g.stores.Log.FirstIndex()
@@ -157,14 +157,14 @@ func (g *group) fillSnapshotStatus(s *Status) {
 	s.SnapshotBytes = last.Size
 	s.SnapshotAt = last.Completed
 	s.SnapshotTook = -1
-	h := g.snapshotter.attempts()
-	if h.running > 0 {
-		s.SnapshotBegan = h.began
+	h := g.snapshotter.Attempts()
+	if h.Running > 0 {
+		s.SnapshotBegan = h.Began
 	}
-	if h.tried {
-		s.SnapshotFailed, s.SnapshotTook = h.failed, h.took
+	if h.Tried {
+		s.SnapshotFailed, s.SnapshotTook = h.Failed, h.Took
 	}
-	s.Snapshots, s.SnapshotFailures = h.count, h.failures
+	s.Snapshots, s.SnapshotFailures = h.Count, h.Failures
 }
 
 // LogBytes returns the size of the files of a group's log. It may be more than the log holds, because some log stores create

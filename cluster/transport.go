@@ -54,7 +54,7 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Log:                g.stores.Log,
 		Snapshots:          g.stores.Snapshots,
 		CommitIndex:        g.state.CommitIndex,
-		SnapshotLock:       &g.snapshotter.inProgress,
+		SnapshotLock:       &g.snapshotter.InProgress,
 		BugInstallLate:     seeded.Bug == seeded.LateSnapshot,
 		BugIgnoreChecksums: seeded.Bug == seeded.DamagedLog,
 	})

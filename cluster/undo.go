@@ -10,6 +10,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
@@ -50,7 +51,7 @@ type groupUndo struct {
 	leaderTime *raftstate.LeaderTime
 	dir        *datadir.Dir
 	reporter   *reporting.Reporter
-	space      *spaceMonitor
+	space      *compaction.SpaceMonitor
 	log        *slog.Logger
 	appliedLog *appliedLog
 
@@ -59,7 +60,7 @@ type groupUndo struct {
 
 // checkSpace returns an error if the disk has no space for copies of entries.
 func (u *groupUndo) checkSpace() error {
-	if u.space.isShortNow() {
+	if u.space.IsShortNow() {
 		return errors.New("the disk is short of space")
 	}
 	return nil
@@ -90,9 +91,9 @@ func (u *groupUndo) snapshotCompleted() {
 	}
 }
 
-// tick is called by the spaceMonitor, at least once in spaceInterval. disk is the size of the disk.
+// tick is called by the compaction.SpaceMonitor, at least once in compaction.SpaceInterval. disk is the size of the disk.
 func (u *groupUndo) tick(now time.Time, disk int64) {
-	if now.Sub(u.lastTick) < spaceInterval/4 {
+	if now.Sub(u.lastTick) < compaction.SpaceInterval/4 {
 		return
 	}
 	u.lastTick = now

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -21,7 +22,7 @@ func testLaggingHistoryIsNotCurrent(t *simtest.T) {
 	follower.machine.applying.Lock()
 	c.put("a=1")
 	written := time.Now()
-	time.Sleep(5 * spaceInterval)
+	time.Sleep(5 * compaction.SpaceInterval)
 	if isCurrentAt(follower, written) {
 		t.Error("the follower's stores count as current without the write")
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
@@ -46,7 +47,7 @@ func newGroup(base groupBase) *group {
 	}
 	g.progress = raftstate.NewProgress(g.tasks.Done())
 	leads := func() bool { return g.state.Leadership() != nil }
-	g.admission = diskspace.NewAdmission(leads, g.options.NeedsSpace, func() { g.space.notify() })
+	g.admission = diskspace.NewAdmission(leads, g.options.NeedsSpace, func() { g.space.Notify() })
 	g.wireRoster()
 	g.wireClaims()
 	g.wireReports()
@@ -192,7 +193,7 @@ func (g *group) wireReports() {
 		OnReceive:            g.options.OnReceive,
 		SavedKeys:            g.options.SavedKeys,
 		VerifySnapshot:       g.options.VerifySnapshot,
-		AppliedSinceSnapshot: func() (uint64, int64) { return g.snapshotter.sinceLast() },
+		AppliedSinceSnapshot: func() (uint64, int64) { return g.snapshotter.SinceLast() },
 	}
 }
 
@@ -223,42 +224,42 @@ func (g *group) wireCompaction() {
 	if m, ok := g.machine.(interface{ UploadedBytes() int64 }); ok {
 		uploadedBytes = m.UploadedBytes
 	}
-	snapshots := snapshotterConfig{
-		tasks:         g.tasks,
-		state:         g.state,
-		stores:        g.stores,
-		progress:      g.progress,
-		log:           g.log,
-		maxEntries:    g.options.SnapshotEntries,
-		maxBytes:      g.options.SnapshotBytes,
-		logLimit:      n.logLimit,
-		keepLog:       n.trailing.Load,
-		turn:          n.snapshotTurn,
-		dataBytes:     g.options.DataBytes,
-		uploadedBytes: uploadedBytes,
-		archive:       func() archiveCopier { return g.options.Archive }, // a data group gets it in openArchive
-		sending:       func() bool { return g.transport.Sending() },
-		proposeEmpty:  g.proposeEmpty,
-		onTaken:       g.loads.Taken,
-		onCompact:     func(last uint64) { g.branch.Compacting(last) },
+	snapshots := compaction.SnapshotterConfig{
+		Tasks:         g.tasks,
+		State:         g.state,
+		Stores:        g.stores,
+		Progress:      g.progress,
+		Log:           g.log,
+		MaxEntries:    g.options.SnapshotEntries,
+		MaxBytes:      g.options.SnapshotBytes,
+		LogLimit:      n.logLimit,
+		KeepLog:       n.trailing.Load,
+		Turn:          n.snapshotTurn,
+		DataBytes:     g.options.DataBytes,
+		UploadedBytes: uploadedBytes,
+		Archive:       func() compaction.Archive { return g.options.Archive }, // a data group gets it in openArchive
+		Sending:       func() bool { return g.transport.Sending() },
+		ProposeEmpty:  g.proposeEmpty,
+		OnTaken:       g.loads.Taken,
+		OnCompact:     func(last uint64) { g.branch.Compacting(last) },
 	}
-	space := spaceConfig{
-		self:               g.self,
-		tasks:              g.tasks,
-		state:              g.state,
-		stores:             g.stores,
-		members:            g.members,
-		peers:              g.peers,
-		names:              g.names,
-		admission:          g.admission,
-		log:                g.log,
-		undo:               n.undo,
-		diskSpace:          func() (free, total int64, err error) { return g.options.Disk.Space(n.dir.Path()) },
-		otherGroups:        func() (count, need int64) { return n.groupsBeside(g.number) },
-		transferLeadership: func(ctx context.Context, id string) error { return g.changes.transfer(ctx, id) },
-		onCheck:            func(now time.Time, total int64) { g.undo.tick(now, total) },
+	space := compaction.SpaceConfig{
+		Self:               g.self,
+		Tasks:              g.tasks,
+		State:              g.state,
+		Stores:             g.stores,
+		Members:            g.members,
+		Peers:              g.peers,
+		Names:              g.names,
+		Admission:          g.admission,
+		Log:                g.log,
+		Undo:               n.undo,
+		DiskSpace:          func() (free, total int64, err error) { return g.options.Disk.Space(n.dir.Path()) },
+		OtherGroups:        func() (count, need int64) { return n.groupsBeside(g.number) },
+		TransferLeadership: func(ctx context.Context, id string) error { return g.changes.transfer(ctx, id) },
+		OnCheck:            func(now time.Time, total int64) { g.undo.tick(now, total) },
 	}
-	g.snapshotter, g.space = newSnapshotter(snapshots, space)
+	g.snapshotter, g.space = compaction.New(snapshots, space)
 }
 
 // wireProposer creates the component that turns proposals into entries.
@@ -495,7 +496,7 @@ func (g *group) newHousekeeping() *housekeeping {
 		fatal:       g.fatal,
 		eachRound: func(now time.Time) {
 			g.proposer.Expire(now)
-			g.snapshotter.notifyIfDue()
+			g.snapshotter.NotifyIfDue()
 			g.members.Save(g.tasks.SpawnChild)
 			g.transport.CloseStuckPipelines()
 			g.judge.noteLeader()

@@ -375,6 +375,9 @@ func clusterImports() map[string][]string {
 			"cluster/internal/tasks", "cluster/proposal"},
 		"cluster/internal/skipping": {"cluster/datadir", "cluster/entry", "cluster/internal/protocol", "cluster/internal/raftstate",
 			"cluster/internal/roster", "cluster/internal/tasks", "cluster/join", "cluster/link", "cluster/proposal"},
+		"cluster/internal/compaction": {"cluster/diskspace", "cluster/internal/protocol", "cluster/internal/raftstate",
+			"cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/internal/undo", "cluster/periodic",
+			"cluster/storage", "cluster/storage/snapshots"},
 	}
 }
 

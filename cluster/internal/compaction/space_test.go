@@ -1,4 +1,4 @@
-package cluster
+package compaction
 
 import (
 	"bytes"
@@ -24,15 +24,15 @@ func TestReportOfFormerLeader(t *testing.T) {
 	zero := func() int64 { return 0 }
 	for _, leads := range []bool{false, true} {
 		var log bytes.Buffer
-		_, s := newSnapshotter(snapshotterConfig{stores: stores, logLimit: zero, keepLog: zero}, spaceConfig{
-			stores:      stores,
-			admission:   diskspace.NewAdmission(nil, nil, nil),
-			log:         slog.New(slog.NewTextHandler(&log, nil)),
-			diskSpace:   func() (free, total int64, err error) { return 0, 0, nil },
-			otherGroups: func() (count, need int64) { return 0, 0 },
+		_, s := New(SnapshotterConfig{Stores: stores, LogLimit: zero, KeepLog: zero}, SpaceConfig{
+			Stores:      stores,
+			Admission:   diskspace.NewAdmission(nil, nil, nil),
+			Log:         slog.New(slog.NewTextHandler(&log, nil)),
+			DiskSpace:   func() (free, total int64, err error) { return 0, 0, nil },
+			OtherGroups: func() (count, need int64) { return 0, 0 },
 		})
 		if leads {
-			s.admission.Update(time.Now(), nil, 1, 0, 0)
+			s.Admission.Update(time.Now(), nil, 1, 0, 0)
 		}
 		f := &diskspace.Usage{Free: 1 << 40}
 		s.usage.Store(f)

@@ -1,4 +1,4 @@
-package cluster
+package compaction
 
 import (
 	"log/slog"
@@ -13,10 +13,10 @@ type spaceStages struct {
 }
 
 // logStages logs which stages have begun or ended.
-func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
-	log := s.log.With("free", u.Free, "reserved", u.Reserved(), "total", u.Total)
+func (s *SpaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
+	log := s.Log.With("free", u.Free, "reserved", u.Reserved(), "total", u.Total)
 	s.logSmallDisk(now, u, log)
-	began, ended := s.stages.earlySnapshots.Change(s.isShort(), now)
+	began, ended := s.stages.earlySnapshots.Change(s.IsShort(), now)
 	switch {
 	case began:
 		log.Warn("the disk has little space left: snapshots are taken early, and only the newest is kept. " +
@@ -33,18 +33,18 @@ func (s *spaceMonitor) logStages(now time.Time, u *diskspace.Usage) {
 	case ended:
 		log.Info("the disk has enough space again: the log is kept as usual")
 	}
-	began, ended = s.stages.refusing.Change(s.admission.Refuses(), now)
+	began, ended = s.stages.refusing.Change(s.Admission.Refuses(), now)
 	switch {
 	case began:
 		log.Error("disks are nearly full: writes that need space are refused until there is some. Delete data, or "+
-			"give these nodes larger disks", "nodes", s.names.List(s.admission.Limits().Short))
-	case ended && s.admission.Limits() != nil: // otherwise another node leads, and its log says so
+			"give these nodes larger disks", "nodes", s.Names.List(s.Admission.Limits().Short))
+	case ended && s.Admission.Limits() != nil: // otherwise another node leads, and its log says so
 		log.Info("there is space on the disks again: writes are accepted")
 	}
 }
 
 // logSmallDisk logs that the disk is too small for the data, or no longer is.
-func (s *spaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog.Logger) {
+func (s *SpaceMonitor) logSmallDisk(now time.Time, u *diskspace.Usage, log *slog.Logger) {
 	if u.Total == 0 {
 		return // unknown
 	}

@@ -1,4 +1,4 @@
-package cluster
+package compaction
 
 import (
 	"cmp"
@@ -14,23 +14,23 @@ import (
 const aloneLimit = 5 * time.Second
 
 // updateLimits calculates how much this node may propose, if it leads.
-func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
-	l := s.state.Leadership()
+func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
+	l := s.State.Leadership()
 	if l == nil {
-		s.admission.Reset()
+		s.Admission.Reset()
 		return
 	}
-	if s.admission.HasWaiting() || own.Spare() <= 0 { // what fills this disk may fill the others' too
-		s.peers.RequestAll()
+	if s.Admission.HasWaiting() || own.Spare() <= 0 { // what fills this disk may fill the others' too
+		s.Peers.RequestAll()
 	}
-	proposed, voters := s.admission.ProposedBytes(), s.members.Voters()
+	proposed, voters := s.Admission.ProposedBytes(), s.Members.Voters()
 	reported := make([]diskspace.Voter, 0, len(voters))
 	for _, v := range voters {
-		if v.ID == s.self.RaftID() {
-			reported = append(reported, diskspace.Voter{ID: s.self.ID, Spare: proposed + own.Spare(), SpareForDeletes: proposed + own.SpareForDeletes()})
+		if v.ID == s.Self.RaftID() {
+			reported = append(reported, diskspace.Voter{ID: s.Self.ID, Spare: proposed + own.Spare(), SpareForDeletes: proposed + own.SpareForDeletes()})
 			continue
 		}
-		status, ok := s.peers.Last(string(v.ID))
+		status, ok := s.Peers.Last(string(v.ID))
 		switch {
 		case !ok || now.Sub(status.RequestedAt) > roster.MaxStatusAge || status.RequestedAt.Before(l.ElectedAt()):
 			// It does not answer, or it last did before this node was elected: another leader may have sent it entries since.
@@ -41,14 +41,14 @@ func (s *spaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 				SpareForDeletes: status.ProposedBytes + status.Space.SpareForDeletes})
 		}
 	}
-	limits := s.admission.Update(now, reported, len(voters), proposed, own.Segment/2)
+	limits := s.Admission.Update(now, reported, len(voters), proposed, own.Segment/2)
 	s.transferIfAlone(now, reported, own.Spare() <= 0 && limits.Spare-proposed > 4*own.Segment)
 }
 
 // transferIfAlone transfers the leadership to the voter with the most space when this node's disk has been short for a while, and
 // the disks of a majority have not. If the leader's disk got full, the others would be without a leader for a moment. alone says
 // whether only this node's disk is short now.
-func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter, alone bool) {
+func (s *SpaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter, alone bool) {
 	if !alone {
 		s.aloneSince = time.Time{}
 		return
@@ -61,10 +61,10 @@ func (s *spaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter
 	}
 	s.aloneSince = now
 	best := slices.MaxFunc(reported, func(a, b diskspace.Voter) int { return cmp.Compare(a.Spare, b.Spare) })
-	s.tasks.Spawn(func() {
-		s.log.Warn("this node's disk is nearly full: it transfers its leadership", "to", s.names.OfID(best.ID))
-		if err := s.transferLeadership(s.tasks.Context(), best.ID); err != nil {
-			s.log.Warn("the leadership could not be transferred", "error", err)
+	s.Tasks.Spawn(func() {
+		s.Log.Warn("this node's disk is nearly full: it transfers its leadership", "to", s.Names.OfID(best.ID))
+		if err := s.TransferLeadership(s.Tasks.Context(), best.ID); err != nil {
+			s.Log.Warn("the leadership could not be transferred", "error", err)
 		}
 	})
 }

@@ -1,0 +1,166 @@
+package compaction
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/redraftdb/redraft/cluster/internal/seeded"
+)
+
+// With LimitLog, a snapshot is taken when three eighths of the limit were written since the last one, and three eighths of the
+// log stay behind it. The rest is for the segments at both ends, which are only partly in use.
+const (
+	logShare  = 3
+	logShares = 8
+)
+
+// snapshotBytes returns how many bytes of the log may be written before the next snapshot.
+func (s *Snapshotter) snapshotBytes() int64 {
+	if limit := s.LogLimit(); limit > 0 {
+		return min(s.MaxBytes, limit/logShares*logShare)
+	}
+	// The parts of unfinished uploads do not count: a snapshot would only write them again.
+	if s.UploadedBytes != nil {
+		return s.MaxBytes + s.UploadedBytes()
+	}
+	return s.MaxBytes
+}
+
+// trailingTarget returns how many bytes of the log are to stay behind a snapshot: what KeepLog has set, or twice what it would
+// cost to send the snapshot, within the log's limit.
+func (s *Snapshotter) trailingTarget() int64 {
+	keep := max(s.KeepLog(), 2*s.Stores.Snapshots.Newest().Size)
+	if limit := s.LogLimit(); limit > 0 {
+		keep = min(keep, limit/logShares*logShare)
+	}
+	return keep
+}
+
+// trailingBytes returns how many bytes of the log stay behind a snapshot. When space is short it is less than trailingTarget: a
+// quarter of what would be free beyond the reserve without any log.
+func (s *Snapshotter) trailingBytes() int64 {
+	target, spare := s.trailingTarget(), s.space.LastUsage().Spare()
+	if spare/2 >= target {
+		return target // there is plenty of space: avoid Size, which reads the log's directory
+	}
+	return min(target, max(0, (2*spare+s.Stores.Log.Size())/4))
+}
+
+// MaxLog returns about how large the log gets.
+func (s *Snapshotter) MaxLog() int64 {
+	if limit := s.LogLimit(); limit > 0 {
+		return limit
+	}
+	return s.snapshotBytes() + s.trailingTarget()
+}
+
+// bytesLeft returns how many bytes the next snapshot will take, without those that were written already if one is being taken.
+func (s *Snapshotter) bytesLeft() int64 {
+	return max(0, s.ExpectedSize()-s.Stores.Snapshots.Written())
+}
+
+// ExpectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because they
+// grow while it is written. The data may have grown by more than the log since the last snapshot: COPY is a short command that
+// adds much.
+func (s *Snapshotter) ExpectedSize() int64 {
+	const least = 64 << 10
+	size := s.Stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
+	if s.DataBytes != nil {
+		data := s.DataSize()
+		size = min(data, max(size, s.Stores.Snapshots.Newest().Size+data-s.sinceSnapshot.data.Load()))
+	}
+	return size + size/8 + least
+}
+
+// LastSnapshotIndex returns the index of the snapshot that Raft uses, or 0 if there is none. That may be an older one than the
+// newest on disk, if the newest could not be loaded.
+func (s *Snapshotter) LastSnapshotIndex() uint64 {
+	index, _ := strconv.ParseUint(s.State.Raft().Stats()["last_snapshot_index"], 10, 64) // always a number
+	return index
+}
+
+// compact removes the entries from the front of the log that the snapshot covers and that are not kept for other nodes. The
+// library could do it too, but it counts entries instead of bytes.
+//
+// The caller holds InProgress. Otherwise Raft could install a snapshot meanwhile, which changes the log.
+func (s *Snapshotter) compact() {
+	snapshot := s.LastSnapshotIndex()
+	first, err := s.Stores.Log.FirstIndex()
+	if err != nil || first == 0 || first > snapshot {
+		return
+	}
+	from, err := s.firstToKeep(snapshot)
+	if err == nil {
+		from, err = s.keepForArchive(from, snapshot)
+	}
+	if err != nil || from <= first {
+		return
+	}
+	s.OnCompact(from - 1)
+	s.Log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
+	_ = s.Stores.Log.DeleteRange(first, from-1)                 // an error ends the node
+}
+
+// firstToKeep returns the index of the first entry that stays in the log.
+func (s *Snapshotter) firstToKeep(snapshot uint64) (uint64, error) {
+	if seeded.Bug == seeded.FullDisks {
+		const entries = 1024
+		last, err := s.Stores.Log.LastIndex()
+		return min(snapshot, last-min(last, entries)) + 1, err
+	}
+	// Less than a segment is kept only if that was asked for, not because space is short: it frees no space.
+	if wanted := s.trailingTarget(); wanted < s.space.SegmentBytes() {
+		return s.Stores.Log.FirstEntryToKeep(wanted, snapshot)
+	}
+	return s.Stores.Log.FirstToKeep(s.trailingBytes(), snapshot)
+}
+
+// compactIfIdle calls compact, unless a snapshot is being taken or installed. A snapshot compacts the log at its end anyway.
+func (s *Snapshotter) compactIfIdle() {
+	if s.InProgress.TryLock() {
+		defer s.InProgress.Unlock()
+		s.compact()
+	}
+}
+
+// Archive is what the compaction needs to know of an archive; see cluster.Archive.
+type Archive interface {
+	Archived() uint64
+	Flush(ctx context.Context)
+}
+
+const (
+	// maxArchiveBacklog is by how many bytes the log may grow for an archive that lags.
+	maxArchiveBacklog = 1 << 30
+	// archiveWait is how long the compaction after a snapshot waits for the archive.
+	archiveWait = time.Second
+)
+
+// awaitArchive lets the archive copy the entries that a new snapshot covers. Otherwise a log with a small limit could lose entries
+// between two runs of a healthy archive. The caller holds InProgress, and compacts the log next.
+func (s *Snapshotter) awaitArchive() {
+	if a := s.Archive(); a != nil && a.Archived() < s.Stores.Snapshots.Newest().Index {
+		ctx, cancel := context.WithTimeout(s.Tasks.Context(), archiveWait)
+		defer cancel()
+		a.Flush(ctx)
+	}
+}
+
+// keepForArchive returns the first entry that stays in the log. from is the first one that would stay without an archive. Entries that are
+// not archived yet stay too, up to the smallest of three limits: maxArchiveBacklog, a quarter of the spare space, and the limit of the log.
+func (s *Snapshotter) keepForArchive(from, snapshot uint64) (uint64, error) {
+	if s.Archive() == nil {
+		return from, nil
+	}
+	needed := s.Archive().Archived() + 1
+	if needed >= from || s.space.IsShort() {
+		return from, nil
+	}
+	bytes := s.trailingBytes() + min(maxArchiveBacklog, s.space.LastUsage().Spare()/4)
+	if limit := s.LogLimit(); limit > 0 {
+		bytes = min(bytes, limit/logShares*logShare)
+	}
+	oldest, err := s.Stores.Log.FirstToKeep(bytes, snapshot)
+	return min(from, max(needed, oldest)), err
+}
