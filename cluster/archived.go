@@ -9,6 +9,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/archive"
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/apply"
 )
 
 // This file has what backups and the archive need: the newest snapshot, the entries that were applied, and a way to apply
@@ -81,7 +82,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (l
 	case archive.NoOp:
 		return false, nil
 	case archive.Membership:
-		advanceMachine(m, e.Index, e.Term)
+		apply.AdvanceMachine(m, e.Index, e.Term)
 		return false, nil
 	}
 	head, items, err := entry.Decode(e.Data, nil)
@@ -94,7 +95,7 @@ func ApplyArchived(m Machine, e archive.Entry, skipped []string, until int64) (l
 			err = fmt.Errorf("entry %s cannot be applied: %v", name, cause)
 		}
 	}()
-	items, _ = prepareEntry(m, &head, e.Term, items)
+	items, _ = apply.PrepareEntry(m, &head, e.Term, items)
 	switch {
 	case head.Timestamp > until:
 		return true, nil

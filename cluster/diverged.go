@@ -36,7 +36,7 @@ func (g *group) newBranchGuard() *branch.Guard {
 func (g *group) stopAsDiverged(why error) {
 	n := g.node
 	g.gate.Close()
-	g.applier.stop()
+	g.applier.Stop()
 	reason := fmt.Sprintf("in group %d, %v", g.number, why)
 	if err := n.options.Disk.WriteFile(n.divergedPath(), []byte(reason)); err != nil {
 		n.log.Warn("this node cannot record why it stops, so the leader may overwrite its data at the next start", "error", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
@@ -86,7 +87,7 @@ type group struct {
 
 	// Writes and reads.
 	proposer *proposal.Proposer
-	applier  *applier
+	applier  *apply.Applier
 	skipper  *skipping.Skipper
 	progress *raftstate.Progress
 	reads    *reads
@@ -172,7 +173,7 @@ func (g *group) clockLag() int64 {
 			return max(0, now-g.machine.Clock())
 		}
 	}
-	last := g.applier.lastClock.Load()
+	last := g.applier.LastClock.Load()
 	if told := g.leaderTime.Last(); told != nil && (last == nil || told.Timestamp > last.Timestamp) {
 		return max(0, told.Now()-g.machine.Clock())
 	}

@@ -96,7 +96,7 @@ func (n *Node) BetweenSnapshots(ctx context.Context, number int, f func(paced fu
 	if g.tasks.Stopping() {
 		return protocol.ErrNoGroup
 	}
-	return f(g.applier.paced)
+	return f(g.applier.Paced)
 }
 
 // TakeSnapshot takes a snapshot of this node's state now.

@@ -336,7 +336,7 @@ func (n *Node) fatal(err error) {
 	n.hosted.silence()
 	if p, ok := errors.AsType[*panics.Error](err); ok {
 		for _, g := range n.groups() {
-			g.applier.stop() // the Machine may be in any state
+			g.applier.Stop() // the Machine may be in any state
 		}
 		n.log.Error("an invariant is broken, this node stops", "cause", p.Cause, "stack", p.Stack)
 	}

@@ -69,7 +69,7 @@ func (g *group) open() (err error) {
 	g.wireToTransport()
 	if g.createdFromData {
 		config.NoSnapshotRestoreOnStart = true
-		g.applier.restored()
+		g.applier.Restored()
 		g.reporter.SetFirstMembers([]raft.Server{{ID: g.node.raftID(), Address: raft.ServerAddress(g.node.addr)}})
 	}
 	if err := g.startRaft(config); err != nil {
@@ -153,7 +153,7 @@ func (g *group) newRaft(config *raft.Config) (r *raft.Raft, err error) {
 	if err != nil && g.stores.SnapshotsNotNeeded() {
 		r, err = start()
 	}
-	if cause := g.applier.loadError; err != nil && cause != nil {
+	if cause := g.applier.LoadError; err != nil && cause != nil {
 		err = fmt.Errorf("%w: %w; if another version of this program can load the snapshot, start that one", err, cause)
 	}
 	return r, err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/liblog"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -98,12 +99,12 @@ func (n *Node) salvage(from, to string) (last uint64, err error) {
 		return 0, err
 	}
 	n.log.Info("reading what is left", "snapshot", left.Snapshot, "last", left.Last, "ended_by", left.Why)
-	return left.Last, n.replay(to, left, func(a *applier) raft.FSM { return a })
+	return left.Last, n.replay(to, left, func(a *apply.Applier) raft.FSM { return a })
 }
 
 // replay applies what is left to the Machine, and takes a snapshot of it with this node as the only member. dir has the stores for
 // that. wrap returns the applier, or one that takes no snapshot.
-func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*applier) raft.FSM) (err error) {
+func (n *Node) replay(dir string, left *storage.Salvaged, wrap func(*apply.Applier) raft.FSM) (err error) {
 	g := newGroup(n.rootBase())
 	defer g.tasks.Cancel()
 	g.skipper.Standalone = true

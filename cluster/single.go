@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/storage"
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
@@ -92,7 +93,7 @@ func (n *Node) contents() (string, error) {
 			return err
 		}
 		loaded := false
-		err = n.replay(dir, left, func(a *applier) raft.FSM { return &loader{applier: a, loaded: &loaded} })
+		err = n.replay(dir, left, func(a *apply.Applier) raft.FSM { return &loader{Applier: a, loaded: &loaded} })
 		if !loaded {
 			return err
 		}
@@ -120,7 +121,7 @@ func (n *Node) examine(from string, use func(dir string, left *storage.Salvaged)
 
 // loader is an applier that takes no snapshot.
 type loader struct {
-	*applier
+	*apply.Applier
 	loaded *bool
 }
 

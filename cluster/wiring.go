@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
+	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -209,7 +210,7 @@ func (g *group) wireClocks() {
 		Log:             g.log,
 		ElectionTimeout: g.options.ElectionTimeout,
 		MachineClock:    g.machine.Clock,
-		LastApplied:     func() *proposal.Reading { return g.applier.lastClock.Load() },
+		LastApplied:     func() *proposal.Reading { return g.applier.LastClock.Load() },
 		WakeProposer:    func() { g.proposer.Notify() },
 	}
 	if g.number == 0 {
@@ -289,7 +290,7 @@ func (g *group) wireUndo() {
 		machine:          g.machine,
 		stores:           g.stores,
 		progress:         g.progress,
-		installed:        func() uint64 { return g.applier.installed.Load() },
+		installed:        func() uint64 { return g.applier.Installed.Load() },
 		clockLag:         g.clockLag,
 		waitLinearizable: func(ctx context.Context) error { return g.node.WaitLinearizable(ctx, g.number, false) },
 	}
@@ -337,25 +338,25 @@ func (g *group) wireApplier() {
 		Machine:         g.machine,
 		DiscardState:    func(why string) { g.discardState(why, 0) },
 	}
-	g.applier = &applier{
-		machine:     g.machine,
-		tasks:       g.tasks,
-		state:       g.state,
-		stores:      g.stores,
-		progress:    g.progress,
-		members:     g.members,
-		proposer:    g.proposer,
-		skipper:     g.skipper,
-		snapshotter: g.snapshotter,
-		space:       g.space,
-		reporter:    g.reporter,
-		loads:       g.loads,
-		log:         g.log,
-		fatal:       g.fatal,
-		aborted:     g.isAborted,
-		tellCommits: g.tellCommits,
-		onApply:     g.undo.applied,
-		onCommit:    g.options.OnCommit,
+	g.applier = &apply.Applier{
+		Machine:     g.machine,
+		Tasks:       g.tasks,
+		State:       g.state,
+		Stores:      g.stores,
+		Progress:    g.progress,
+		Members:     g.members,
+		Proposer:    g.proposer,
+		Skipper:     g.skipper,
+		Snapshotter: g.snapshotter,
+		Space:       g.space,
+		Reporter:    g.reporter,
+		Loads:       g.loads,
+		Log:         g.log,
+		Fatal:       g.fatal,
+		Aborted:     g.isAborted,
+		TellCommits: g.tellCommits,
+		OnApply:     g.undo.applied,
+		OnCommit:    g.options.OnCommit,
 	}
 }
 
@@ -458,7 +459,7 @@ func (g *group) wireEnrollment() {
 		replacer:          g.replacer,
 		clusterID:         g.node.ClusterID,
 		featureLevels:     g.machine.FeatureLevels,
-		membershipIndex:   g.applier.membershipIndex.Load,
+		membershipIndex:   g.applier.MembershipIndex.Load,
 		nodeItem:          g.options.NodeItem,
 		mayRemove:         g.options.MayRemove,
 		checkJoinSettings: g.options.CheckJoinSettings,
@@ -510,7 +511,7 @@ func (g *group) newHousekeeping() *housekeeping {
 			outages.Check(now)
 			level.check()
 			g.skipper.Recheck()
-			g.applier.checkSlowEntry(now)
+			g.applier.CheckSlowEntry(now)
 			g.stores.Log.TrimCache()
 		},
 	}

@@ -23,7 +23,7 @@ func TestUnfitSettings(t *testing.T) {
 			t.Fatalf("the start ends with %v", err)
 		}
 		g, _ := leader.group(0)
-		if changed := g.applier.membershipIndex.Load(); changed > before {
+		if changed := g.applier.MembershipIndex.Load(); changed > before {
 			t.Errorf("entry %d has changed the members", changed)
 		}
 	})

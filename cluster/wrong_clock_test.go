@@ -309,7 +309,7 @@ func TestReportFromBeforePartition(t *testing.T) {
 		if lag := time.Since(time.UnixMilli(next.machine.Clock() + next.ClockLag(0))); lag > noticeableDrift {
 			t.Errorf("a follower computes times to live from %v ago", lag)
 		}
-		next.groups()[0].applier.lastClock.Store(nil) // as after a restart
+		next.groups()[0].applier.LastClock.Store(nil) // as after a restart
 		first := next.clocks.Start(next.groups()[0].clock, proposal.BeginLeadership(next.clocks), next.machine.Clock())
 		if lag := time.Since(time.UnixMilli(first)); lag > noticeableDrift {
 			t.Errorf("the first timestamp is %v behind", lag)

@@ -378,6 +378,10 @@ func clusterImports() map[string][]string {
 		"cluster/internal/compaction": {"cluster/diskspace", "cluster/internal/protocol", "cluster/internal/raftstate",
 			"cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/internal/undo", "cluster/periodic",
 			"cluster/storage", "cluster/storage/snapshots"},
+		"cluster/internal/apply": {"cluster/entry", "cluster/internal/compaction", "cluster/internal/guarded",
+			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/reporting", "cluster/internal/roster",
+			"cluster/internal/seeded", "cluster/internal/skipping", "cluster/internal/tasks", "cluster/proposal",
+			"cluster/storage/snapshots"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package apply
 
 import (
 	"sync/atomic"
@@ -17,7 +17,7 @@ const slowEntryLimit = 10 * time.Second
 type slowEntry struct {
 	index    atomic.Uint64 // of the entry that is being applied, or was applied last
 	since    atomic.Int64  // when the entry began, in ns since the epoch; 0 if none is being applied
-	reported uint64        // the index that was logged; only checkSlowEntry uses it
+	reported uint64        // the index that was logged; only CheckSlowEntry uses it
 }
 
 // begin is called before an entry is applied, and end after it.
@@ -28,8 +28,8 @@ func (s *slowEntry) begin(index uint64, at time.Time) {
 
 func (s *slowEntry) end() { s.since.Store(0) }
 
-// checkSlowEntry logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
-func (a *applier) checkSlowEntry(now time.Time) {
+// CheckSlowEntry logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
+func (a *Applier) CheckSlowEntry(now time.Time) {
 	s := &a.slow
 	since, index := s.since.Load(), s.index.Load()
 	took := now.Sub(time.Unix(0, since))
@@ -38,9 +38,9 @@ func (a *applier) checkSlowEntry(now time.Time) {
 	}
 	s.reported = index
 	var l raft.Log
-	if err := a.stores.Log.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
+	if err := a.Stores.Log.GetLog(index, &l); err != nil || len(l.Data) < entry.ChecksumSize {
 		return
 	}
-	a.log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
-	a.log.Warn(skipping.Advice, "entry", entry.Name(l.Index, l.Data))
+	a.Log.Warn("an entry takes long to apply", "index", index, "so far", took.Round(time.Second))
+	a.Log.Warn(skipping.Advice, "entry", entry.Name(l.Index, l.Data))
 }

@@ -1,4 +1,4 @@
-package cluster
+package apply
 
 import (
 	"errors"
@@ -52,26 +52,26 @@ func (w abortableWriter) Write(b []byte) (int, error) {
 	return w.Writer.Write(b)
 }
 
-// paced returns a writer that writes to w, and pauses while clients write.
-func (a *applier) paced(w io.Writer) io.Writer {
-	return &pacedWriter{Writer: abortableWriter{w, a.aborted}, busy: a.yieldsToWrites, pause: time.Sleep}
+// Paced returns a writer that writes to w, and pauses while clients write.
+func (a *Applier) Paced(w io.Writer) io.Writer {
+	return &pacedWriter{Writer: abortableWriter{w, a.Aborted}, busy: a.yieldsToWrites, pause: time.Sleep}
 }
 
 // yieldsToWrites reports whether a snapshot is to be written with pauses: entries are being applied, and the disk does not need the
 // snapshot urgently.
-func (a *applier) yieldsToWrites() bool {
-	last := a.lastClock.Load()
-	return last != nil && time.Since(last.At) < busyWithin && !a.space.IsShort()
+func (a *Applier) yieldsToWrites() bool {
+	last := a.LastClock.Load()
+	return last != nil && time.Since(last.At) < busyWithin && !a.Space.IsShort()
 }
 
 var errSnapshotCancelled = errors.New("the snapshot was cancelled")
 
 // pacedUntilCancelled is paced for the snapshot that is being taken.
-func (a *applier) pacedUntilCancelled(w io.Writer) io.Writer {
-	if cancelled := a.snapshotter.CancelFlag(); cancelled != nil {
+func (a *Applier) pacedUntilCancelled(w io.Writer) io.Writer {
+	if cancelled := a.Snapshotter.CancelFlag(); cancelled != nil {
 		w = cancellableWriter{w, cancelled}
 	}
-	return a.paced(w)
+	return a.Paced(w)
 }
 
 type cancellableWriter struct {
