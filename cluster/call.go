@@ -68,9 +68,9 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		b, err := g.handleRequest(ctx, from, body)
 		return g.newestCommit().Append(b), err
 	case protocol.CallReadIndex:
-		return g.reads.handleReadIndex(ctx, body), nil
+		return g.reads.HandleReadIndex(ctx, body), nil
 	case protocol.CallReadIndexCommit:
-		b := g.reads.handleReadIndex(ctx, body) // first, so that the commit covers the read index
+		b := g.reads.HandleReadIndex(ctx, body) // first, so that the commit covers the read index
 		return g.newestCommit().Append(b), nil
 	case protocol.CallMember:
 		return g.requests.handleCall(ctx, from, body)

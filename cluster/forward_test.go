@@ -148,7 +148,7 @@ func TestLostRefusal(t *testing.T) {
 		r, id := g.proposer.Requests().Begin(g.state.CurrentTerm(), 1, nil)
 		defer r.End()
 		for i := range 3 {
-			got, err := g.reads.callLeader(testContext(t), leader.ID(), leader.Addr(), protocol.CallRequest, appendRequest(nil, id, []byte("a=1")))
+			got, err := g.reads.CallLeader(testContext(t), leader.ID(), leader.Addr(), protocol.CallRequest, appendRequest(nil, id, []byte("a=1")))
 			if err != nil || string(got) != "\x00refused" {
 				t.Errorf("copy %d has the result %q, %v, want a refusal", i+1, got, err)
 			}

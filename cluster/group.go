@@ -19,6 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reads"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/skipping"
@@ -90,7 +91,7 @@ type group struct {
 	applier  *apply.Applier
 	skipper  *skipping.Skipper
 	progress *raftstate.Progress
-	reads    *reads
+	reads    *reads.Reads
 	route    *forwardRoute
 	lease    *lease.Holder
 

@@ -32,8 +32,8 @@ func (c *testCluster) leaderWithLease() *testNode {
 func (n *testNode) countQueries() *atomic.Int64 {
 	var count atomic.Int64
 	r := n.groups()[0].reads
-	redistest.Eventually(n.t, "running queries to complete", func() bool { return !r.isQueryingVoters() })
-	r.observeVoterQueries(func() { count.Add(1) })
+	redistest.Eventually(n.t, "running queries to complete", func() bool { return !r.IsQueryingVoters() })
+	r.ObserveVoterQueries(func() { count.Add(1) })
 	return &count
 }
 

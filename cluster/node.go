@@ -372,7 +372,7 @@ func (n *Node) Propose(ctx context.Context, number int, items [][]byte, sinks []
 // so that a read of it is linearizable. A strict wait relies on no clock, and takes longer. Any node may call it. While there is no
 // leader, it waits for one.
 func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) error {
-	return n.retryRead(ctx, number, func(g *group) error { return g.reads.linearizable(ctx, strict) })
+	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Linearizable(ctx, strict) })
 }
 
 // WaitApplied returns when the entry at index has been applied on this node.
@@ -386,7 +386,7 @@ func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error 
 
 // WaitFresh returns when this node's state is at most d old. While there is no leader, it waits for one if it needs to ask it.
 func (n *Node) WaitFresh(ctx context.Context, number int, d time.Duration) error {
-	return n.retryRead(ctx, number, func(g *group) error { return g.reads.fresh(ctx, d) })
+	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Fresh(ctx, d) })
 }
 
 // Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It costs next to

@@ -19,7 +19,7 @@ func (g *group) adaptToRoundTrip() {
 	}
 	g.transport.SetDistant(d > 0)
 	g.proposer.SetRoundTrip(d)
-	g.reads.setRoundTrip(d)
+	g.reads.SetRoundTrip(d)
 }
 
 // roundTrip returns the round trip to the leader, or on the leader to the nearest majority of the voters. It returns 0 if that is unknown.

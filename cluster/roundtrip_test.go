@@ -21,7 +21,7 @@ func newDistantCluster(t *simtest.T, tune func(*Options)) *testCluster {
 	c := newRequestCluster(t, 3, tune, nil)
 	for _, n := range c.nodes {
 		redistest.Eventually(t, "the round trip to be known", func() bool {
-			return n.WaitLinearizable(testContext(t), 0, false) == nil && n.groups()[0].reads.currentRoundTrip() == testRoundTrip
+			return n.WaitLinearizable(testContext(t), 0, false) == nil && n.groups()[0].reads.CurrentRoundTrip() == testRoundTrip
 		})
 	}
 	return c

@@ -78,7 +78,7 @@ func runStaleReadSchedule(t *simtest.T) error {
 		})
 	}
 	verified := g.state.Raft().VerifyLeader()
-	redistest.Eventually(t, "the reads to query the voters", g.reads.isQueryingVoters)
+	redistest.Eventually(t, "the reads to query the voters", g.reads.IsQueryingVoters)
 	gate.admitOne()
 	time.Sleep(5 * time.Millisecond) // the answer is read in this time; there is no condition to wait for
 	disks[old].GoOn()

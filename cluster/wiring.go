@@ -12,6 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reads"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
@@ -362,27 +363,27 @@ func (g *group) wireApplier() {
 
 // wireReads creates the components that make reads linearizable.
 func (g *group) wireReads() {
-	view := &leaseGroup{state: g.state, members: g.members, transport: g.transport, voter: g.voter, call: g.call}
+	view := &reads.LeaseGroup{State: g.state, Members: g.members, Transport: g.transport, Voter: g.voter, Call: g.call}
 	g.lease = lease.NewHolder(view, g.self.ID, g.options.LeaseTimeout)
 	g.lease.Now = g.options.LeaseClock
 	g.lease.Fatal = g.node.fatal
 	g.lease.IgnoreExpiry = seeded.Bug == seeded.Lease
-	g.reads = newReads(readsConfig{
-		self:            g.self,
-		tasks:           g.tasks,
-		state:           g.state,
-		members:         g.members,
-		peers:           g.peers,
-		progress:        g.progress,
-		proposer:        g.proposer,
-		lease:           g.lease,
-		committed:       g.committed,
-		transport:       g.transport,
-		call:            g.call,
-		electionTimeout: g.options.ElectionTimeout,
-		due:             g.machine.Due,
-		leaseClock:      g.options.LeaseClock,
-		leaseClockStops: g.options.leaseClockStops,
+	g.reads = reads.New(reads.Config{
+		Self:            g.self,
+		Tasks:           g.tasks,
+		State:           g.state,
+		Members:         g.members,
+		Peers:           g.peers,
+		Progress:        g.progress,
+		Proposer:        g.proposer,
+		Lease:           g.lease,
+		Committed:       g.committed,
+		Transport:       g.transport,
+		Call:            g.call,
+		ElectionTimeout: g.options.ElectionTimeout,
+		Due:             g.machine.Due,
+		LeaseClock:      g.options.LeaseClock,
+		LeaseClockStops: g.options.leaseClockStops,
 	})
 }
 

@@ -382,6 +382,9 @@ func clusterImports() map[string][]string {
 			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/reporting", "cluster/internal/roster",
 			"cluster/internal/seeded", "cluster/internal/skipping", "cluster/internal/tasks", "cluster/proposal",
 			"cluster/storage/snapshots"},
+		"cluster/internal/reads": {"cluster/committed", "cluster/internal/protocol", "cluster/internal/raftstate",
+			"cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/lease", "cluster/link",
+			"cluster/proposal", "cluster/transport"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package reads
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// reads makes a node's state new enough for a read.
+// Reads makes a node's state new enough for a read.
 //
 // A linearizable read sees everything that was acknowledged anywhere before it began. It takes these steps, on the leader
 // unless the last one:
@@ -43,40 +43,40 @@ import (
 // A strict read relies on no clock: it always asks the voters.
 //
 // What the Raft library says about leadership proves nothing here: docs/internals/consensus.md, rule 1.
-type reads struct {
-	readsConfig
+type Reads struct {
+	Config
 
 	voterQueries  coalescer    // the leader asks the voters
 	leaderQueries coalescer    // a follower asks the leader for the read index
 	strictQueries coalescer    // likewise, for strict reads
-	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see setRoundTrip
+	roundTrip     atomic.Int64 // in ns; 0 unless it is long, see SetRoundTrip
 
 	mu         sync.Mutex
 	recent     []freshness           // newest last
 	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last question of voterQueries
 }
 
-// readsConfig has what a reads needs. All fields are required.
-type readsConfig struct {
-	self            protocol.Self
-	tasks           *tasks.Set
-	state           *raftstate.State
-	members         *roster.Members
-	peers           *roster.Peers
-	progress        *raftstate.Progress
-	proposer        *proposal.Proposer
-	lease           *lease.Holder
-	committed       *committed.Storage
-	transport       *transport.Transport
-	call            protocol.CallFunc
-	electionTimeout time.Duration
+// Config has what a reads needs. All fields are required.
+type Config struct {
+	Self            protocol.Self
+	Tasks           *tasks.Set
+	State           *raftstate.State
+	Members         *roster.Members
+	Peers           *roster.Peers
+	Progress        *raftstate.Progress
+	Proposer        *proposal.Proposer
+	Lease           *lease.Holder
+	Committed       *committed.Storage
+	Transport       *transport.Transport
+	Call            protocol.CallFunc
+	ElectionTimeout time.Duration
 
-	// due returns the timestamp at which the next key expires or another deadline of the Machine passes, or 0 for never.
-	due func() int64
-	// leaseClock is cluster.Options.LeaseClock. If leaseClockStops is set, it may stand still while the computer sleeps, so no read relies
+	// Due returns the timestamp at which the next key expires or another deadline of the Machine passes, or 0 for never.
+	Due func() int64
+	// LeaseClock is cluster.Options.LeaseClock. If LeaseClockStops is set, it may stand still while the computer sleeps, so no read relies
 	// on it.
-	leaseClock      func() time.Duration
-	leaseClockStops bool
+	LeaseClock      func() time.Duration
+	LeaseClockStops bool
 }
 
 // freshness says that the state at index is at least as new as the time asked. The time is on Options.LeaseClock: on a clock
@@ -89,34 +89,34 @@ type freshness struct {
 // freshnessKept is how many answers are remembered. A follower that lags behind may need an older one.
 const freshnessKept = 16
 
-// newReads returns the reads of a group.
-func newReads(c readsConfig) *reads {
-	r := &reads{readsConfig: c, unanswered: map[raft.ServerID]int{}}
+// New returns the reads of a group.
+func New(c Config) *Reads {
+	r := &Reads{Config: c, unanswered: map[raft.ServerID]int{}}
 	r.voterQueries = r.newCoalescer(r.confirmWithVoters)
 	r.leaderQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, nil) })
 	r.strictQueries = r.newCoalescer(func(ctx context.Context) (uint64, error) { return r.queryLeader(ctx, protocol.ReadStrict) })
 	return r
 }
 
-func (r *reads) newCoalescer(query func(context.Context) (uint64, error)) coalescer {
-	return coalescer{tasks: r.tasks, state: r.state, now: r.leaseClock, roundTrip: &r.roundTrip, query: query}
+func (r *Reads) newCoalescer(query func(context.Context) (uint64, error)) coalescer {
+	return coalescer{tasks: r.Tasks, state: r.State, now: r.LeaseClock, roundTrip: &r.roundTrip, query: query}
 }
 
-// setRoundTrip sets the round trip to the other nodes if it is long, and 0 otherwise. Queries overlap while it is long.
-func (r *reads) setRoundTrip(d time.Duration) { r.roundTrip.Store(int64(d)) }
+// SetRoundTrip sets the round trip to the other nodes if it is long, and 0 otherwise. Queries overlap while it is long.
+func (r *Reads) SetRoundTrip(d time.Duration) { r.roundTrip.Store(int64(d)) }
 
-// linearizable returns when this node's state covers everything that was acknowledged anywhere before the call.
-func (r *reads) linearizable(ctx context.Context, strict bool) error {
+// Linearizable returns when this node's state covers everything that was acknowledged anywhere before the call.
+func (r *Reads) Linearizable(ctx context.Context, strict bool) error {
 	index, err := r.index(ctx, strict)
 	if err != nil {
 		return err
 	}
-	return r.progress.Wait(ctx, index)
+	return r.Progress.Wait(ctx, index)
 }
 
 // index returns the read index.
-func (r *reads) index(ctx context.Context, strict bool) (uint64, error) {
-	if r.state.Leadership() != nil {
+func (r *Reads) index(ctx context.Context, strict bool) (uint64, error) {
+	if r.State.Leadership() != nil {
 		return r.leaderIndex(ctx, strict)
 	}
 	queries := &r.leaderQueries
@@ -133,40 +133,40 @@ func (r *reads) index(ctx context.Context, strict bool) (uint64, error) {
 
 // leaderIndex returns the read index on the leader. If a deadline of the Machine has passed, and no entry has a later timestamp yet, it
 // first proposes an empty entry. Otherwise the read could see a key that has expired.
-func (r *reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
+func (r *Reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	index, err := r.confirmIndex(ctx, strict)
 	if err != nil || !r.deadlinePassed() {
 		return index, err
 	}
-	index, err = r.proposer.Propose(ctx, nil, nil)
+	index, err = r.Proposer.Propose(ctx, nil, nil)
 	if err != nil {
-		return 0, r.state.NotLeader() // the read has changed nothing, and can be repeated
+		return 0, r.State.NotLeader() // the read has changed nothing, and can be repeated
 	}
 	return index, nil
 }
 
 // deadlinePassed reports whether this node leads, and a deadline of the Machine has passed since the last entry.
-func (r *reads) deadlinePassed() bool {
-	l, due := r.state.Leadership(), r.due()
+func (r *Reads) deadlinePassed() bool {
+	l, due := r.State.Leadership(), r.Due()
 	return l != nil && due != 0 && due <= l.Now()
 }
 
 // confirmAlone takes steps 2 and 3 if the leadership is ready, and no other node has to be asked. It does not block.
-func (r *reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
+func (r *Reads) confirmAlone(l *proposal.Leadership, strict bool) (index uint64, ok bool) {
 	ready := l.Term() != 0
-	index = r.committed.Index() // before the lease is checked
-	if !strict && r.lease.Valid(l) {
+	index = r.Committed.Index() // before the lease is checked
+	if !strict && r.Lease.Valid(l) {
 		return index, ready
 	}
-	leadsAlone := r.members.IsOnlyVoter() && r.state.Raft().State() == raft.Leader
+	leadsAlone := r.Members.IsOnlyVoter() && r.State.Raft().State() == raft.Leader
 	return index, ready && leadsAlone
 }
 
 // confirmIndex returns the commit index, if no newer leader had been elected when it was called: steps 1 to 3.
-func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
-	l := r.state.Leadership()
+func (r *Reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
+	l := r.State.Leadership()
 	if l == nil {
-		return 0, r.state.NotLeader()
+		return 0, r.State.NotLeader()
 	}
 	if l.Term() == 0 {
 		select {
@@ -188,29 +188,29 @@ func (r *reads) confirmIndex(ctx context.Context, strict bool) (uint64, error) {
 
 // confirmWithVoters returns the commit index, if a majority of the voters confirms that no newer leader had been elected when
 // it was called.
-func (r *reads) confirmWithVoters(ctx context.Context) (uint64, error) {
-	l := r.state.Leadership()
+func (r *Reads) confirmWithVoters(ctx context.Context) (uint64, error) {
+	l := r.State.Leadership()
 	if l == nil {
-		return 0, r.state.NotLeader()
+		return 0, r.State.NotLeader()
 	}
 	if seeded.Bug == seeded.VerifyLeader {
-		index := r.state.Raft().CommitIndex()
-		return index, raftstate.AbandonOnShutdown(r.state, r.state.Raft().VerifyLeader()).Error()
+		index := r.State.Raft().CommitIndex()
+		return index, raftstate.AbandonOnShutdown(r.State, r.State.Raft().VerifyLeader()).Error()
 	}
 	term := l.Term()
-	voters := r.members.Voters()
-	index := r.committed.Index()
+	voters := r.Members.Voters()
+	index := r.Committed.Index()
 	need := len(voters)/2 + 1
 	others := make([]raft.Server, 0, len(voters))
 	for _, v := range voters {
-		if v.ID != r.self.RaftID() {
+		if v.ID != r.Self.RaftID() {
 			others = append(others, v)
-		} else if term != 0 && r.state.Raft().CurrentTerm() == term && r.state.Raft().State() == raft.Leader {
+		} else if term != 0 && r.State.Raft().CurrentTerm() == term && r.State.Raft().State() == raft.Leader {
 			need--
 		}
 	}
 	if !r.pollVoters(ctx, others, need, term) {
-		return 0, r.state.NotLeader()
+		return 0, r.State.NotLeader()
 	}
 	return index, nil
 }
@@ -220,8 +220,8 @@ const hedgeDelay = 10 * time.Millisecond
 
 // pollVoters reports whether need of the voters are in no term after the given one. First it asks only as many as it needs, and
 // prefers those that answered last time.
-func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.electionTimeout)
+func (r *Reads) pollVoters(ctx context.Context, voters []raft.Server, need int, term uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.ElectionTimeout)
 	defer cancel()
 	r.sortByResponse(voters)
 	type vote struct {
@@ -241,8 +241,8 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 			voters = voters[1:]
 			open++
 			r.setUnanswered(v.ID, 1)
-			r.tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
-				s, err := r.peers.Request(ctx, v)
+			r.Tasks.SpawnChild(panics.Reply(votes, vote{from: v.ID}, func() vote {
+				s, err := r.Peers.Request(ctx, v)
 				return vote{v.ID, err == nil && s.Term <= term}
 			}))
 		}
@@ -261,14 +261,14 @@ func (r *reads) pollVoters(ctx context.Context, voters []raft.Server, need int, 
 }
 
 // sortByResponse puts those voters first that answered when they were last asked.
-func (r *reads) sortByResponse(voters []raft.Server) {
+func (r *Reads) sortByResponse(voters []raft.Server) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	slices.SortStableFunc(voters, func(a, b raft.Server) int { return r.unanswered[a.ID] - r.unanswered[b.ID] })
 }
 
 // setUnanswered records how many questions a voter has not answered: 1 when it is asked, and 0 when it has answered.
-func (r *reads) setUnanswered(id raft.ServerID, questions int) {
+func (r *Reads) setUnanswered(id raft.ServerID, questions int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.unanswered[id] = questions
@@ -278,18 +278,18 @@ func (r *reads) setUnanswered(id raft.ServerID, questions int) {
 const leaderCheckDelay = 10 * time.Millisecond
 
 // queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.
-func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
-	addr, id := r.state.Leader()
-	if addr == "" || id == r.self.ID {
-		return 0, r.state.NotLeader()
+func (r *Reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
+	addr, id := r.State.Leader()
+	if addr == "" || id == r.Self.ID {
+		return 0, r.State.NotLeader()
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*r.electionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*r.ElectionTimeout)
 	defer cancel()
-	watch := time.AfterFunc(leaderCheckDelay, panics.Guard(r.tasks.OnPanic, func() { r.cancelWhenDeposed(ctx, cancel, id) }))
+	watch := time.AfterFunc(leaderCheckDelay, panics.Guard(r.Tasks.OnPanic, func() { r.cancelWhenDeposed(ctx, cancel, id) }))
 	defer watch.Stop()
-	b, err := r.callLeader(ctx, id, addr, protocol.CallReadIndexCommit, body)
+	b, err := r.CallLeader(ctx, id, addr, protocol.CallReadIndexCommit, body)
 	if protocol.IsUnknownCall(err) {
-		b, err = r.call(ctx, link.To(id, addr), protocol.CallReadIndex, body)
+		b, err = r.Call(ctx, link.To(id, addr), protocol.CallReadIndex, body)
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", &protocol.NotLeaderError{ID: id, Addr: addr}, err)
@@ -301,10 +301,10 @@ func (r *reads) queryLeader(ctx context.Context, body []byte) (uint64, error) {
 }
 
 // cancelWhenDeposed calls cancel as soon as this node follows another leader than the one with the given id. It returns when ctx ends.
-func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string) {
+func (r *Reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string) {
 	for {
-		changed := r.state.LeaderChanged()
-		if _, now := r.state.Leader(); now != "" && now != id {
+		changed := r.State.LeaderChanged()
+		if _, now := r.State.Leader(); now != "" && now != id {
 			cancel()
 			return
 		}
@@ -316,26 +316,26 @@ func (r *reads) cancelWhenDeposed(ctx context.Context, cancel func(), id string)
 	}
 }
 
-// handleReadIndex answers protocol.CallReadIndex.
-func (r *reads) handleReadIndex(ctx context.Context, body []byte) []byte {
+// HandleReadIndex answers protocol.CallReadIndex.
+func (r *Reads) HandleReadIndex(ctx context.Context, body []byte) []byte {
 	index, err := r.leaderIndex(ctx, bytes.Equal(body, protocol.ReadStrict))
 	if err != nil {
-		return r.state.NotLeaderReply()
+		return r.State.NotLeaderReply()
 	}
 	return binary.BigEndian.AppendUint64([]byte{protocol.ReplyOK}, index)
 }
 
-// fresh returns when this node's state is at most d old.
-func (r *reads) fresh(ctx context.Context, d time.Duration) error {
-	if !r.leaseClockStops && r.isFresh(r.leaseClock()-d) {
+// Fresh returns when this node's state is at most d old.
+func (r *Reads) Fresh(ctx context.Context, d time.Duration) error {
+	if !r.LeaseClockStops && r.isFresh(r.LeaseClock()-d) {
 		return nil
 	}
-	return r.linearizable(ctx, false)
+	return r.Linearizable(ctx, false)
 }
 
 // isFresh reports whether this node's state is known to be at least as new as since, on Options.LeaseClock.
-func (r *reads) isFresh(since time.Duration) bool {
-	applied := r.progress.Index()
+func (r *Reads) isFresh(since time.Duration) bool {
+	applied := r.Progress.Index()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range r.recent {
@@ -347,7 +347,7 @@ func (r *reads) isFresh(since time.Duration) bool {
 }
 
 // remember keeps an answer for fresh. All reads that share an answer call it, and the first one counts.
-func (r *reads) remember(answer *sharedQuery) {
+func (r *Reads) remember(answer *sharedQuery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if n := len(r.recent); n > 0 && r.recent[n-1].asked >= answer.asked {
@@ -359,11 +359,11 @@ func (r *reads) remember(answer *sharedQuery) {
 	r.recent = append(r.recent, freshness{asked: answer.asked, index: answer.index})
 }
 
-// callLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit.
-func (r *reads) callLeader(ctx context.Context, id, addr string, kind byte, body []byte) ([]byte, error) {
-	b, err := r.call(ctx, link.To(id, addr), kind, body)
+// CallLeader calls the presumed leader. kind must be a call whose answer ends with a transport.Commit.
+func (r *Reads) CallLeader(ctx context.Context, id, addr string, kind byte, body []byte) ([]byte, error) {
+	b, err := r.Call(ctx, link.To(id, addr), kind, body)
 	if err != nil {
 		return nil, err
 	}
-	return protocol.LearnCommit(r.transport, id, addr, b)
+	return protocol.LearnCommit(r.Transport, id, addr, b)
 }

@@ -1,4 +1,4 @@
-package cluster
+package reads
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type coalescer struct {
 	tasks     *tasks.Set
 	state     *raftstate.State
 	now       func() time.Duration // the lease clock
-	roundTrip *atomic.Int64        // see reads.setRoundTrip
+	roundTrip *atomic.Int64        // see Reads.SetRoundTrip
 	query     func(ctx context.Context) (index uint64, err error)
 
 	inFlight atomic.Int32 // queries that run does not wait for
