@@ -13,6 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/founding"
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -96,7 +97,7 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 	answers := make([]founding.Answer, len(addrs))
 	arrived := make(chan int, len(addrs))
 	for i, addr := range addrs {
-		answers[i] = founding.Answer{Addr: addr, Err: errNoAnswer}
+		answers[i] = founding.Answer{Addr: addr, Err: forwarding.ErrNoAnswer}
 		requests.Go(panics.Guard(n.fatal, func() {
 			defer func() { arrived <- i }()
 			answers[i].Report, answers[i].Err = n.askReport(ctx, addr)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -67,7 +68,7 @@ func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, fra
 
 // handleRequest answers protocol.CallRequest.
 func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]byte, error) {
-	id, frame, err := decodeRequest(body)
+	id, frame, err := forwarding.DecodeRequest(body)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -61,7 +62,7 @@ func (c *testCluster) raiseToRequests() {
 	c.t.Helper()
 	c.put(string(testLevelItem(levelRequests)))
 	for _, n := range c.nodes {
-		redistest.Eventually(c.t, "the feature level to rise", n.groups()[0].route.knowsRequests)
+		redistest.Eventually(c.t, "the feature level to rise", n.groups()[0].route.KnowsRequests)
 	}
 }
 
@@ -148,7 +149,7 @@ func TestLostRefusal(t *testing.T) {
 		r, id := g.proposer.Requests().Begin(g.state.CurrentTerm(), 1, nil)
 		defer r.End()
 		for i := range 3 {
-			got, err := g.reads.CallLeader(testContext(t), leader.ID(), leader.Addr(), protocol.CallRequest, appendRequest(nil, id, []byte("a=1")))
+			got, err := g.reads.CallLeader(testContext(t), leader.ID(), leader.Addr(), protocol.CallRequest, forwarding.AppendRequest(nil, id, []byte("a=1")))
 			if err != nil || string(got) != "\x00refused" {
 				t.Errorf("copy %d has the result %q, %v, want a refusal", i+1, got, err)
 			}
@@ -208,7 +209,7 @@ func TestWithdrawnRequest(t *testing.T) {
 			return propose()
 		})
 		_, _, err := c.followers()[0].Forward(withdrawable{testContext(t), &withdrawn}, 0, []byte("a=1"), 1, nil)
-		if n := c.leader().times("a=1"); !errors.Is(err, errWithdrawn) || n != 0 {
+		if n := c.leader().times("a=1"); !errors.Is(err, forwarding.ErrWithdrawn) || n != 0 {
 			t.Errorf("Forward returned %v, and the item was applied %d times", err, n)
 		}
 	})

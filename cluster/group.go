@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reads"
@@ -92,7 +93,7 @@ type group struct {
 	skipper  *skipping.Skipper
 	progress *raftstate.Progress
 	reads    *reads.Reads
-	route    *forwardRoute
+	route    *forwarding.Route
 	lease    *lease.Holder
 
 	// What the operator is told.

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
@@ -16,8 +17,8 @@ type Submission struct {
 
 	err       error // why the request could not be started
 	proposal  proposal.Pending
-	forwards  bool       // the request was started by Forward
-	forwarder *forwarder // nil until the first Forward
+	forwards  bool                  // the request was started by Forward
+	forwarder *forwarding.Forwarder // nil until the first Forward
 }
 
 // NewSubmission returns a Submission without a request.
@@ -44,9 +45,9 @@ func (s *Submission) Propose(group int, items [][]byte, sinks []any) {
 func (s *Submission) Forward(group int, frame []byte, items int, sinks []any) {
 	if g := s.begin(group, true); g != nil {
 		if s.forwarder == nil {
-			s.forwarder = newForwarder(s.ready)
+			s.forwarder = forwarding.New(s.ready)
 		}
-		s.forwarder.start(g.route, frame, items, sinks)
+		s.forwarder.Start(g.route, frame, items, sinks)
 	}
 }
 
@@ -68,7 +69,7 @@ func (s *Submission) Wait(ctx context.Context) (answer []byte, index uint64, err
 	case s.err != nil:
 		return nil, 0, s.err
 	case s.forwards:
-		return s.forwarder.wait(ctx)
+		return s.forwarder.Wait(ctx)
 	}
 	index, err = s.proposal.Wait(ctx)
 	s.proposal = proposal.Pending{} // so that an idle owner does not keep the batch in memory

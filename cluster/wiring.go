@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reads"
@@ -389,15 +390,15 @@ func (g *group) wireReads() {
 
 // wireForwarding creates the route on which this node forwards writes to the leader.
 func (g *group) wireForwarding() {
-	g.route = &forwardRoute{
-		self:          g.self,
-		tasks:         g.tasks,
-		state:         g.state,
-		proposer:      g.proposer,
-		transport:     g.transport,
-		link:          g.node.link,
-		knowsRequests: func() bool { return knowsRequests(g.machine) },
-		sendOnce:      g.node.forwardOnce,
+	g.route = &forwarding.Route{
+		Self:          g.self,
+		Tasks:         g.tasks,
+		State:         g.state,
+		Proposer:      g.proposer,
+		Transport:     g.transport,
+		Link:          g.node.link,
+		KnowsRequests: func() bool { return knowsRequests(g.machine) },
+		SendOnce:      g.node.forwardOnce,
 	}
 }
 

@@ -385,6 +385,8 @@ func clusterImports() map[string][]string {
 		"cluster/internal/reads": {"cluster/committed", "cluster/internal/protocol", "cluster/internal/raftstate",
 			"cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/lease", "cluster/link",
 			"cluster/proposal", "cluster/transport"},
+		"cluster/internal/forwarding": {"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/tasks",
+			"cluster/link", "cluster/proposal", "cluster/transport"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package forwarding
 
 import (
 	"context"
@@ -25,35 +25,35 @@ const (
 )
 
 var (
-	errNoAnswer  = errors.New("the leader's answer was lost, and this node's log does not tell either")
-	errWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
+	ErrNoAnswer  = errors.New("the leader's answer was lost, and this node's log does not tell either")
+	ErrWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")
 )
 
-// A forwardRoute is the way to the leader of one group. All forwarders of a node share it.
-type forwardRoute struct {
-	self      protocol.Self
-	tasks     *tasks.Set
-	state     *raftstate.State
-	proposer  *proposal.Proposer
-	transport *transport.Transport
-	link      *link.Link
+// A Route is the way to the leader of one group. All forwarders of a node share it.
+type Route struct {
+	Self      protocol.Self
+	Tasks     *tasks.Set
+	State     *raftstate.State
+	Proposer  *proposal.Proposer
+	Transport *transport.Transport
+	Link      *link.Link
 
-	// knowsRequests reports whether the feature level lets a frame be sent as a request, which may be retried.
-	knowsRequests func() bool
-	// sendOnce sends a frame that is not a request to the node with the given ID and address, which may be this node.
-	sendOnce func(ctx context.Context, group int, id, addr string, frame []byte) ([]byte, error)
+	// KnowsRequests reports whether the feature level lets a frame be sent as a request, which may be retried.
+	KnowsRequests func() bool
+	// SendOnce sends a frame that is not a request to the node with the given ID and address, which may be this node.
+	SendOnce func(ctx context.Context, group int, id, addr string, frame []byte) ([]byte, error)
 }
 
-// forwarder sends the frames of a Submission to the leader, one at a time. start sends the first copy of a request if there is a
+// Forwarder sends the frames of a Submission to the leader, one at a time. Start sends the first copy of a request if there is a
 // connection. Everything else is left to wait: it dials, and sends further copies until an answer or this node's log tells the outcome.
 //
 // The fields belong to the owner of the Submission. The link calls answered, which reads them, so they do not change while call is open.
-type forwarder struct {
+type Forwarder struct {
 	ready    func()
 	onAnswer func([]byte, error) // the method answered, allocated once
 	results  chan sendResult     // of call; it has room for one
 
-	route    *forwardRoute
+	route    *Route
 	id, addr string // of the leader; empty if none is known
 	to       string // link.To(id, addr)
 
@@ -72,43 +72,43 @@ type sendResult struct {
 	err    error
 }
 
-// newForwarder returns an idle forwarder. It calls ready whenever wait has the outcome or has work to do.
-func newForwarder(ready func()) *forwarder {
-	f := &forwarder{ready: ready, results: make(chan sendResult, 1)}
+// New returns an idle forwarder. It calls ready whenever wait has the outcome or has work to do.
+func New(ready func()) *Forwarder {
+	f := &Forwarder{ready: ready, results: make(chan sendResult, 1)}
 	f.onAnswer = f.answered
 	return f
 }
 
-// start begins to forward a frame. It does not block.
-func (f *forwarder) start(r *forwardRoute, frame []byte, items int, sinks []any) {
-	term := r.state.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
-	if addr, id := r.state.Leader(); id != f.id || addr != f.addr {
+// Start begins to forward a frame. It does not block.
+func (f *Forwarder) Start(r *Route, frame []byte, items int, sinks []any) {
+	term := r.State.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
+	if addr, id := r.State.Leader(); id != f.id || addr != f.addr {
 		f.id, f.addr, f.to = id, addr, link.To(id, addr)
 	}
 	f.route = r
 	f.copies = 0
-	f.identified = f.addr != "" && f.id != r.self.ID && r.knowsRequests()
+	f.identified = f.addr != "" && f.id != r.Self.ID && r.KnowsRequests()
 	if !f.identified {
 		f.frame = frame
 		f.ready()
 		return
 	}
-	f.body = appendRequest(f.body[:0], r.proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
+	f.body = AppendRequest(f.body[:0], r.Proposer.Requests().Start(&f.request, term, items, sinks, f.ready), frame)
 	if !f.send() {
 		f.ready()
 	}
 }
 
-// appendRequest appends the body of protocol.CallRequest to dst.
-func appendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
+// AppendRequest appends the body of protocol.CallRequest to dst.
+func AppendRequest(dst []byte, id proposal.RequestID, frame []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, id.Term)
 	dst = binary.BigEndian.AppendUint64(dst, id.Incarnation)
 	dst = binary.BigEndian.AppendUint64(dst, id.Number)
 	return append(dst, frame...)
 }
 
-// decodeRequest decodes what appendRequest has appended.
-func decodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error) {
+// DecodeRequest decodes what AppendRequest has appended.
+func DecodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error) {
 	const head = 3 * 8
 	if len(body) < head {
 		return id, nil, protocol.ErrMalformed
@@ -120,13 +120,13 @@ func decodeRequest(body []byte) (id proposal.RequestID, frame []byte, err error)
 }
 
 // send sends a copy of the request, whose result arrives in results. It returns false if there is no connection, or the group stops.
-func (f *forwarder) send() (ok bool) {
-	if f.route.tasks.Stopping() {
+func (f *Forwarder) send() (ok bool) {
+	if f.route.Tasks.Stopping() {
 		return false
 	}
 	f.call.End()
 	f.copies++
-	f.call, ok = f.route.link.Start(f.to, protocol.CallRequest, f.route.self.Group, f.body, f.onAnswer)
+	f.call, ok = f.route.Link.Start(f.to, protocol.CallRequest, f.route.Self.Group, f.body, f.onAnswer)
 	if !ok {
 		f.copies--
 	}
@@ -135,9 +135,9 @@ func (f *forwarder) send() (ok bool) {
 
 // answered handles the result of a call. A failure to reach the leader of the term is final only for the first copy. After that, an
 // earlier copy may have been taken, or may still arrive.
-func (f *forwarder) answered(b []byte, err error) {
+func (f *Forwarder) answered(b []byte, err error) {
 	if err == nil {
-		b, err = protocol.LearnCommit(f.route.transport, f.id, f.addr, b)
+		b, err = protocol.LearnCommit(f.route.Transport, f.id, f.addr, b)
 	}
 	var r sendResult
 	switch {
@@ -156,22 +156,22 @@ func (f *forwarder) answered(b []byte, err error) {
 	}
 }
 
-// wait returns the results of Node.Forward.
-func (f *forwarder) wait(ctx context.Context) (answer []byte, index uint64, err error) {
+// Wait returns the results of Node.Forward.
+func (f *Forwarder) Wait(ctx context.Context) (answer []byte, index uint64, err error) {
 	defer f.end(ctx)
 	switch {
 	case f.identified:
 		return f.awaitOutcome(ctx)
 	case f.addr == "":
-		return nil, 0, f.route.state.NotLeader()
+		return nil, 0, f.route.State.NotLeader()
 	}
 	ctx.Done() // Options.HandleForward may block without it
-	answer, err = f.route.sendOnce(ctx, f.route.self.Group, f.id, f.addr, f.frame)
+	answer, err = f.route.SendOnce(ctx, f.route.Self.Group, f.id, f.addr, f.frame)
 	return answer, 0, err
 }
 
 // end gives up what is left of the request. Afterwards neither the link nor the Machine uses anything of it.
-func (f *forwarder) end(ctx context.Context) {
+func (f *Forwarder) end(ctx context.Context) {
 	f.call.End()
 	if len(f.results) > 0 {
 		<-f.results
@@ -189,7 +189,7 @@ func (f *forwarder) end(ctx context.Context) {
 }
 
 // awaitOutcome waits until the leader's answer or this node's log tells the outcome of the request.
-func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint64, err error) {
+func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint64, err error) {
 	var dialed <-chan bool
 	var again <-chan time.Time // after a failed attempt: when it is repeated
 	if f.copies == 0 {
@@ -202,12 +202,12 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 			return nil, index, nil
 		case len(f.results) > 0:
 			r = <-f.results
-		case outcome == proposal.NotApplied, f.route.tasks.Stopping() && f.copies == 0:
-			return nil, 0, f.route.state.NotLeader()
-		case f.route.tasks.Stopping():
+		case outcome == proposal.NotApplied, f.route.Tasks.Stopping() && f.copies == 0:
+			return nil, 0, f.route.State.NotLeader()
+		case f.route.Tasks.Stopping():
 			return f.awaitLastAnswer(ctx)
 		case outcome == proposal.Unknown:
-			return nil, 0, &proposal.UnknownError{Cause: errNoAnswer}
+			return nil, 0, &proposal.UnknownError{Cause: ErrNoAnswer}
 		default:
 			select {
 			case r = <-f.results:
@@ -219,7 +219,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 				continue
 			case <-changed:
 				continue
-			case <-f.route.tasks.Done():
+			case <-f.route.Tasks.Done():
 				continue
 			case <-ctx.Done():
 				return f.giveUp(context.Cause(ctx))
@@ -233,7 +233,7 @@ func (f *forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint
 }
 
 // giveUp ends a request whose time is over. That waits for a machine that is applying the items, so a long command still gets its replies.
-func (f *forwarder) giveUp(cause error) (answer []byte, index uint64, err error) {
+func (f *Forwarder) giveUp(cause error) (answer []byte, index uint64, err error) {
 	f.request.End()
 	if outcome, index, _ := f.request.Outcome(); outcome == proposal.Applied {
 		return nil, index, nil
@@ -243,7 +243,7 @@ func (f *forwarder) giveUp(cause error) (answer []byte, index uint64, err error)
 
 // awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any more.
 // A node that was behind often drops a group right after it has sent a request there.
-func (f *forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
+func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
 	select {
 	case r := <-f.results:
 		if r.final {
@@ -257,20 +257,20 @@ func (f *forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index u
 
 // dial returns a channel that tells whether there is a connection to the leader. It tells nothing if the group stops. The dial is a step
 // of its own, because the request may be withdrawn meanwhile.
-func (f *forwarder) dial() <-chan bool {
+func (f *Forwarder) dial() <-chan bool {
 	r, to := f.route, f.to
 	dialed := make(chan bool, 1)
-	r.tasks.Spawn(panics.Reply(dialed, false, func() bool { return r.link.Connect(r.tasks.Context(), to, protocol.CallRequest) == nil }))
+	r.Tasks.Spawn(panics.Reply(dialed, false, func() bool { return r.Link.Connect(r.Tasks.Context(), to, protocol.CallRequest) == nil }))
 	return dialed
 }
 
 // sendAfterDial sends a copy of the request, or puts the reason why it does not into results.
-func (f *forwarder) sendAfterDial(ctx context.Context, connected bool) {
+func (f *Forwarder) sendAfterDial(ctx context.Context, connected bool) {
 	switch withdrawn := connected && isWithdrawn(ctx); {
 	case withdrawn && f.copies == 0:
-		f.results <- sendResult{final: true, err: f.route.state.NotLeader()}
+		f.results <- sendResult{final: true, err: f.route.State.NotLeader()}
 	case withdrawn:
-		f.results <- sendResult{final: true, err: &proposal.UnknownError{Cause: errWithdrawn}}
+		f.results <- sendResult{final: true, err: &proposal.UnknownError{Cause: ErrWithdrawn}}
 	case !connected || !f.send():
 		f.results <- sendResult{final: f.copies == 0, err: &protocol.NotLeaderError{ID: f.id, Addr: f.addr}}
 	}
