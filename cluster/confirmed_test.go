@@ -101,7 +101,7 @@ func TestEmptiedVoterWithRemovedNodes(t *testing.T) {
 		for _, n := range removed {
 			redistest.Eventually(t, "the removal of a node", func() bool {
 				g := c.leader().groups()[0]
-				_ = g.changes.remove(testContext(t), n.ID())
+				_ = g.changes.Remove(testContext(t), n.ID())
 				_, member := g.members.Find(n.ID())
 				return !member
 			})
@@ -146,7 +146,7 @@ func TestRemovedVoterJoinsWithOldID(t *testing.T) {
 		n.empty()
 		redistest.Eventually(t, "the removal of the node", func() bool {
 			g := c.leader().groups()[0]
-			_ = g.changes.remove(testContext(t), id)
+			_ = g.changes.Remove(testContext(t), id)
 			_, member := g.members.Find(id)
 			return !member
 		})

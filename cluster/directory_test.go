@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -78,7 +79,7 @@ func TestJoinRefusals(t *testing.T) {
 			t.Fatal(err)
 		}
 		if err := join(func(o *Options) { o.NodeID, o.Listen = "twin", "127.0.0.2:0" }); err == nil ||
-			!strings.Contains(err.Error(), errMemberID.Error()) {
+			!strings.Contains(err.Error(), reconfig.ErrMemberID.Error()) {
 			t.Errorf("joining with the id of another member: %v", err)
 		}
 		leads := c.nodes[0].ID()

@@ -63,7 +63,7 @@ func TestStopAwaitsChange(t *testing.T) {
 		leader.dead = true
 		check(t, leader.stop())
 		check(t, <-result)
-		err := g.changes.change(testContext(t), func() raft.Future {
+		err := g.changes.Change(testContext(t), func() raft.Future {
 			t.Fatal("a change has begun after the stop")
 			return nil
 		})

@@ -21,6 +21,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reads"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/skipping"
@@ -74,7 +75,7 @@ type group struct {
 
 	// The other nodes.
 	members      *roster.Members
-	changes      *memberChanges
+	changes      *reconfig.Changer
 	requests     *memberRequests
 	registration *registration
 	replacer     *replacer // nil without Options.Discovery
@@ -190,7 +191,7 @@ func (g *group) transferBeforeStop(ctx context.Context) {
 	if g.state.Raft().State() != raft.Leader || len(g.members.Voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
 		return
 	}
-	if err := g.changes.transfer(ctx, ""); err != nil {
+	if err := g.changes.Transfer(ctx, ""); err != nil {
 		g.log.Warn("the leadership could not be transferred before this node stops", "error", err)
 	}
 }
@@ -198,7 +199,7 @@ func (g *group) transferBeforeStop(ctx context.Context) {
 // stop stops Raft and the group's goroutines, and closes the stores.
 func (g *group) stop() error {
 	g.proposer.Close()
-	g.changes.close()
+	g.changes.Close()
 	g.drain(time.Second)
 	g.tasks.End()
 	down := g.state.Raft().Shutdown()
@@ -221,7 +222,7 @@ func (g *group) stop() error {
 // A node that sends nothing any more does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
-	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.hasInFlight() }
+	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.HasInFlight() }
 	for inFlight() && !g.transport.Silenced() && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
 	}

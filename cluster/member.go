@@ -37,7 +37,7 @@ func (n *Node) AddMember(ctx context.Context, number int, id, addr string) error
 	if err != nil {
 		return err
 	}
-	return g.changes.add(ctx, id, addr)
+	return g.changes.Add(ctx, id, addr)
 }
 
 // RemoveMember removes a member. Only the leader can do it. It may remove itself if there is another voter, and stops leading then.
@@ -46,7 +46,7 @@ func (n *Node) RemoveMember(ctx context.Context, number int, id string) error {
 	if err != nil {
 		return err
 	}
-	return g.changes.remove(ctx, id)
+	return g.changes.Remove(ctx, id)
 }
 
 // Promote gives a member a vote at once. If the member is far behind, commits may have to wait until it has caught up. Only the
@@ -56,7 +56,7 @@ func (n *Node) Promote(ctx context.Context, number int, id string) error {
 	if err != nil {
 		return err
 	}
-	return g.changes.promote(ctx, id)
+	return g.changes.Promote(ctx, id)
 }
 
 // Demote takes a member's vote away. Only the leader can do it.
@@ -65,7 +65,7 @@ func (n *Node) Demote(ctx context.Context, number int, id string) error {
 	if err != nil {
 		return err
 	}
-	return g.changes.demote(ctx, id)
+	return g.changes.Demote(ctx, id)
 }
 
 // TransferLeadership transfers the leadership to a voter; with an empty id, to the one with the most entries. Only the leader can do
@@ -75,7 +75,7 @@ func (n *Node) TransferLeadership(ctx context.Context, number int, id string) er
 	if err != nil {
 		return err
 	}
-	return g.changes.transfer(ctx, id)
+	return g.changes.Transfer(ctx, id)
 }
 
 // BetweenSnapshots calls f while no snapshot is being taken or installed, and returns its error. Snapshots, Close and Abort wait

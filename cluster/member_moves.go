@@ -48,7 +48,7 @@ func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, 
 	if err := r.checkOriginal(ctx, request); err != nil {
 		return err
 	}
-	if err := r.changes.changeAddress(ctx, request.ID, request.Addr); err != nil {
+	if err := r.changes.ChangeAddress(ctx, request.ID, request.Addr); err != nil {
 		return err
 	}
 	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {

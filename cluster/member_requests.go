@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -44,7 +45,7 @@ type memberRequests struct {
 	members          *roster.Members
 	peers            *roster.Peers
 	names            *roster.Names
-	changes          *memberChanges
+	changes          *reconfig.Changer
 	proposer         *proposal.Proposer
 	judge            *claims
 	search           *memberSearch
@@ -123,7 +124,7 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 	case join.KindAnnounce:
 		err = r.handleAnnounce(ctx, request, claim, &response.Response)
 	case join.KindPromote:
-		response.Voter, err = r.changes.promoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
+		response.Voter, err = r.changes.PromoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
 			return r.hasNewestMembership(request) && request.Applied+maxVoterLag >= r.state.Raft().CommitIndex() &&
 				r.replacer.mayPromote(ctx, request.ID)
 		})
@@ -140,7 +141,7 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 	if err != nil {
 		response.Refused = err.Error()
 		response.Permanent = errors.As(err, new(unfitSettings))
-		for _, permanent := range []error{errMemberID, errMemberAddr, errMemberTimeouts, errMemberRunning} {
+		for _, permanent := range []error{reconfig.ErrMemberID, reconfig.ErrMemberAddr, errMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
 		response.Permanent = response.Permanent || request.Kind == join.KindRecover && errors.Is(err, protocol.ErrMemberUnknown)
@@ -195,10 +196,10 @@ func (r *memberRequests) handleJoin(ctx context.Context, request *join.Request, 
 	if err := r.checkReachable(ctx, request); err != nil {
 		return err
 	}
-	if err := r.changes.add(ctx, request.ID, request.Addr); errors.Is(err, errMemberID) {
+	if err := r.changes.Add(ctx, request.ID, request.Addr); errors.Is(err, reconfig.ErrMemberID) {
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
 			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
-	} else if errors.Is(err, errMemberAddr) {
+	} else if errors.Is(err, reconfig.ErrMemberAddr) {
 		return fmt.Errorf("%w: if this is that node, and it has lost its directory, start it with its old --node-id; "+
 			"or send RAFT REMOVE with that id to the leader first", err)
 	} else if err != nil {
@@ -241,11 +242,11 @@ func (r *memberRequests) checkReachable(ctx context.Context, request *join.Reque
 	id, err := r.link.Identify(ctx, request.Addr)
 	switch {
 	case errors.Is(err, link.ErrSameID):
-		return fmt.Errorf("%w: %s", errMemberAddr, r.self.ID)
+		return fmt.Errorf("%w: %s", reconfig.ErrMemberAddr, r.self.ID)
 	case err != nil:
 		return fmt.Errorf("the leader cannot reach node %s at %s: %w", request.Name(), request.Addr, err)
 	case id != request.ID:
-		return fmt.Errorf("%w: %s", errMemberAddr, id)
+		return fmt.Errorf("%w: %s", reconfig.ErrMemberAddr, id)
 	}
 	return nil
 }
@@ -330,9 +331,9 @@ func (r *memberRequests) admit(ctx context.Context, request *join.Request) error
 // If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
 func (r *memberRequests) adoptAddress(ctx context.Context, request *join.Request) error {
 	if _, member := r.members.Find(request.ID); member {
-		return r.changes.changeAddress(ctx, request.ID, request.Addr)
+		return r.changes.ChangeAddress(ctx, request.ID, request.Addr)
 	}
-	return r.changes.vacate(ctx, request.Addr, request.ID)
+	return r.changes.Vacate(ctx, request.Addr, request.ID)
 }
 
 // handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the leader saw that the node is no member.

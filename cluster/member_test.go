@@ -12,6 +12,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/memnet"
 	"github.com/redraftdb/redraft/fsm/redistest"
@@ -37,10 +38,10 @@ func TestReplicaAndRoles(t *testing.T) {
 		if err := r.RemoveMember(testContext(t), 0, "nobody"); !errors.As(err, &nl) {
 			t.Errorf("removing on a follower: %v, want an error that names the leader", err)
 		}
-		if err := leader.TransferLeadership(testContext(t), 0, r.ID()); !errors.Is(err, errTargetNotVoter) {
+		if err := leader.TransferLeadership(testContext(t), 0, r.ID()); !errors.Is(err, reconfig.ErrTargetNotVoter) {
 			t.Errorf("transferring leadership to a non-voter: %v", err)
 		}
-		if err := leader.TransferLeadership(testContext(t), 0, ""); !errors.Is(err, errNoOtherVoter) {
+		if err := leader.TransferLeadership(testContext(t), 0, ""); !errors.Is(err, reconfig.ErrNoOtherVoter) {
 			t.Errorf("transferring leadership without another voter: %v", err)
 		}
 		if err := leader.Promote(testContext(t), 0, r.ID()); err != nil {
@@ -56,10 +57,10 @@ func TestReplicaAndRoles(t *testing.T) {
 		if err := r.Demote(testContext(t), 0, leader.ID()); err != nil {
 			t.Fatal(err)
 		}
-		if err := r.Demote(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
+		if err := r.Demote(testContext(t), 0, r.ID()); !errors.Is(err, reconfig.ErrMemberLast) {
 			t.Errorf("demoting the last voter: %v", err)
 		}
-		if err := r.RemoveMember(testContext(t), 0, r.ID()); !errors.Is(err, errMemberLast) {
+		if err := r.RemoveMember(testContext(t), 0, r.ID()); !errors.Is(err, reconfig.ErrMemberLast) {
 			t.Errorf("removing the last voter: %v", err)
 		}
 		redistest.Eventually(t, "the leader to get the status of the other node", func() bool {
@@ -80,10 +81,10 @@ func TestAddRefusals(t *testing.T) {
 		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:1"); err != nil {
 			t.Errorf("adding a member again: %v", err)
 		}
-		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:2"); !errors.Is(err, errMemberID) {
+		if err := n.AddMember(ctx, 0, "x", "127.0.0.1:2"); !errors.Is(err, reconfig.ErrMemberID) {
 			t.Errorf("adding a member's id with another address: %v", err)
 		}
-		if err := n.AddMember(ctx, 0, "y", "127.0.0.1:1"); !errors.Is(err, errMemberAddr) {
+		if err := n.AddMember(ctx, 0, "y", "127.0.0.1:1"); !errors.Is(err, reconfig.ErrMemberAddr) {
 			t.Errorf("adding a member's address with another id: %v", err)
 		}
 		for what, err := range map[string]error{
@@ -94,7 +95,7 @@ func TestAddRefusals(t *testing.T) {
 				t.Errorf("%s of an unknown id: %v", what, err)
 			}
 		}
-		if err := n.TransferLeadership(ctx, 0, n.ID()); !errors.Is(err, errAlreadyLeader) {
+		if err := n.TransferLeadership(ctx, 0, n.ID()); !errors.Is(err, reconfig.ErrAlreadyLeader) {
 			t.Errorf("transferring leadership to the leader: %v", err)
 		}
 		if err := n.RemoveMember(ctx, 0, "x"); err != nil {
@@ -292,7 +293,7 @@ func TestRemoveKeepsMajority(t *testing.T) {
 		f := c.followers()
 		f[0].kill()
 		for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
-			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
+			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, reconfig.ErrNoMajorityLeft) {
 				t.Errorf("%s of a voter that the majority needs: %v", what, err)
 			}
 		}
@@ -366,7 +367,7 @@ func TestChangeNeedsNextEntry(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		g := newTestCluster(t, 1, nil).leader().groups()[0]
 		change := nextEntry{raft: g.state.Raft(), last: g.state.Raft().LastIndex()}
-		if err := g.changes.change(testContext(t), func() raft.Future { return change }); err != nil {
+		if err := g.changes.Change(testContext(t), func() raft.Future { return change }); err != nil {
 			t.Error(err)
 		}
 	})
@@ -437,7 +438,7 @@ func TestTransferDuringTransfer(t *testing.T) {
 		first := make(chan error)
 		go func() { first <- leader.TransferLeadership(testContext(t), 0, f.ID()) }()
 		time.Sleep(10 * time.Millisecond)
-		if err := leader.TransferLeadership(testContext(t), 0, f.ID()); errors.Is(err, errTargetBehind) || err == nil {
+		if err := leader.TransferLeadership(testContext(t), 0, f.ID()); errors.Is(err, reconfig.ErrTargetBehind) || err == nil {
 			t.Errorf("the second transfer: %v, want an error that says that the first one is in progress", err)
 		}
 		<-first

@@ -64,7 +64,7 @@ func (r *memberRequests) handleWithdraw(ctx context.Context, request *join.Reque
 	if err := r.mayRemove(request.ID); err != nil {
 		return err
 	}
-	if err := r.changes.remove(ctx, request.ID); err != nil {
+	if err := r.changes.Remove(ctx, request.ID); err != nil {
 		return err
 	}
 	r.log.Info("this node has removed "+request.Name()+", which has just joined and cannot start: its log says why", event.Membership.Attr())

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -31,7 +32,7 @@ func TestEmptiedVoterDoesNotCount(t *testing.T) {
 		leader, f := c.leader(), c.followers()
 		c.startEmptied(f[0])
 		for what, change := range map[string]func(context.Context, int, string) error{"remove": leader.RemoveMember, "demote": leader.Demote} {
-			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, errNoMajorityLeft) {
+			if err := change(testContext(t), 0, f[1].ID()); !errors.Is(err, reconfig.ErrNoMajorityLeft) {
 				t.Fatalf("%s of a voter that the majority needs: %v", what, err)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/tasks"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -46,7 +47,7 @@ type replacerConfig struct {
 	members *roster.Members
 	peers   *roster.Peers
 	names   *roster.Names
-	changes *memberChanges
+	changes *reconfig.Changer
 	link    *link.Link
 	call    protocol.CallFunc
 	log     *slog.Logger
@@ -130,7 +131,7 @@ func (r *replacer) removeGone() {
 	}
 	ctx, cancel := context.WithTimeout(r.tasks.Context(), proposal.Timeout)
 	defer cancel()
-	if err := r.changes.remove(ctx, gone.ID); err != nil {
+	if err := r.changes.Remove(ctx, gone.ID); err != nil {
 		r.log.Debug("a member that is gone could not be removed yet", "node", name, "error", err)
 		return
 	}
@@ -221,7 +222,7 @@ func (r *replacer) prepareJoin(ctx context.Context, request *join.Request) error
 		return errors.Join(fmt.Errorf("the leader does not find the joining node at %s", request.Addr), err)
 	}
 	if moves {
-		return r.changes.changeAddress(ctx, request.ID, request.Addr)
+		return r.changes.ChangeAddress(ctx, request.ID, request.Addr)
 	}
-	return r.changes.displaceIfAt(ctx, other, request.Addr)
+	return r.changes.DisplaceIfAt(ctx, other, request.Addr)
 }

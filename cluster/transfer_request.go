@@ -49,5 +49,5 @@ func (g *group) handleTransfer(ctx context.Context, from string, request []byte)
 	if binary.BigEndian.Uint64(request) != g.state.Raft().CurrentTerm() {
 		return errTermOver
 	}
-	return g.changes.transfer(ctx, string(request[termSize:]))
+	return g.changes.Transfer(ctx, string(request[termSize:]))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
 	"github.com/redraftdb/redraft/cluster/internal/reads"
+	"github.com/redraftdb/redraft/cluster/internal/reconfig"
 	"github.com/redraftdb/redraft/cluster/internal/reporting"
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 	"github.com/redraftdb/redraft/cluster/internal/seeded"
@@ -259,7 +260,7 @@ func (g *group) wireCompaction() {
 		Undo:               n.undo,
 		DiskSpace:          func() (free, total int64, err error) { return g.options.Disk.Space(n.dir.Path()) },
 		OtherGroups:        func() (count, need int64) { return n.groupsBeside(g.number) },
-		TransferLeadership: func(ctx context.Context, id string) error { return g.changes.transfer(ctx, id) },
+		TransferLeadership: func(ctx context.Context, id string) error { return g.changes.Transfer(ctx, id) },
 		OnCheck:            func(now time.Time, total int64) { g.undo.tick(now, total) },
 	}
 	g.snapshotter, g.space = compaction.New(snapshots, space)
@@ -404,21 +405,21 @@ func (g *group) wireForwarding() {
 
 // wireChanges creates the component that changes the membership.
 func (g *group) wireChanges() {
-	g.changes = &memberChanges{
-		self:             g.self,
-		tasks:            g.tasks,
-		state:            g.state,
-		members:          g.members,
-		gate:             g.gate,
-		proposer:         g.proposer,
-		lease:            g.lease,
-		transport:        g.transport,
-		poller:           g.node.poller,
-		log:              g.log,
-		heartbeatTimeout: g.options.HeartbeatTimeout,
-		electionTimeout:  g.options.ElectionTimeout,
-		forgetItem:       g.options.ForgetItem,
-		beforePromotion:  func() { g.node.clocks.ReadBeforePromotion(g.clock) },
+	g.changes = &reconfig.Changer{
+		Self:             g.self,
+		Tasks:            g.tasks,
+		State:            g.state,
+		Members:          g.members,
+		Gate:             g.gate,
+		Proposer:         g.proposer,
+		Lease:            g.lease,
+		Transport:        g.transport,
+		Poller:           g.node.poller,
+		Log:              g.log,
+		HeartbeatTimeout: g.options.HeartbeatTimeout,
+		ElectionTimeout:  g.options.ElectionTimeout,
+		ForgetItem:       g.options.ForgetItem,
+		BeforePromotion:  func() { g.node.clocks.ReadBeforePromotion(g.clock) },
 	}
 }
 

@@ -387,6 +387,9 @@ func clusterImports() map[string][]string {
 			"cluster/proposal", "cluster/transport"},
 		"cluster/internal/forwarding": {"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/tasks",
 			"cluster/link", "cluster/proposal", "cluster/transport"},
+		"cluster/internal/reconfig": {"cluster/internal/fence", "cluster/internal/protocol", "cluster/internal/quorum",
+			"cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/tasks", "cluster/lease", "cluster/proposal",
+			"cluster/transport"},
 	}
 }
 
