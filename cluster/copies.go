@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 )
 
 // This file keeps a directory from starting when another process is its member. A rejection lasts until an operator lifts it. Otherwise a
@@ -17,7 +18,7 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 		return err
 	}
 	moved := id.ClusterID != "" && id.ClusterAddr != "" && id.ClusterAddr != n.addr
-	if moved && hasOriginalAt(ctx, n.link, id.ClusterAddr) {
+	if moved && claims.HasOriginalAt(ctx, n.link, id.ClusterAddr) {
 		return n.markRejected(datadir.Place{CopyOf: id.ClusterAddr})
 	}
 	return nil

@@ -224,7 +224,7 @@ func TestCopyElectsNobody(t *testing.T) {
 		if third.dir.LockID() != "" { // a container that restarts with another address is not a second copy
 			third.kill()
 			c.restart(third, func(o *Options) { o.Listen = t.FreeAddr() })
-			third.groups()[0].search.remember(successor.Addr())
+			third.groups()[0].search.Remember(successor.Addr())
 			expectNoLeader(t, 0, third, successor)
 		}
 

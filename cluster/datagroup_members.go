@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
@@ -51,7 +52,7 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 // askIfRemoved asks the leader of a data group whether this node was removed. The members in this node's log may not be able to tell: the
 // log may be empty, or they may all have left the group since.
 func (g *group) askIfRemoved(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, claims.SearchTimeout)
 	defer cancel()
 	addr, err := g.findLeader(ctx)
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/internal/branch"
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/forwarding"
@@ -84,9 +85,9 @@ type group struct {
 
 	// Which process counts as each member.
 	gate     *fence.Gate
-	claimant *claimant
-	judge    *claims
-	search   *memberSearch
+	claimant *claims.Claimant
+	judge    *claims.Judge
+	search   *claims.Search
 
 	// Writes and reads.
 	proposer *proposal.Proposer
@@ -129,7 +130,7 @@ func (g *group) start() {
 	}
 	g.tasks.Spawn(func() { g.election.run(g.tasks.Context()) })
 	g.tasks.Spawn(g.registration.run)
-	g.tasks.Spawn(g.search.run)
+	g.tasks.Spawn(g.search.Run)
 	if g.replacer != nil {
 		g.tasks.Spawn(g.replacer.run)
 	}

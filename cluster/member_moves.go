@@ -70,7 +70,7 @@ func (r *memberRequests) checkOriginal(ctx context.Context, request *join.Reques
 	if request.ID == r.self.ID || r.members.Address(member) == request.Addr {
 		return nil
 	}
-	if incumbent := r.judge.probeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
+	if incumbent := r.judge.ProbeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
 		if r.self.Group != 0 { // group 0 has fenced it, so it is about to stop
 			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.members.Address(member))
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/event"
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/raftstate"
@@ -47,8 +48,8 @@ type memberRequests struct {
 	names            *roster.Names
 	changes          *reconfig.Changer
 	proposer         *proposal.Proposer
-	judge            *claims
-	search           *memberSearch
+	judge            *claims.Judge
+	search           *claims.Search
 	link             *link.Link
 	log              *slog.Logger
 	heartbeatTimeout time.Duration
@@ -95,9 +96,9 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 	}
 	if request.Kind == join.KindCheck {
 		if claim != nil {
-			r.search.answer(ctx, request.ID, *claim, response)
+			r.search.Answer(ctx, request.ID, *claim, response)
 		} else if link.Caller(ctx).Addr == "" {
-			r.search.remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
+			r.search.Remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
 		}
 		response.Members = r.members.Located()
 		index, term := r.stores.LastEntry(r.state.Raft())

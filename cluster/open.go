@@ -62,7 +62,7 @@ func (g *group) open() (err error) {
 	if err := g.checkState(config, g.dir.Identity()); err != nil {
 		return err
 	}
-	if err := g.claimant.begin(); err != nil {
+	if err := g.claimant.Begin(); err != nil {
 		return err
 	}
 	g.openTransport(lines)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/panics"
@@ -133,7 +134,7 @@ func (n *Node) surveyContact(ctx context.Context, found map[string]*Survivor) {
 	if n.joiner.Find == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, claims.SearchTimeout)
 	defer cancel()
 	addr, err := n.joiner.Find(ctx)
 	if err != nil {
@@ -249,7 +250,7 @@ func mayBeIntact(err error) bool {
 
 // survey asks another member how much it has.
 func (n *Node) survey(ctx context.Context, s *Survivor) {
-	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, claims.SearchTimeout)
 	defer cancel()
 	response, err := n.joiner.Send(ctx, link.To(s.ID, s.Addr), n.joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {

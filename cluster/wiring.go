@@ -8,6 +8,7 @@ import (
 
 	"github.com/redraftdb/redraft/cluster/diskspace"
 	"github.com/redraftdb/redraft/cluster/internal/apply"
+	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/forwarding"
@@ -121,64 +122,64 @@ func (g *group) wireRoster() {
 
 // wireClaims creates the components that decide which process counts as each member.
 func (g *group) wireClaims() {
-	g.claimant = &claimant{
-		self:       g.self,
-		tasks:      g.tasks,
-		state:      g.state,
-		stores:     g.stores,
-		progress:   g.progress,
-		members:    g.members,
-		gate:       g.gate,
-		dir:        g.dir,
-		joiner:     g.joiner,
-		link:       g.node.link,
-		call:       g.call,
-		log:        g.log,
-		listen:     g.options.Listen,
-		clientAddr: g.options.ClientAddr,
-		moveSelf: func(ctx context.Context, request *join.Request, response *join.Response) error {
+	g.claimant = &claims.Claimant{
+		Self:       g.self,
+		Tasks:      g.tasks,
+		State:      g.state,
+		Stores:     g.stores,
+		Progress:   g.progress,
+		Members:    g.members,
+		Gate:       g.gate,
+		Dir:        g.dir,
+		Joiner:     g.joiner,
+		Link:       g.node.link,
+		Call:       g.call,
+		Log:        g.log,
+		Listen:     g.options.Listen,
+		ClientAddr: g.options.ClientAddr,
+		MoveSelf: func(ctx context.Context, request *join.Request, response *join.Response) error {
 			return g.requests.handleMove(ctx, request, response)
 		},
-		granted: func(kind string, response *join.Response, err error) bool {
+		Granted: func(kind string, response *join.Response, err error) bool {
 			return g.registration.granted(kind, response, err)
 		},
-		showWait:       g.node.showWait,
-		markRejected:   g.node.markRejected,
-		fatal:          g.fatal,
-		stopAsDiverged: g.stopAsDiverged,
-		discardState:   func(why string) { g.discardState(why, 0) },
+		ShowWait:       g.node.showWait,
+		MarkRejected:   g.node.markRejected,
+		Fatal:          g.fatal,
+		StopAsDiverged: g.stopAsDiverged,
+		DiscardState:   func(why string) { g.discardState(why, 0) },
 	}
-	locks := &memberLocks{self: g.self, tasks: g.tasks, stores: g.stores, members: g.members, claimant: g.claimant}
-	g.judge = newClaims(claimsConfig{
-		self:            g.self,
-		state:           g.state,
-		stores:          g.stores,
-		progress:        g.progress,
-		members:         g.members,
-		peers:           g.peers,
-		names:           g.names,
-		gate:            g.gate,
-		claimant:        g.claimant,
-		locks:           locks,
-		link:            g.node.link,
-		log:             g.log,
-		electionTimeout: g.options.ElectionTimeout,
+	locks := &claims.Locks{Self: g.self, Tasks: g.tasks, Stores: g.stores, Members: g.members, Claimant: g.claimant}
+	g.judge = claims.NewJudge(claims.JudgeConfig{
+		Self:            g.self,
+		State:           g.state,
+		Stores:          g.stores,
+		Progress:        g.progress,
+		Members:         g.members,
+		Peers:           g.peers,
+		Names:           g.names,
+		Gate:            g.gate,
+		Claimant:        g.claimant,
+		Locks:           locks,
+		Link:            g.node.link,
+		Log:             g.log,
+		ElectionTimeout: g.options.ElectionTimeout,
 	})
-	g.search = &memberSearch{
-		self:         g.self,
-		tasks:        g.tasks,
-		state:        g.state,
-		members:      g.members,
-		peers:        g.peers,
-		dir:          g.dir,
-		joiner:       g.joiner,
-		link:         g.node.link,
-		claimant:     g.claimant,
-		judge:        g.judge,
-		locks:        locks,
-		log:          g.log,
-		memberIDs:    g.memberIDs,
-		askIfRemoved: g.askIfRemoved,
+	g.search = &claims.Search{
+		Self:         g.self,
+		Tasks:        g.tasks,
+		State:        g.state,
+		Members:      g.members,
+		Peers:        g.peers,
+		Dir:          g.dir,
+		Joiner:       g.joiner,
+		Link:         g.node.link,
+		Claimant:     g.claimant,
+		Judge:        g.judge,
+		Locks:        locks,
+		Log:          g.log,
+		MemberIDs:    g.memberIDs,
+		AskIfRemoved: g.askIfRemoved,
 	}
 }
 
@@ -503,7 +504,7 @@ func (g *group) newHousekeeping() *housekeeping {
 			g.snapshotter.NotifyIfDue()
 			g.members.Save(g.tasks.SpawnChild)
 			g.transport.CloseStuckPipelines()
-			g.judge.noteLeader()
+			g.judge.NoteLeader()
 			g.adaptToRoundTrip()
 			if g.clockMonitor != nil {
 				g.clockMonitor.StartIfDue(now)

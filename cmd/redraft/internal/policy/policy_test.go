@@ -390,6 +390,9 @@ func clusterImports() map[string][]string {
 		"cluster/internal/reconfig": {"cluster/internal/fence", "cluster/internal/protocol", "cluster/internal/quorum",
 			"cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/tasks", "cluster/lease", "cluster/proposal",
 			"cluster/transport"},
+		"cluster/internal/claims": {"cluster/datadir", "cluster/event", "cluster/internal/fence", "cluster/internal/protocol",
+			"cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/join",
+			"cluster/link", "cluster/periodic", "cluster/proposal"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package claims
 
 import (
 	"context"
@@ -18,14 +18,14 @@ import (
 // lockKeyPrefix and the ID of another member are the key of that member's lock ID in the group's stable store.
 const lockKeyPrefix = "redraft-lock-"
 
-// memberLocks tells the other members of a group with which directory this node runs, and remembers what they tell. A directory is named by
+// Locks tells the other members of a group with which directory this node runs, and remembers what they tell. A directory is named by
 // its datadir.Dir.LockID. Package fence says why that is needed.
-type memberLocks struct {
-	self     protocol.Self
-	tasks    *tasks.Set
-	stores   *raftstate.Stores
-	members  *roster.Members
-	claimant *claimant
+type Locks struct {
+	Self     protocol.Self
+	Tasks    *tasks.Set
+	Stores   *raftstate.Stores
+	Members  *roster.Members
+	Claimant *Claimant
 
 	told sync.Map // has the IDs of the members that have accepted this process's claim, or to which the claim is on its way
 
@@ -34,24 +34,24 @@ type memberLocks struct {
 
 // tell presents this node's claim to the members that have not accepted it yet. It does not wait for the answers. A member that is down,
 // or whose version ignores claims, is asked again at each call, so that it learns the lock ID as soon as it is back or upgraded. Only
-// memberSearch.run may call tell.
-func (l *memberLocks) tell() {
-	for _, member := range l.members.All() {
-		if member.ID == l.self.RaftID() {
+// Search.Run may call tell.
+func (l *Locks) tell() {
+	for _, member := range l.Members.All() {
+		if member.ID == l.Self.RaftID() {
 			continue
 		}
 		_, told := l.told.LoadOrStore(member.ID, true)
 		if !told {
-			l.tasks.SpawnChild(func() { l.tellMember(member) })
+			l.Tasks.SpawnChild(func() { l.tellMember(member) })
 		}
 	}
 }
 
-func (l *memberLocks) tellMember(member raft.Server) {
-	ctx, cancel := context.WithTimeout(l.tasks.Context(), searchTimeout)
+func (l *Locks) tellMember(member raft.Server) {
+	ctx, cancel := context.WithTimeout(l.Tasks.Context(), SearchTimeout)
 	defer cancel()
 	var response protocol.MemberResponse
-	err := l.claimant.sendClaim(ctx, l.members.Locate(member), join.KindCheck, &response)
+	err := l.Claimant.sendClaim(ctx, l.Members.Locate(member), join.KindCheck, &response)
 	if err == nil && response.Lock != "" {
 		l.recordIfUnknown(string(member.ID), response.Lock)
 	}
@@ -61,13 +61,13 @@ func (l *memberLocks) tellMember(member raft.Server) {
 }
 
 // last returns the lock ID with which another member has last run, or "" if that is not known.
-func (l *memberLocks) last(id string) string {
-	lock, _ := l.stores.Stable.Get([]byte(lockKeyPrefix + id))
+func (l *Locks) last(id string) string {
+	lock, _ := l.Stores.Stable.Get([]byte(lockKeyPrefix + id))
 	return string(lock)
 }
 
 // record saves the lock ID from another member's claim.
-func (l *memberLocks) record(id, lock string) {
+func (l *Locks) record(id, lock string) {
 	l.saving.Lock()
 	defer l.saving.Unlock()
 	if lock != l.last(id) {
@@ -77,7 +77,7 @@ func (l *memberLocks) record(id, lock string) {
 
 // recordIfUnknown saves the lock ID from another member's answer. A node that was emptied needs that, because the others tell it their IDs
 // only once. An answer replaces no ID, because it may arrive after the claim of the member's next process.
-func (l *memberLocks) recordIfUnknown(id, lock string) {
+func (l *Locks) recordIfUnknown(id, lock string) {
 	l.saving.Lock()
 	defer l.saving.Unlock()
 	if l.last(id) == "" {
@@ -86,11 +86,11 @@ func (l *memberLocks) recordIfUnknown(id, lock string) {
 }
 
 // save writes a member's lock ID to the stable store, unless the group is stopping.
-func (l *memberLocks) save(id, lock string) {
+func (l *Locks) save(id, lock string) {
 	done := make(chan struct{})
-	spawned := l.tasks.Spawn(func() { // so the store stays open meanwhile
+	spawned := l.Tasks.Spawn(func() { // so the store stays open meanwhile
 		defer close(done)
-		_ = l.stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
+		_ = l.Stores.Stable.Set([]byte(lockKeyPrefix+id), []byte(lock)) // an error stops the node
 	})
 	if spawned {
 		<-done

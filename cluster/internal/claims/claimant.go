@@ -1,4 +1,4 @@
-package cluster
+package claims
 
 import (
 	"context"
@@ -24,82 +24,82 @@ import (
 // moveWarningAfter is how long a newcomer waits before it tells the operator why.
 const moveWarningAfter = 10 * time.Second
 
-// claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
-// process is the member. claim and sendClaim may be called from any goroutine, and the other methods only from memberSearch.run.
-type claimant struct {
-	self     protocol.Self
-	tasks    *tasks.Set
-	state    *raftstate.State
-	stores   *raftstate.Stores
-	progress *raftstate.Progress
-	members  *roster.Members
-	gate     *fence.Gate
-	dir      *datadir.Dir
-	joiner   *join.Client
-	link     *link.Link
-	call     protocol.CallFunc
-	log      *slog.Logger
+// Claimant is this process's own side of package fence. It gets a new address confirmed in a group, and stops the node if another
+// process is the member. claim and sendClaim may be called from any goroutine, and the other methods only from Search.Run.
+type Claimant struct {
+	Self     protocol.Self
+	Tasks    *tasks.Set
+	State    *raftstate.State
+	Stores   *raftstate.Stores
+	Progress *raftstate.Progress
+	Members  *roster.Members
+	Gate     *fence.Gate
+	Dir      *datadir.Dir
+	Joiner   *join.Client
+	Link     *link.Link
+	Call     protocol.CallFunc
+	Log      *slog.Logger
 
-	// listen is the address on which the cluster port was opened, and clientAddr is this node's address for clients.
-	listen, clientAddr string
+	// Listen is the address on which the cluster port was opened, and ClientAddr is this node's address for clients.
+	Listen, ClientAddr string
 
-	// moveSelf handles this node's own request for a new address, when this node leads.
-	moveSelf func(context.Context, *join.Request, *join.Response) error
-	// granted reports whether the leader has granted a request. It may stop the node.
-	granted func(kind string, response *join.Response, err error) bool
-	// showWait tells the operator what the node is waiting for; see cluster.Options.OnWait.
-	showWait func(what string, cause error)
+	// MoveSelf handles this node's own request for a new address, when this node leads.
+	MoveSelf func(context.Context, *join.Request, *join.Response) error
+	// Granted reports whether the leader has granted a request. It may stop the node.
+	Granted func(kind string, response *join.Response, err error) bool
+	// ShowWait tells the operator what the node is waiting for; see cluster.Options.OnWait.
+	ShowWait func(what string, cause error)
 
-	// markRejected records that the directory may not start again, and returns the error with which the node must stop.
-	markRejected func(datadir.Place) error
-	// Each of these stops the node. After discardState its next start fetches the leader's state. After stopAsDiverged it does not start again.
-	fatal, stopAsDiverged func(error)
-	discardState          func(why string)
+	// MarkRejected records that the directory may not start again, and returns the error with which the node must stop.
+	MarkRejected func(datadir.Place) error
+	// Each of these stops the node. After DiscardState its next start fetches the leader's state. After StopAsDiverged it does not start again.
+	Fatal, StopAsDiverged func(error)
+	DiscardState          func(why string)
 
 	warnAt time.Time // when to log that the move is not confirmed; zero if that was done
 
 	reachedSelf bool // the announced address has led to this process
 }
 
-// begin records where the directory runs. It is called before Raft starts.
-func (c *claimant) begin() error {
-	if c.members.IsNewcomer() {
+// Begin records where the directory runs. It is called before Raft starts.
+func (c *Claimant) Begin() error {
+	if c.Members.IsNewcomer() {
 		return c.becomeNewcomer()
 	}
-	if lock := c.dir.LockID(); c.dir.Identity().Place.Lock != lock {
-		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
+	if lock := c.Dir.LockID(); c.Dir.Identity().Place.Lock != lock {
+		c.Dir.TrySave(c.Log, func(id *datadir.Identity) { id.Place = datadir.Place{Lock: lock} })
 	}
 	return nil
 }
 
 // becomeNewcomer closes the gate. It records the address before any leader can commit it: if the node crashed then, and returned to its
 // old address, it would otherwise be taken for a fenced original.
-func (c *claimant) becomeNewcomer() error {
-	c.gate.Close()
+func (c *Claimant) becomeNewcomer() error {
+	c.Gate.Close()
 	c.warnAt = time.Now().Add(moveWarningAfter)
-	if c.self.Group == 0 {
-		c.showWait("the node has a new address, which no leader has confirmed", nil)
+	if c.Self.Group == 0 {
+		c.ShowWait("the node has a new address, which no leader has confirmed", nil)
 	}
-	return c.dir.Save(func(id *datadir.Identity) {
-		if !slices.Contains(id.Place.Tried, c.self.Addr) {
-			id.Place.Tried = append(slices.Clone(id.Place.Tried), c.self.Addr)
+	return c.Dir.Save(func(id *datadir.Identity) {
+		if !slices.Contains(id.Place.Tried, c.Self.Addr) {
+			id.Place.Tried = append(slices.Clone(id.Place.Tried), c.Self.Addr)
 		}
 	})
 }
 
 // claim returns what this node tells the others about itself.
-func (c *claimant) claim() fence.Claim {
-	claim := fence.Claim{Addr: c.self.Addr, Newcomer: c.members.IsNewcomer()}
-	claim.Last.Index, claim.Last.Term = c.stores.LastEntry(c.state.Raft())
-	if confirmed := fence.Position(c.dir.Identity().Confirmed); confirmed.After(claim.Last) {
+func (c *Claimant) claim() fence.Claim {
+	claim := fence.Claim{Addr: c.Self.Addr, Newcomer: c.Members.IsNewcomer()}
+	claim.Last.Index, claim.Last.Term = c.Stores.LastEntry(c.State.Raft())
+	if confirmed := fence.Position(c.Dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
 	}
-	id, lock := c.dir.Identity(), c.dir.LockID()
+	id, lock := c.Dir.Identity(), c.Dir.LockID()
 	if !claim.Newcomer || id.Place.Lock == lock {
 		claim.Lock = lock
 	}
 	if claim.Newcomer {
-		claim.Vacated = c.dir.Vacated()
+		claim.Vacated = c.Dir.Vacated()
 		claim.Accepted = id.Place.AcceptedAt == claim.Addr
 		claim.Former = append(slices.Clone(id.Place.Tried), id.ClusterAddr)
 	}
@@ -107,13 +107,13 @@ func (c *claimant) claim() fence.Claim {
 }
 
 // advance takes the next step of a newcomer, with the answers of a search.
-func (c *claimant) advance(found []finding) {
+func (c *Claimant) advance(found []finding) {
 	for _, f := range found {
 		if (f.Leads || f.IsEarlierVersion()) && c.askLeader(f) {
 			return
 		}
 	}
-	if c.state.Leadership() != nil {
+	if c.State.Leadership() != nil {
 		c.confirmAsLeader()
 		return
 	}
@@ -124,24 +124,24 @@ func (c *claimant) advance(found []finding) {
 	}
 	if !c.warnAt.IsZero() && time.Now().After(c.warnAt) {
 		c.warnAt = time.Time{}
-		c.log.Warn("this node has a new address, and waits for a leader"+event.Of(c.self.Group)+" to confirm it: start the other voters, and "+
+		c.Log.Warn("this node has a new address, and waits for a leader"+event.Of(c.Self.Group)+" to confirm it: start the other voters, and "+
 			"name one with --join if they have moved too. If they are gone for good, see docs/moving.md", event.Membership.Attr(),
-			"old_address", c.dir.Identity().ClusterAddr)
+			"old_address", c.Dir.Identity().ClusterAddr)
 	}
 }
 
 // lookForOriginal stops a newcomer if its original answers where another node lists it. No leader can tell the newcomer that if the
 // original itself leads, because two processes with one ID do not talk to each other.
-func (c *claimant) lookForOriginal(members []datadir.Member) {
+func (c *Claimant) lookForOriginal(members []datadir.Member) {
 	for _, m := range members {
-		if m.ID == c.self.ID && m.Addr != c.self.Addr && hasOriginalAt(c.tasks.Context(), c.link, m.Addr) {
+		if m.ID == c.Self.ID && m.Addr != c.Self.Addr && HasOriginalAt(c.Tasks.Context(), c.Link, m.Addr) {
 			c.stopAsCopy(m.Addr)
 		}
 	}
 }
 
 // followVerdicts stops a newcomer or opens its gate, as nodes without a leader have decided.
-func (c *claimant) followVerdicts(found []finding) {
+func (c *Claimant) followVerdicts(found []finding) {
 	accepted := false
 	for _, f := range found {
 		if f.Verdict == fence.Duplicate {
@@ -150,15 +150,15 @@ func (c *claimant) followVerdicts(found []finding) {
 		}
 		accepted = accepted || f.Verdict == fence.Accepted || f.IsEarlierVersion()
 	}
-	if accepted && !c.gate.IsOpen() {
-		c.dir.TrySave(c.log, func(id *datadir.Identity) { id.Place.AcceptedAt = c.self.Addr })
-		c.gate.Open()
+	if accepted && !c.Gate.IsOpen() {
+		c.Dir.TrySave(c.Log, func(id *datadir.Identity) { id.Place.AcceptedAt = c.Self.Addr })
+		c.Gate.Open()
 	}
 }
 
 // askLeader asks another node to confirm this node's address. It reports whether that node has answered as the leader.
-func (c *claimant) askLeader(leader finding) bool {
-	ctx, cancel := context.WithTimeout(c.tasks.Context(), proposal.Timeout)
+func (c *Claimant) askLeader(leader finding) bool {
+	ctx, cancel := context.WithTimeout(c.Tasks.Context(), proposal.Timeout)
 	defer cancel()
 	last := c.claim().Last
 	var response protocol.MemberResponse
@@ -166,13 +166,13 @@ func (c *claimant) askLeader(leader finding) bool {
 	switch {
 	case response.Verdict == fence.Duplicate:
 		c.stopAsCopy(response.Incumbent)
-	case !c.granted(join.KindAnnounce, &response.Response, err):
+	case !c.Granted(join.KindAnnounce, &response.Response, err):
 		return false
-	case c.members.IsOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
-		c.discardState("the directory is an old copy, from when this node was the only voter")
+	case c.Members.IsOnlyVoter(): // it has elected itself, and may have committed entries that the group does not have
+		c.DiscardState("the directory is an old copy, from when this node was the only voter")
 	case response.Index != 0 && !(fence.Position{Term: response.Term, Index: response.Index}).After(last):
 		// The leader has made that entry after the request. With an open gate, this node could depose the leader by its longer log.
-		c.stopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
+		c.StopAsDiverged(fmt.Errorf("the leader has just committed entry %d in term %d, and this node had entry %d of term %d before",
 			response.Index, response.Term, last.Index, last.Term))
 	default:
 		c.confirmed(&response.Response)
@@ -181,41 +181,41 @@ func (c *claimant) askLeader(leader finding) bool {
 }
 
 // confirmAsLeader confirms the address of a newcomer that has been elected.
-func (c *claimant) confirmAsLeader() {
-	ctx, cancel := context.WithTimeout(c.tasks.Context(), proposal.Timeout)
+func (c *Claimant) confirmAsLeader() {
+	ctx, cancel := context.WithTimeout(c.Tasks.Context(), proposal.Timeout)
 	defer cancel()
 	var response join.Response
-	err := c.moveSelf(ctx, c.joiner.NewRequest(join.KindAnnounce, 0), &response)
-	if c.granted(join.KindAnnounce, &response, err) {
+	err := c.MoveSelf(ctx, c.Joiner.NewRequest(join.KindAnnounce, 0), &response)
+	if c.Granted(join.KindAnnounce, &response, err) {
 		c.confirmed(&response)
 	}
 }
 
 // confirmed records the leader's confirmation, and opens the gate.
-func (c *claimant) confirmed(leader *join.Response) {
-	err := c.dir.Save(func(id *datadir.Identity) {
-		id.ClusterAddr, id.ClientAddr = c.self.Addr, c.clientAddr
-		id.Place = datadir.Place{Lock: c.dir.LockID()}
+func (c *Claimant) confirmed(leader *join.Response) {
+	err := c.Dir.Save(func(id *datadir.Identity) {
+		id.ClusterAddr, id.ClientAddr = c.Self.Addr, c.ClientAddr
+		id.Place = datadir.Place{Lock: c.Dir.LockID()}
 		if leader.Index != 0 { // a leader of an earlier version names no entry
 			id.Confirmed = datadir.Position{Term: leader.Term, Index: leader.Index}
 			id.MarkNewStores() // this log may rightly be shorter than the original's; see package rollback
 		}
 	})
 	if err != nil {
-		c.fatal(fmt.Errorf("recording the new address: %w", err))
+		c.Fatal(fmt.Errorf("recording the new address: %w", err))
 		return
 	}
-	c.gate.Open()
-	if c.self.Group == 0 {
-		c.showWait("", nil)
+	c.Gate.Open()
+	if c.Self.Group == 0 {
+		c.ShowWait("", nil)
 	}
 }
 
 // stopAsCopy stops a newcomer whose original runs at an address. In a data group the newcomer only waits, because group 0 has fenced the
 // original, which will stop.
-func (c *claimant) stopAsCopy(original string) {
-	if c.self.Group == 0 {
-		c.fatal(c.markRejected(datadir.Place{CopyOf: original}))
+func (c *Claimant) stopAsCopy(original string) {
+	if c.Self.Group == 0 {
+		c.Fatal(c.MarkRejected(datadir.Place{CopyOf: original}))
 	}
 }
 
@@ -223,19 +223,19 @@ func (c *claimant) stopAsCopy(original string) {
 // nodes of a copied cluster would reject this node too.
 //
 // Group 0 alone decides which process stops. In a data group this node asks for its place back, which it gets if group 0 has its address.
-func (c *claimant) giveWay(found []finding) {
+func (c *Claimant) giveWay(found []finding) {
 	for _, f := range found {
-		member, ok := c.members.Find(f.id)
-		if !ok || c.members.Address(member) != f.addr {
+		member, ok := c.Members.Find(f.id)
+		if !ok || c.Members.Address(member) != f.addr {
 			continue
 		}
 		switch {
-		case f.Verdict == fence.Duplicate && c.self.Group == 0:
-			c.fatal(c.markRejected(datadir.Place{ReplacedBy: f.Incumbent}))
+		case f.Verdict == fence.Duplicate && c.Self.Group == 0:
+			c.Fatal(c.MarkRejected(datadir.Place{ReplacedBy: f.Incumbent}))
 			return
 		case f.Verdict == fence.Duplicate || f.Verdict == fence.Displaced:
 			if err := c.becomeNewcomer(); err != nil {
-				c.fatal(err)
+				c.Fatal(err)
 			}
 		}
 	}
@@ -243,25 +243,25 @@ func (c *claimant) giveWay(found []finding) {
 
 // checkOwnAddress stops this node if the address that it announces leads to another process with its ID. That happens when a machine is
 // cloned together with its configuration. Silence proves nothing, so a leader repeats the check until it has reached itself.
-func (c *claimant) checkOwnAddress() {
-	if c.self.Group != 0 || c.self.Addr == c.listen {
+func (c *Claimant) checkOwnAddress() {
+	if c.Self.Group != 0 || c.Self.Addr == c.Listen {
 		return
 	}
-	_, err := peerAt(c.tasks.Context(), c.link, c.self.Addr)
+	_, err := peerAt(c.Tasks.Context(), c.Link, c.Self.Addr)
 	c.reachedSelf = errors.Is(err, link.ErrSelf)
 	if isOriginal(err) {
-		c.stopAsCopy(c.self.Addr)
+		c.stopAsCopy(c.Self.Addr)
 	}
 }
 
 // sendClaim sends a request with this node's claim to the node at a link address, and decodes the answer. A refusal is an error.
-func (c *claimant) sendClaim(ctx context.Context, to, kind string, response *protocol.MemberResponse) error {
+func (c *Claimant) sendClaim(ctx context.Context, to, kind string, response *protocol.MemberResponse) error {
 	claim := c.claim()
-	body, err := json.Marshal(&protocol.MemberRequest{Request: *c.joiner.NewRequest(kind, c.progress.Index()), Claim: &claim})
+	body, err := json.Marshal(&protocol.MemberRequest{Request: *c.Joiner.NewRequest(kind, c.Progress.Index()), Claim: &claim})
 	if err != nil {
 		return err
 	}
-	answer, err := c.call(ctx, to, protocol.CallMember, body)
+	answer, err := c.Call(ctx, to, protocol.CallMember, body)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package cluster
+package claims
 
 import (
 	"context"
@@ -16,8 +16,8 @@ func peerAt(ctx context.Context, l *link.Link, addr string) (link.Peer, error) {
 	return l.PeerAt(ctx, addr)
 }
 
-// hasOriginalAt reports whether another process with this node's ID answers at a cluster address.
-func hasOriginalAt(ctx context.Context, l *link.Link, addr string) bool {
+// HasOriginalAt reports whether another process with this node's ID answers at a cluster address.
+func HasOriginalAt(ctx context.Context, l *link.Link, addr string) bool {
 	_, err := peerAt(ctx, l, addr)
 	return isOriginal(err)
 }
