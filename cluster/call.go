@@ -73,7 +73,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 		b := g.reads.HandleReadIndex(ctx, body) // first, so that the commit covers the read index
 		return g.newestCommit().Append(b), nil
 	case protocol.CallMember:
-		return g.requests.handleCall(ctx, from, body)
+		return g.requests.HandleCall(ctx, from, body)
 	case protocol.CallTimeoutNow:
 		if len(body) != 8 {
 			return nil, protocol.ErrMalformed

@@ -158,7 +158,7 @@ func TestRemovedVoterJoinsWithOldID(t *testing.T) {
 			}
 		})
 		redistest.Eventually(t, "the old membership", func() bool { return len(n.groups()[0].members.Voters()) == 3 })
-		n.groups()[0].registration.step()
+		n.groups()[0].registration.Step()
 		if !n.dir.Identity().Joining {
 			t.Fatal("the node takes its old vote for a new one, and will never ask")
 		}

@@ -135,13 +135,13 @@ func TestIncompatibleNode(t *testing.T) {
 		} {
 			request := n.joiner.NewRequest(join.KindJoin, 0)
 			change(request)
-			if response := g.requests.handle(testContext(t), request, nil); response.Refused == "" || !response.Permanent {
+			if response := g.requests.Handle(testContext(t), request, nil); response.Refused == "" || !response.Permanent {
 				t.Errorf("a joining node with another %s: %+v, want a permanent refusal", name, response)
 			}
 		}
 		request := n.joiner.NewRequest(join.KindJoin, 0)
 		request.ID, request.Addr = "far", "192.0.2.1:7000"
-		if response := g.requests.handle(testContext(t), request, nil); !strings.Contains(response.Refused, "loopback") ||
+		if response := g.requests.Handle(testContext(t), request, nil); !strings.Contains(response.Refused, "loopback") ||
 			response.Permanent {
 			t.Errorf("a remote node joins a leader on the loopback interface: %+v, want a temporary refusal", response)
 		}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/enrollment"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/cluster/join"
@@ -279,14 +280,14 @@ func TestDiscoveryScalingUpDuringRestart(t *testing.T) {
 		f.end(slow)
 		fresh := f.opened(f.launch(func(o *Options) { o.Listen = slow.Addr() }))
 		redistest.Eventually(t, "the new node to ask for its vote", func() bool {
-			for _, m := range f.leader().groups()[0].replacer.assess() {
+			for _, m := range f.leader().groups()[0].replacer.Assess() {
 				if m.Candidate {
 					return true
 				}
 			}
 			return false
 		})
-		ctx, cancel := context.WithTimeout(context.Background(), 3*registrationInterval)
+		ctx, cancel := context.WithTimeout(context.Background(), 3*enrollment.RegistrationInterval)
 		defer cancel()
 		if fresh.AwaitVoters(ctx) == nil {
 			t.Fatal("the new node has its vote while a voter is silent")

@@ -17,6 +17,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/branch"
 	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
+	"github.com/redraftdb/redraft/cluster/internal/enrollment"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -77,9 +78,9 @@ type group struct {
 	// The other nodes.
 	members      *roster.Members
 	changes      *reconfig.Changer
-	requests     *memberRequests
-	registration *registration
-	replacer     *replacer // nil without Options.Discovery
+	requests     *enrollment.Requests
+	registration *enrollment.Registration
+	replacer     *enrollment.Replacer // nil without Options.Discovery
 	peers        *roster.Peers
 	positions    *rollback.Detector
 
@@ -129,10 +130,10 @@ func (g *group) start() {
 		g.tasks.Spawn(func() { g.lease.Run(g.tasks.Context()) })
 	}
 	g.tasks.Spawn(func() { g.election.run(g.tasks.Context()) })
-	g.tasks.Spawn(g.registration.run)
+	g.tasks.Spawn(g.registration.Run)
 	g.tasks.Spawn(g.search.Run)
 	if g.replacer != nil {
-		g.tasks.Spawn(g.replacer.run)
+		g.tasks.Spawn(g.replacer.Run)
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/entry"
+	"github.com/redraftdb/redraft/cluster/internal/enrollment"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -105,7 +106,7 @@ func TestInstallWhileTheLeaderCompacts(t *testing.T) {
 		f.machine.restoring.Unlock()
 		redistest.Eventually(t, "the follower to almost catch up", func() bool {
 			s := leader.Status(0)
-			return f.Status(0).Applied+maxVoterLag > s.Applied
+			return f.Status(0).Applied+enrollment.MaxVoterLag > s.Applied
 		})
 		close(stop)
 		close(l.stop)

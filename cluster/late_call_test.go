@@ -150,7 +150,7 @@ func TestLateMemberCalls(t *testing.T) {
 		if err := leader.Demote(testContext(t), 0, n.ID()); err != nil {
 			t.Fatal(err)
 		}
-		if response := g.requests.handle(testContext(t), promote, nil); response.Voter {
+		if response := g.requests.Handle(testContext(t), promote, nil); response.Voter {
 			t.Error("a late promotion request made a demoted node a voter again")
 		}
 		n.kill()
@@ -162,19 +162,19 @@ func TestLateMemberCalls(t *testing.T) {
 			return ""
 		}
 		redistest.Eventually(t, "the membership to have the new address", func() bool { return at() == n.Addr() })
-		if response := g.requests.handle(testContext(t), announce, nil); response.Refused == "" || response.Permanent || at() != n.Addr() {
+		if response := g.requests.Handle(testContext(t), announce, nil); response.Refused == "" || response.Permanent || at() != n.Addr() {
 			t.Errorf("a late announcement was answered with %+v, and the node's address is %s", response, at())
 		}
 		recovery := *announce
 		recovery.Kind = join.KindRecover
 		n.kill()
-		if response := g.requests.handle(testContext(t), &recovery, nil); response.Refused == "" || response.Permanent || at() != n.Addr() {
+		if response := g.requests.Handle(testContext(t), &recovery, nil); response.Refused == "" || response.Permanent || at() != n.Addr() {
 			t.Errorf("a late recovery request was answered with %+v, and the node's address is %s", response, at())
 		}
 		if err := leader.RemoveMember(testContext(t), 0, n.ID()); err != nil {
 			t.Fatal(err)
 		}
-		if response := g.requests.handle(testContext(t), joining, nil); response.Refused == "" || response.Permanent || at() != "" {
+		if response := g.requests.Handle(testContext(t), joining, nil); response.Refused == "" || response.Permanent || at() != "" {
 			t.Errorf("a late join request was answered with %+v, and the node's address is %q", response, at())
 		}
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redraftdb/redraft/cluster/internal/enrollment"
 	"github.com/redraftdb/redraft/cluster/internal/simtest"
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
@@ -93,7 +94,7 @@ func TestJoinWithOtherTimeouts(t *testing.T) {
 			_ = n.stop()
 			t.Fatal("a node with different timeouts has joined")
 		}
-		if !strings.Contains(err.Error(), errMemberTimeouts.Error()) || ctx.Err() != nil {
+		if !strings.Contains(err.Error(), enrollment.ErrMemberTimeouts.Error()) || ctx.Err() != nil {
 			t.Error(err)
 		}
 		if got := c.nodes[0].Members(0); len(got) != 1 {

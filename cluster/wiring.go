@@ -10,6 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/apply"
 	"github.com/redraftdb/redraft/cluster/internal/claims"
 	"github.com/redraftdb/redraft/cluster/internal/compaction"
+	"github.com/redraftdb/redraft/cluster/internal/enrollment"
 	"github.com/redraftdb/redraft/cluster/internal/fence"
 	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
@@ -138,10 +139,10 @@ func (g *group) wireClaims() {
 		Listen:     g.options.Listen,
 		ClientAddr: g.options.ClientAddr,
 		MoveSelf: func(ctx context.Context, request *join.Request, response *join.Response) error {
-			return g.requests.handleMove(ctx, request, response)
+			return g.requests.HandleMove(ctx, request, response)
 		},
 		Granted: func(kind string, response *join.Response, err error) bool {
-			return g.registration.granted(kind, response, err)
+			return g.registration.Granted(kind, response, err)
 		},
 		ShowWait:       g.node.showWait,
 		MarkRejected:   g.node.markRejected,
@@ -427,66 +428,66 @@ func (g *group) wireChanges() {
 // wireEnrollment creates the components that make and answer a node's requests about its own membership.
 func (g *group) wireEnrollment() {
 	if d := g.options.Discovery; d != nil {
-		g.replacer = newReplacer(replacerConfig{
-			self:            g.self,
-			tasks:           g.tasks,
-			state:           g.state,
-			members:         g.members,
-			peers:           g.peers,
-			names:           g.names,
-			changes:         g.changes,
-			link:            g.node.link,
-			call:            g.call,
-			log:             g.log,
-			policy:          replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout},
-			mayRemove:       g.options.MayRemove,
-			isStandby:       g.options.IsStandby,
-			rejoinIfRemoved: g.rejoinIfRemoved,
-			correctAddress:  func() { g.registration.correctAddress() },
+		g.replacer = enrollment.NewReplacer(enrollment.ReplacerConfig{
+			Self:            g.self,
+			Tasks:           g.tasks,
+			State:           g.state,
+			Members:         g.members,
+			Peers:           g.peers,
+			Names:           g.names,
+			Changes:         g.changes,
+			Link:            g.node.link,
+			Call:            g.call,
+			Log:             g.log,
+			Policy:          replacement.Policy{Voters: d.Expect, Timeout: d.ReplaceTimeout},
+			MayRemove:       g.options.MayRemove,
+			IsStandby:       g.options.IsStandby,
+			RejoinIfRemoved: g.rejoinIfRemoved,
+			CorrectAddress:  func() { g.registration.CorrectAddress() },
 		})
 	}
-	g.requests = &memberRequests{
-		self:              g.self,
-		state:             g.state,
-		stores:            g.stores,
-		members:           g.members,
-		peers:             g.peers,
-		names:             g.names,
-		changes:           g.changes,
-		proposer:          g.proposer,
-		judge:             g.judge,
-		search:            g.search,
-		link:              g.node.link,
-		log:               g.log,
-		heartbeatTimeout:  g.options.HeartbeatTimeout,
-		leaseTimeout:      g.options.LeaseTimeout,
-		replacer:          g.replacer,
-		clusterID:         g.node.ClusterID,
-		featureLevels:     g.machine.FeatureLevels,
-		membershipIndex:   g.applier.MembershipIndex.Load,
-		nodeItem:          g.options.NodeItem,
-		mayRemove:         g.options.MayRemove,
-		checkJoinSettings: g.options.CheckJoinSettings,
-		admitToCluster:    g.options.Admit,
-		admitToGroup:      g.admits,
+	g.requests = &enrollment.Requests{
+		Self:              g.self,
+		State:             g.state,
+		Stores:            g.stores,
+		Members:           g.members,
+		Peers:             g.peers,
+		Names:             g.names,
+		Changes:           g.changes,
+		Proposer:          g.proposer,
+		Judge:             g.judge,
+		Search:            g.search,
+		Link:              g.node.link,
+		Log:               g.log,
+		HeartbeatTimeout:  g.options.HeartbeatTimeout,
+		LeaseTimeout:      g.options.LeaseTimeout,
+		Replacer:          g.replacer,
+		ClusterID:         g.node.ClusterID,
+		FeatureLevels:     g.machine.FeatureLevels,
+		MembershipIndex:   g.applier.MembershipIndex.Load,
+		NodeItem:          g.options.NodeItem,
+		MayRemove:         g.options.MayRemove,
+		CheckJoinSettings: g.options.CheckJoinSettings,
+		AdmitToCluster:    g.options.Admit,
+		AdmitToGroup:      g.admits,
 	}
-	g.registration = &registration{
-		self:         g.self,
-		tasks:        g.tasks,
-		state:        g.state,
-		members:      g.members,
-		progress:     g.progress,
-		dir:          g.dir,
-		joiner:       g.joiner,
-		requests:     g.requests,
-		voter:        g.voter,
-		log:          g.log,
-		leaseTimeout: g.options.LeaseTimeout,
-		clientAddr:   g.options.ClientAddr,
-		replica:      g.options.Replica,
-		wantsVote:    g.options.WantsVote,
-		leaseClock:   g.options.LeaseClock,
-		fatal:        g.node.fatal,
+	g.registration = &enrollment.Registration{
+		Self:         g.self,
+		Tasks:        g.tasks,
+		State:        g.state,
+		Members:      g.members,
+		Progress:     g.progress,
+		Dir:          g.dir,
+		Joiner:       g.joiner,
+		Requests:     g.requests,
+		Voter:        g.voter,
+		Log:          g.log,
+		LeaseTimeout: g.options.LeaseTimeout,
+		ClientAddr:   g.options.ClientAddr,
+		Replica:      g.options.Replica,
+		WantsVote:    g.options.WantsVote,
+		LeaseClock:   g.options.LeaseClock,
+		Fatal:        g.node.fatal,
 	}
 }
 

@@ -393,6 +393,10 @@ func clusterImports() map[string][]string {
 		"cluster/internal/claims": {"cluster/datadir", "cluster/event", "cluster/internal/fence", "cluster/internal/protocol",
 			"cluster/internal/raftstate", "cluster/internal/roster", "cluster/internal/seeded", "cluster/internal/tasks", "cluster/join",
 			"cluster/link", "cluster/periodic", "cluster/proposal"},
+		"cluster/internal/enrollment": {"cluster/datadir", "cluster/event", "cluster/internal/claims", "cluster/internal/fence",
+			"cluster/internal/protocol", "cluster/internal/raftstate", "cluster/internal/reconfig", "cluster/internal/roster",
+			"cluster/internal/seeded", "cluster/internal/tasks", "cluster/join", "cluster/lease", "cluster/link", "cluster/periodic",
+			"cluster/proposal", "cluster/replacement"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package cluster
+package enrollment
 
 import (
 	"context"
@@ -18,11 +18,11 @@ type unfitSettings struct{ error }
 
 // checkSettings refuses a node that would end because of its settings, so that it does not become a member in the first place. A leader
 // that has not applied an entry of its term may have an old state, and refuses nobody.
-func (r *memberRequests) checkSettings(request *join.Request) error {
-	if r.checkJoinSettings == nil || !r.state.LeadsAndIsReady() {
+func (r *Requests) checkSettings(request *join.Request) error {
+	if r.CheckJoinSettings == nil || !r.State.LeadsAndIsReady() {
 		return nil
 	}
-	if err := r.checkJoinSettings(request.Settings); err != nil {
+	if err := r.CheckJoinSettings(request.Settings); err != nil {
 		return unfitSettings{err}
 	}
 	return nil
@@ -57,16 +57,16 @@ func (c *newMembers) has(id string, term, index uint64) bool {
 }
 
 // handleWithdraw takes step 3.
-func (r *memberRequests) handleWithdraw(ctx context.Context, request *join.Request) error {
-	if !r.newMembers.has(request.ID, r.state.Raft().CurrentTerm(), request.Applied) {
+func (r *Requests) handleWithdraw(ctx context.Context, request *join.Request) error {
+	if !r.newMembers.has(request.ID, r.State.Raft().CurrentTerm(), request.Applied) {
 		return errNotNewMember
 	}
-	if err := r.mayRemove(request.ID); err != nil {
+	if err := r.MayRemove(request.ID); err != nil {
 		return err
 	}
-	if err := r.changes.Remove(ctx, request.ID); err != nil {
+	if err := r.Changes.Remove(ctx, request.ID); err != nil {
 		return err
 	}
-	r.log.Info("this node has removed "+request.Name()+", which has just joined and cannot start: its log says why", event.Membership.Attr())
+	r.Log.Info("this node has removed "+request.Name()+", which has just joined and cannot start: its log says why", event.Membership.Attr())
 	return nil
 }

@@ -1,4 +1,4 @@
-package cluster
+package enrollment
 
 import (
 	"context"
@@ -27,19 +27,19 @@ func (e *originalRuns) Unwrap() error { return errMemberRunning }
 
 // handleAnnounce records the addresses of a member. Only a newcomer may take the place of another process, because any other node
 // already votes and acknowledges entries. A node of an earlier version does not say which it is.
-func (r *memberRequests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
+func (r *Requests) handleAnnounce(ctx context.Context, request *join.Request, claim *fence.Claim, response *join.Response) error {
 	caller := link.Caller(ctx)
-	member, ok := r.members.Find(request.ID)
+	member, ok := r.Members.Find(request.ID)
 	mayMove := caller.Addr == "" || claim != nil && claim.Newcomer
-	if ok && !mayMove && r.members.Address(member) != request.Addr {
+	if ok && !mayMove && r.Members.Address(member) != request.Addr {
 		return protocol.ErrFenced
 	}
-	return r.handleMove(ctx, request, response)
+	return r.HandleMove(ctx, request, response)
 }
 
-// handleMove gives a member the address in a request, and sets the confirmed entry in response.
-func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, response *join.Response) error {
-	if err := r.members.CheckRootAddress(request.ID, request.Addr); err != nil {
+// HandleMove gives a member the address in a request, and sets the confirmed entry in response.
+func (r *Requests) HandleMove(ctx context.Context, request *join.Request, response *join.Response) error {
+	if err := r.Members.CheckRootAddress(request.ID, request.Addr); err != nil {
 		return err
 	}
 	if err := r.checkReachable(ctx, request); err != nil {
@@ -48,13 +48,13 @@ func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, 
 	if err := r.checkOriginal(ctx, request); err != nil {
 		return err
 	}
-	if err := r.changes.ChangeAddress(ctx, request.ID, request.Addr); err != nil {
+	if err := r.Changes.ChangeAddress(ctx, request.ID, request.Addr); err != nil {
 		return err
 	}
-	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {
+	if err := r.confirmMajority(ctx, r.NodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
-	if member, _ := r.members.Find(request.ID); string(member.Address) != request.Addr {
+	if member, _ := r.Members.Find(request.ID); string(member.Address) != request.Addr {
 		return errors.New("another copy of the node has taken its place meanwhile")
 	}
 	return nil
@@ -62,22 +62,22 @@ func (r *memberRequests) handleMove(ctx context.Context, request *join.Request, 
 
 // checkOriginal returns an error unless the member of a request may be fenced. It must be silent, and the group must be able to commit
 // without it: a new address takes effect before it is committed, so without a majority it would lock out both processes.
-func (r *memberRequests) checkOriginal(ctx context.Context, request *join.Request) error {
-	member, ok := r.members.Find(request.ID)
+func (r *Requests) checkOriginal(ctx context.Context, request *join.Request) error {
+	member, ok := r.Members.Find(request.ID)
 	if !ok {
 		return protocol.ErrMemberUnknown
 	}
-	if request.ID == r.self.ID || r.members.Address(member) == request.Addr {
+	if request.ID == r.Self.ID || r.Members.Address(member) == request.Addr {
 		return nil
 	}
-	if incumbent := r.judge.ProbeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
-		if r.self.Group != 0 { // group 0 has fenced it, so it is about to stop
-			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.members.Address(member))
+	if incumbent := r.Judge.ProbeIncumbent(ctx, member, request.Addr); incumbent == fence.Running || incumbent == fence.Following {
+		if r.Self.Group != 0 { // group 0 has fenced it, so it is about to stop
+			return fmt.Errorf("the earlier process of node %s still runs at %s", request.ID, r.Members.Address(member))
 		}
-		r.log.Warn("a copy of the data directory of "+r.names.Of(member)+" was started, and is refused", event.Membership.Attr(),
+		r.Log.Warn("a copy of the data directory of "+r.Names.Of(member)+" was started, and is refused", event.Membership.Attr(),
 			"copy", request.Name())
-		return &originalRuns{id: request.ID, addr: r.members.Address(member)}
+		return &originalRuns{id: request.ID, addr: r.Members.Address(member)}
 	}
-	_, err := r.proposer.Propose(ctx, nil, nil)
+	_, err := r.Proposer.Propose(ctx, nil, nil)
 	return err
 }

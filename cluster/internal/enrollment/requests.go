@@ -1,4 +1,4 @@
-package cluster
+package enrollment
 
 import (
 	"context"
@@ -27,56 +27,56 @@ import (
 // Reasons why a request is refused.
 var (
 	errMemberRunning  = errors.New("a node with this id is already running, at")
-	errMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")
+	ErrMemberTimeouts = errors.New("all nodes must have the same profile and timeouts")
 	errLeaderChanged  = errors.New("leadership has changed meanwhile")
 )
 
-// maxVoterLag is how many entries a node may be behind when it gets a vote.
-const maxVoterLag = 256
+// MaxVoterLag is how many entries a node may be behind when it gets a vote.
+const MaxVoterLag = 256
 
-// memberRequests handles the requests of nodes about their own membership, on the leader. Package join makes them.
+// Requests handles the requests of nodes about their own membership, on the leader. Package join makes them.
 //
 // A request may arrive late: when its node has gone, has moved to another address, or has been removed or demoted in the
 // meantime. Two checks keep such a request from undoing newer changes: checkReachable and hasNewestMembership. A node that still
 // means its request sends it again.
-type memberRequests struct {
-	self             protocol.Self
-	state            *raftstate.State
-	stores           *raftstate.Stores
-	members          *roster.Members
-	peers            *roster.Peers
-	names            *roster.Names
-	changes          *reconfig.Changer
-	proposer         *proposal.Proposer
-	judge            *claims.Judge
-	search           *claims.Search
-	link             *link.Link
-	log              *slog.Logger
-	heartbeatTimeout time.Duration
-	leaseTimeout     time.Duration
+type Requests struct {
+	Self             protocol.Self
+	State            *raftstate.State
+	Stores           *raftstate.Stores
+	Members          *roster.Members
+	Peers            *roster.Peers
+	Names            *roster.Names
+	Changes          *reconfig.Changer
+	Proposer         *proposal.Proposer
+	Judge            *claims.Judge
+	Search           *claims.Search
+	Link             *link.Link
+	Log              *slog.Logger
+	HeartbeatTimeout time.Duration
+	LeaseTimeout     time.Duration
 
-	// replacer is nil unless members that are gone are replaced automatically.
-	replacer *replacer
+	// Replacer is nil unless members that are gone are replaced automatically.
+	Replacer *Replacer
 
-	clusterID func() string
-	// featureLevels returns the group's feature level, and the newest one that this node knows.
-	featureLevels func() (current, newest uint64)
-	// membershipIndex returns the index of the last change of the membership that was applied since the start, or 0.
-	membershipIndex func() uint64
+	ClusterID func() string
+	// FeatureLevels returns the group's feature level, and the newest one that this node knows.
+	FeatureLevels func() (current, newest uint64)
+	// MembershipIndex returns the index of the last change of the membership that was applied since the start, or 0.
+	MembershipIndex func() uint64
 
-	// These are the functions of cluster.Options with the same names. checkJoinSettings may be nil.
-	nodeItem          func(id, clientAddr string) []byte
-	mayRemove         func(id string) error
-	checkJoinSettings func(settings []byte) error
-	// admitToCluster and admitToGroup may refuse a node that joins group 0 or a data group. admitToGroup may be nil.
-	admitToCluster func(ctx context.Context, clientAddr string) error
-	admitToGroup   func(id string) error
+	// These are the functions of cluster.Options with the same names. CheckJoinSettings may be nil.
+	NodeItem          func(id, clientAddr string) []byte
+	MayRemove         func(id string) error
+	CheckJoinSettings func(settings []byte) error
+	// AdmitToCluster and AdmitToGroup may refuse a node that joins group 0 or a data group. AdmitToGroup may be nil.
+	AdmitToCluster func(ctx context.Context, clientAddr string) error
+	AdmitToGroup   func(id string) error
 
 	newMembers newMembers
 }
 
-// handleCall answers protocol.CallMember.
-func (r *memberRequests) handleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
+// HandleCall answers protocol.CallMember.
+func (r *Requests) HandleCall(ctx context.Context, from string, body []byte) ([]byte, error) {
 	var request protocol.MemberRequest
 	if err := json.Unmarshal(body, &request); err != nil {
 		return nil, err
@@ -84,30 +84,30 @@ func (r *memberRequests) handleCall(ctx context.Context, from string, body []byt
 	if request.ID != from {
 		return nil, errors.New("a node can only ask for itself")
 	}
-	return json.Marshal(r.handle(ctx, &request.Request, request.Claim))
+	return json.Marshal(r.Handle(ctx, &request.Request, request.Claim))
 }
 
-// handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
-func (r *memberRequests) handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
-	response := &protocol.MemberResponse{Response: join.Response{ClusterID: r.clusterID()}}
+// Handle does what a request asks for if this node leads. Otherwise the response names the leader. claim may be nil.
+func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fence.Claim) *protocol.MemberResponse {
+	response := &protocol.MemberResponse{Response: join.Response{ClusterID: r.ClusterID()}}
 	if why := r.incompatibility(request); why != "" {
 		response.Refused, response.Permanent = why, true
 		return response
 	}
 	if request.Kind == join.KindCheck {
 		if claim != nil {
-			r.search.Answer(ctx, request.ID, *claim, response)
+			r.Search.Answer(ctx, request.ID, *claim, response)
 		} else if link.Caller(ctx).Addr == "" {
-			r.search.Remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
+			r.Search.Remember(request.Addr) // a node of an earlier version, which is judged when a search finds it
 		}
-		response.Members = r.members.Located()
-		index, term := r.stores.LastEntry(r.state.Raft())
+		response.Members = r.Members.Located()
+		index, term := r.Stores.LastEntry(r.State.Raft())
 		response.LastIndex, response.LastTerm = &index, term
 		return response
 	}
-	if r.state.Leadership() == nil {
-		addr, id := r.state.Leader()
-		if id == r.self.ID {
+	if r.State.Leadership() == nil {
+		addr, id := r.State.Leader()
+		if id == r.Self.ID {
 			addr, id = "", ""
 		}
 		response.Leader = &join.Leader{ID: id, Addr: addr}
@@ -125,9 +125,9 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 	case join.KindAnnounce:
 		err = r.handleAnnounce(ctx, request, claim, &response.Response)
 	case join.KindPromote:
-		response.Voter, err = r.changes.PromoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
-			return r.hasNewestMembership(request) && request.Applied+maxVoterLag >= r.state.Raft().CommitIndex() &&
-				r.replacer.mayPromote(ctx, request.ID)
+		response.Voter, err = r.Changes.PromoteIf(ctx, request.ID, func() bool { // a node that is too far behind has to ask again
+			return r.hasNewestMembership(request) && request.Applied+MaxVoterLag >= r.State.Raft().CommitIndex() &&
+				r.Replacer.mayPromote(ctx, request.ID)
 		})
 	case join.KindWithdraw:
 		err = r.handleWithdraw(ctx, request)
@@ -142,7 +142,7 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 	if err != nil {
 		response.Refused = err.Error()
 		response.Permanent = errors.As(err, new(unfitSettings))
-		for _, permanent := range []error{reconfig.ErrMemberID, reconfig.ErrMemberAddr, errMemberTimeouts, errMemberRunning} {
+		for _, permanent := range []error{reconfig.ErrMemberID, reconfig.ErrMemberAddr, ErrMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
 		response.Permanent = response.Permanent || request.Kind == join.KindRecover && errors.Is(err, protocol.ErrMemberUnknown)
@@ -151,9 +151,9 @@ func (r *memberRequests) handle(ctx context.Context, request *join.Request, clai
 }
 
 // incompatibility returns why a node cannot belong to this cluster, or an empty string.
-func (r *memberRequests) incompatibility(request *join.Request) string {
-	level, _ := r.featureLevels()
-	switch own := r.clusterID(); {
+func (r *Requests) incompatibility(request *join.Request) string {
+	level, _ := r.FeatureLevels()
+	switch own := r.ClusterID(); {
 	case request.ClusterID != "" && request.ClusterID != own:
 		return fmt.Sprintf("node %s has the data of cluster %s, this is cluster %s: "+
 			"start it with an empty directory to let it join here", request.Name(), request.ClusterID, own)
@@ -173,31 +173,31 @@ func (r *memberRequests) incompatibility(request *join.Request) string {
 
 // handleJoin makes a node a member without a vote. If it is a member already, it has lost everything that it had acknowledged;
 // see package join.
-func (r *memberRequests) handleJoin(ctx context.Context, request *join.Request, response *join.Response) error {
-	if isLoopback(r.self.Addr) && !isLoopback(request.Addr) {
+func (r *Requests) handleJoin(ctx context.Context, request *join.Request, response *join.Response) error {
+	if isLoopback(r.Self.Addr) && !isLoopback(request.Addr) {
 		return fmt.Errorf("the other nodes know the leader by the loopback address %s: "+
-			"start it with announce-host first", r.self.Addr)
+			"start it with announce-host first", r.Self.Addr)
 	}
-	if isLoopback(request.Addr) && !isLoopback(r.self.Addr) {
+	if isLoopback(request.Addr) && !isLoopback(r.Self.Addr) {
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
 			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
-	h, l := r.heartbeatTimeout.Milliseconds(), r.leaseTimeout.Milliseconds()
+	h, l := r.HeartbeatTimeout.Milliseconds(), r.LeaseTimeout.Milliseconds()
 	if request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
-			request.Name(), errMemberTimeouts, request.Heartbeat, request.Lease, h, l)
+			request.Name(), ErrMemberTimeouts, request.Heartbeat, request.Lease, h, l)
 	}
-	if err := r.replacer.prepareJoin(ctx, request); err != nil {
+	if err := r.Replacer.prepareJoin(ctx, request); err != nil {
 		return err
 	}
-	member, known := r.members.Find(request.ID)
-	if known && string(member.Address) == request.Addr && r.peers.IsRunning(ctx, member) {
+	member, known := r.Members.Find(request.ID)
+	if known && string(member.Address) == request.Addr && r.Peers.IsRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
 	if err := r.checkReachable(ctx, request); err != nil {
 		return err
 	}
-	if err := r.changes.Add(ctx, request.ID, request.Addr); errors.Is(err, reconfig.ErrMemberID) {
+	if err := r.Changes.Add(ctx, request.ID, request.Addr); errors.Is(err, reconfig.ErrMemberID) {
 		return fmt.Errorf("node id %s: %w: choose another --node-id, or, if that node is gone for good, "+
 			"send RAFT REMOVE %s to the leader first", request.ID, err, request.ID)
 	} else if errors.Is(err, reconfig.ErrMemberAddr) {
@@ -209,7 +209,7 @@ func (r *memberRequests) handleJoin(ctx context.Context, request *join.Request, 
 	if known && seeded.Bug == seeded.EmptiedVoter {
 		return nil
 	}
-	if err := r.confirmMajority(ctx, r.nodeItem(request.ID, request.Client), response); err != nil {
+	if err := r.confirmMajority(ctx, r.NodeItem(request.ID, request.Client), response); err != nil {
 		return err
 	}
 	response.Added = !known
@@ -232,18 +232,18 @@ func isLoopback(addr string) bool {
 
 // checkReachable returns an error unless the node that has sent a request answers at the address in it. It does not check the address
 // of a node that joins if a member has that address already; the caller has to.
-func (r *memberRequests) checkReachable(ctx context.Context, request *join.Request) error {
-	member, known := r.members.At(request.Addr)
+func (r *Requests) checkReachable(ctx context.Context, request *join.Request) error {
+	member, known := r.Members.At(request.Addr)
 	needsNoCheck := known && (request.Kind == join.KindJoin || string(member.ID) == request.ID)
-	if request.ID == r.self.ID || needsNoCheck {
+	if request.ID == r.Self.ID || needsNoCheck {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	id, err := r.link.Identify(ctx, request.Addr)
+	id, err := r.Link.Identify(ctx, request.Addr)
 	switch {
 	case errors.Is(err, link.ErrSameID):
-		return fmt.Errorf("%w: %s", reconfig.ErrMemberAddr, r.self.ID)
+		return fmt.Errorf("%w: %s", reconfig.ErrMemberAddr, r.Self.ID)
 	case err != nil:
 		return fmt.Errorf("the leader cannot reach node %s at %s: %w", request.Name(), request.Addr, err)
 	case id != request.ID:
@@ -254,48 +254,48 @@ func (r *memberRequests) checkReachable(ctx context.Context, request *join.Reque
 
 // hasNewestMembership reports whether a node had applied the newest change of the membership when it made a request. If not, the
 // request may be older than the change.
-func (r *memberRequests) hasNewestMembership(request *join.Request) bool {
-	return request.Applied >= max(r.membershipIndex(), r.stores.Snapshots.Newest().ConfigIndex)
+func (r *Requests) hasNewestMembership(request *join.Request) bool {
+	return request.Applied >= max(r.MembershipIndex(), r.Stores.Snapshots.Newest().ConfigIndex)
 }
 
 // confirmMajority proposes an entry with an item, or with none if item is nil. When a majority has the entry on disk, it sets
 // Term, Index and Candidate of response. A node that does not run Raft, or whose gate is closed, is not in that majority.
-func (r *memberRequests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
+func (r *Requests) confirmMajority(ctx context.Context, item []byte, response *join.Response) error {
 	var items [][]byte
 	if item != nil {
 		items = append(items, item)
 	}
-	index, err := r.proposer.Propose(ctx, items, nil)
+	index, err := r.Proposer.Propose(ctx, items, nil)
 	if err != nil {
 		return err
 	}
 	// This node has proposed the entry in the entry's term. If that is still the current term, this node was the leader when the
 	// entry was committed.
-	term := r.stores.Log.Term(index)
-	if term == 0 || r.state.Raft().CurrentTerm() != term {
+	term := r.Stores.Log.Term(index)
+	if term == 0 || r.State.Raft().CurrentTerm() != term {
 		return errLeaderChanged
 	}
 	response.Term = term
 	response.Index = index
-	response.Candidate = r.self.Addr
+	response.Candidate = r.Self.Addr
 	return nil
 }
 
 // handleRecover answers a member that has lost something. The entry is proposed first: it proves that this node leads, and
 // therefore that it knows the current members.
-func (r *memberRequests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
+func (r *Requests) handleRecover(ctx context.Context, request *join.Request, response *join.Response) error {
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
 	}
-	member, ok := r.members.Find(request.ID)
+	member, ok := r.Members.Find(request.ID)
 	if !ok {
 		return fmt.Errorf("node id %s: %w: start it with an empty directory to let it join anew", request.ID, protocol.ErrMemberUnknown)
 	}
-	if r.peers.IsRunning(ctx, member) {
+	if r.Peers.IsRunning(ctx, member) {
 		return fmt.Errorf("node id %s: %w: %s", request.ID, errMemberRunning, member.Address)
 	}
 	if string(member.Address) != request.Addr {
-		if err := r.handleMove(ctx, request, response); err != nil {
+		if err := r.HandleMove(ctx, request, response); err != nil {
 			return err
 		}
 	}
@@ -304,24 +304,24 @@ func (r *memberRequests) handleRecover(ctx context.Context, request *join.Reques
 }
 
 // logRecovery logs that the node of a request is taken back after a loss of data.
-func (r *memberRequests) logRecovery(request *join.Request) {
-	r.log.Warn(request.Name()+" has lost data"+event.Of(r.self.Group)+" that it had acknowledged: a majority of the others has everything, "+
+func (r *Requests) logRecovery(request *join.Request) {
+	r.Log.Warn(request.Name()+" has lost data"+event.Of(r.Self.Group)+" that it had acknowledged: a majority of the others has everything, "+
 		"and it begins with an empty log", event.Recovery.Attr())
 }
 
 // admit returns an error unless the node of a request may join now.
-func (r *memberRequests) admit(ctx context.Context, request *join.Request) error {
-	if r.self.Group == 0 {
-		if err := r.admitToCluster(ctx, request.Client); err != nil {
+func (r *Requests) admit(ctx context.Context, request *join.Request) error {
+	if r.Self.Group == 0 {
+		if err := r.AdmitToCluster(ctx, request.Client); err != nil {
 			return err
 		}
 		return r.checkSettings(request)
 	}
-	if err := r.members.CheckRootAddress(request.ID, request.Addr); err != nil {
+	if err := r.Members.CheckRootAddress(request.ID, request.Addr); err != nil {
 		return err
 	}
-	if r.admitToGroup != nil {
-		if err := r.admitToGroup(request.ID); err != nil {
+	if r.AdmitToGroup != nil {
+		if err := r.AdmitToGroup(request.ID); err != nil {
 			return err
 		}
 	}
@@ -330,26 +330,26 @@ func (r *memberRequests) admit(ctx context.Context, request *join.Request) error
 
 // adoptAddress lets a node join a data group at the address that it has in group 0. If it is a member at another address, that is changed.
 // If another member has the address, that one gets a placeholder. Group 0 has made sure that only one process has the node's id.
-func (r *memberRequests) adoptAddress(ctx context.Context, request *join.Request) error {
-	if _, member := r.members.Find(request.ID); member {
-		return r.changes.ChangeAddress(ctx, request.ID, request.Addr)
+func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) error {
+	if _, member := r.Members.Find(request.ID); member {
+		return r.Changes.ChangeAddress(ctx, request.ID, request.Addr)
 	}
-	return r.changes.Vacate(ctx, request.Addr, request.ID)
+	return r.Changes.Vacate(ctx, request.Addr, request.ID)
 }
 
 // handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the leader saw that the node is no member.
-func (r *memberRequests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
-	term := r.state.Raft().CurrentTerm()
-	if _, member := r.members.Find(request.ID); member {
+func (r *Requests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
+	term := r.State.Raft().CurrentTerm()
+	if _, member := r.Members.Find(request.ID); member {
 		return nil
 	}
-	if r.state.Leadership() == nil {
+	if r.State.Leadership() == nil {
 		return errLeaderChanged
 	}
 	if err := r.confirmMajority(ctx, nil, response); err != nil {
 		return err
 	}
-	_, member := r.members.Find(request.ID)
+	_, member := r.Members.Find(request.ID)
 	response.Removed = !member && response.Term == term
 	return nil
 }
