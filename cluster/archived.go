@@ -42,21 +42,6 @@ func (n *Node) AppliedLog(number int) (archive.Log, error) {
 	return g.appliedLog, nil
 }
 
-// Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
-type Archive interface {
-	// Archived returns the index of the last entry that the archive no longer needs from the log. It must not wait.
-	Archived() uint64
-	// Flush copies the applied entries now. It returns when they are in the archive, when that has failed, or when ctx ends.
-	Flush(ctx context.Context)
-}
-
-// GroupArchive is the Archive of a data group.
-type GroupArchive interface {
-	Archive
-	// Close is called before the node gives up its copy of the group. It returns when the last entries are copied, or when ctx ends.
-	Close(ctx context.Context)
-}
-
 // openArchive gives a data group its archive, before its goroutines start.
 func (g *group) openArchive() {
 	if open := g.options.OpenArchive; open != nil && g.number != 0 {

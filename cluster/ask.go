@@ -12,15 +12,15 @@ var errNoMember = errors.New("the node is not a member of the group")
 // Ask sends a request to the member with an id, and returns what Options.HandleAsk has returned there. It returns an error if that
 // node does not answer, has an earlier version, which does not know such requests, or refuses the request.
 func (n *Node) Ask(ctx context.Context, number int, id string, request []byte) ([]byte, error) {
-	return ask(ctx, n, number, id, protocol.CallAsk, request)
+	return n.ask(ctx, number, id, protocol.CallAsk, request)
 }
 
 // AskSlow is Ask in group 0, for a request whose answer may be large or take long. It does not delay the urgent messages.
 func (n *Node) AskSlow(ctx context.Context, id string, request []byte) ([]byte, error) {
-	return ask(ctx, n, 0, id, protocol.CallAskSlow, request)
+	return n.ask(ctx, 0, id, protocol.CallAskSlow, request)
 }
 
-func ask(ctx context.Context, n *Node, number int, id string, kind byte, request []byte) ([]byte, error) {
+func (n *Node) ask(ctx context.Context, number int, id string, kind byte, request []byte) ([]byte, error) {
 	g, err := n.group(number)
 	if err != nil {
 		return nil, err

@@ -7,21 +7,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/join"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/link"
+	"github.com/redraftdb/redraft/cluster/proposal"
 	"github.com/redraftdb/redraft/cluster/transport"
 )
-
-// caller makes calls to other nodes. link.Link implements it.
-type caller interface {
-	Call(ctx context.Context, addr string, kind byte, group int, body []byte) ([]byte, error)
-}
-
-// call makes a call to this group on the node at addr, which is an address or a result of link.To.
-func (g *group) call(ctx context.Context, addr string, kind byte, body []byte) ([]byte, error) {
-	return g.node.calls.Call(ctx, addr, kind, g.number, body)
-}
 
 // handleCall answers a call from the node with the id from. number is that of the group which the call is for. Each call has a
 // goroutine of its own.
@@ -101,25 +94,6 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	}
 }
 
-// sendTimeoutNow asks the node at an address (link.To) to stand for election in a term.
-func (g *group) sendTimeoutNow(at raft.ServerAddress, term uint64) error {
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
-	defer cancel()
-	_, err := g.call(ctx, string(at), protocol.CallTimeoutNow, binary.BigEndian.AppendUint64(nil, term))
-	return err
-}
-
-// ping returns nil if the node at an address (link.To) answers.
-func (g *group) ping(at raft.ServerAddress) error {
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), g.options.ElectionTimeout)
-	defer cancel()
-	answer, err := g.call(ctx, string(at), protocol.CallStatus, g.leaderTime.Tell(g.state.Leadership(), g.progress.Index()))
-	if status, _ := protocol.DecodeStatus(answer); status.IsFenced {
-		return protocol.ErrFenced
-	}
-	return err
-}
-
 // ownStatus returns this node's status for the node with an id.
 func (g *group) ownStatus(caller string) *protocol.NodeStatus {
 	_, leader := g.state.Leader()
@@ -163,4 +137,64 @@ func (g *group) handleLeaseCall(from string, body []byte) ([]byte, error) {
 		return []byte{protocol.ReplyNotLeader}, nil
 	}
 	return []byte{protocol.ReplyOK}, nil
+}
+
+// handleRequest answers protocol.CallRequest.
+func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]byte, error) {
+	id, frame, err := forwarding.DecodeRequest(body)
+	if err != nil {
+		return nil, err
+	}
+	l := g.state.Leadership()
+	if l == nil || g.options.HandleForward == nil {
+		return g.state.NotLeaderReply(), nil
+	}
+	select {
+	case <-l.Ready():
+	case <-ctx.Done():
+	}
+	if id.Term == 0 || l.Term() != id.Term {
+		return g.state.NotLeaderReply(), nil
+	}
+	taken := false
+	// Use the group's context, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
+	answer := g.options.HandleForward(proposal.WithRequest(g.tasks.Context(), id, &taken), g.number, from, frame)
+	if answer != nil && (taken || g.proposer.Refuse(id)) {
+		return append([]byte{protocol.ReplyOK}, answer...), nil
+	}
+	return []byte{protocol.ReplyInLog}, nil // without an answer, or if another copy of the request was taken
+}
+
+// handleForward handles a frame that another node has sent to this one, which it takes for the leader.
+func (g *group) handleForward(ctx context.Context, from string, frame []byte) []byte {
+	if g.state.Leadership() == nil || g.options.HandleForward == nil {
+		return g.state.NotLeaderReply()
+	}
+	return append([]byte{protocol.ReplyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
+}
+
+// newestCommit returns which entries are committed, if this node leads, and a zero Commit otherwise.
+func (g *group) newestCommit() transport.Commit {
+	l := g.state.Leadership()
+	if l == nil || l.Term() == 0 {
+		return transport.Commit{}
+	}
+	c := transport.Commit{Term: l.Term(), Index: g.committed.Index()}
+	c.EntryTerm = g.stores.Log.Term(c.Index)
+	if c.EntryTerm == 0 { // the log begins later
+		return transport.Commit{}
+	}
+	return c
+}
+
+// recovering returns the joiner of a group that has lost data and does not run yet, or nil.
+func (n *Node) recovering(number int) *join.Client {
+	joiner := n.joiner
+	if number != 0 {
+		joiner = n.hosted.joiner(number)
+	}
+	if joiner == nil || joiner.Dir.Identity().Loss == nil {
+		return nil
+	}
+	return joiner
 }

@@ -24,29 +24,6 @@ func (n *Node) refuseCopy(ctx context.Context) error {
 	return nil
 }
 
-// detectEarlyCopy records a loss if the directory is a copy from when this node was the only member, and Options.Join finds a member with a
-// newer log. Such a copy needs no votes, so it would elect itself before any leader could answer it.
-func (n *Node) detectEarlyCopy(ctx context.Context) error {
-	id := n.dir.Identity()
-	if id.ClusterAddr == n.addr || !id.IsOnlyMember() || id.Loss != nil {
-		return nil
-	}
-	found := map[string]*Survivor{}
-	n.surveyContact(ctx, found)
-	for _, other := range found {
-		var own Survivor
-		_, err := n.surveyOwn(id, &own)
-		if err != nil {
-			return err
-		}
-		if len(own.members) == 1 && other.Compare(&own) > 0 { // a member that was removed has an older log
-			_, err := n.dir.RecordLoss("the directory is an old copy, from when this node was the only member", 0)
-			return err
-		}
-	}
-	return nil
-}
-
 // markRejected saves a Place with CopyOf or ReplacedBy, and returns the error with which this node has to stop.
 func (n *Node) markRejected(place datadir.Place) error {
 	n.dir.TrySave(n.log, func(id *datadir.Identity) { id.Place = place })

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
-	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/join"
 )
 
@@ -157,18 +155,6 @@ func (b *groupBase) create() error {
 	return err
 }
 
-// recovering returns the joiner of a group that has lost data and does not run yet, or nil.
-func (n *Node) recovering(number int) *join.Client {
-	joiner := n.joiner
-	if number != 0 {
-		joiner = n.hosted.joiner(number)
-	}
-	if joiner == nil || joiner.Dir.Identity().Loss == nil {
-		return nil
-	}
-	return joiner
-}
-
 // DropGroup stops a data group on this node, if it is open, and deletes its directory. It cancels an OpenGroup of the same number.
 // Proposals that are in flight may get an unknown outcome. DropGroup does not change the group's membership: to the other members, this
 // node has lost its directory. After a crash the directory is whole or gone.
@@ -210,23 +196,4 @@ func (n *Node) StoredGroups() []int {
 		n.log.Warn("the directories of the data groups cannot be listed", "error", err)
 	}
 	return numbers
-}
-
-// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
-func (b *groupBase) saveSkipEntries() error {
-	names, err := skipping.EntriesOf(b.number, b.options.SkipEntries)
-	if err != nil {
-		return err
-	}
-	known := b.dir.Identity().SkipEntries
-	all := slices.Clip(known)
-	for _, name := range names {
-		if !slices.Contains(all, name) {
-			all = append(all, name)
-		}
-	}
-	if len(all) == len(known) {
-		return nil
-	}
-	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
 }

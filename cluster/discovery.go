@@ -22,19 +22,6 @@ import (
 // This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.
 // replacer.go removes the members that are gone, and rejoin.go brings back those that return.
 
-// Discovery configures a node that finds the others by itself. All nodes of a cluster should have the same settings.
-type Discovery struct {
-	// Expect is how many empty nodes found a cluster, and how many voters the leader keeps at least. It is 2 or more.
-	Expect int
-	// Addresses returns the cluster addresses of all nodes; this node may be among them. With an error it still returns the addresses
-	// that it has found. It may be called from several goroutines at a time.
-	Addresses func(ctx context.Context) ([]string, error)
-	// ReplaceTimeout is how long a member has to be silent before the leader may remove it. It must be positive.
-	ReplaceTimeout time.Duration
-	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node founds no cluster.
-	HasData bool
-}
-
 const (
 	// roundPause is the pause between two rounds of requests to all addresses, and roundTimeout limits a round.
 	roundPause   = 100 * time.Millisecond

@@ -17,27 +17,6 @@ import (
 // This file creates a cluster that has data from its beginning. The data are its first snapshot, and its log begins after that.
 // So a node that joins gets them like any snapshot.
 
-// Origin says where the first data of a cluster came from. The node that has created the cluster keeps it in node.json.
-type Origin = datadir.Origin
-
-// Start describes how a node starts. If neither Member nor Joins is set, the node creates a cluster.
-type Start struct {
-	// Member says that the directory belongs to a cluster already.
-	Member bool
-	// Joins says that the node is not a member yet, and joins a cluster.
-	Joins bool
-	// Origin is set if the node is a member, and has created its cluster from FirstData.
-	Origin *Origin
-}
-
-// FirstData are the data with which a cluster begins.
-type FirstData struct {
-	Origin Origin
-	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log goes
-	// on after the index and the term that the Machine has then. Load should return soon after ctx has ended.
-	Load func(ctx context.Context) error
-}
-
 // errLoadUnfinished is the advice for a directory in which the creation of a cluster from data was interrupted.
 var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/redraftdb/redraft/cluster/internal/forwarding"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/proposal"
@@ -64,38 +63,4 @@ func (n *Node) forwardOnce(ctx context.Context, number int, id, addr string, fra
 		return nil, protocol.DecodeNotLeader(b)
 	}
 	return b[1:], nil
-}
-
-// handleRequest answers protocol.CallRequest.
-func (g *group) handleRequest(ctx context.Context, from string, body []byte) ([]byte, error) {
-	id, frame, err := forwarding.DecodeRequest(body)
-	if err != nil {
-		return nil, err
-	}
-	l := g.state.Leadership()
-	if l == nil || g.options.HandleForward == nil {
-		return g.state.NotLeaderReply(), nil
-	}
-	select {
-	case <-l.Ready():
-	case <-ctx.Done():
-	}
-	if id.Term == 0 || l.Term() != id.Term {
-		return g.state.NotLeaderReply(), nil
-	}
-	taken := false
-	// Use the group's context, not ctx: if the connection breaks, the sender still waits for the items to appear in its log.
-	answer := g.options.HandleForward(proposal.WithRequest(g.tasks.Context(), id, &taken), g.number, from, frame)
-	if answer != nil && (taken || g.proposer.Refuse(id)) {
-		return append([]byte{protocol.ReplyOK}, answer...), nil
-	}
-	return []byte{protocol.ReplyInLog}, nil // without an answer, or if another copy of the request was taken
-}
-
-// handleForward handles a frame that another node has sent to this one, which it takes for the leader.
-func (g *group) handleForward(ctx context.Context, from string, frame []byte) []byte {
-	if g.state.Leadership() == nil || g.options.HandleForward == nil {
-		return g.state.NotLeaderReply()
-	}
-	return append([]byte{protocol.ReplyOK}, g.options.HandleForward(ctx, g.number, from, frame)...)
 }

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/redraftdb/redraft/cluster/committed"
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/diskspace"
@@ -115,51 +113,6 @@ type group struct {
 	branch      *branch.Guard
 }
 
-// start starts the group's goroutines.
-func (g *group) start() {
-	g.members.Started()
-	g.tasks.Spawn(g.reporter.Run)
-	g.tasks.Spawn(g.watchLeadership)
-	g.tasks.Spawn(g.watchLeader)
-	g.tasks.Spawn(g.proposer.Run)
-	g.tasks.Spawn(g.snapshotter.Run)
-	g.tasks.Spawn(g.space.Run)
-	g.tasks.Spawn(func() { g.undo.Run(g.tasks.Context()) })
-	g.tasks.Spawn(g.newHousekeeping().run)
-	if !g.options.leaseClockStops {
-		g.tasks.Spawn(func() { g.lease.Run(g.tasks.Context()) })
-	}
-	g.tasks.Spawn(func() { g.election.run(g.tasks.Context()) })
-	g.tasks.Spawn(g.registration.Run)
-	g.tasks.Spawn(g.search.Run)
-	if g.replacer != nil {
-		g.tasks.Spawn(g.replacer.Run)
-	}
-}
-
-// watchLeadership begins and ends leaderships according to Raft's notices. Raft blocks until a notice is taken, so
-// watchLeadership never waits for Raft.
-//
-// A node that lacks the entry with which it has joined begins no leadership: Raft steps down at once (notifyingLog.StoreLogs).
-func (g *group) watchLeadership() {
-	for {
-		select {
-		case leads := <-g.leadershipNotices:
-			g.state.EndLeadership()
-			if leads && g.state.Raft().LastIndex() >= g.dir.Identity().Confirmed.Index {
-				g.admission.Reset() // of an earlier leadership
-				g.state.BeginLeadership(proposal.BeginLeadership(g.node.clocks))
-				g.lease.Wake()
-				g.space.Notify()
-			}
-			g.proposer.Notify()
-		case <-g.tasks.Done():
-			g.state.EndLeadership()
-			return
-		}
-	}
-}
-
 // fatal ends this node, unless the group has stopped. A call that was in flight when its group was dropped may fail in any way.
 func (g *group) fatal(err error) {
 	switch {
@@ -188,48 +141,6 @@ func (g *group) clockLag() int64 {
 	return 0
 }
 
-// transferBeforeStop transfers the leadership to another voter, if this node leads and there is another voter.
-func (g *group) transferBeforeStop(ctx context.Context) {
-	if g.state.Raft().State() != raft.Leader || len(g.members.Voters()) < 2 || g.transport.Silenced() || ctx.Err() != nil {
-		return
-	}
-	if err := g.changes.Transfer(ctx, ""); err != nil {
-		g.log.Warn("the leadership could not be transferred before this node stops", "error", err)
-	}
-}
-
-// stop stops Raft and the group's goroutines, and closes the stores.
-func (g *group) stop() error {
-	g.proposer.Close()
-	g.changes.Close()
-	g.drain(time.Second)
-	g.tasks.End()
-	down := g.state.Raft().Shutdown()
-	_ = g.transport.Close() // otherwise Raft could wait for answers that never come
-	err := down.Error()
-	g.closed.Store(true)
-	g.proposer.Abort()
-	g.proposer.Requests().SetAllUnknown()
-	g.state.SetDown()
-	g.tasks.Wait()
-	g.snapshotter.InProgress.Lock() // callers of TakeSnapshot and BetweenSnapshots may still write to the directory
-	defer g.snapshotter.InProgress.Unlock()
-	if !g.transport.Silenced() { // otherwise the disk may hang
-		g.undo.close()
-	}
-	return errors.Join(err, g.stores.Close())
-}
-
-// drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.
-// A node that sends nothing any more does not wait.
-func (g *group) drain(d time.Duration) {
-	deadline := time.Now().Add(d)
-	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.HasInFlight() }
-	for inFlight() && !g.transport.Silenced() && time.Now().Before(deadline) {
-		time.Sleep(time.Millisecond)
-	}
-}
-
 // isAborted reports whether the group has stopped, or is stopping after Abort or a fatal error.
 func (g *group) isAborted() bool {
 	return g.closed.Load() || g.tasks.Stopping() && g.node.hosted.isSilenced()
@@ -240,4 +151,28 @@ func (g *group) tellCommits() {
 	if g.transport != nil {
 		g.transport.TellCommits()
 	}
+}
+
+// call makes a call to this group on the node at addr, which is an address or a result of link.To.
+func (g *group) call(ctx context.Context, addr string, kind byte, body []byte) ([]byte, error) {
+	return g.node.calls.Call(ctx, addr, kind, g.number, body)
+}
+
+// initialItems returns the first items in the log of a new group.
+func (g *group) initialItems() [][]byte {
+	items := g.options.InitialItems()
+	if item := g.options.NodeItem(g.node.id, g.options.ClientAddr); item != nil {
+		items = append(items, item)
+	}
+	return items
+}
+
+// discardState stops this node, and makes its next start discard the group's state and fetch the leader's. storesCreated is the newest
+// Identity.StoresCreated of this node that another node knows, or 0.
+func (g *group) discardState(why string, storesCreated int64) {
+	if _, err := g.dir.RecordLoss(why, storesCreated); err != nil {
+		g.fatal(fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err))
+		return
+	}
+	g.fatal(&restartNeeded{cause: errors.New(why), immediately: true})
 }

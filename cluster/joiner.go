@@ -2,16 +2,16 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
+	"github.com/redraftdb/redraft/cluster/internal/skipping"
 	"github.com/redraftdb/redraft/cluster/join"
-	"github.com/redraftdb/redraft/cluster/link"
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
@@ -48,13 +48,6 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 	}
 }
 
-// showWait calls Options.OnWait, if there is one.
-func (n *Node) showWait(what string, cause error) {
-	if n.options.OnWait != nil {
-		n.options.OnWait(what, cause)
-	}
-}
-
 // storageOptions returns the options of the group's stores.
 func (b *groupBase) storageOptions() storage.Options {
 	o := b.node.storageOptions()
@@ -62,58 +55,9 @@ func (b *groupBase) storageOptions() storage.Options {
 	return o
 }
 
-// findMember returns the function that finds a member, or nil if the node knows no way to find one.
-func (n *Node) findMember() func(context.Context) (string, error) {
-	if n.options.Discovery != nil {
-		return n.discoverMember
-	}
-	if n.options.Join == nil && isRecalled(n.dir.Identity()) {
-		return n.findKnownMember
-	}
-	if n.options.Join == nil {
-		return nil
-	}
-	return func(ctx context.Context) (string, error) { return n.options.Join(ctx, n.askClientAddr) }
-}
-
-// askClientAddr implements AskFunc.
-func (n *Node) askClientAddr(ctx context.Context, addr string) (string, error) {
-	answer, err := n.calls.Call(ctx, link.To("", addr), protocol.CallStatus, 0, nil)
-	if err != nil {
-		return "", err
-	}
-	s, err := protocol.DecodeStatus(answer)
-	return s.ClientAddr, err
-}
-
 // CheckJoin asks the node that Options.Join finds whether it belongs to this node's cluster. The error is nil if it does, and includes
 // link.ErrCluster if it belongs to another one. Options.Join must not be nil.
 func (n *Node) CheckJoin(ctx context.Context) error { return n.joiner.SendCheck(ctx) }
-
-// ensureMembership makes this node a member of a cluster, if it is none yet.
-func (n *Node) ensureMembership(ctx context.Context) error {
-	known := n.dir.Identity().ClusterID != ""
-	switch {
-	case known && n.options.joins():
-		stop := n.callMembersMeanwhile(ctx)
-		err := n.joiner.Check(ctx)
-		stop()
-		if errors.Is(err, link.ErrCluster) {
-			return n.giveUpCluster(&otherCluster{dir: n.dir.Path(), cause: err})
-		}
-		return err
-	case known:
-		return nil
-	case n.options.Discovery != nil:
-		return n.foundOrJoin(ctx)
-	case n.options.Join != nil:
-		return n.joiner.Join(ctx)
-	case isRecalled(n.dir.Identity()):
-		return n.joinRecalled(ctx)
-	default:
-		return n.createCluster()
-	}
-}
 
 // createCluster makes this node, whose directory is empty, the first member of a new cluster. The first entry of the log is
 // written when the group is opened (group.checkState). Until then Identity.Bootstrapping is set, and a start after a crash
@@ -147,21 +91,24 @@ func (n *Node) becomeFirstMember(id *datadir.Identity) {
 	id.Members = []datadir.Member{{ID: n.id, Addr: n.addr, Voter: true}}
 }
 
-// initialItems returns the first items in the log of a new group.
-func (g *group) initialItems() [][]byte {
-	items := g.options.InitialItems()
-	if item := g.options.NodeItem(g.node.id, g.options.ClientAddr); item != nil {
-		items = append(items, item)
-	}
-	return items
-}
+// isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
+func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
 
-// discardState stops this node, and makes its next start discard the group's state and fetch the leader's. storesCreated is the newest
-// Identity.StoresCreated of this node that another node knows, or 0.
-func (g *group) discardState(why string, storesCreated int64) {
-	if _, err := g.dir.RecordLoss(why, storesCreated); err != nil {
-		g.fatal(fmt.Errorf("%s; and node.json, which must say so, cannot be written: %w", why, err))
-		return
+// saveSkipEntries adds the group's names in Options.SkipEntries to its node.json.
+func (b *groupBase) saveSkipEntries() error {
+	names, err := skipping.EntriesOf(b.number, b.options.SkipEntries)
+	if err != nil {
+		return err
 	}
-	g.fatal(&restartNeeded{cause: errors.New(why), immediately: true})
+	known := b.dir.Identity().SkipEntries
+	all := slices.Clip(known)
+	for _, name := range names {
+		if !slices.Contains(all, name) {
+			all = append(all, name)
+		}
+	}
+	if len(all) == len(known) {
+		return nil
+	}
+	return b.dir.Save(func(id *datadir.Identity) { id.SkipEntries = all })
 }

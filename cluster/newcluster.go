@@ -10,8 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/event"
 	"github.com/redraftdb/redraft/cluster/fileutil"
@@ -30,9 +28,6 @@ import (
 
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
-
-// isRecalled reports whether rememberClaim has saved the identity, and the node has not joined since.
-func isRecalled(id datadir.Identity) bool { return id.ClusterID == "" && len(id.Members) > 0 }
 
 // mustListenFirst reports whether this start creates a cluster, or is the first of a cluster that was created from data. data are the
 // result of chooseFirstData.
@@ -164,12 +159,6 @@ func (n *Node) verifyLeader(ctx context.Context, l *link.Link, to string) ([]dat
 	return response.Members, err
 }
 
-// recallMember tells the node at the address of a member, which has another id, that this node leads a cluster with that member.
-func (g *group) recallMember(ctx context.Context, member raft.Server) {
-	notice, _ := json.Marshal(&recall.Notice{Leader: g.node.addr, Member: string(member.ID)}) // cannot fail
-	_, _ = g.call(ctx, link.To("", g.members.Address(member)), protocol.CallRecall, notice)   // it is sent again a second later
-}
-
 // memberCallPause is the pause before each connection of callMembersMeanwhile.
 const memberCallPause = 100 * time.Millisecond
 
@@ -196,4 +185,16 @@ func (n *Node) callMembersMeanwhile(ctx context.Context) (stop func()) {
 		cancel()
 		calls.Wait()
 	}
+}
+
+// prepareStores creates a cluster from data or from what is left in the directory, if this start is to do that.
+func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
+	root := n.rootBase()
+	if err := root.saveSkipEntries(); err != nil {
+		return err
+	}
+	if err := n.forceNewCluster(); err != nil || data == nil {
+		return err
+	}
+	return n.createFromData(ctx, data)
 }

@@ -54,151 +54,9 @@ type Node struct {
 	snapshotTurn chan struct{} // holds a value while a group takes a snapshot that was due
 }
 
-// Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
-// Options.Join, or creates one; see also Options.FirstWait. It tries to join until it succeeds, ctx ends, or it is refused for good. The
-// caller has to call Close or Abort. After an error, nothing of the node is left in the process.
-func Open(ctx context.Context, o Options) (*Node, error) {
-	n, err := newNode(o)
-	if err != nil {
-		return nil, err
-	}
-	if err := n.start(ctx); err != nil {
-		if ctx.Err() == nil {
-			n.Withdraw(ctx)
-		}
-		_ = n.stop() // the first error is the cause
-		if errors.Is(err, errRecalled) {
-			return Open(ctx, o)
-		}
-		return nil, err
-	}
-	return n, nil
-}
-
-// newNode opens the directory of a node. The caller has to call stop.
-func newNode(o Options) (*Node, error) {
-	if err := o.setDefaults(); err != nil {
-		return nil, err
-	}
-	dir, err := datadir.Open(datadir.Options{
-		Path:      o.Dir,
-		Disk:      o.Disk,
-		NodeID:    o.NodeID,
-		LogStore:  o.LogStore,
-		CanRejoin: o.joins(),
-		Log:       o.Log,
-		OnStep:    o.onRecoveryStep,
-	})
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(forgetWithdrawn(dir), forgetMembership(dir, &o)); err != nil {
-		dir.Close()
-		return nil, err
-	}
-	n := &Node{options: o, dir: dir, id: dir.Identity().NodeID}
-	n.trailing.Store(trailingDefault)
-	n.maxLog.Store(o.MaxLogBytes)
-	n.log = o.Log
-	n.snapshotTurn = make(chan struct{}, 1)
-	n.hosted.init()
-	n.clocks = timekeeping.NewClocks(timekeeping.Config{
-		NodeID:    n.raftID(),
-		Dir:       dir,
-		Log:       n.log,
-		WallClock: o.WallClock,
-		IsSpread:  o.IsSpread,
-		Groups:    n.hosted.clockGroups,
-		DialAgain: func(to string) { n.link.DialAgain(to) }, // the port is opened later
-	})
-	n.undo = n.openUndo()
-	root := n.rootBase()
-	n.joiner = root.newJoiner(n.findMember(), time.Now())
-	n.poller = &quorum.Poller{Call: n.callNode, NameOf: n.nameOf, Joiner: n.joiner, OnPanic: n.fatal}
-	return n, nil
-}
-
 // rootBase returns the base of group 0, whose directory and options are those of the node.
 func (n *Node) rootBase() groupBase {
 	return groupBase{node: n, options: &n.options, dir: n.dir, joiner: n.joiner, log: n.log, createdFromData: n.createdFromData}
-}
-
-// start opens the cluster port, makes sure that this node is a member, recovers from a loss of data if there was one, and starts
-// group 0.
-func (n *Node) start(ctx context.Context) (err error) {
-	defer panics.Catch(n.fatal, &err)
-	if err := n.refuseDiverged(); err != nil {
-		return err
-	}
-	data, err := n.chooseFirstData()
-	if err != nil {
-		return err
-	}
-	if err := n.openPort(ctx, data); err != nil {
-		return err
-	}
-	if data == nil {
-		if err := n.refuseCopy(ctx); err != nil {
-			return err
-		}
-		if err := n.ensureMembership(ctx); err != nil {
-			return err
-		}
-		if err := n.detectEarlyCopy(ctx); err != nil {
-			return err
-		}
-		if err := n.joiner.Recover(ctx); err != nil {
-			return err
-		}
-	}
-	if err := n.saveLeaseDuration(); err != nil {
-		return err
-	}
-	if err := n.dir.TidyGroups(n.log); err != nil {
-		return err
-	}
-	if report := n.options.OnCluster; report != nil {
-		report(n.ClusterID())
-	}
-	return n.runGroup(n.rootBase())
-}
-
-// openPort opens the cluster port, and calls prepareStores.
-func (n *Node) openPort(ctx context.Context, data *FirstData) error {
-	if n.mustListenFirst(data) {
-		if err := n.beginCluster(ctx, data); err != nil {
-			return err
-		}
-		return n.bind()
-	}
-	if err := n.bind(); err != nil {
-		return err
-	}
-	return n.prepareStores(ctx, data)
-}
-
-// prepareStores creates a cluster from data or from what is left in the directory, if this start is to do that.
-func (n *Node) prepareStores(ctx context.Context, data *FirstData) error {
-	root := n.rootBase()
-	if err := root.saveSkipEntries(); err != nil {
-		return err
-	}
-	if err := n.forceNewCluster(); err != nil || data == nil {
-		return err
-	}
-	return n.createFromData(ctx, data)
-}
-
-// runGroup starts Raft for a group of which this node is a member.
-func (n *Node) runGroup(base groupBase) error {
-	g, err := openGroup(base)
-	if err != nil {
-		return err
-	}
-	g.openArchive()
-	n.hosted.add(g)
-	g.start()
-	return nil
 }
 
 // storageOptions returns the options of stores that do not belong to a running group.
@@ -214,18 +72,6 @@ func (n *Node) storageOptions() storage.Options {
 		BugIgnoreSnapshotDamage: seeded.Bug == seeded.DamagedSnapshot,
 		BugKeepUnconnectedLog:   seeded.Bug == seeded.CrashInstalling,
 	}
-}
-
-// saveLeaseDuration records the longest lease that this node may grant in node.json, before it grants one. After a start, the
-// node has forgotten its grants, and votes for nobody for as long as a lease of that duration may last (package lease).
-//
-// If node.json records longer leases, they may not be over yet. Then the record stays; group.registrationStep lowers it later.
-func (n *Node) saveLeaseDuration() error {
-	own := n.options.LeaseTimeout.Milliseconds()
-	if n.dir.Identity().LeaseMS >= own {
-		return nil
-	}
-	return n.dir.Save(func(id *datadir.Identity) { id.LeaseMS = own })
 }
 
 // startupVoteDelay returns how long a lease may last that this node has granted before its start.
@@ -249,26 +95,6 @@ func (n *Node) portOptions() link.Options {
 		ListenNetwork:  n.options.ListenNetwork,
 		FallbackSecret: n.options.FallbackSecret,
 	}
-}
-
-// bind opens the cluster port.
-func (n *Node) bind() error {
-	o := n.portOptions()
-	o.ClusterID, o.ExpectedID = n.ClusterID, n.expectedID
-	o.Handle = n.handleCall
-	o.HandleSession = n.options.HandleSession
-	o.AdmitSession = n.admitsSession
-	o.Priority = func(kind byte) bool {
-		return kind != protocol.CallForward && kind != protocol.CallRequest && kind != protocol.CallMember && kind != protocol.CallAskSlow
-	}
-	var err error
-	n.link, err = link.Listen(o)
-	if err != nil {
-		return err
-	}
-	n.calls = n.link
-	n.setAddr(n.link.Addr())
-	return nil
 }
 
 // setAddr records the address of the cluster port when that is opened for the first time.
@@ -368,13 +194,6 @@ func (n *Node) Propose(ctx context.Context, number int, items [][]byte, sinks []
 	return g.proposer.Propose(ctx, items, sinks)
 }
 
-// WaitLinearizable returns when this node's state covers everything that was acknowledged anywhere in the cluster before the call,
-// so that a read of it is linearizable. A strict wait relies on no clock, and takes longer. Any node may call it. While there is no
-// leader, it waits for one.
-func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) error {
-	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Linearizable(ctx, strict) })
-}
-
 // WaitApplied returns when the entry at index has been applied on this node.
 func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error {
 	g, err := n.group(number)
@@ -382,11 +201,6 @@ func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error 
 		return err
 	}
 	return g.progress.Wait(ctx, index)
-}
-
-// WaitFresh returns when this node's state is at most d old. While there is no leader, it waits for one if it needs to ask it.
-func (n *Node) WaitFresh(ctx context.Context, number int, d time.Duration) error {
-	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Fresh(ctx, d) })
 }
 
 // Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It costs next to
@@ -404,4 +218,34 @@ func (n *Node) ClockLag(number int) int64 {
 		return 0
 	}
 	return g.clockLag()
+}
+
+// caller makes calls to other nodes. link.Link implements it.
+type caller interface {
+	Call(ctx context.Context, addr string, kind byte, group int, body []byte) ([]byte, error)
+}
+
+// showWait calls Options.OnWait, if there is one.
+func (n *Node) showWait(what string, cause error) {
+	if n.options.OnWait != nil {
+		n.options.OnWait(what, cause)
+	}
+}
+
+// firstSegment returns how many bytes a new segment of the log takes, before there is a group to ask.
+func (n *Node) firstSegment() int64 {
+	_, total, err := n.options.Disk.Space(n.dir.Path())
+	if err != nil {
+		total = 0
+	}
+	return storage.SegmentBytes(n.logLimit(), total/int64(max(1, len(n.groups()))))
+}
+
+// logLimit returns the limit in bytes for the log of one group, which is an equal part of that of LimitLog. 0 means no limit.
+func (n *Node) logLimit() int64 {
+	limit := n.maxLog.Load()
+	if limit <= 0 {
+		return 0
+	}
+	return max(1, limit/int64(max(1, len(n.groups()))))
 }

@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"github.com/redraftdb/redraft/cluster/internal/undo"
-	"github.com/redraftdb/redraft/cluster/storage"
-)
+import "github.com/redraftdb/redraft/cluster/internal/undo"
 
 // trailingDefault is how many bytes of the log stay behind a snapshot, for followers that lag, unless KeepLog sets another
 // number.
@@ -12,15 +9,6 @@ const trailingDefault = 64 << 20
 // KeepLog sets about how many bytes of each group's log stay behind a snapshot, for nodes that come back. If twice the size of
 // the snapshot is more, that much stays. LimitLog and a disk that gets full may leave less.
 func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
-
-// firstSegment returns how many bytes a new segment of the log takes, before there is a group to ask.
-func (n *Node) firstSegment() int64 {
-	_, total, err := n.options.Disk.Space(n.dir.Path())
-	if err != nil {
-		total = 0
-	}
-	return storage.SegmentBytes(n.logLimit(), total/int64(max(1, len(n.groups()))))
-}
 
 // DiskStatus says how much space a group has on this node's disk, in bytes.
 type DiskStatus struct {
@@ -66,15 +54,6 @@ func (n *Node) LimitLog(bytes int64) {
 	for _, g := range n.groups() {
 		g.space.Notify()
 	}
-}
-
-// logLimit returns the limit in bytes for the log of one group, which is an equal part of that of LimitLog. 0 means no limit.
-func (n *Node) logLimit() int64 {
-	limit := n.maxLog.Load()
-	if limit <= 0 {
-		return 0
-	}
-	return max(1, limit/int64(max(1, len(n.groups()))))
 }
 
 // UndoStatus says what this node keeps to undo flushes. It does not wait.

@@ -209,3 +209,15 @@ func (g *group) checkState(config *raft.Config, id datadir.Identity) error {
 		return nil
 	}
 }
+
+// runGroup starts Raft for a group of which this node is a member.
+func (n *Node) runGroup(base groupBase) error {
+	g, err := openGroup(base)
+	if err != nil {
+		return err
+	}
+	g.openArchive()
+	n.hosted.add(g)
+	g.start()
+	return nil
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 
 	"github.com/redraftdb/redraft/cluster/archive"
+	"github.com/redraftdb/redraft/cluster/datadir"
 	"github.com/redraftdb/redraft/cluster/fileutil"
 	"github.com/redraftdb/redraft/cluster/lease"
 	"github.com/redraftdb/redraft/cluster/storage"
@@ -357,4 +358,53 @@ func setDefault[T int | int64 | uint64 | time.Duration](v *T, value T) {
 func (o *Options) newestLevel() uint64 {
 	_, newest := o.Machine.FeatureLevels()
 	return min(newest, cmp.Or(o.MaxFeatureLevel, newest))
+}
+
+// Discovery configures a node that finds the others by itself. All nodes of a cluster should have the same settings.
+type Discovery struct {
+	// Expect is how many empty nodes found a cluster, and how many voters the leader keeps at least. It is 2 or more.
+	Expect int
+	// Addresses returns the cluster addresses of all nodes; this node may be among them. With an error it still returns the addresses
+	// that it has found. It may be called from several goroutines at a time.
+	Addresses func(ctx context.Context) ([]string, error)
+	// ReplaceTimeout is how long a member has to be silent before the leader may remove it. It must be positive.
+	ReplaceTimeout time.Duration
+	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node founds no cluster.
+	HasData bool
+}
+
+// Origin says where the first data of a cluster came from. The node that has created the cluster keeps it in node.json.
+type Origin = datadir.Origin
+
+// Start describes how a node starts. If neither Member nor Joins is set, the node creates a cluster.
+type Start struct {
+	// Member says that the directory belongs to a cluster already.
+	Member bool
+	// Joins says that the node is not a member yet, and joins a cluster.
+	Joins bool
+	// Origin is set if the node is a member, and has created its cluster from FirstData.
+	Origin *Origin
+}
+
+// FirstData are the data with which a cluster begins.
+type FirstData struct {
+	Origin Origin
+	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log goes
+	// on after the index and the term that the Machine has then. Load should return soon after ctx has ended.
+	Load func(ctx context.Context) error
+}
+
+// Archive is what the log needs to know of an archive. Its methods may be called from any goroutine.
+type Archive interface {
+	// Archived returns the index of the last entry that the archive no longer needs from the log. It must not wait.
+	Archived() uint64
+	// Flush copies the applied entries now. It returns when they are in the archive, when that has failed, or when ctx ends.
+	Flush(ctx context.Context)
+}
+
+// GroupArchive is the Archive of a data group.
+type GroupArchive interface {
+	Archive
+	// Close is called before the node gives up its copy of the group. It returns when the last entries are copied, or when ctx ends.
+	Close(ctx context.Context)
 }

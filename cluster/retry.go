@@ -4,41 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/redraftdb/redraft/cluster/internal/protocol"
 )
-
-// watchLeader passes Raft's notices of a new leader on to notices, until the group stops.
-func (g *group) watchLeader() {
-	changes := make(chan raft.Observation, 1) // if it is full, a notice is on its way already
-	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
-		seen, ok := o.Data.(raft.LeaderObservation)
-		if ok { // Raft calls this function on its main loop, so the term is still that of the leader
-			g.reporter.LeaderSeen(raft.Server{ID: seen.LeaderID, Address: seen.LeaderAddr}, o.Raft.CurrentTerm())
-		}
-		return ok
-	})
-	g.state.Raft().RegisterObserver(observer)
-	defer g.state.Raft().DeregisterObserver(observer)
-	term := g.state.Raft().CurrentTerm()
-	if addr, id := g.state.Raft().LeaderWithID(); term == g.state.Raft().CurrentTerm() { // Raft may have found it before there was an observer
-		g.reporter.LeaderSeen(raft.Server{ID: id, Address: addr}, term)
-	}
-	_, former := g.state.Raft().LeaderWithID()
-	for {
-		select {
-		case <-changes:
-			g.state.NotifyLeaderChanged()
-			if _, id := g.state.Raft().LeaderWithID(); id != former && g.number == 0 {
-				g.peers.Poll(func(peer raft.ServerID) bool { return peer == former }) // for Peer.Down, which clients are about to ask for
-				former = id
-			}
-		case <-g.tasks.Done():
-			return
-		}
-	}
-}
 
 // LeaderChanged returns a channel that is closed when this node next learns of a new leader, or that there is none. It returns nil if
 // the node does not have the group.
@@ -89,4 +56,16 @@ func (n *Node) retryRead(ctx context.Context, number int, request func(*group) e
 			return err
 		}
 	}
+}
+
+// WaitLinearizable returns when this node's state covers everything that was acknowledged anywhere in the cluster before the call,
+// so that a read of it is linearizable. A strict wait relies on no clock, and takes longer. Any node may call it. While there is no
+// leader, it waits for one.
+func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) error {
+	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Linearizable(ctx, strict) })
+}
+
+// WaitFresh returns when this node's state is at most d old. While there is no leader, it waits for one if it needs to ask it.
+func (n *Node) WaitFresh(ctx context.Context, number int, d time.Duration) error {
+	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Fresh(ctx, d) })
 }

@@ -1,9 +1,7 @@
 package cluster
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -88,15 +86,4 @@ func (g *group) openTransport(lines hclog.Logger) {
 		Log:                g.log,
 		LibraryLog:         lines,
 	})
-}
-
-// mayVoteWith reports whether a vote may pass between this node and another. It exchanges positions first if that has not been
-// done since this node's start.
-func (g *group) mayVoteWith(id raft.ServerID, addr raft.ServerAddress) bool {
-	if g.positions.Exchanged(string(id)) {
-		return !g.transport.Silenced()
-	}
-	ctx, cancel := context.WithTimeout(g.tasks.Context(), min(g.options.ElectionTimeout, time.Second))
-	defer cancel()
-	return g.positions.Exchange(ctx, string(id), g.members.Locate(raft.Server{ID: id, Address: addr}))
 }
