@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // raft's main loop blocks when 128 batches of entries wait for the state machine, for example behind a command that takes seconds. Then
@@ -37,11 +35,11 @@ func (b *backlog) admits(r *raft.Raft) bool {
 }
 
 // receiveLater receives a message when the state machine has caught up. Its stream has no further message until this one is answered.
-func (t *Transport) receiveLater(rpc raft.RPC) {
-	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
-		for began := time.Now(); !t.backlog.admits(t.raft()); {
+func (rc *receiver) receiveLater(rpc raft.RPC) {
+	rc.spawn(func() {
+		for began := time.Now(); !rc.backlog.admits(rc.raft()); {
 			select {
-			case <-t.stop:
+			case <-rc.stop:
 				rpc.Respond(nil, errClosed)
 				return
 			case <-time.After(backlogPoll):
@@ -52,9 +50,9 @@ func (t *Transport) receiveLater(rpc raft.RPC) {
 			}
 		}
 		select {
-		case t.delayed <- rpc:
-		case <-t.stop:
+		case rc.delayed <- rpc:
+		case <-rc.stop:
 			rpc.Respond(nil, errClosed)
 		}
-	}))
+	})
 }

@@ -58,14 +58,13 @@ type commits struct {
 	givenTerm, givenLast uint64
 }
 
-// Learn takes note of a Commit that the node with the given id and address has sent. It does not wait for raft. A Commit that is
-// old, or of another term, is ignored.
-func (t *Transport) Learn(id, addr string, c Commit) {
-	r := t.raft()
+// learn implements Transport.Learn.
+func (rc *receiver) learn(id, addr string, c Commit) {
+	r := rc.raft()
 	if r == nil || c.Term != r.CurrentTerm() || c.Index <= r.CommitIndex() || r.State() != raft.Follower {
 		return
 	}
-	l := &t.commits
+	l := &rc.commits
 	l.mu.Lock()
 	isNews := c.Term > l.newest.Term || c.Term == l.newest.Term && c.Index > l.newest.Index
 	if isNews {

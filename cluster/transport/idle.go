@@ -36,14 +36,14 @@ const (
 // A transfer of the leadership need not wake the goroutine, because the follower has acknowledged all entries (see noteBusy). Nor does a
 // commit: tellCommit sends the new commit index.
 func (p *pipeline) sleepWhileIdle(lastSent uint64) {
-	t := p.transport
+	s := p.sender
 	// Check LastIndex as well: the library updates it after EntriesAppended, so the last sleep may have ended too soon.
-	for t.isIdle() && t.raft().LastIndex() <= lastSent {
+	for s.isIdle() && s.raft().LastIndex() <= lastSent {
 		select {
 		case <-time.After(periodic.UntilNextMultiple(idleInterval)):
 		case <-p.wakeUp:
 			return
-		case <-t.stop:
+		case <-s.stop:
 			return
 		}
 		if p.unaccepted.Load() > 1 || !p.sendEmpty() {
@@ -64,11 +64,11 @@ func (p *pipeline) sendEmpty() bool {
 	return err == nil
 }
 
-// EntriesAppended wakes the goroutines in sleepWhileIdle. It has to be called after each append to the log. It does not block.
-func (t *Transport) EntriesAppended() {
-	t.pipelines.mu.Lock()
-	defer t.pipelines.mu.Unlock()
-	for p := range t.pipelines.open {
+// entriesAppended implements Transport.EntriesAppended.
+func (s *sender) entriesAppended() {
+	s.pipelines.mu.Lock()
+	defer s.pipelines.mu.Unlock()
+	for p := range s.pipelines.open {
 		p.wake()
 	}
 }
@@ -86,17 +86,17 @@ func (p *pipeline) wake() { signal(p.wakeUp) }
 //
 // It returns false if this node has stopped leading in term meanwhile, or the transport is closed. Then the heartbeat must not be sent:
 // the follower would go on waiting for a node that no longer leads.
-func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) (send bool) {
-	for checks := 0; checks < maxHeartbeatChecks && t.isIdle(); checks++ {
+func (s *sender) delayHeartbeat(follower raft.ServerID, term uint64) (send bool) {
+	for checks := 0; checks < maxHeartbeatChecks && s.isIdle(); checks++ {
 		select {
-		case <-time.After(periodic.UntilNextMultiple(t.heartbeat / 3)):
-		case <-t.stop:
+		case <-time.After(periodic.UntilNextMultiple(s.heartbeat / 3)):
+		case <-s.stop:
 			return false
 		}
-		if !t.leadsIn(term) {
+		if !s.leadsIn(term) {
 			return false
 		}
-		if time.Since(t.LastAnswer(follower)) >= t.heartbeat*2/5 {
+		if time.Since(loadTime(&s.answered, follower)) >= s.heartbeat*2/5 {
 			break
 		}
 	}
@@ -104,14 +104,14 @@ func (t *Transport) delayHeartbeat(follower raft.ServerID, term uint64) (send bo
 }
 
 // isIdle reports whether this node sends no snapshot, and has neither sent entries nor got an answer to them for idleAfter.
-func (t *Transport) isIdle() bool {
-	return !t.Sending() && time.Since(t.began)-time.Duration(t.busyAt.Load()) >= idleAfter
+func (s *sender) isIdle() bool {
+	return s.sending.Load() == 0 && time.Since(s.began)-time.Duration(s.busyAt.Load()) >= idleAfter
 }
 
 // noteEntries calls noteBusy if a has entries.
-func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
+func (s *sender) noteEntries(a *raft.AppendEntriesRequest) {
 	if len(a.Entries) > 0 {
-		t.noteBusy()
+		s.noteBusy()
 	}
 }
 
@@ -120,4 +120,4 @@ func (t *Transport) noteEntries(a *raft.AppendEntriesRequest) {
 //
 // So the library's goroutine does not sleep right after a late answer. The library may need it then: to end a transfer of the leadership
 // that has waited for the answer, or to close the pipeline after a refusal.
-func (t *Transport) noteBusy() { t.busyAt.Store(int64(time.Since(t.began))) }
+func (s *sender) noteBusy() { s.busyAt.Store(int64(time.Since(s.began))) }

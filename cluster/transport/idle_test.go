@@ -33,7 +33,7 @@ func TestSleepWhileIdle(t *testing.T) {
 				inner.answer = a
 			}
 		}
-		wake := func(p *pipeline) { p.transport.EntriesAppended() }
+		wake := func(p *pipeline) { p.sender.entriesAppended() }
 		for _, c := range []struct {
 			name       string
 			raft       *raft.Raft
@@ -43,9 +43,9 @@ func TestSleepWhileIdle(t *testing.T) {
 			wantSent   int
 		}{
 			{"entries are appended", leader, term, last, wake, 250 * ms, 3},
-			{"the transport is closed", leader, term, last, func(p *pipeline) { close(p.transport.stop) }, 250 * ms, 3},
-			{"a snapshot is sent", leader, term, last, func(p *pipeline) { p.transport.sending.Add(1) }, 300 * ms, 4},
-			{"the node is silenced", leader, term, last, func(p *pipeline) { p.transport.Silence() }, 300 * ms, 3},
+			{"the transport is closed", leader, term, last, func(p *pipeline) { close(p.sender.stop) }, 250 * ms, 3},
+			{"a snapshot is sent", leader, term, last, func(p *pipeline) { p.sender.sending.Add(1) }, 300 * ms, 4},
+			{"the node is silenced", leader, term, last, func(p *pipeline) { p.sender.silenced.Store(true) }, 300 * ms, 3},
 			{"the follower refuses", leader, term, last, answer(fakeFuture{refused: true}), 300 * ms, 4},
 			{"the connection breaks", leader, term, last, answer(fakeFuture{err: io.EOF}), 300 * ms, 4},
 			{"two answers are late", leader, term, last, answer(fakeFuture{delay: 250 * ms}), 500 * ms, 5},
@@ -55,10 +55,10 @@ func TestSleepWhileIdle(t *testing.T) {
 		} {
 			awaitFullSecond()
 			began := time.Now()
-			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour),
-				stop: make(chan struct{})}
+			tr := &sender{storage: durableStorage{},
+				endpoint: &endpoint{raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour), stop: make(chan struct{})}}
 			p, inner := newRecordedPipeline(t, tr)
-			tr.SetDistant(true) // so that no message waits for room
+			tr.pipelines.distant.Store(true) // so that no message waits for room
 			tr.pipelines.add(p)
 			time.AfterFunc(250*ms, func() { c.event(p) })
 			time.AfterFunc(time.Minute, func() { tr.sending.Add(1) }) // ends a sleep that nothing else has ended
@@ -106,7 +106,7 @@ func TestDelayHeartbeat(t *testing.T) {
 		} {
 			awaitFullSecond()
 			began := time.Now()
-			tr := &Transport{raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour), heartbeat: 300 * ms}
+			tr := &sender{endpoint: &endpoint{raft: func() *raft.Raft { return c.raft }, began: began.Add(-time.Hour), heartbeat: 300 * ms}}
 			for at := time.Duration(0); at < min(c.answersUntil, 2*time.Second); at += 70 * ms {
 				time.AfterFunc(at, func() { tr.answered.Store(raft.ServerID("b"), time.Now()) })
 			}

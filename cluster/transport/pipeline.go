@@ -23,9 +23,6 @@ const (
 	distantWindow = 16
 )
 
-// SetDistant says whether the round trip to the followers is long, so that more messages have to be in flight.
-func (t *Transport) SetDistant(distant bool) { t.pipelines.distant.Store(distant) }
-
 // pipelines are the open pipelines. In the library, the goroutine that receives the answers of a pipeline ends at the first bad
 // one. The goroutine that sends may then wait for ever for a place behind answers that nobody receives: the follower would get
 // nothing any more, and raft could not be shut down. Closing the pipeline ends the wait.
@@ -80,14 +77,11 @@ func (l *pipelines) closeIf(condition func(*pipeline) bool) {
 	}
 }
 
-// CloseStuckPipelines closes the pipelines in which a message waits in vain. It must be called regularly.
-func (t *Transport) CloseStuckPipelines() { t.pipelines.closeStuck(pipelineTimeout) }
-
 // pipeline sends AppendEntries messages without waiting for each answer.
 type pipeline struct {
 	raft.AppendPipeline
-	transport *Transport
-	id        raft.ServerID // of the follower
+	sender *sender
+	id     raft.ServerID // of the follower
 
 	answers    chan raft.AppendFuture // for the library
 	unanswered atomic.Int32           // messages whose answers the library has not taken yet
@@ -109,29 +103,29 @@ type pipeline struct {
 }
 
 // newPipeline wraps a pipeline of the library. The caller has to call Close.
-func newPipeline(t *Transport, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
-	p := &pipeline{AppendPipeline: inner, transport: t, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
+func newPipeline(s *sender, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
+	p := &pipeline{AppendPipeline: inner, sender: s, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
 		closed: make(chan struct{}), wakeUp: make(chan struct{}, 1)}
 	p.pause.changed = make(chan struct{}, 1)
-	go panics.Guard(t.options.Fatal, p.passAnswers)()
+	go panics.Guard(s.options.Fatal, p.passAnswers)()
 	return p
 }
 
-// AppendEntriesPipeline opens a pipeline to another node.
-func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (_ raft.AppendPipeline, err error) {
-	defer panics.Catch(t.options.Fatal, &err)
-	if t.Silenced() {
+// appendEntriesPipeline implements Transport.AppendEntriesPipeline.
+func (s *sender) appendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (_ raft.AppendPipeline, err error) {
+	defer panics.Catch(s.options.Fatal, &err)
+	if s.silenced.Load() {
 		return nil, errSilenced
 	}
-	inner, err := t.NetworkTransport.AppendEntriesPipeline(id, t.options.Locate(id, target))
+	inner, err := s.network.AppendEntriesPipeline(id, s.options.Locate(id, target))
 	if err != nil {
 		return nil, err
 	}
-	p := newPipeline(t, id, inner)
-	t.noteBusy()
-	t.pipelines.add(p)
+	p := newPipeline(s, id, inner)
+	s.noteBusy()
+	s.pipelines.add(p)
 	select {
-	case <-t.stop: // Close may have missed it
+	case <-s.stop: // Close may have missed it
 		_ = p.Close()
 		return nil, errClosed
 	default:
@@ -141,7 +135,7 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 
 // AppendEntries sends entries, or a message without entries. Afterwards it may block in pauseIfSpare or sleepWhileIdle.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
-	defer panics.Catch(p.transport.options.Fatal, &err)
+	defer panics.Catch(p.sender.options.Fatal, &err)
 	offered := len(args.Entries)
 	p.sending.Lock()
 	future, err := p.send(args, resp)
@@ -159,21 +153,22 @@ func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.App
 // emptyMessage returns a message without entries that follows the last one and has the current commit index. It returns nil if nothing
 // was sent yet, or this node no longer leads in the term of the last message. The caller holds sending.
 func (p *pipeline) emptyMessage() *raft.AppendEntriesRequest {
-	t, a := p.transport, p.next
-	a.LeaderCommitIndex = t.raft().CommitIndex()
+	s := p.sender
+	a := p.next
+	a.LeaderCommitIndex = s.raft().CommitIndex()
 	// If this node still leads in that term, the commit index is one that it knew as the leader. A later leader may have committed
 	// other entries, which the follower does not have.
-	if a.Term == 0 || !t.leadsIn(a.Term) {
+	if a.Term == 0 || !s.leadsIn(a.Term) {
 		return nil
 	}
-	limit(&a, t.storage.DurableIndex())
+	limit(&a, s.storage.DurableIndex())
 	return &a
 }
 
 // send sends a message. The caller holds sending.
 func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (_ raft.AppendFuture, err error) {
-	defer panics.Catch(p.transport.options.Fatal, &err)
-	if err := p.transport.prepare(args); err != nil {
+	defer panics.Catch(p.sender.options.Fatal, &err)
+	if err := p.sender.prepare(args); err != nil {
 		return nil, err
 	}
 	p.next = following(args)
@@ -194,7 +189,7 @@ func (p *pipeline) send(args *raft.AppendEntriesRequest, resp *raft.AppendEntrie
 // awaitRoom waits until the window has room for another message. The wait follows a message, so that the library puts all entries that
 // come meanwhile into the next one.
 func (p *pipeline) awaitRoom() error {
-	for p.unanswered.Load() >= p.transport.pipelines.window() {
+	for p.unanswered.Load() >= p.sender.pipelines.window() {
 		select {
 		case <-p.room:
 		case <-p.closed:
@@ -230,14 +225,14 @@ func (p *pipeline) passAnswers() {
 // noteAnswer updates LastAnswer, LastAccepted and unaccepted, and ends sleepWhileIdle if the library may have something to do.
 func (p *pipeline) noteAnswer(future raft.AppendFuture) {
 	if future.Error() == nil && future.Response().Success {
-		p.transport.accepted.Store(p.id, time.Now())
+		p.sender.accepted.Store(p.id, time.Now())
 	}
 	switch {
 	case len(future.Request().Entries) > 0:
-		p.transport.noteBusy()
+		p.sender.noteBusy()
 		p.noteSpare(lastOf(future.Request()))
 	case future.Error() == nil:
-		p.transport.answered.Store(p.id, time.Now())
+		p.sender.answered.Store(p.id, time.Now())
 		if future.Response().Success {
 			p.unaccepted.Add(-1)
 			return
@@ -261,7 +256,7 @@ func (p *pipeline) isStuck(d time.Duration) bool {
 
 // Close closes the pipeline.
 func (p *pipeline) Close() error {
-	p.transport.pipelines.remove(p)
+	p.sender.pipelines.remove(p)
 	return p.shut()
 }
 

@@ -9,23 +9,23 @@ import (
 )
 
 // prepare turns a message of raft into the one to send. After an error nothing may be sent.
-func (t *Transport) prepare(args *raft.AppendEntriesRequest) (err error) {
-	for i, bytes := 0, 0; t.options.Fill != nil && i < len(args.Entries); i++ {
+func (s *sender) prepare(args *raft.AppendEntriesRequest) (err error) {
+	for i, bytes := 0, 0; s.options.Fill != nil && i < len(args.Entries); i++ {
 		if bytes > maxAppendBytes*3/4 { // an entry of 1 MiB would be read in vain
 			args.Entries = slices.Delete(args.Entries, i, len(args.Entries))
 			break
 		}
-		args.Entries[i], err = t.options.Fill(args.Entries[i])
+		args.Entries[i], err = s.options.Fill(args.Entries[i])
 		if err != nil {
 			return err
 		}
 		bytes += len(args.Entries[i].Data)
 	}
-	if t.Silenced() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
+	if s.silenced.Load() || slices.ContainsFunc(args.Entries, entry.IsUnreadable) {
 		return errSilenced
 	}
-	limit(args, t.storage.DurableIndex())
-	t.noteEntries(args)
+	limit(args, s.storage.DurableIndex())
+	s.noteEntries(args)
 	return nil
 }
 

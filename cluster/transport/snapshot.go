@@ -5,8 +5,6 @@ import (
 	"io"
 	"sync/atomic"
 	"time"
-
-	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 // maxSilence is the number of heartbeat timeouts without a message from the leader after which a node gives up a snapshot that
@@ -26,15 +24,15 @@ type snapshotReader struct {
 
 // readSnapshot starts to read a snapshot from a stream. When no data have arrived for some time, it calls abandon with that time,
 // which reports whether to give up.
-func (t *Transport) readSnapshot(from io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
+func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
 	r, w := io.Pipe()
 	s := &snapshotReader{PipeReader: r, ended: make(chan struct{})}
-	var waiting atomic.Int64 // since when for data, in ns after t.began; 0 while raft has not taken what has arrived
-	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
+	var waiting atomic.Int64 // since when for data, in ns after began; 0 while raft has not taken what has arrived
+	in.spawn(func() {
 		defer close(s.ended)
 		buffer := make([]byte, 64<<10)
 		for {
-			waiting.Store(int64(time.Since(t.began)))
+			waiting.Store(int64(time.Since(in.began)))
 			n, err := from.Read(buffer)
 			waiting.Store(0)
 			if n > 0 {
@@ -47,23 +45,23 @@ func (t *Transport) readSnapshot(from io.Reader, abandon func(silence time.Durat
 				return
 			}
 		}
-	}))
-	t.goroutines.Go(panics.Guard(t.options.Fatal, func() {
-		ticker := time.NewTicker(max(t.heartbeat, time.Millisecond))
+	})
+	in.spawn(func() {
+		ticker := time.NewTicker(max(in.heartbeat, time.Millisecond))
 		defer ticker.Stop()
 		for {
 			select {
 			case <-ticker.C:
-				if since := waiting.Load(); since != 0 && abandon(time.Since(t.began)-time.Duration(since)) {
+				if since := waiting.Load(); since != 0 && abandon(time.Since(in.began)-time.Duration(since)) {
 					_ = w.CloseWithError(errLeaderSilent)
 					return
 				}
 			case <-s.ended:
 				return
-			case <-t.stop:
+			case <-in.stop:
 				return
 			}
 		}
-	}))
+	})
 	return s
 }

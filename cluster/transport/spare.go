@@ -31,16 +31,16 @@ const (
 // sparePause is the pause of one pipeline.
 type sparePause struct {
 	spare    atomic.Bool
-	notUntil atomic.Int64  // there is no pause until then, in ns since Transport.began
+	notUntil atomic.Int64  // there is no pause until then, in ns since endpoint.began
 	changed  chan struct{} // the pause may be over; it has room for one
 }
 
-// Expedite makes a follower get each entry at once for the next second, because its clients wait for entries. It does not block.
-func (t *Transport) Expedite(follower raft.ServerID) {
-	until := time.Since(t.began) + expediteFor
-	t.pipelines.mu.Lock()
-	defer t.pipelines.mu.Unlock()
-	for p := range t.pipelines.open {
+// expedite implements Transport.Expedite.
+func (s *sender) expedite(follower raft.ServerID) {
+	until := time.Since(s.began) + expediteFor
+	s.pipelines.mu.Lock()
+	defer s.pipelines.mu.Unlock()
+	for p := range s.pipelines.open {
 		if p.id == follower {
 			p.pause.notUntil.Store(int64(until))
 			signal(p.pause.changed)
@@ -50,7 +50,7 @@ func (t *Transport) Expedite(follower raft.ServerID) {
 
 // noteSpare records whether the follower is spare. It has answered the entries up to last, and raft does not know that yet.
 func (p *pipeline) noteSpare(last uint64) {
-	r := p.transport.raft()
+	r := p.sender.raft()
 	spare := r != nil && r.CommitIndex() >= last
 	if was := p.pause.spare.Swap(spare); was && !spare {
 		signal(p.pause.changed)
@@ -62,7 +62,7 @@ func (p *pipeline) pauseIfSpare() {
 	if !p.mayPause() {
 		return
 	}
-	timer := time.NewTimer(min(maxSparePause, p.transport.options.CommitDelay/2))
+	timer := time.NewTimer(min(maxSparePause, p.sender.options.CommitDelay/2))
 	defer timer.Stop()
 	for p.mayPause() {
 		select {
@@ -75,8 +75,8 @@ func (p *pipeline) pauseIfSpare() {
 
 // mayPause reports whether nobody waits for the follower. Distant followers have no pauses: Expedite would come too late for them.
 func (p *pipeline) mayPause() bool {
-	t := p.transport
-	return p.pause.spare.Load() && !t.pipelines.distant.Load() && int64(time.Since(t.began)) >= p.pause.notUntil.Load()
+	s := p.sender
+	return p.pause.spare.Load() && !s.pipelines.distant.Load() && int64(time.Since(s.began)) >= p.pause.notUntil.Load()
 }
 
 // signal puts a value into a channel, unless the last one is still there.

@@ -24,18 +24,17 @@ type commitTeller struct {
 	due   uint64      // the commit index when the timer was set: followers that do not know it when it fires are told
 }
 
-// TellCommits has to be called when this node has applied an entry. If it leads, the followers learn soon that the entry is committed. It
-// does not wait.
-func (t *Transport) TellCommits() {
-	c := &t.teller
-	if t.pipelines.count.Load() == 0 || !c.armed.CompareAndSwap(false, true) {
+// tellCommits implements Transport.TellCommits.
+func (s *sender) tellCommits() {
+	c := &s.teller
+	if s.pipelines.count.Load() == 0 || !c.armed.CompareAndSwap(false, true) {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.due = t.raft().CommitIndex()
+	c.due = s.raft().CommitIndex()
 	if c.timer == nil {
-		c.timer = time.AfterFunc(c.delay, panics.Guard(t.options.Fatal, t.tellCommitsNow))
+		c.timer = time.AfterFunc(c.delay, panics.Guard(s.options.Fatal, s.tellCommitsNow))
 	} else {
 		c.timer.Reset(c.delay)
 	}
@@ -43,32 +42,32 @@ func (t *Transport) TellCommits() {
 
 // tellCommitsNow sends the commit index to the followers that do not know the one at which the timer was set. Under load there are no such
 // followers: the entries have told them.
-func (t *Transport) tellCommitsNow() {
-	t.teller.mu.Lock()
-	due := t.teller.due
-	t.teller.mu.Unlock()
-	t.teller.armed.Store(false) // first, so that a later commit sets the timer again
-	if t.tellBehind(due) {
-		t.TellCommits()
+func (s *sender) tellCommitsNow() {
+	s.teller.mu.Lock()
+	due := s.teller.due
+	s.teller.mu.Unlock()
+	s.teller.armed.Store(false) // first, so that a later commit sets the timer again
+	if s.tellBehind(due) {
+		s.tellCommits()
 	}
 }
 
 // tellBehind sends the commit index to each follower whose commit index is below due. It reports whether another follower still lacks
 // the newest commit index, and has to be told later.
-func (t *Transport) tellBehind(due uint64) (later bool) {
-	t.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
-	defer t.pipelines.mu.Unlock()
+func (s *sender) tellBehind(due uint64) (later bool) {
+	s.pipelines.mu.Lock() // Close locks it as well before it waits for the goroutines
+	defer s.pipelines.mu.Unlock()
 	select {
-	case <-t.stop:
+	case <-s.stop:
 		return false
 	default:
 	}
-	for p := range t.pipelines.open {
+	for p := range s.pipelines.open {
 		switch told := p.told.Load(); {
 		case told >= due:
-			later = later || told < t.raft().CommitIndex()
+			later = later || told < s.raft().CommitIndex()
 		case p.telling.CompareAndSwap(false, true):
-			t.goroutines.Go(panics.Guard(t.options.Fatal, p.tellCommit))
+			s.spawn(p.tellCommit)
 		}
 	}
 	return later

@@ -33,7 +33,7 @@ func (p *recordingPipeline) Consumer() <-chan raft.AppendFuture { return p.answe
 func (p *recordingPipeline) Close() error                       { return nil }
 
 // newRecordedPipeline returns a pipeline whose answers are taken, as by the library.
-func newRecordedPipeline(t testing.TB, tr *Transport) (*pipeline, *recordingPipeline) {
+func newRecordedPipeline(t testing.TB, tr *sender) (*pipeline, *recordingPipeline) {
 	inner := &recordingPipeline{answers: make(chan raft.AppendFuture, 100)}
 	p := newPipeline(tr, "", inner)
 	t.Cleanup(func() { _ = p.Close() })
@@ -96,16 +96,16 @@ func TestTellCommits(t *testing.T) {
 			{"this node follows", follower, term, commit - 1, false},
 			{"the term is over", leader, term - 1, commit - 1, false},
 		} {
-			tr := &Transport{storage: durableStorage{}, raft: func() *raft.Raft { return c.raft }, began: time.Now()}
+			tr := &sender{storage: durableStorage{}, endpoint: &endpoint{raft: func() *raft.Raft { return c.raft }, began: time.Now()}}
 			p, inner := newRecordedPipeline(t, tr)
-			tr.TellCommits() // there is no pipeline yet
+			tr.tellCommits() // there is no pipeline yet
 			tr.pipelines.add(p)
 			first := &raft.AppendEntriesRequest{Term: c.term, Entries: entries, PrevLogEntry: commit - 1, LeaderCommitIndex: c.told}
 			if _, err := p.AppendEntries(first, nil); err != nil {
 				t.Fatal(err)
 			}
 			for range 3 {
-				tr.TellCommits()
+				tr.tellCommits()
 				redistest.Eventually(t, "the timer to fire", func() bool { return !tr.teller.armed.Load() })
 			}
 			if c.want {

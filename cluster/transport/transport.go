@@ -40,17 +40,15 @@ package transport
 
 import (
 	"errors"
+	"io"
 	"log/slog"
-	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/redraftdb/redraft/cluster/lease"
-	"github.com/redraftdb/redraft/cluster/panics"
 )
 
 const (
@@ -150,34 +148,16 @@ type branchGuard interface {
 }
 
 // Transport implements raft.Transport. See the package comment.
+//
+// It only passes each call on to one of its parts: the sender, the receiver with its installer, or the elector.
 type Transport struct {
 	*raft.NetworkTransport
-	answerTimes
-	options   Options
-	raft      func() *raft.Raft
-	storage   Storage
-	voter     *lease.Voter
-	heartbeat time.Duration // the heartbeat timeout
 
-	began time.Time
-	// Times in ns since began: when the leader was last heard outside of raft's main loop, and when another node last stood for
-	// election that has, or will get, this node's vote.
-	leaderHeard, candidateSeen atomic.Int64
-
-	pipelines pipelines
-	teller    commitTeller
-	commits   commits
-	backlog   backlog
-	busyAt    atomic.Int64 // when noteBusy was last called, in ns since began
-	silenced  atomic.Bool
-	sending   atomic.Int32 // snapshots that are being sent
-
-	consumer   chan raft.RPC // messages for raft
-	heartbeats chan raft.RPC // copies of heartbeats for raft, at most one
-	delayed    chan raft.RPC // messages from receiveLater
-	stop       chan struct{} // closed by Close
-	closeOnce  sync.Once
-	goroutines sync.WaitGroup
+	endpoint  endpoint
+	sender    sender
+	receiver  receiver
+	elector   elector
+	closeOnce sync.Once
 }
 
 var (
@@ -188,246 +168,153 @@ var (
 
 // New starts a Transport. The caller must call Close.
 func New(o Options) *Transport {
-	t := &Transport{
-		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream:          o.Streams,
-			MaxPool:         maxIdleStreams,
-			MaxRPCsInFlight: distantWindow + 1, // never reached; see pipeline.awaitRoom
-			Timeout:         messageTimeout,
-			Logger:          o.LibraryLog.Named("transport"),
-		}),
+	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
+		Stream:          o.Streams,
+		MaxPool:         maxIdleStreams,
+		MaxRPCsInFlight: distantWindow + 1, // never reached; see pipeline.awaitRoom
+		Timeout:         messageTimeout,
+		Logger:          o.LibraryLog.Named("transport"),
+	})
+	t := &Transport{NetworkTransport: network}
+	t.endpoint = endpoint{
 		options:   o,
 		raft:      o.Raft,
-		storage:   o.Storage,
-		voter:     o.Voter,
 		heartbeat: o.HeartbeatTimeout,
 		began:     time.Now(),
-
-		consumer:   make(chan raft.RPC),
+		consumer:  make(chan raft.RPC),
+		stop:      make(chan struct{}),
+	}
+	t.sender = sender{endpoint: &t.endpoint, network: network, storage: o.Storage, teller: commitTeller{delay: o.CommitDelay}}
+	t.elector = elector{endpoint: &t.endpoint, network: network, voter: o.Voter}
+	t.receiver = receiver{
+		endpoint:   &t.endpoint,
+		network:    network,
+		storage:    o.Storage,
+		elector:    &t.elector,
+		installer:  &installer{endpoint: &t.endpoint, storage: o.Storage, leaderSilence: t.elector.leaderSilence},
+		commits:    commits{news: make(chan struct{}, 1)},
 		heartbeats: make(chan raft.RPC, 1),
 		delayed:    make(chan raft.RPC),
-		teller:     commitTeller{delay: o.CommitDelay},
-		commits:    commits{news: make(chan struct{}, 1)},
-		stop:       make(chan struct{}),
 	}
-	t.NetworkTransport.SetHeartbeatHandler(t.receiveHeartbeat)
-	t.goroutines.Go(panics.Guard(t.options.Fatal, t.run))
+	network.SetHeartbeatHandler(t.receiver.receiveHeartbeat)
+	t.endpoint.spawn(t.receiver.run)
 	return t
 }
 
 // LocalAddr returns the address at which other nodes reach this one.
-func (t *Transport) LocalAddr() raft.ServerAddress { return t.options.Addr }
+func (t *Transport) LocalAddr() raft.ServerAddress { return t.endpoint.options.Addr }
 
 // Consumer returns the channel from which raft takes incoming messages.
-func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
+func (t *Transport) Consumer() <-chan raft.RPC { return t.endpoint.consumer }
 
 // SetHeartbeatHandler does nothing: raft's own fast path for heartbeats is not used.
 func (t *Transport) SetHeartbeatHandler(func(raft.RPC)) {}
 
 // Close stops the Transport and closes its connections.
 func (t *Transport) Close() error {
-	t.closeOnce.Do(func() { close(t.stop) })
-	t.pipelines.closeAll()
+	t.closeOnce.Do(func() { close(t.endpoint.stop) })
+	t.sender.pipelines.closeAll()
 	err := t.NetworkTransport.Close()
 	t.CloseStreams()
-	t.goroutines.Wait()
+	t.endpoint.goroutines.Wait()
 	return err
 }
 
 // Silence has the Transport send nothing any more, for good.
-func (t *Transport) Silence() { t.silenced.Store(true) }
+func (t *Transport) Silence() { t.endpoint.silenced.Store(true) }
 
 // Silenced reports whether Silence was called.
-func (t *Transport) Silenced() bool { return t.silenced.Load() }
+func (t *Transport) Silenced() bool { return t.endpoint.silenced.Load() }
 
 // Sending reports whether a snapshot is being sent to another node.
-func (t *Transport) Sending() bool { return t.sending.Load() > 0 }
-
-// run takes messages from the network and gives them to raft.
-func (t *Transport) run() {
-	for {
-		select {
-		case rpc := <-t.NetworkTransport.Consumer():
-			t.Receive(rpc)
-		case rpc := <-t.delayed:
-			t.Receive(rpc)
-		case rpc := <-t.heartbeats:
-			t.Deliver(rpc)
-		case <-t.commits.news:
-			if r := t.raft(); r != nil {
-				if m := t.commits.message(r.CurrentTerm(), r.CommitIndex(), r.LastIndex()); m != nil {
-					t.Deliver(raft.RPC{Command: m, RespChan: make(chan raft.RPCResponse, 1)})
-				}
-			}
-		case <-t.stop:
-			return
-		}
-	}
-}
-
-// Receive handles a message of another node. The Transport calls it for each message that arrives, except for most heartbeats.
-func (t *Transport) Receive(rpc raft.RPC) {
-	switch request := rpc.Command.(type) {
-	case *raft.TimeoutNowRequest:
-		rpc.Respond(nil, errTimeoutNow)
-	case *raft.AppendEntriesRequest:
-		if err := t.storage.CheckEntries(request.Entries); err != nil {
-			t.options.Log.Warn("the leader sent a damaged entry; it is refused, and the leader sends it again. If this goes on, look at the "+
-				"leader's disk and memory", "leader", t.options.Name(string(request.ID)), "error", err)
-			rpc.Respond(nil, err)
-			return
-		}
-		if len(request.Entries) > 0 && !t.backlog.admits(t.raft()) {
-			t.receiveLater(rpc)
-			return
-		}
-		if guard, ok := t.storage.(branchGuard); ok {
-			if err := guard.CheckBranch(request); err != nil {
-				rpc.Respond(nil, err)
-				return
-			}
-		}
-		t.commits.announce(request)
-		t.storage.SkipCommitted(request)
-		t.Deliver(rpc)
-	case *raft.InstallSnapshotRequest:
-		t.goroutines.Go(panics.Guard(t.options.Fatal, func() { t.install(rpc) }))
-	case *raft.RequestVoteRequest:
-		t.receiveVote(rpc, request.ID, refuseVote)
-	case *raft.RequestPreVoteRequest:
-		t.receiveVote(rpc, request.ID, refusePreVote)
-	default:
-		t.Deliver(rpc)
-	}
-}
-
-// Deliver gives a message to raft's main loop without looking at it. It returns false if the Transport is closed.
-func (t *Transport) Deliver(rpc raft.RPC) bool {
-	select {
-	case t.consumer <- rpc:
-		return true
-	case <-t.stop:
-		return false
-	}
-}
-
-// receiveHeartbeat answers a heartbeat. It runs on the goroutine of the stream on which the heartbeat came.
-func (t *Transport) receiveHeartbeat(rpc raft.RPC) {
-	defer panics.Catch(t.options.Fatal, nil)
-	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
-	if !ok || !t.isCurrent(request) {
-		if !t.Deliver(rpc) {
-			rpc.Respond(nil, errClosed)
-		}
-		return
-	}
-	t.noteLeader()
-	copied := *request
-	select {
-	case t.heartbeats <- raft.RPC{Command: &copied, RespChan: make(chan raft.RPCResponse, 1)}:
-	default: // another copy is still waiting
-	}
-	rpc.Respond(&raft.AppendEntriesResponse{
-		RPCHeader: t.header(),
-		Term:      request.Term,
-		LastLog:   t.raft().LastIndex(),
-		Success:   true,
-	}, nil)
-}
-
-// isCurrent reports whether a heartbeat is from the current term or a later one. Then raft would accept it. The answer tells the leader
-// only that this node knows no later term, so the new term need not be on disk first.
-func (t *Transport) isCurrent(heartbeat *raft.AppendEntriesRequest) bool {
-	r := t.raft()
-	return r != nil && r.CurrentTerm() <= heartbeat.Term && r.State() != raft.Shutdown
-}
-
-// header returns the header of messages of this node.
-func (t *Transport) header() raft.RPCHeader {
-	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.options.ID), Addr: []byte(t.options.Addr)}
-}
+func (t *Transport) Sending() bool { return t.sender.sending.Load() > 0 }
 
 // AppendEntries sends entries or a heartbeat.
 func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest,
-	resp *raft.AppendEntriesResponse) (err error) {
-	defer panics.Catch(t.options.Fatal, &err)
-	if isHeartbeat(args) && !t.delayHeartbeat(id, args.Term) {
-		return nil // the library ignores the answer
-	}
-	if err := t.prepare(args); err != nil {
-		return err
-	}
-	if guard, ok := t.storage.(branchGuard); ok && !isHeartbeat(args) {
-		guard.AddMark(args) // a pipeline needs no marks, because it follows a message that was accepted here
-	}
-	send := func() error {
-		*resp = raft.AppendEntriesResponse{}
-		return t.NetworkTransport.AppendEntries(id, t.options.Locate(id, target), args, resp)
-	}
-	err = send()
-	switch { // the library would log a failure as an error, and wait before it tries again
-	case err == nil:
-	case !isHeartbeat(args):
-		if t.waitForPeer(id, target, args.Term) {
-			err = send()
-		}
-	case t.options.IsStarting(err):
-		// A heartbeat waits only while that start lasts. If the node is emptied next, heartbeats tell it that it has a leader.
-		t.pollPeer(id, target, args.Term, func() bool {
-			err = t.options.Reach(t.options.Locate(id, target))
-			if !t.options.IsStarting(err) {
-				err = send()
-			}
-			return !t.options.IsStarting(err)
-		})
-	}
-	if err == nil {
-		t.answered.Store(id, time.Now())
-		if resp.Success && !isHeartbeat(args) {
-			t.accepted.Store(id, time.Now())
-		}
-		backtrack(args, resp, t.storage.FirstIndex())
-	}
-	return err
+	resp *raft.AppendEntriesResponse) error {
+	return t.sender.appendEntries(id, target, args, resp)
 }
 
-// leadsIn reports whether this node is the leader of a term.
-func (t *Transport) leadsIn(term uint64) bool {
-	r := t.raft()
-	return r.State() == raft.Leader && r.CurrentTerm() == term
+// AppendEntriesPipeline opens a pipeline to another node.
+func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAddress) (raft.AppendPipeline, error) {
+	return t.sender.appendEntriesPipeline(id, target)
 }
 
-// isHeartbeat reports whether a message is a heartbeat that raft sends beside its replication.
-func isHeartbeat(args *raft.AppendEntriesRequest) bool {
-	return args.PrevLogEntry == 0 && args.LeaderCommitIndex == 0 && len(args.Entries) == 0
+// InstallSnapshot sends a snapshot.
+func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest,
+	resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	return t.sender.installSnapshot(id, target, args, resp, data)
 }
 
-// waitForPeer is called after a message could not be sent to a node. It returns true as soon as the node can be reached, and gives up
-// like pollPeer. After each failure raft doubles its pause, up to ten seconds, in which a node that has returned gets nothing. With this
-// wait, an outage is only one failure.
-func (t *Transport) waitForPeer(id raft.ServerID, target raft.ServerAddress, term uint64) bool {
-	return t.pollPeer(id, target, term, func() bool { return t.options.Reach(t.options.Locate(id, target)) == nil })
+// TellCommits has to be called when this node has applied an entry. If it leads, the followers learn soon that the entry is committed. It
+// does not wait.
+func (t *Transport) TellCommits() { t.sender.tellCommits() }
+
+// EntriesAppended wakes the senders of an idle leader. It has to be called after each append to the log. It does not block.
+func (t *Transport) EntriesAppended() { t.sender.entriesAppended() }
+
+// Expedite makes a follower get each entry at once for the next second, because its clients wait for entries. It does not block.
+func (t *Transport) Expedite(follower raft.ServerID) { t.sender.expedite(follower) }
+
+// Receive handles a message of another node. The Transport calls it for each message that arrives, except for most heartbeats.
+func (t *Transport) Receive(rpc raft.RPC) { t.receiver.receive(rpc) }
+
+// Learn takes note of a Commit that the node with the given id and address has sent. It does not wait for raft. A Commit that is
+// old, or of another term, is ignored.
+func (t *Transport) Learn(id, addr string, c Commit) { t.receiver.learn(id, addr, c) }
+
+// RequestVote requests a vote, after this node's lease grant to another leader has ended. raft has changed its term before,
+// so this node grants no further lease in the old term meanwhile.
+func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest,
+	resp *raft.RequestVoteResponse) error {
+	return t.elector.requestVote(id, target, args, resp)
 }
 
-// pollPeer calls done until it returns true. It gives up, and returns false, when this node does not lead any more, or the other is no
-// longer a member at that address.
-func (t *Transport) pollPeer(id raft.ServerID, target raft.ServerAddress, term uint64, done func() bool) bool {
-	r := t.raft()
-	for t.leadsIn(term) && !t.Silenced() {
-		member := slices.ContainsFunc(r.GetConfiguration().Configuration().Servers, func(s raft.Server) bool {
-			return s.ID == id && s.Address == target
-		})
-		if !member {
-			return false
-		}
-		if done() {
-			return true
-		}
-		select {
-		case <-time.After(reachPause):
-		case <-t.stop:
-			return false
-		}
-	}
-	return false
+// RequestPreVote asks whether a vote would be granted. A refusal is not final: the other node may be bound by a lease grant for a
+// little longer, or may have heard the leader a little later than this one. So the request is repeated while it is still of use,
+// but not for longer than the shortest time that raft waits for the answer.
+func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestPreVoteRequest,
+	resp *raft.RequestPreVoteResponse) error {
+	return t.elector.requestPreVote(id, target, args, resp)
 }
+
+// TimeoutNow asks another node to stand for election, because this one transfers its leadership.
+func (t *Transport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest,
+	resp *raft.TimeoutNowResponse) error {
+	return t.elector.timeoutNow(id, target, args, resp)
+}
+
+// HandleTimeoutNow has this node stand for election at once, because the leader of term has asked for that. It returns
+// ErrTermOver if the term has changed.
+func (t *Transport) HandleTimeoutNow(term uint64) error {
+	return t.elector.handleTimeoutNow(term)
+}
+
+// GrantLease grants a lease request of a leader if this node may do so, and reports whether it did.
+func (t *Transport) GrantLease(request lease.Request) bool {
+	return t.elector.grantLease(request)
+}
+
+// CampaignDelay returns for how long this node should still wait for its leader before it stands for election; 0 or less if it may
+// stand now. patience is how long the leader must have been silent. While this node is bound by a lease grant it waits as well,
+// and for a quarter of the heartbeat timeout after it has seen another candidate.
+func (t *Transport) CampaignDelay(patience time.Duration) time.Duration {
+	return t.elector.campaignDelay(patience)
+}
+
+// SetDistant says whether the round trip to the followers is long, so that more messages have to be in flight.
+func (t *Transport) SetDistant(distant bool) { t.sender.pipelines.distant.Store(distant) }
+
+// CloseStuckPipelines closes the pipelines in which a message waits in vain. It must be called regularly.
+func (t *Transport) CloseStuckPipelines() { t.sender.pipelines.closeStuck(pipelineTimeout) }
+
+// LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there was
+// none.
+func (t *Transport) LastAnswer(id raft.ServerID) time.Time { return loadTime(&t.sender.answered, id) }
+
+// LastAccepted returns when a node last confirmed an AppendEntries message other than a heartbeat. So it stands still while replication to
+// that node is stuck. It is zero if there was no such answer.
+func (t *Transport) LastAccepted(id raft.ServerID) time.Time { return loadTime(&t.sender.accepted, id) }
+
+// Deliver gives a message to raft's main loop without looking at it. It returns false if the Transport is closed.
+func (t *Transport) Deliver(rpc raft.RPC) bool { return t.endpoint.deliver(rpc) }

@@ -60,8 +60,8 @@ func (emptyStorage) Install(install func() bool) (_, _ bool)  { install(); retur
 func TestPipelineWindow(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		for distant, want := range map[bool]int{false: nearWindow, true: distantWindow} {
-			tr := &Transport{storage: emptyStorage{}, raft: func() *raft.Raft { return nil }}
-			tr.SetDistant(distant)
+			tr := &sender{storage: emptyStorage{}, endpoint: &endpoint{raft: func() *raft.Raft { return nil }}}
+			tr.pipelines.distant.Store(distant)
 			p, inner := newRecordedPipeline(t, tr)
 			inner.answer.delay = time.Second
 			for began := time.Now(); time.Since(began) == 0 && len(inner.messages()) <= want; {
@@ -84,7 +84,7 @@ func TestStuckPipeline(t *testing.T) {
 		"watched":  func(l *pipelines) { l.closeStuck(5 * time.Millisecond) },
 		"shutdown": func(l *pipelines) { l.closeAll() },
 	} {
-		tr := &Transport{stop: make(chan struct{}), storage: emptyStorage{}, raft: func() *raft.Raft { return nil }}
+		tr := &sender{storage: emptyStorage{}, endpoint: &endpoint{stop: make(chan struct{}), raft: func() *raft.Raft { return nil }}}
 		p := newPipeline(tr, "", &recordingPipeline{answers: make(chan raft.AppendFuture, nearWindow)}) // nobody takes the answers
 		tr.pipelines.add(p)
 		back := make(chan error, 1)
@@ -166,7 +166,7 @@ func TestIgnoreSilentLeader(t *testing.T) {
 			{"no recent heartbeat", follower, 1, true},
 			{"the leader itself", leader, 1, false},
 		} {
-			tr := &Transport{heartbeat: c.heartbeat, began: time.Now().Add(-time.Minute), raft: func() *raft.Raft { return c.raft }}
+			tr := &elector{endpoint: &endpoint{heartbeat: c.heartbeat, began: time.Now().Add(-time.Minute), raft: func() *raft.Raft { return c.raft }}}
 			time.Sleep(time.Millisecond) // longer than the second heartbeat timeout
 			vote, pre := &raft.RequestVoteRequest{}, &raft.RequestPreVoteRequest{}
 			tr.ignoreSilentLeader(vote)
@@ -182,9 +182,10 @@ func TestIgnoreSilentLeader(t *testing.T) {
 func TestDamagedEntriesAreRefused(t *testing.T) {
 	t.Parallel()
 	damaged := errors.New("damaged")
-	tr := &Transport{storage: damagedStorage{err: damaged}, options: Options{Log: slog.New(slog.DiscardHandler), Name: strings.ToUpper}}
+	tr := &receiver{storage: damagedStorage{err: damaged},
+		endpoint: &endpoint{options: Options{Log: slog.New(slog.DiscardHandler), Name: strings.ToUpper}}}
 	answer := make(chan raft.RPCResponse, 1)
-	tr.Receive(raft.RPC{Command: &raft.AppendEntriesRequest{Entries: []*raft.Log{{}}}, RespChan: answer})
+	tr.receive(raft.RPC{Command: &raft.AppendEntriesRequest{Entries: []*raft.Log{{}}}, RespChan: answer})
 	if a := <-answer; a.Error != damaged {
 		t.Errorf("the response is %+v, want the error of CheckEntries", a)
 	}
@@ -202,20 +203,18 @@ func TestBoundNodeRefusesVotes(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		_, follower := startRafts(t)
 		now := func() time.Duration { return time.Hour }
-		tr := &Transport{
-			voter: lease.NewVoter(now, time.Second, 0, slog.New(slog.DiscardHandler)),
-			raft:  func() *raft.Raft { return follower },
-			options: Options{
-				PositionsExchanged: func(string) bool { return true },
-			},
-		}
+		tr := &receiver{endpoint: &endpoint{
+			raft:    func() *raft.Raft { return follower },
+			options: Options{PositionsExchanged: func(string) bool { return true }},
+		}}
+		tr.elector = &elector{endpoint: tr.endpoint, voter: lease.NewVoter(now, time.Second, 0, slog.New(slog.DiscardHandler))}
 		request := lease.Request{Leader: "leader", Term: follower.CurrentTerm(), Sequence: 1, Duration: time.Second}
-		if !tr.GrantLease(request) {
+		if !tr.elector.grantLease(request) {
 			t.Fatal("the node did not grant the lease")
 		}
 		answer := make(chan raft.RPCResponse, 1)
 		vote := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}, Term: 100, LeadershipTransfer: true}
-		tr.Receive(raft.RPC{Command: vote, RespChan: answer})
+		tr.receive(raft.RPC{Command: vote, RespChan: answer})
 		if a := (<-answer).Response.(*raft.RequestVoteResponse); a.Granted || a.Term != follower.CurrentTerm() {
 			t.Errorf("the response is %+v, want a refusal with an unchanged term", a)
 		}
@@ -225,13 +224,13 @@ func TestBoundNodeRefusesVotes(t *testing.T) {
 // TestNoVoteBeforeRaftRuns: a node that is still opening its stores must not vote.
 func TestNoVoteBeforeRaftRuns(t *testing.T) {
 	t.Parallel()
-	tr := &Transport{
+	tr := &elector{endpoint: &endpoint{
 		raft: func() *raft.Raft { return nil },
 		options: Options{ExchangePositions: func(raft.ServerID, raft.ServerAddress) bool {
 			t.Error("the node exchanged positions before raft runs")
 			return true
 		}},
-	}
+	}}
 	if tr.exchangePositions("other", "127.0.0.1:1") {
 		t.Error("exchangePositions succeeded before raft runs")
 	}
