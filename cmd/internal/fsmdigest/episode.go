@@ -14,6 +14,8 @@ import (
 //  2. It runs as one group.
 //  3. It follows a source server, if the level allows that, and then runs on its own again.
 //  4. It is sharded over three groups, between which slots move, if the level allows that.
+//
+// A few episodes are upgraded in phase 4 instead, so that the new level reaches the groups at different times.
 type episode struct {
 	*world
 	level   uint64
@@ -28,17 +30,21 @@ func newEpisode(w *world, level uint64) *episode {
 func (e *episode) run() {
 	defer e.locatePanic()
 	root := e.nodes[0]
-	if e.oneIn(3) {
-		configure(root, e.Uint64N(e.level+1))
-		e.runUntil(5)
+	level := e.level
+	if level > fsm.LevelGroups && e.oneIn(20) {
+		level -= 1 + e.Uint64N(level-fsm.LevelGroups)
 	}
-	configure(root, e.level)
+	if e.oneIn(3) {
+		configure(root, e.Uint64N(level+1))
+		e.runUntil(3)
+	}
+	configure(root, level)
 	e.runUntil(40)
 
 	if e.level >= fsm.LevelMigration {
 		m := &migration{node: root}
 		m.begin()
-		e.runUntil(46, activity{8000, m.advance})
+		e.runUntil(46, activity{8000, m.advance}, activity{30, root.load}, activity{30, root.restore})
 		m.end()
 	}
 	e.runUntil(55)
@@ -46,7 +52,10 @@ func (e *episode) run() {
 	if e.level >= fsm.LevelGroups {
 		e.shard()
 		m := &mover{world: e.world, nodes: e.nodes}
-		e.runUntil(100, activity{1500, m.advance}, activity{100, e.share}, activity{30, e.searchAllGroups})
+		sharded := []activity{{1500, m.advance}, {100, e.share}, {30, e.searchAllGroups}}
+		e.runUntil(65, sharded...)
+		root.propose(fsm.SetLevel(e.level))
+		e.runUntil(100, sharded...)
 		m.salvage()
 	}
 	e.runUntil(100)
@@ -77,7 +86,9 @@ func (e *episode) activities() []activity {
 		{500, onOwner(e.retries.writeOnce)},
 		{200, func() { e.retries.retry(e.world, e.owner) }},
 		{500, onOwner((*node).upload)},
+		{2, onOwner((*node).overfillUploads)},
 		{2, onOwner((*node).writeManyKeys)},
+		{4, onOwner((*node).useLargeValue)},
 
 		{1200, onOwner((*node).read)},
 		{100, onOwner((*node).keepPayload)},
@@ -137,9 +148,11 @@ func (e *episode) shard() {
 	for group := 1; group <= 2; group++ {
 		root.propose(changeMap(clustermap.Step{AddGroup: &clustermap.AddGroup{Home: fmt.Sprint("n", group), Founder: 1}}))
 		n := newNode(e.world, group)
+		n.propose(fsm.Arrive(fsm.Attempt{To: group, Number: 1, Slots: slotsOf(e.tag)})) // too early
 		n.copySharedState(root)
 		e.nodes = append(e.nodes, n)
 	}
+	root.propose(fsm.FollowSource(sourceAddr)) // refused in a sharded cluster
 }
 
 // share brings the shared state of a random data group up to date.

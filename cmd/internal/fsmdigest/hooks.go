@@ -106,7 +106,7 @@ func (h hooks) Applied() { h.called("tracker-applied") }
 
 func (h hooks) Reserve(bytes, allocated int64) bool {
 	h.called("reserve", bytes, allocated)
-	return bytes < 4<<20
+	return bytes < 3<<20
 }
 
 func (h hooks) Unreserve(bytes int64) { h.called("unreserve", bytes) }
@@ -116,6 +116,8 @@ func (h hooks) Append(segment, offset uint64, frames []byte) {
 }
 
 func (h hooks) Publish(head changefeed.Head) { h.node.record(topicFeed, "head", head) }
+
+func (h hooks) SkipFrom(offset uint64) { h.node.record(topicFeed, "skip", offset) }
 
 func (h hooks) Sync() { h.node.record(topicFeed, "sync") }
 

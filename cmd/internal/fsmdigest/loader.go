@@ -49,7 +49,12 @@ func (n *node) fileToLoad() []byte {
 
 func (n *node) loadOptions() fsm.LoadOptions {
 	o := fsm.LoadOptions{Now: n.now + n.Int64N(3000), Seed: n.Uint64()}
-	o.Settings = []fsm.Setting{{Name: fsm.ParamRequirePass, Value: "other"}, {Name: fsm.ParamDatabases, Value: n.oneOf("2", "4", "4")}}
+	o.Settings = []fsm.Setting{
+		{Name: fsm.ParamRequirePass, Value: "other"},
+		{Name: fsm.ParamDatabases, Value: n.oneOf("2", "4", "4")},
+		{Name: "lua-max-steps", Value: "5000"}, // an export has no parameters, and the defaults would let endless scripts run for long
+		{Name: "lua-max-memory", Value: "1mb"},
+	}
 	if n.oneIn(2) {
 		o.Fixed = []string{fsm.ParamRequirePass, fsm.ParamDatabases}
 	}

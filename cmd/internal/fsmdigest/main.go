@@ -57,7 +57,7 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	debug.SetGCPercent(800) // the heap is small, so the default would collect all the time
+	debug.SetGCPercent(200) // the heap is small, so the default would collect all the time
 
 	err := run(o, os.Stdout)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/redraftdb/redraft/fsm"
+	"github.com/redraftdb/redraft/fsm/clustermap"
 )
 
 const (
@@ -23,16 +24,23 @@ func (m *migration) begin() {
 	m.propose(m.expand("FLUSHALL").item())
 	m.block()
 	m.propose(fsm.FollowSource(sourceAddr))
+
+	// A cluster that follows a source cannot be sharded.
+	if m.machine.Source().Following() {
+		m.propose(changeMap(clustermap.Step{SetMode: new(clustermap.Spread)}))
+		m.propose(fsm.Leave(fsm.Attempt{To: 1, Number: 1, Slots: slotsOf(m.tag)}))
+	}
 }
 
 // advance takes the next step: it loads a snapshot, applies the stream, or starts again after a failure.
 func (m *migration) advance() {
 	source := *m.machine.Source()
 	m.record(topicCalls, "source", source.Stage.String(), source.Offset, source.Stopped, source.Incomplete(), source.CheckNotLoading())
+	lostStream := source.Stage == fsm.SourceStreaming && source.ID == ""
 	switch {
 	case !source.Following() || source.Stopped != "" || m.oneIn(100):
 		m.propose(fsm.FollowSource(sourceAddr))
-	case source.Stage == fsm.SourceWaiting || m.oneIn(150):
+	case source.Stage == fsm.SourceWaiting || lostStream && m.oneIn(3):
 		m.propose(source.Load(m.newGeneration(), 1000))
 	case m.oneIn(150):
 		m.propose(source.Stop("the source has gone"))
@@ -106,7 +114,8 @@ func (n *node) foreignCommand() [][]byte {
 			"LENGTH|INCRBY <string>",
 			"CLUSTER FLUSHSLOT|SYNCSLOTS x|"+fmt.Sprint(slotOf(n.tag)),
 			"TRIMSLOTS RANGES 1 0 4000",
-			"FLUSHDB",
+			"FLUSHDB|SELECT|INCR",
+			"XADD <stream> MAXLEN = 40 KEEPREF * field <n>",
 			hashIndex,
 		))
 	}

@@ -160,6 +160,10 @@ func (m *mover) salvage() {
 	receipt.Keys = end.Keys
 	receipt.Clock = end.Clock
 	m.step(root, fsm.Take(a, receipt))
+
+	moved := clustermap.Moved{Slots: root.machine.ClusterMap().Group(a.From).Slots, From: a.From, Attempt: a.Number}
+	root.propose(changeMap(clustermap.Step{Moved: &moved}))
+	root.propose(changeMap(clustermap.Step{DropUnsealed: &lost.group}))
 }
 
 // changeMap returns the item for one step of the cluster map.

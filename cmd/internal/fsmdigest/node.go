@@ -76,13 +76,19 @@ func (n *node) propose(item []byte) string {
 	if !n.accepts(item) {
 		return ""
 	}
+	return n.apply(n.limit(item))
+}
+
+// apply is propose for an item that needs no check and no further wrapping.
+func (n *node) apply(item []byte) string {
 	out := n.newSink()
-	n.applyEntry([][]byte{n.limit(item)}, []any{out})
+	n.applyEntry([][]byte{item}, []any{out})
 	n.record(topicReplies, "reply", out.String())
 	return strings.Trim(out.String(), "+-:\n")
 }
 
-// proposeAll applies those items of clients that the leader accepts. It takes more than one entry if they exceed the work limit.
+// proposeAll applies those items of clients that the leader accepts. If they exceed the work limit of an entry, the rest gets two
+// more entries, and is then dropped.
 func (n *node) proposeAll(items ...[]byte) {
 	var admitted [][]byte
 	for _, item := range items {
@@ -90,7 +96,7 @@ func (n *node) proposeAll(items ...[]byte) {
 			admitted = append(admitted, n.admit(item))
 		}
 	}
-	for len(admitted) > 0 {
+	for entries := 0; entries < 3 && len(admitted) > 0; entries++ {
 		sinks := make([]any, len(admitted))
 		for i := range sinks {
 			sinks[i] = n.randomSink()
@@ -117,7 +123,7 @@ func (n *node) admit(item []byte) []byte {
 	n.record(topicCalls, "shortage", admitted, m.NeedsSpace(item), m.HasFlag(item, command.Write), m.ConcernsAllGroups(item))
 	switch {
 	case admitted != nil && m.NeedsLimit(item):
-		return fsm.Limited(admitted, m.Used()+1000, n.oneOf("", "OOM the leader has its reasons"))
+		return fsm.Limited(admitted, n.dataSize()+5000, n.oneOf("", "OOM the leader has its reasons"))
 	case admitted != nil:
 		return admitted
 	case !m.HasLevel(fsm.LevelFailover):
@@ -134,15 +140,22 @@ func (n *node) limit(item []byte) []byte {
 	if !m.NeedsLimit(item) {
 		return item
 	}
-	room := int64(1 << 30)
-	if n.oneIn(6) {
-		room = 1<<n.IntN(22) - 16
+	limit := int64(1 << 30)
+	if n.oneIn(8) {
+		limit = n.dataSize() + 1<<n.IntN(22)
 	}
 	var tokenLimit int64
 	if m.HasLevel(fsm.LevelProduction) && n.oneIn(8) {
 		tokenLimit = 1 << n.IntN(16)
 	}
-	return fsm.LimitedWithTokens(item, max(1, m.Used()+room), tokenLimit, "")
+	return fsm.LimitedWithTokens(item, limit, tokenLimit, "")
+}
+
+// dataSize returns a little less than the size that the machine compares with a limit. Used is far too high for so few keys, because it
+// includes the fixed size of the tables.
+func (n *node) dataSize() int64 {
+	use := n.machine.Stats().Memory
+	return use.Data + use.Expires
 }
 
 // applyEntry applies the next entry, and returns how many of its items have run.
@@ -171,7 +184,7 @@ func (n *node) copySharedState(root *node) {
 	}
 }
 
-// A sink records a reply. Unlike a plain reply.Recorder, it also notices refusals and durations.
+// A sink records a reply. Unlike a plain reply.Recorder, it also notices refusals, flushes and durations.
 type sink struct {
 	reply.Recorder
 	node *node
@@ -191,6 +204,10 @@ func (n *node) randomSink() any {
 }
 
 func (s *sink) RefuseSlot() { s.Status("(slot refused)") }
+
+func (s *sink) Flushed(command string, index uint64) {
+	s.node.record(topicCalls, "flushed", command, index)
+}
 
 func (s *sink) Took(ns int64) { s.node.record(topicCalls, "took", ns) }
 

@@ -1,12 +1,9 @@
 package main
 
 import (
-	"fmt"
-
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/logitem"
-	"github.com/redraftdb/redraft/fsm/watch"
 )
 
 // read runs a few commands without an entry, and then proposes those that turn out to need one.
@@ -99,32 +96,4 @@ func (n *node) keepPayload() {
 	if ok {
 		n.payloads = remember(n.payloads, payload)
 	}
-}
-
-// readMuch runs a read with so much work that it continues on a view: by itself, in a script, or in a transaction.
-func (n *node) readMuch() {
-	key := fmt.Sprintf("{%s}large", n.tag)
-	n.propose(n.expand("SETRANGE " + key + " 2100 x").item())
-	large := n.expand("LCS " + key + " " + key + " LEN")
-	if n.oneIn(2) {
-		large = n.script(large, true)
-	}
-	call := n.newCall(large)
-	call.DB = 0
-	if n.oneIn(2) {
-		gone := n.oneIn(3)
-		call.Gone = func(overdue bool) bool {
-			n.record(topicCalls, "gone", overdue)
-			return gone
-		}
-	}
-	calls := append([]fsm.Call{call}, n.randomCalls()...)
-	if n.oneIn(2) {
-		answered := n.machine.Read(0, n.Uint64(), calls)
-		n.recordCalls(answered, calls)
-	} else {
-		unchanged := n.machine.Consistent(new(watch.Watcher), 0, n.Uint64(), calls)
-		n.recordCalls(unchanged, calls)
-	}
-	n.propose(n.expand("DEL " + key).item())
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// scriptSource returns a random script. Each script runs the command in its arguments. The last few run into a limit, which is slow.
+// scriptSource returns a random script. Most scripts run the command in its arguments. A few fail, or run into a limit, which is slow.
 func (w *world) scriptSource() string {
 	if w.oneIn(150) {
 		return w.oneOf(
@@ -14,6 +14,7 @@ func (w *world) scriptSource() string {
 			"redis.pcall(unpack(ARGV)) while true do redis.call('incr', KEYS[1]) end",
 			"for i = 1, 40 do redis.call('set', KEYS[1], string.rep('x', 20000)) end return redis.call('del', KEYS[1])",
 			"this is not Lua",
+			"redis.setresp(3) return {{big_number = '1'}, {verbatim_string = {format = 'txt', string = 'x'}}, {double = 0/0}}",
 		)
 	}
 	return w.oneOf(
@@ -60,6 +61,9 @@ func (w *world) script(inner invocation, readOnly bool) invocation {
 		c.args = append(c.args, []byte(w.scriptSource()))
 	}
 	c.args = append(c.args, w.words("1 <string>")...)
+	if w.oneIn(50) {
+		c.args[2] = []byte(w.oneOf("-1", "0", "999", "x")) // the number of keys
+	}
 	if w.oneIn(8) {
 		inner.args = w.specialInScript()
 	}
@@ -78,7 +82,9 @@ func (w *world) specialInScript() [][]byte {
 		"WAIT 0|x 0|-1|x",
 		"WAITAOF 0|2|x 0|-1 0|x",
 		"DEBUG PROTOCOL string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false|other",
-		"DEBUG SLEEP|OTHER 0|x",
+		"DEBUG SLEEP|OTHER 0|0.00001|x",
+		"OBJECT|PING",
+		"PING one two",
 		"SCRIPT|FUNCTION FLUSH|OTHER",
 		"LENGTH|STRLEN <string>", // see the values of rename-command
 		"JSON.GET <json>",
@@ -94,7 +100,7 @@ func changeScripts(n *node) {
 		c.args = append(c.args, []byte(n.oneOf(library("one"), library("one"), library("two"), library("two"), "#!lua name=empty\n")))
 	case 4:
 		c = n.expand("FUNCTION RESTORE")
-		c.args = append(c.args, n.machine.DumpFunctions())
+		c.args = append(c.args, pick(n.dice, [][]byte{n.machine.DumpFunctions(), pick(n.dice, n.payloads)}))
 		c.args = append(c.args, n.words(n.oneOf("", "FLUSH|APPEND|REPLACE|OTHER"))...)
 	case 5:
 		c = n.expand("SCRIPT LOAD|SHOW|EXISTS")

@@ -21,7 +21,7 @@ func parameterTemplates() []string {
 		"max-upload-bytes 1mb|4gb",
 		"once-keep-seconds 1|3|30",
 		"lua-max-steps 1000|5000|20000",
-		"lua-max-memory 1mb|2mb",
+		"lua-max-memory 1mb|1mb|2mb|9mb",
 		"maxmemory 0|1mb",
 		"maxmemory-policy noeviction|allkeys-lru|allkeys-lfu|allkeys-random|volatile-lru|volatile-ttl|allkeys-lrm",
 		"maxmemory-samples 1|5",
@@ -140,7 +140,12 @@ func changeIndexes(n *node) {
 		"FT.ALIASADD|FT.ALIASUPDATE alias hashes|documents",
 		n.oneOf("FT.ALIASDEL alias", "FT.DROPINDEX <index>", "FT.DROPINDEX <index> DD"),
 	))
-	n.proposeAll(n.header(c).Append(nil, c.args))
+	h := n.header(c)
+	if n.machine.HasLevel(fsm.LevelModules) && n.oneIn(20) { // one group's part of the command in a sharded cluster
+		h.Partial = true
+		c = n.expand("FT.DROPINDEX <index> DD " + slotsOf(n.tag).String())
+	}
+	n.proposeAll(h.Append(nil, c.args))
 }
 
 // changeNodeTable adds a node to the node table, or removes one.

@@ -73,6 +73,8 @@ func (w *world) words(template string) (args [][]byte) {
 		switch {
 		case word == "<pairs>":
 			args = w.appendPairs(args)
+		case word == "<elements>":
+			args = w.appendLongElements(args)
 		case word[0] == '<':
 			args = append(args, []byte(w.placeholder(strings.Trim(word, "<>"))))
 		default:
@@ -95,6 +97,10 @@ func (w *world) placeholder(name string) string {
 		return strings.Repeat("two words ", 1+w.IntN(8))
 	case "long":
 		return strings.Repeat("long text ", 110<<w.IntN(4))
+	case "huge":
+		return strings.Repeat("huge text ", 4000)
+	case "huge-document":
+		return document(4000)
 	case "vector":
 		return strconv.Itoa(10 + w.IntN(90)) // two bytes
 	case "document":
@@ -105,6 +111,15 @@ func (w *world) placeholder(name string) string {
 		return string(pick(w.dice, w.payloads))
 	}
 	return w.key(name)
+}
+
+// appendLongElements appends enough long elements for the change feed to divide a command into several changes.
+func (w *world) appendLongElements(args [][]byte) [][]byte {
+	padding := strings.Repeat("e", 1000<<w.IntN(3))
+	for i := range 80 {
+		args = append(args, fmt.Append(nil, i, padding))
+	}
+	return args
 }
 
 // appendPairs appends pairs of a number and a member. There are usually few, and sometimes more than a compact encoding holds.

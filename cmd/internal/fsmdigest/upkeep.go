@@ -24,7 +24,8 @@ func buildIndexes(n *node) {
 	if !n.machine.BuildsIndexes() {
 		return
 	}
-	answer := n.propose(fsm.BuildIndexes())
+	room := pick(n.dice, []int64{1, 1 << 30})
+	answer := n.apply(fsm.Limited(fsm.BuildIndexes(), n.dataSize()+room, ""))
 	if answer != "OK" {
 		n.propose(fsm.BuildOtherIndexes([]string{answer}))
 	}
@@ -49,7 +50,12 @@ func flush(n *node) {
 		h.Partial = true
 		c = n.expand("FLUSHDB|FLUSHALL " + n.oneOf(slotsOf(n.tag).String(), slots.All().String()))
 	}
-	n.proposeAll(h.Append(nil, c.args))
+	item := h.Append(nil, c.args)
+	if n.machine.HasLevel(fsm.LevelOnce) && n.oneIn(4) {
+		token := n.newToken(c)
+		item = token.AppendItem(nil, 0, false, item)
+	}
+	n.proposeAll(item)
 	if n.oneIn(10) {
 		n.propose(pick(n.dice, [][]byte{fsm.DropIndexes(), fsm.FlushFunctions()}))
 	}
@@ -64,9 +70,34 @@ func maintain(n *node) {
 		{15, func() { n.propose(fsm.TakeDigest()) }},
 		{30, func() { passOn(n) }},
 		{15, func() { beginTerm(n) }},
+		{10, func() { proposeOutOfPlace(n) }},
 		{5, m.RefuseTails},
 		{1, func() { skipEntry(n) }},
 	})
+}
+
+// proposeOutOfPlace proposes an item that the leader should reject, or that has no effect in this group or at this time.
+func proposeOutOfPlace(n *node) {
+	get := n.expand("GET <string>")
+	set := n.expand("SET <string> <n>")
+	token := n.newToken(get)
+	shared, _ := n.machine.SharedItem()
+	stale := fsm.Attempt{From: n.group, To: 7, Number: 0, Slots: slotsOf(n.tag)}
+	n.propose(pick(n.dice, [][]byte{
+		fsm.Transaction(nil, nil, [][]byte{fsm.TakeDigest()}),
+		fsm.Transaction(nil, []byte("damaged"), [][]byte{set.item()}),
+		fsm.ForScript("default", set.item()),
+		fsm.Blocking(logitem.Origin{Node: otherNode}, 0, set.args),
+		token.AppendItem(nil, 0, false, get.item()),
+		logitem.Append(nil, 99, set.args),
+		logitem.Header{Following: 1, User: "default"}.Append(nil, set.args),
+		fsm.SetLevel(fsm.NewestLevel + 1),
+		fsm.SetUser("no name", nil),
+		fsm.FlushFunctions(),
+		fsm.Drop(stale),
+		fsm.Fence(1, 7, 0),
+		shared,
+	}))
 }
 
 // passOn applies a message that a data group has published.

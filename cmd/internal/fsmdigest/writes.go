@@ -1,9 +1,6 @@
 package main
 
 import (
-	"fmt"
-	"slices"
-
 	"github.com/redraftdb/redraft/fsm"
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
@@ -98,83 +95,4 @@ func (n *node) writePipeline() {
 		items = append(items, h.Append(nil, c.args))
 	}
 	n.proposeAll(items...)
-}
-
-// writeManyKeys adds so many hashes that indexing, expiring or dropping them takes several entries. They all expire at the same time.
-func (n *node) writeManyKeys() {
-	expiry := n.now + 1000 + n.Int64N(3000)
-	var items [][]byte
-	for i := range 150 << n.IntN(4) {
-		key := fmt.Sprintf("{%s}many:%d", n.tag, i)
-		items = append(items, n.expand("HSET "+key+" field:0 <text> field:2 <n> v <vector>").item())
-		items = append(items, n.expand(fmt.Sprint("PEXPIREAT ", key, " ", expiry)).item())
-	}
-	n.proposeAll(items...)
-	if n.group == 0 {
-		n.propose(n.expand("FT.DROPINDEX hashes").item())
-		n.propose(n.expand(hashIndex).item())
-	}
-}
-
-// upload proposes the next item of the upload in progress, or prepares a new upload. Some parts get lost, and some come twice.
-func (n *node) upload() {
-	if len(n.parts) == 0 {
-		n.prepareUpload()
-		return
-	}
-	part := n.parts[0]
-	if !n.oneIn(30) {
-		n.proposeAll(part)
-		n.record(topicCalls, "has-part", n.machine.HasPart(part))
-	}
-	if !n.oneIn(30) {
-		n.parts = n.parts[1:]
-	}
-}
-
-func (n *node) prepareUpload() {
-	m := n.machine
-	if !m.HasLevel(fsm.LevelMigration) {
-		return
-	}
-	id := fmt.Sprint("upload-", n.unique())
-	c := n.expand(n.oneOf("SET <string> <long>", "RPUSH <list> <long>", "HSET <hash> field:0 <long>", "PUBLISH news <long>", "DEL <long>"))
-	whole := logitem.Draft{Header: n.header(c), Args: c.args}
-	switch n.IntN(6) {
-	case 0:
-		whole = fsm.DraftTransaction(n.author(), nil, []logitem.Draft{whole})
-	case 1:
-		whole.Args = n.script(c, false).args
-		whole = fsm.DraftScript(n.randomUser(), whole)
-	case 2:
-		if m.HasLevel(fsm.LevelOnce) {
-			token := n.newToken(c)
-			whole = token.Draft(n.oneIn(2), whole)
-		}
-	}
-
-	if n.oneIn(2) {
-		parts, last := fsm.Split(id, whole.Encode(), 1024<<n.IntN(3))
-		n.parts = append(slices.Collect(parts), last)
-	} else {
-		u := m.NewUpload(id, whole)
-		n.parts = slices.Collect(u.Parts)
-		watched, _ := m.Vouch(&n.clients.watcher)
-		n.parts = append(n.parts, u.Last(watched))
-		n.record(topicCalls, "incomplete", u.IsIncomplete(fsm.UploadIncomplete))
-	}
-	if n.oneIn(20) {
-		n.parts = slices.Insert(n.parts, 1, fsm.DropParts(id))
-	}
-}
-
-// proposeInParts applies an item as an upload with small parts, and returns the last reply as propose does.
-func (n *node) proposeInParts(whole []byte) (answer string) {
-	id := fmt.Sprint("upload-", n.unique())
-	err := n.machine.ProposeInParts(id, whole, max(1024, len(whole)/2), func(item []byte) error {
-		answer = n.propose(item)
-		return nil
-	})
-	must(err)
-	return answer
 }
