@@ -1,28 +1,45 @@
 // Package cluster replicates opaque entries over the nodes of a cluster with hashicorp/raft, and applies them in the same order
 // to each node's Machine.
 //
-// A Node is the part of this process in a cluster. It has groups; each group is a Raft log with its Machine. Where to look for
-// what:
+// A Node is this process's share of a cluster. It has groups, and each group is a Raft log with its Machine. A group is made of
+// components, most of which have a package below internal. wiring.go creates them, and gives each one only what it uses.
 //
-//	proposal     the way of a write: from the proposals of many sessions to one entry, and back to the outcome of each
-//	applier.go   what happens when an entry comes out of the log
-//	reads.go     the rules for a read that misses nothing, and package lease, which makes it cheap
-//	join         how a node becomes a member, and how it returns after it has lost data
-//	datagroup.go how a node opens and drops the data groups that it hosts beside group 0
-//	discovery.go how nodes with the same options found a cluster; replacer.go, how they replace members that are gone
-//	firstdata.go how a cluster begins with data
-//	newcluster.go why no cluster begins at the address of a member of a running one
-//	rollback     how the others notice that a node was started with an old copy of its directory
-//	fence        why only one process counts as a member, even if its directory was copied; claimant.go, how a node moves
-//	branch       how a node notices that the leader's log contradicts its own; diverged.go, how it stops then
-//	committed    why messages that arrive late destroy nothing
+// Writes and reads:
+//
+//	proposal     combines the proposals of many sessions into one entry, and returns the outcome to each
+//	forwarding   sends a follower's writes to the leader
+//	apply        applies committed entries to the Machine; skipping leaves out an entry that cannot be applied
+//	reads        makes a read linearizable; lease makes that cheap
+//	timekeeping  chooses the timestamps of entries, even if some clocks are wrong
 //	entry        the bytes of an entry
-//	storage      the log, term and vote, and snapshots on disk; and package datadir, the directory around them
-//	transport    the messages of Raft between nodes, and package link, their connections
-//	archive      the applied entries in files; archived.go has what it needs of a node
-//	undo.go      what a node keeps to go back to just before a flush; history.go, how another process reads that
-//	reporter.go  the log lines about elections and members; outages.go has those about silent nodes, and loads.go those about long work
-//	diskspace    what happens before the disks are full
+//
+// Starting a node:
+//
+//	start.go       the steps of Open
+//	join           how a node becomes a member, and how it returns after losing data
+//	discovery.go   how nodes with the same options create a cluster
+//	firstdata.go   how a cluster starts with existing data
+//	newcluster.go  why no new cluster starts at the address of a running cluster's member
+//	datagroup.go   how a node opens and drops the data groups that it hosts besides group 0
+//
+// Members:
+//
+//	roster      who the members are, and their last status
+//	reconfig    changes the membership, and transfers the leadership; quorum checks first that a majority remains
+//	enrollment  answers a node's requests to join, move or vote, and replaces members that are gone
+//	claims      finds members that have moved; fence has the rules by which only one process counts as a member
+//	rollback    notices a node that was started with an old copy of its directory
+//	branch      notices that the leader's log contradicts this node's; diverged.go then stops the node
+//
+// The disk and the network:
+//
+//	storage     the log, the term and vote, and snapshots on disk; datadir is the directory around them
+//	compaction  takes snapshots, truncates the log, and keeps the disk from filling up
+//	archive     copies applied entries to files; archived.go has what it needs from a node
+//	undo.go     what a node keeps to go back to just before a flush; history.go lets another process read it
+//	transport   Raft's messages between nodes; committed keeps late messages from destroying anything
+//	protocol    all other calls between nodes; call.go answers them, and link has the connections
+//	reporting   the log lines about elections, members, outages and long-running work
 //
 // # What a caller may rely on
 //
@@ -63,7 +80,7 @@ type Machine interface {
 	Due() int64
 	// FeatureLevels returns the current feature level, and the newest one that this Machine can apply; see level.go.
 	FeatureLevels() (current, newest uint64)
-	// Skip moves the applied index to an entry that is never applied, and records its name; see skip.go.
+	// Skip moves the applied index to an entry that is never applied, and records its name; see Options.SkipEntries.
 	Skip(index, term uint64, name string)
 	// Skipped returns the names of the entries that were skipped. It returns at once, even while an entry is being applied.
 	Skipped() []string

@@ -20,7 +20,7 @@ import (
 )
 
 // This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.
-// replacer.go removes the members that are gone, and rejoin.go brings back those that return.
+// Package enrollment removes the members that are gone, and rejoin.go brings back those that return.
 
 const (
 	// roundPause is the pause between two rounds of requests to all addresses, and roundTimeout limits a round.

@@ -53,25 +53,27 @@ type groupBase struct {
 
 // group is one Raft log with its Machine on this node.
 //
-// Each field is one concern, with its own lock where it needs one. docs/internals/threads.md lists the goroutines.
+// The fields are its components, which wiring.go creates. Each has its own lock if it needs one, and none refers back to the group.
+// docs/internals/threads.md lists the goroutines.
 type group struct {
 	groupBase
 	machine Machine
 	closed  atomic.Bool // Raft has stopped, and the stores are closed or about to be
 
-	self   protocol.Self
-	tasks  *tasks.Set
-	state  *raftstate.State
-	stores *raftstate.Stores
+	// What most components read.
+	self       protocol.Self
+	tasks      *tasks.Set
+	state      *raftstate.State
+	stores     *raftstate.Stores
+	progress   *raftstate.Progress
+	leaderTime *raftstate.LeaderTime
+
+	leadershipNotices chan bool // from Raft: whether this node leads
 
 	// What surrounds Raft. They are nil until open is called.
 	transport *transport.Transport
 	voter     *lease.Voter
 	election  *electionTimer
-
-	leadershipNotices chan bool // from Raft: whether this node leads
-	leaderTime        *raftstate.LeaderTime
-	clock             *timekeeping.Group
 
 	// The other nodes.
 	members      *roster.Members
@@ -92,7 +94,7 @@ type group struct {
 	proposer *proposal.Proposer
 	applier  *apply.Applier
 	skipper  *skipping.Skipper
-	progress *raftstate.Progress
+	clock    *timekeeping.Group
 	reads    *reads.Reads
 	route    *forwarding.Route
 	lease    *lease.Holder

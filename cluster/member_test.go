@@ -304,7 +304,7 @@ func TestRemoveKeepsMajority(t *testing.T) {
 	})
 }
 
-// TestMembersKnownFromSetRaft checks that the members are known as soon as setRaft has published Raft: from then on a vote request of
+// TestMembersKnownFromSetRaft checks that the members are known as soon as SetRaft has published Raft: from then on a vote request of
 // another node may need them.
 func TestMembersKnownFromSetRaft(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
@@ -318,7 +318,7 @@ func TestMembersKnownFromSetRaft(t *testing.T) {
 	})
 }
 
-// TestMembershipAppliedBeforeStart checks that a membership without this node may be applied before setRaft was called. It is an old
+// TestMembershipAppliedBeforeStart checks that a membership without this node may be applied before SetRaft was called. It is an old
 // one from the log, and this node joined later. Whether it is still a member is known when Raft is set.
 func TestMembershipAppliedBeforeStart(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {

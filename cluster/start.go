@@ -89,7 +89,7 @@ func (n *Node) openPort(ctx context.Context, data *FirstData) error {
 // saveLeaseDuration records the longest lease that this node may grant in node.json, before it grants one. After a start, the
 // node has forgotten its grants, and votes for nobody for as long as a lease of that duration may last (package lease).
 //
-// If node.json records longer leases, they may not be over yet. Then the record stays; group.registrationStep lowers it later.
+// If node.json records longer leases, they may not be over yet. Then the record stays; enrollment.Registration lowers it later.
 func (n *Node) saveLeaseDuration() error {
 	own := n.options.LeaseTimeout.Milliseconds()
 	if n.dir.Identity().LeaseMS >= own {

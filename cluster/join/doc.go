@@ -2,8 +2,8 @@
 // acknowledged: entries of its log, or its term and vote. Both take the same steps, because a node that joins may be a member
 // whose directory was emptied.
 //
-// The package is the part of the node that asks the leader, before it starts Raft. The leader's part is memberRequests in package
-// cluster. docs/damaged-node.md and docs/recovery.md are for operators.
+// This package is the side of the node that asks the leader, before it starts Raft. The leader's side is enrollment.Requests.
+// docs/damaged-node.md and docs/recovery.md are for operators.
 //
 // Raft relies on each voter to keep what it has acknowledged. A voter that has lost it, and votes all the same, loses writes:
 //

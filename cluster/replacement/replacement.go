@@ -2,7 +2,7 @@
 // clusters whose nodes are started by a program, so that nobody sends RAFT REMOVE. N is the number of voters that the cluster is to
 // have at least.
 //
-// The package has no clock and no network. cluster/replacer.go runs on the leader, asks the members every second, and passes the
+// The package has no clock and no network. enrollment.Replacer runs on the leader, asks the members every second, and passes the
 // result to a Policy.
 //
 // # The rules

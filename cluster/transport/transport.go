@@ -308,8 +308,8 @@ func (t *Transport) SetDistant(distant bool) { t.sender.pipelines.distant.Store(
 // CloseStuckPipelines closes the pipelines in which a message waits in vain. It must be called regularly.
 func (t *Transport) CloseStuckPipelines() { t.sender.pipelines.closeStuck(pipelineTimeout) }
 
-// LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there was
-// none.
+// LastAnswer returns when a node last answered this one, which leads. Answers to entries in a pipeline do not count. It is zero if there
+// was none.
 func (t *Transport) LastAnswer(id raft.ServerID) time.Time { return loadTime(&t.sender.answered, id) }
 
 // LastAccepted returns when a node last confirmed an AppendEntries message other than a heartbeat. So it stands still while replication to

@@ -71,17 +71,17 @@ type Applier struct {
 	// OnCommit is cluster.Options.OnCommit. It may be nil.
 	OnCommit func(took time.Duration, items, bytes int)
 
-	stopped atomic.Bool // after a fatal error nothing is applied any more
-	// LoadError is the error of the first snapshot that could not be restored.
-	LoadError error
-	items     [][]byte // reused by each entry
-	slow      slowEntry
-	sinkBuf   []any // reused for the sinks of entries that other nodes have proposed
-
 	// Only the applier writes these. Any goroutine may read them.
 	LastClock       atomic.Pointer[proposal.Reading] // the timestamp of the last entry, and when it was applied
 	MembershipIndex atomic.Uint64                    // of the newest change of the membership since the start
 	Installed       atomic.Uint64                    // the index of the last snapshot from a leader since the start
+	// LoadError is the error of the first snapshot that could not be restored. Read it only after raft.NewRaft has failed.
+	LoadError error
+
+	stopped atomic.Bool // after a fatal error nothing is applied any more
+	slow    slowEntry
+	items   [][]byte // reused by each entry
+	sinkBuf []any    // reused for the sinks of entries that other nodes have proposed
 }
 
 var (

@@ -52,7 +52,8 @@ type Claimant struct {
 
 	// MarkRejected records that the directory may not start again, and returns the error with which the node must stop.
 	MarkRejected func(datadir.Place) error
-	// Each of these stops the node. After DiscardState its next start fetches the leader's state. After StopAsDiverged it does not start again.
+	// Each of these stops the node. After DiscardState its next start fetches the leader's state. After StopAsDiverged it does not start
+	// again.
 	Fatal, StopAsDiverged func(error)
 	DiscardState          func(why string)
 

@@ -1,4 +1,5 @@
-// Package claims lets the members of a Raft group find each other at new addresses, and makes sure that only one process counts as each member.
+// Package claims lets the members of a Raft group find each other at new addresses, and makes sure that only one process counts as each
+// member.
 //
 // Nodes may come back with new addresses, even all at once. A process at a new address may also be a copy of a member that is still
 // running. Package fence has the rules that tell the two apart. This package gathers the facts and acts on the verdicts:

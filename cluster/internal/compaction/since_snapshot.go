@@ -21,7 +21,7 @@ func (s *Snapshotter) SinceLast() (entries uint64, bytes int64) {
 // NoteApplyTime records how long the Machine took for an entry.
 func (s *Snapshotter) NoteApplyTime(d time.Duration) { s.sinceSnapshot.nanos.Add(int64(d)) }
 
-// NoteApplied records that an entry of the given size was applied, and wakes run if a snapshot is due.
+// NoteApplied records that an entry of the given size was applied, and wakes Run if a snapshot is due.
 func (s *Snapshotter) NoteApplied(bytes int) {
 	entries := s.sinceSnapshot.entries.Add(1)
 	size := s.sinceSnapshot.bytes.Add(int64(bytes))

@@ -116,7 +116,7 @@ func (s *Snapshotter) Attempts() Attempts {
 	return s.history
 }
 
-// notify makes run check whether a snapshot is due.
+// notify makes Run check whether a snapshot is due.
 func (s *Snapshotter) notify() {
 	select {
 	case s.wake <- struct{}{}:
@@ -130,7 +130,7 @@ func (s *Snapshotter) Request() {
 	s.notify()
 }
 
-// NotifyIfDue wakes run if a snapshot is due, for example one that was put off.
+// NotifyIfDue wakes Run if a snapshot is due, for example one that was put off.
 func (s *Snapshotter) NotifyIfDue() {
 	if s.due() {
 		s.notify()

@@ -37,7 +37,7 @@ const (
 //
 //  1. A snapshot is taken as soon as the log since the last one takes more than the spare space (SnapshotPays). Only the newest
 //     snapshot is kept then.
-//  2. Less of the log is kept for followers, down to nothing (snapshotter.trailingBytes).
+//  2. Less of the log is kept for followers, down to nothing (Snapshotter.trailingBytes).
 //  3. When fewer than a majority of the voters have spare space, the leader takes only small proposals that do not need space,
 //     such as deletes. Others wait for a snapshot to free some, and after a while they are refused (space_leader.go).
 //
@@ -50,7 +50,7 @@ type SpaceMonitor struct {
 	wake        chan struct{}
 	usage       atomic.Pointer[diskspace.Usage] // the last measurement
 
-	// Only run uses these:
+	// Only Run uses these:
 	stages     spaceStages
 	aloneSince time.Time // since when only this leader's disk is short; zero if it is not
 }
@@ -139,7 +139,7 @@ func (s *SpaceMonitor) SnapshotPays() bool {
 	return gain >= max(u.Segment, u.Spare())
 }
 
-// Notify makes run check the disk now.
+// Notify makes Run check the disk now.
 func (s *SpaceMonitor) Notify() {
 	select {
 	case s.wake <- struct{}{}:

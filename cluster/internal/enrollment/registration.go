@@ -23,7 +23,7 @@ import (
 const RegistrationInterval = 200 * time.Millisecond
 
 // Registration makes the cluster know what has changed with the start of this node. It tells the leader this node's address for
-// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see claimant.
+// clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see package claims.
 type Registration struct {
 	Self         protocol.Self
 	Tasks        *tasks.Set

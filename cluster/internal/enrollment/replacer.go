@@ -32,7 +32,7 @@ const candidateTimeout = 3 * time.Second
 type Replacer struct {
 	ReplacerConfig
 
-	kept string // the last member that Options.MayRemove has kept; only run uses it
+	kept string // the last member that Options.MayRemove has kept; only Run uses it
 
 	mu      sync.Mutex
 	silence map[raft.ServerID]time.Duration // of the members that did not answer in the last round; only replaced, never changed
@@ -69,7 +69,8 @@ func NewReplacer(c ReplacerConfig) *Replacer {
 }
 
 // Run returns when the group stops. Each second, a leader measures the silence of the members, and removes those that are gone. A node
-// without a leader asks whether it was removed itself. A node with a leader corrects its address in the membership (rejoin.go).
+// without a leader asks whether it was removed itself. A node with a leader corrects its address in the membership
+// (Registration.CorrectAddress).
 func (r *Replacer) Run() {
 	var measuredBy *proposal.Leadership
 	for leaderless := 0; ; {
@@ -104,8 +105,8 @@ func (r *Replacer) setSilence(silence map[raft.ServerID]time.Duration) {
 	r.silence = silence
 }
 
-// removeGone makes one round of requests, and removes a member if the rules say so. A round counts as protocol.StatusInterval however long it
-// takes, so that a pause of the leader does not count as silence of the others.
+// removeGone makes one round of requests, and removes a member if the rules say so. A round counts as protocol.StatusInterval however long
+// it takes, so that a pause of the leader does not count as silence of the others.
 func (r *Replacer) removeGone() {
 	suspects := slices.DeleteFunc(slices.Clone(r.Members.All()), func(s raft.Server) bool { return r.Peers.Failure(string(s.ID)) == nil })
 	silence := map[raft.ServerID]time.Duration{}

@@ -337,7 +337,8 @@ func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) erro
 	return r.Changes.Vacate(ctx, request.Addr, request.ID)
 }
 
-// handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the leader saw that the node is no member.
+// handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the
+// leader saw that the node is no member.
 func (r *Requests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
 	term := r.State.Raft().CurrentTerm()
 	if _, member := r.Members.Find(request.ID); member {

@@ -241,8 +241,8 @@ func (f *Forwarder) giveUp(cause error) (answer []byte, index uint64, err error)
 	return nil, 0, &proposal.UnknownError{Cause: cause}
 }
 
-// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any more.
-// A node that was behind often drops a group right after it has sent a request there.
+// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any
+// more. A node that was behind often drops a group right after it has sent a request there.
 func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
 	select {
 	case r := <-f.results:

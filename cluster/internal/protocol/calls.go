@@ -25,7 +25,7 @@ const (
 	CallLease        byte = 7 // grant a lease to the leader, or be released from it; see package lease
 	CallPositions    byte = 8 // exchange what both nodes know of the members' positions; see package rollback
 	CallAsk          byte = 9 // answer a request of the other node's server; see Node.Ask
-	// The answers to these end with the newest commit; see callLeader. 10 is not used.
+	// The answers to these end with the newest commit; see LearnCommit. 10 is not used.
 	CallReadIndexCommit byte = 11 // the same as CallReadIndex
 	CallRequest         byte = 12 // handle a frame that identifies a request; see Node.Forward
 
@@ -34,7 +34,7 @@ const (
 	CallReport    byte = 14 // say whether the node is empty or a member; see package founding
 	CallRecall    byte = 15 // the leader has a member at the node's address; see package recall
 	CallAskSlow   byte = 16 // the same as CallAsk, but not urgent; see Node.AskSlow
-	CallSkipLists byte = 17 // collect the voters' lists of entries to skip; see skipLists
+	CallSkipLists byte = 17 // collect the voters' lists of entries to skip; see package skipping
 )
 
 // unknownCall begins the error for a kind that the called node does not know.
@@ -80,7 +80,7 @@ func UnknownKind(kind byte) error {
 	return fmt.Errorf(unknownCall+" %d: the caller is of a newer version", kind)
 }
 
-// DecodeNotLeader returns the error that an answer of notLeaderReply stands for.
+// DecodeNotLeader returns the error that an answer of raftstate.State.NotLeaderReply stands for.
 func DecodeNotLeader(b []byte) error {
 	var hint join.Leader
 	if len(b) > 1 && b[0] == ReplyNotLeader {

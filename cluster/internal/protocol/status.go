@@ -24,11 +24,11 @@ type NodeStatus struct {
 	LeaderID       string   // the leader, as far as this node knows
 	ClientAddr     string   // its address for clients
 	FeatureLevel   uint64   // the newest one that its Machine can apply; 0 from a version that has none
-	Skipped        []string // see entrySkipper.list
+	Skipped        []string // see skipping.Skipper.List
 	Space          diskspace.Report
 	SentinelPort   uint64 // Options.SentinelPort
-	AgreedTime     int64  // in ms since the epoch; 0 if it does not know it. See memberClocks.agreedTime
-	LogTime        int64  // the same for memberClocks.latestLogTime. Only group 0 reports it
+	AgreedTime     int64  // in ms since the epoch; 0 if it does not know it. See timekeeping.Clocks.AgreedTime
+	LogTime        int64  // the same for timekeeping.Clocks.LatestLogTime. Only group 0 reports it
 	DataLimit      int64  // Options.DataLimit
 }
 
@@ -90,7 +90,7 @@ func (s *NodeStatus) Encode() []byte {
 // errNoStatus stands for the empty answer of a node that is about to begin a cluster; see package recall. It counts as a refusal.
 var errNoStatus = fmt.Errorf("%w: this node belongs to no cluster yet", link.ErrRemote)
 
-// DecodeStatus decodes what encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
+// DecodeStatus decodes what Encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
 // out is zero.
 func DecodeStatus(b []byte) (NodeStatus, error) {
 	if len(b) == 0 {

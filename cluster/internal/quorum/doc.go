@@ -6,7 +6,8 @@
 //  2. It asks that leader for the membership, and for the end of its log. The result is a [LeaderMark].
 //  3. It asks the voters for their status, until a majority follows that leader and has applied the log up to the mark.
 //
-// A deposed leader never gets such a majority. The steps use only protocol.CallStatus and join.KindCheck, which earlier versions answer too.
+// A deposed leader never gets such a majority. The steps use only protocol.CallStatus and join.KindCheck, which earlier versions answer
+// too.
 //
 // [CheckMajority] does the counting. It uses neither a clock nor the network.
 package quorum

@@ -103,7 +103,8 @@ func (p *Poller) askLeader(ctx context.Context, number int, ids []string) (mark 
 	return mark, voters
 }
 
-// PollUntil asks the voters with the ids again and again, until check accepts their states or ctx ends. It returns the last result of check.
+// PollUntil asks the voters with the ids again and again, until check accepts their states or ctx ends. It returns the last result of
+// check.
 func (p *Poller) PollUntil(ctx context.Context, number int, mark LeaderMark, ids []string, check func([]Voter) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

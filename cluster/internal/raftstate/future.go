@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// AbandonOnShutdown makes the Error method of a future return raft.ErrRaftShutdown once Raft has shut down. The operation may have taken effect
-// all the same. AbandonOnShutdown has to be called before Error.
+// AbandonOnShutdown makes the Error method of a future return raft.ErrRaftShutdown once Raft has shut down. The operation may have taken
+// effect all the same. AbandonOnShutdown has to be called before Error.
 //
 // Raft never answers a future that is in one of its queues when it shuts down: an entry that is committed and not applied, or a transfer
 // of the leadership. The goroutine that waits would stay forever, and with it the node's data. Futures have the exported field ShutdownCh

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// LeaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular protocol.CallStatus.
-// Followers compute times to live from it (group.clockLag), and the next leader may continue from it (clocks.Continue).
+// LeaderTime remembers the time in a group's log, as a leader last reported it. The leader sends that time with its regular
+// protocol.CallStatus. Followers compute TTLs from it (cluster.Node.ClockLag), and the next leader may continue from it (clocks.Continue).
 // Its methods may be called concurrently.
 //
 // Entries alone do not tell the time: a node that restarts or catches up applies them long after they were made.
@@ -19,7 +19,8 @@ type LeaderTime struct {
 	position atomic.Pointer[LeaderPosition] // nil until a leader has reported
 }
 
-// A LeaderPosition says how far the leader had applied its log when it reported the time. groupUndo needs it.
+// A LeaderPosition says how far the leader had applied its log when it reported the time. A follower uses it to tell whether its own state
+// is current.
 type LeaderPosition struct {
 	Applied   uint64
 	Timestamp int64
@@ -46,8 +47,8 @@ func isDelayed(next, last *proposal.Reading) bool {
 	return next.Timestamp <= last.Timestamp+(passed-2*passed/clocks.SlewShare).Milliseconds()
 }
 
-// Tell returns the present time in the log and this node's applied index as the body of a protocol.CallStatus, and records the time on this node
-// too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
+// Tell returns the present time in the log and this node's applied index as the body of a protocol.CallStatus, and records the time on this
+// node too. It returns nil if this node does not lead (l is nil), or has not applied an entry of its term yet.
 func (t *LeaderTime) Tell(l *proposal.Leadership, applied uint64) []byte {
 	if l == nil || l.Term() == 0 {
 		return nil
@@ -57,7 +58,7 @@ func (t *LeaderTime) Tell(l *proposal.Leadership, applied uint64) []byte {
 	return binary.AppendUvarint(binary.BigEndian.AppendUint64(nil, uint64(now)), applied)
 }
 
-// Hear records what tell has returned. It ignores a body without a time.
+// Hear records what Tell has returned. It ignores a body without a time.
 func (t *LeaderTime) Hear(body []byte) {
 	if len(body) >= 8 {
 		timestamp := int64(binary.BigEndian.Uint64(body))

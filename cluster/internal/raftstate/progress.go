@@ -55,8 +55,8 @@ func (p *Progress) remove(w *progressWaiter) {
 	p.waiting.Store(int32(len(p.waiters)))
 }
 
-// Wait returns when index has been applied, with the error of ctx, or with protocol.ErrNoGroup if the group stops. If index has been applied
-// already, it costs one atomic load.
+// Wait returns when index has been applied, with the error of ctx, or with protocol.ErrNoGroup if the group stops. If index has been
+// applied already, it costs one atomic load.
 func (p *Progress) Wait(ctx context.Context, index uint64) error {
 	if p.applied.Load() >= index {
 		return nil

@@ -346,7 +346,7 @@ func (r *Reads) isFresh(since time.Duration) bool {
 	return false
 }
 
-// remember keeps an answer for fresh. All reads that share an answer call it, and the first one counts.
+// remember keeps an answer for Fresh. All reads that share an answer call it, and the first one counts.
 func (r *Reads) remember(answer *sharedQuery) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

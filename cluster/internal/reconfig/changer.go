@@ -302,8 +302,8 @@ func (c *Changer) Change(ctx context.Context, start func() raft.Future) error {
 
 // transferLeadership transfers the leadership to one of targets. Before that, it drops the lease and lets the voters vote for another node.
 //
-// A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request blocks,
-// and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
+// A transfer that times out leaves a request with the library's goroutine for the target. If that goroutine is stuck, the next request
+// blocks, and the library refuses all entries meanwhile. So after a failed transfer, another one begins only once a target has caught up.
 func (c *Changer) transferLeadership(ctx context.Context, targets []raft.Server, start func() raft.Future) error {
 	term := c.State.Raft().CurrentTerm()
 	if failure := c.failedTransfer.Load(); failure != nil && failure.term == term {
@@ -337,8 +337,8 @@ func (c *Changer) awaitAnyCurrent(ctx context.Context, voters []raft.Server, fai
 	})
 }
 
-// pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of check,
-// unless this node has lost its leadership.
+// pollVoters compares some voters with the end of the log, until check accepts their states or ctx ends. It returns the last result of
+// check, unless this node has lost its leadership.
 func (c *Changer) pollVoters(ctx context.Context, voters []raft.Server, check func([]quorum.Voter) error) error {
 	var ids []string
 	for _, v := range voters {

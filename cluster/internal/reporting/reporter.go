@@ -19,11 +19,11 @@ import (
 type Reporter struct {
 	ReporterConfig
 
-	queue chan func() // what run has to log
+	queue chan func() // what Run has to log
 
 	leaders atomic.Uint64 // how many leaders were logged
 
-	// Only run uses these.
+	// Only Run uses these.
 	term   uint64 // of the last leader that was logged
 	leader string // its name
 
@@ -89,7 +89,8 @@ func (r *Reporter) LeaderSeen(leader raft.Server, term uint64) {
 // MembersApplied logs how the membership at index differs from the one before. The applier calls it for each change of the membership,
 // and for each snapshot that it restores.
 //
-// It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its removal.
+// It leaves out what happened before this node joined. Package join logs this node's own joining, and roster.Members.MarkRemoved its
+// removal.
 func (r *Reporter) MembersApplied(index uint64, now []raft.Server) {
 	before := r.members
 	r.members = now
@@ -157,8 +158,8 @@ func describeChange(group int, before []raft.Server, s raft.Server) string {
 // LeaderChanges returns how many leaders were logged.
 func (r *Reporter) LeaderChanges() uint64 { return r.leaders.Load() }
 
-// SetFirstMembers sets the membership of a group whose first snapshot is not restored, because the Machine has its state already. It must be
-// called before Raft starts.
+// SetFirstMembers sets the membership of a group whose first snapshot is not restored, because the Machine has its state already. It must
+// be called before Raft starts.
 func (r *Reporter) SetFirstMembers(members []raft.Server) { r.members = members }
 
 // SetStartIndex records the last entry that this node had before its start. It must be called before Raft starts.

@@ -8,5 +8,6 @@
 //     without a leader. An answer counts as of the moment when it was requested, so a late answer never looks fresh.
 //   - [Names] finds the name under which operators know a member: its address for clients.
 //
-// The membership is that of the newest entry in the log, which may not be committed yet. This package never changes it; package reconfig does.
+// The membership is that of the newest entry in the log, which may not be committed yet. This package never changes it; package reconfig
+// does.
 package roster

@@ -91,7 +91,7 @@ func (n *Names) List(ids []string) string {
 	return strings.Join(all, ",")
 }
 
-// Await is like of. If the member's address for clients is not known, it asks the member, and waits for nameTimeout at most.
+// Await is like Of. If the member's address for clients is not known, it asks the member, and waits for nameTimeout at most.
 func (n *Names) Await(s raft.Server) string {
 	id := string(s.ID)
 	ctx, cancel := context.WithTimeout(n.Tasks.Context(), nameTimeout)

@@ -68,8 +68,8 @@ func (s PeerStatus) AheadAfter(age time.Duration, applied uint64) int64 {
 	return entriesAhead(s.Applied, applied, applied)
 }
 
-// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the index
-// that the member has reported. before and after are this node's applied index when it sent the request, and when it got the answer.
+// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the
+// index that the member has reported. before and after are this node's applied index when it sent the request, and when it got the answer.
 func entriesAhead(applied, before, after uint64) int64 {
 	return int64(applied) - int64(min(max(applied, before), after))
 }
@@ -144,7 +144,7 @@ func (p *Peers) Ask(ctx context.Context) {
 }
 
 // AskForEntry requests the status of the members that have not reported the entry at index yet. It does not wait for the answers. A member
-// that has not answered the last request is left to RequestAll and ask.
+// that has not answered the last request is left to RequestAll and Ask.
 func (p *Peers) AskForEntry(index uint64) {
 	p.Poll(func(id raft.ServerID) bool {
 		last, _ := p.Last(string(id))

@@ -186,7 +186,7 @@ func (s *Skipper) decide(lists skipLists) error {
 	}
 	s.skipped, s.undecided = nil, nil
 	s.awaitsVoters.Store(false)
-	here, _ := s.Machine.Applied() // before the list, as for list
+	here, _ := s.Machine.Applied() // before the list, as in List
 	own := s.Machine.Skipped()
 	majority := lists.Voters/2 + 1
 	for name := range names {
