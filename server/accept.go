@@ -72,7 +72,8 @@ func (s *Server) acceptFrom(listener listen.Listener) {
 		s.node.Stats.Connections.Add(1)
 		if s.hasRoomForClient() {
 			client := clientconn.New(conn)
-			client.Plain, client.MaxReply = listener.Plain, listener.MaxReply
+			client.Plain = listener.Plain
+			client.MaxReply = listener.MaxReply
 			s.sessions.Serve(client)
 			return
 		}

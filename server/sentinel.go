@@ -32,7 +32,8 @@ func (s *Server) prepareSentinel() (err error) {
 	}
 	p := &s.sentinel
 	ms := func(name string) time.Duration { return time.Duration(s.node.Config.Int(name)) * time.Millisecond }
-	p.srv, p.listeners = s, listen.NewSetOn(s.options.Network, p.acceptFrom)
+	p.srv = s
+	p.listeners = listen.NewSetOn(s.options.Network, p.acceptFrom)
 	p.protocol, err = sentinel.New(p, sentinel.Options{
 		MasterName:   s.node.Config.Get("sentinel-master-name"),
 		DownAfter:    ms("heartbeat-timeout"),

@@ -61,7 +61,10 @@ func (p *trackingPeers) renew(i, id int) int {
 			return p.control.do(fmt.Sprintf("client list id %d", id)) == ""
 		})
 	}
-	p.conns[i], p.quiet[i], p.multi[i], p.got[i] = p.dial(), false, false, nil
+	p.conns[i] = p.dial()
+	p.quiet[i] = false
+	p.multi[i] = false
+	p.got[i] = nil
 	return p.id(p.conns[i])
 }
 

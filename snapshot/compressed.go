@@ -25,7 +25,8 @@ func (r *Reader) Compressed() bool { return r.compressed }
 func (r *Reader) decompress(h []byte) error {
 	content, err := newDecompressor(h, io.MultiReader(bytes.NewReader(r.buf[r.pos:r.input.end]), r.r))
 	if err == nil {
-		r.input, r.compressed = newInput(content), true
+		r.input = newInput(content)
+		r.compressed = true
 	}
 	return err
 }

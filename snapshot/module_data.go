@@ -12,7 +12,8 @@ var errLayout = errors.New("the layout is not the expected one")
 // SkipModuleData. read must end with ModuleReader.End. It returns a description of each part that redraft has no place for. After an error,
 // that is all of the data. Next treats these like keys of unsupported types; see SkipUnsupported.
 func (r *Reader) ReadModuleData(accepts func(ModuleID) bool, read func(*ModuleReader) (unsupported []string, err error)) {
-	r.modules.acceptsData, r.modules.readData = accepts, read
+	r.modules.acceptsData = accepts
+	r.modules.readData = read
 }
 
 // readModuleData reads accepted data. at is the offset of their opcode.

@@ -30,7 +30,8 @@ func (c *streamCheck) node(key StreamID, lp []byte) error {
 	if c.any && (key.Compare(c.key) <= 0 || c.live > 0 && key.Compare(c.last) <= 0) {
 		return streamError("its nodes are out of order")
 	}
-	c.any, c.key = true, key
+	c.any = true
+	c.key = key
 	p := listpackCursor{lp: lp, at: listpackHeader}
 	live := p.integer()
 	deleted := p.integer()

@@ -46,7 +46,9 @@ type Directive struct {
 // markInvalid puts the directive into the class Invalid, unless err is nil.
 func (d *Directive) markInvalid(err error) {
 	if err != nil {
-		d.Class, d.Note, d.err = Invalid, err.Error(), err
+		d.Class = Invalid
+		d.Note = err.Error()
+		d.err = err
 	}
 }
 

@@ -72,7 +72,8 @@ func withFlags(flags parameter.Flags, p *parameter.Spec) *parameter.Spec {
 
 // derived turns a constant into a parameter whose actual value is the result of derive. help describes that value.
 func derived(p *parameter.Spec, help string, derive func(parameter.Settings) string) *parameter.Spec {
-	p.Help, p.Derive = help, derive
+	p.Help = help
+	p.Derive = derive
 	return p
 }
 

@@ -27,7 +27,8 @@ func (c *Config) Clone() *Config {
 	clone := New()
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	clone.values, clone.given = maps.Clone(c.values), maps.Clone(c.given)
+	clone.values = maps.Clone(c.values)
+	clone.given = maps.Clone(c.given)
 	clone.adjusted = maps.Clone(c.adjusted)
 	return clone
 }

@@ -234,7 +234,8 @@ func (c *claimBackoff) hurry(urgent bool) {
 func (c *claimBackoff) due(now time.Time) bool { return now.Sub(c.at) >= c.pause }
 
 func (c *claimBackoff) made(now time.Time) {
-	c.at, c.pause = now, min(max(2*c.pause, shortestClaimPause), longestClaimPause)
+	c.at = now
+	c.pause = min(max(2*c.pause, shortestClaimPause), longestClaimPause)
 }
 
 func (c *claimBackoff) leads(now time.Time) {

@@ -44,7 +44,8 @@ type leaveWait struct {
 // mayRemove reports whether the leader may remove a node from g now, as far as the clients of that node are concerned.
 func (p *leaveWait) mayRemove(g *clustermap.Group, m Member, now time.Time) bool {
 	if p.node != m.ID {
-		p.node, p.since = m.ID, now
+		p.node = m.ID
+		p.since = now
 	}
 	return m.Down || !slices.Contains(g.Leaving, m.ID) || slices.Contains(g.Vacated, m.ID) || now.Sub(p.since) >= leaveTimeout
 }

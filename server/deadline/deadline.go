@@ -62,7 +62,8 @@ func (c *Context) Begin(timeout time.Duration) context.Context {
 		c.current.end(context.Canceled)
 	}
 	c.began = time.Now()
-	c.idle, c.deadline = false, c.began.Add(timeout)
+	c.idle = false
+	c.deadline = c.began.Add(timeout)
 	if !c.canceled && (c.fires.IsZero() || c.fires.After(c.deadline)) {
 		c.fires = c.deadline
 		c.timer.Reset(timeout)

@@ -202,7 +202,8 @@ func (q *queue) push(c *Conn) {
 
 func (q *queue) pop() *Conn {
 	c := q.first
-	q.first, c.next = c.next, nil
+	q.first = c.next
+	c.next = nil
 	q.length--
 	return c
 }

@@ -203,7 +203,9 @@ func (w *Worker) next() *Conn {
 func (w *Worker) beginTurn() *Conn {
 	l := w.loop
 	c := l.ready.pop()
-	c.state, c.input, w.input = served, false, c.input
+	w.input = c.input
+	c.input = false
+	c.state = served
 	l.round--
 	w.activate()
 	return c
@@ -241,7 +243,8 @@ func (l *Loop) poll() {
 
 // beginRound decides how many workers serve the connections that are ready now. The mutex is locked.
 func (l *Loop) beginRound() {
-	l.round, l.limit = l.ready.length, 1
+	l.round = l.ready.length
+	l.limit = 1
 	if l.round >= parallelFrom {
 		l.limit = l.processors
 	}

@@ -71,7 +71,8 @@ func (p *poller) add(socket net.Conn, id uint64) error {
 
 // get returns the next events, which are valid until the next call. If there are none, it waits if wait is true. After close there are none.
 func (p *poller) get(wait bool) []event {
-	p.wait, p.count = wait, 0
+	p.wait = wait
+	p.count = 0
 	_ = p.raw.Read(p.read)
 	return p.events[:p.count]
 }

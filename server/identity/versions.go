@@ -84,7 +84,8 @@ func suites() (known map[string]uint16, usual []uint16) {
 	known = map[string]uint16{}
 	for _, s := range slices.Concat(tls.CipherSuites(), tls.InsecureCipherSuites()) {
 		if slices.Contains(s.SupportedVersions, tls.VersionTLS12) {
-			known[s.Name], known[opensslName(s.Name)] = s.ID, s.ID
+			known[s.Name] = s.ID
+			known[opensslName(s.Name)] = s.ID
 			if !s.Insecure {
 				usual = append(usual, s.ID)
 			}

@@ -34,7 +34,8 @@ func Endpoints(c *config.Config) []Endpoint {
 	}
 	if len(list) > 0 { // plain-port uses TLS unless port is open without it
 		for _, e := range OnPort(c, "plain-port") {
-			e.Plain, e.TLS = true, list[0].TLS
+			e.Plain = true
+			e.TLS = list[0].TLS
 			list = append(list, e)
 		}
 	}

@@ -23,10 +23,12 @@ func Share(m *clustermap.Map, g *clustermap.Group, room int64, bytes func(*clust
 		for i := range m.Groups {
 			if other := &m.Groups[i]; other.Number != g.Number && other.Hosts(node) {
 				size := bytes(other)
-				others, used = append(others, size), used+size
+				others = append(others, size)
+				used += size
 			}
 		}
-		share, free = min(share, shareOf(room, others)), min(free, room-used)
+		share = min(share, shareOf(room, others))
+		free = min(free, room-used)
 	}
 	limitBy("") // a node that has only group 0. It is the fullest one only if there is no other
 	for i := range m.Groups {

@@ -225,7 +225,8 @@ func (l *loader) readKey(e snapshot.Entry) error {
 	l.scratch.Delete(ref)
 	l.scratch.FreeAll()
 	if len(l.payload) > scratchBytes || l.scratch.Memory().Arena.Stats().Mapped > scratchBytes {
-		l.scratch, l.payload = keyspace.New(rand.Uint64()), nil
+		l.scratch = keyspace.New(rand.Uint64())
+		l.payload = nil
 	}
 	return nil
 }

@@ -115,7 +115,8 @@ func (m *Migrator) setLink(up bool, problem string) (changed bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	changed = problem != m.problem
-	m.up, m.problem = up, problem
+	m.up = up
+	m.problem = problem
 	return changed
 }
 

@@ -31,7 +31,7 @@ func newBatch(items [][]byte, end int64, db int) batch {
 // add appends the batch that follows b.
 func (b *batch) add(next batch) {
 	b.items = append(b.items, next.items...)
-	b.bytes = b.bytes + next.bytes
+	b.bytes += next.bytes
 	b.end = next.end
 	b.db = next.db
 }

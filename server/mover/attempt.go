@@ -71,7 +71,12 @@ func (m *Mover) begin(ctx context.Context) (worked bool, err error) {
 	m.report.begin()
 	a := &attempt{Mover: m, mapRead: time.Now(),
 		Attempt: fsm.Attempt{From: m.c.Group, To: to, Number: o.LastAttempt + 1, Slots: m.chooser.cut(m.c.Machine, movable)}}
-	m.progress.update(func(p *Progress) { p.Attempts, p.Attempt, p.To, p.Slots = p.Attempts+1, a.Number, a.To, a.Slots })
+	m.progress.update(func(p *Progress) {
+		p.Attempts++
+		p.Attempt = a.Number
+		p.To = a.To
+		p.Slots = a.Slots
+	})
 	err = a.run(ctx)
 	errFinish := m.finish(ctx) // first, because commands may wait
 	return true, cmp.Or(a.handleResult(ctx, err), errFinish)
@@ -248,8 +253,8 @@ func (a *attempt) send(ctx context.Context, step Step, items ...[]byte) error {
 	began := time.Now()
 	err := a.expectOK(ctx, step, a.To, items...)
 	a.answered = time.Now()
-	a.sentBytes = a.sentBytes + int64(size(items))
-	a.sendTime = a.sendTime + time.Since(began)
+	a.sentBytes += int64(size(items))
+	a.sendTime += time.Since(began)
 	if text := replyError(""); errors.As(err, &text) && !repeatable(text) && size(items) > a.c.MaxItem() {
 		return &heavyError{reason: fmt.Sprintf("group %d refuses a key of %s: %s", a.To, meter.Size(int64(size(items))), text)}
 	}

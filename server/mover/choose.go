@@ -62,7 +62,8 @@ func (c *chooser) cut(machine *fsm.Machine, movable slots.Set) (chosen slots.Set
 	count, keys, bytes := 0, 0, int64(0)
 	for slot := range others.Slots() {
 		slotKeys, slotBytes := machine.SlotBytes(slot)
-		keys, bytes = keys+slotKeys, bytes+slotBytes
+		keys += slotKeys
+		bytes += slotBytes
 		if count > 0 && (count == c.maxSlots || keys > attemptKeys || bytes > attemptBytes) {
 			break
 		}
@@ -98,7 +99,8 @@ func (l *rateLimiter) add(bytes int, rate int64) {
 // left returns how long to wait before more is sent.
 func (l *rateLimiter) left(rate int64) time.Duration {
 	now := time.Now()
-	l.owed, l.since = max(0, l.owed-now.Sub(l.since).Seconds()*float64(rate)), now
+	l.owed = max(0, l.owed-now.Sub(l.since).Seconds()*float64(rate))
+	l.since = now
 	if rate <= 0 {
 		l.owed = 0
 		return 0

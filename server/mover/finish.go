@@ -15,7 +15,11 @@ import (
 func (m *Mover) finish(ctx context.Context) (err error) {
 	for err == nil {
 		o := m.c.Machine.Ownership()
-		m.progress.update(func(p *Progress) { p.Attempt, p.To, p.Slots = o.Outgoing.Number, o.Outgoing.To, o.Outgoing.Slots })
+		m.progress.update(func(p *Progress) {
+			p.Attempt = o.Outgoing.Number
+			p.To = o.Outgoing.To
+			p.Slots = o.Outgoing.Slots
+		})
 		switch o.Stage {
 		case ownership.None:
 			m.frozenAt = time.Time{}
@@ -110,9 +114,9 @@ func (m *Mover) drop(ctx context.Context, o *fsm.Ownership) error {
 	if m.counted != a.Number {
 		m.counted = a.Number
 		m.progress.update(func(p *Progress) {
-			p.Succeeded = p.Succeeded + 1
-			p.SlotsMoved = p.SlotsMoved + int64(a.Slots.Len())
-			p.KeysMoved = p.KeysMoved + keys
+			p.Succeeded++
+			p.SlotsMoved += int64(a.Slots.Len())
+			p.KeysMoved += keys
 			p.Problem = ""
 		})
 		m.report.moved(a, keys, m.c.Map().Moving().Intersect(o.Owned).Len())

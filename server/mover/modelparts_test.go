@@ -181,7 +181,7 @@ func (m message) as(k kind) message {
 // withKey returns the item that follows m, and has a value. The digest has no collisions: there are two items, and values below 7.
 func (m message) withKey(k kind, value uint8) message {
 	m.kind = k
-	m.items = m.items + 1
+	m.items++
 	m.before = m.digest
 	m.digest = 8*m.digest + value + 1
 	m.value = value

@@ -129,7 +129,8 @@ func (m *Mover) turn(ctx context.Context) (worked bool, err error) {
 
 // idle waits for Wake.
 func (m *Mover) idle(ctx context.Context) {
-	m.chooser, m.frozenAt = chooser{}, time.Time{}
+	m.chooser = chooser{}
+	m.frozenAt = time.Time{}
 	m.progress.update(func(p *Progress) { p.Step, p.Problem, p.Attempt = "", "", 0 })
 	for quiet := m.report.idle(); ; {
 		select {

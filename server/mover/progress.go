@@ -83,7 +83,8 @@ func (t *tracker) update(change func(*Progress)) {
 
 func (t *tracker) addPause(d time.Duration) {
 	t.update(func(p *Progress) {
-		p.LastPause, p.LongestPause = d, max(p.LongestPause, d)
+		p.LastPause = d
+		p.LongestPause = max(p.LongestPause, d)
 		t.pauses = append(t.pauses[max(0, len(t.pauses)+1-keptPauses):], d)
 	})
 }

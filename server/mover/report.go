@@ -63,8 +63,8 @@ func (r *report) moved(a fsm.Attempt, keys int64, left int) {
 	if !slices.Contains(r.targets, a.To) {
 		r.targets = append(r.targets, a.To)
 	}
-	r.slots = r.slots + a.Slots.Len()
-	r.keys = r.keys + keys
+	r.slots += a.Slots.Len()
+	r.keys += keys
 	r.lastAt = time.Now()
 	r.meter.Extrapolate(uint64(r.slots), uint64(r.slots+left))
 	if r.warned {

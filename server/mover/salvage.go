@@ -46,7 +46,8 @@ func (m *Mover) Salvage(ctx context.Context, available slots.Set) (result Salvag
 	if err != nil {
 		return result, err
 	}
-	result.Slots, result.Left = g.Slots.Intersect(available), g.Slots.Minus(available)
+	result.Slots = g.Slots.Intersect(available)
+	result.Left = g.Slots.Minus(available)
 	if !result.Slots.IsEmpty() {
 		result.Keys, err = m.sendSalvaged(ctx, fsm.Attempt{From: g.Number, Number: number + 1, Slots: result.Slots})
 	}
@@ -140,7 +141,8 @@ func (m *Mover) sendSalvaged(ctx context.Context, a fsm.Attempt) (keys uint64, e
 			return 0, err
 		}
 	}
-	receipt.Items, receipt.Digest = sender.Receipt().Items, sender.Receipt().Digest
+	receipt.Items = sender.Receipt().Items
+	receipt.Digest = sender.Receipt().Digest
 	replies, err := m.propose(ctx, Take, a.To, fsm.Take(a, receipt))
 	if err != nil {
 		return 0, err

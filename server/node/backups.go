@@ -76,7 +76,8 @@ func scheduleWarnings(c *config.Config) []string {
 func (b nodeBackups) addTo(o *cluster.Options, c *config.Config) {
 	o.OnSnapshot = b.dump.Update
 	if c.Get("archive-dir") != "" {
-		o.Archive, o.OpenArchive = b.Service, b.OpenArchive
+		o.Archive = b.Service
+		o.OpenArchive = b.OpenArchive
 	}
 }
 

@@ -91,7 +91,8 @@ func (in *instance) openOptions(giveUp context.CancelCauseFunc) cluster.Options 
 	c.Contents = func() string { return strings.Join(in.lostBy(in.meeting), ", ") }
 	c.Discovery = joining.NewDiscovery(o)
 	c.ChooseFirstData = firstdata.NewLoader(o, in.machine, in.server, in.log).Choose
-	c.MayRemove, c.IsStandby = in.server.CheckRemove, in.server.IsStandby
+	c.MayRemove = in.server.CheckRemove
+	c.IsStandby = in.server.IsStandby
 	c.FirstWait = max(0, cmp.Or(given.Testing.FirstWait, firstWait(c.HeartbeatTimeout)))
 	c.JoinSettings = joinSettings(o.Config)
 	c.CheckJoinSettings = in.checkJoinSettings

@@ -33,7 +33,8 @@ type startGates struct {
 func newStartGates(o *setup.Options, c *cluster.Options) *startGates {
 	g := &startGates{options: o}
 	g.awaitsMaster.Store(hasMaster(o))
-	c.Admit, c.WantsVote = g.admit, g.passwordFits.Load
+	c.Admit = g.admit
+	c.WantsVote = g.passwordFits.Load
 	return g
 }
 
@@ -108,7 +109,8 @@ func (in *instance) awaitMaster(ctx context.Context) {
 		case err == nil || errors.Is(err, joining.ErrOwnAddress):
 			return
 		case ctx.Err() == nil && (withoutDigits(err) != last || time.Since(logged) >= masterLogPause):
-			last, logged = withoutDigits(err), time.Now()
+			last = withoutDigits(err)
+			logged = time.Now()
 			log.Warn("this node waits for the node in replicaof or --join, and keeps trying; without that setting it would run alone",
 				"error", resp.OneLine(err.Error()))
 		}

@@ -48,7 +48,8 @@ func (*meeting) AtOnce() bool { return true }
 func (m *meeting) take() (h *server.Handover) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h, m.handover = m.handover, nil
+	h = m.handover
+	m.handover = nil
 	return h
 }
 

@@ -97,7 +97,8 @@ func (n *Node) Status() (s Status) {
 	if in == nil || !in.isServing() {
 		return s
 	}
-	s.ID, s.LeaderID = in.node.ID(), in.node.Status(0).LeaderID
+	s.ID = in.node.ID()
+	s.LeaderID = in.node.Status(0).LeaderID
 	for _, m := range in.node.Members(0) {
 		if m.Voter {
 			s.Voters++

@@ -46,7 +46,8 @@ func (p *planner) autoBalance(targets []int) {
 	}
 	// The whole plan waits, not only the slots that have failed. The map has only the last failure, so two such slots would take turns.
 	if f := &before.Failure; before.Epoch < f.Epoch+retryEpochs && !p.m.Moving().Intersect(f.Slots).IsEmpty() {
-		p.m, p.steps = before, nil
+		p.m = before
+		p.steps = nil
 	}
 }
 
@@ -61,7 +62,8 @@ func slotsUneven(groups []*clustermap.Group) bool {
 	var bytes int64
 	total, tolerance := 0, wideTolerance
 	for _, g := range groups {
-		bytes, total = bytes+g.Status.Bytes, total+g.Slots.Len()
+		bytes += g.Status.Bytes
+		total += g.Slots.Len()
 	}
 	if bytes < minByteGap/2 {
 		tolerance = narrowTolerance

@@ -169,7 +169,8 @@ func newPlanner(m *clustermap.Map, nodes []Node) *planner {
 // do adds steps, unless the map refuses them. So one invalid step cannot make the whole change fail.
 func (p *planner) do(steps ...clustermap.Step) {
 	if next, err := p.m.Apply(clustermap.Do(steps...)); err == nil {
-		p.m, p.steps = next, append(p.steps, steps...)
+		p.m = next
+		p.steps = append(p.steps, steps...)
 	}
 }
 

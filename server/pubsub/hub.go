@@ -198,7 +198,8 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 		if matches {
 			budget.Spend(compared)
 			receivers += h.send(to, budget, Pattern, t, "pmessage", []byte(t.name), p.Channel, p.Message)
-			left, compared = budget.Left(push.PatternShare), 0
+			left = budget.Left(push.PatternShare)
+			compared = 0
 			if h.isCutOff(budget, Pattern) {
 				break
 			}

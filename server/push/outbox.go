@@ -121,7 +121,8 @@ func (o *Outbox) push(b []byte, shared bool) {
 	case !shared:
 		o.pending = bigcopy.Append(o.pending, b)
 	case len(o.pending) > 0:
-		o.earlier, o.pending = append(o.earlier, o.pending, b), nil
+		o.earlier = append(o.earlier, o.pending, b)
+		o.pending = nil
 	default:
 		o.earlier = append(o.earlier, b)
 	}
@@ -135,7 +136,8 @@ func (o *Outbox) join() {
 	for _, b := range o.earlier {
 		all = bigcopy.Append(all, b)
 	}
-	o.earlier, o.pending = nil, bigcopy.Append(all, o.pending)
+	o.earlier = nil
+	o.pending = bigcopy.Append(all, o.pending)
 }
 
 // takeFirst removes and returns the first messages, without copying them. The mutex is locked.
@@ -145,7 +147,8 @@ func (o *Outbox) takeFirst() (b []byte) {
 		o.discard()
 		return b
 	}
-	b, o.earlier[0] = o.earlier[0], nil
+	b = o.earlier[0]
+	o.earlier[0] = nil
 	o.earlier = o.earlier[1:]
 	o.before = 0
 	o.fenced = false
@@ -180,7 +183,8 @@ func (o *Outbox) take() []byte {
 	b := o.pending
 	if o.fenced && o.before < len(b) {
 		b, o.pending = b[:o.before:o.before], b[o.before:]
-		o.before, o.fenced = 0, false
+		o.before = 0
+		o.fenced = false
 		o.size.Store(int64(len(o.pending)))
 		return b
 	}
@@ -217,7 +221,9 @@ func (o *Outbox) Fence() {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.held, o.fenced, o.before = true, true, int(o.size.Load())
+	o.held = true
+	o.fenced = true
+	o.before = int(o.size.Load())
 }
 
 // Release lets messages be sent as they come.

@@ -135,7 +135,8 @@ func (c *Client) Unwatch() {
 func (c *Client) Track(invalidate func(keys [][]byte), broadcast bool, first func()) {
 	c.mu.Lock()
 	if c.invalidate == nil {
-		c.invalidate, c.tracked = invalidate, map[int]trackedStream{}
+		c.invalidate = invalidate
+		c.tracked = map[int]trackedStream{}
 	}
 	c.mu.Unlock()
 	if broadcast {

@@ -211,7 +211,8 @@ func (c *Conn) Close() error {
 	if c.closed {
 		return nil
 	}
-	c.closed, c.orderly = true, !c.running
+	c.closed = true
+	c.orderly = !c.running
 	close(c.closing)
 	if c.orderly {
 		return c.SetDeadline(time.Now().Add(closingTimeout))

@@ -121,7 +121,8 @@ func appendRequest(dst []byte, h *Header, size int) []byte {
 // parseRequest decodes the body of a request frame. The commands are a part of it.
 func parseRequest(body []byte) (q Request, err error) {
 	r := wire.NewReader(body)
-	q.Group, q.DB = int(r.Uvarint()), int(r.Uvarint())
+	q.Group = int(r.Uvarint())
+	q.DB = int(r.Uvarint())
 	flags := r.Uvarint()
 	for i, set := range q.flags() {
 		*set = flags&(1<<i) != 0
@@ -131,7 +132,8 @@ func parseRequest(body []byte) (q Request, err error) {
 	q.WroteAt = r.Uvarint()
 	q.Generation = r.Uvarint()
 	q.ACLIndex = r.Uvarint()
-	q.User, q.Addr = string(r.Bytes()), string(r.Bytes())
+	q.User = string(r.Bytes())
+	q.Addr = string(r.Bytes())
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		q.Prefixes = append(q.Prefixes, string(r.Bytes()))
 	}
@@ -202,9 +204,11 @@ func AppendResult(dst []byte, r Result) []byte {
 func parseResult(bulk []byte) (result Result, err error) {
 	_, body, _ := bytes.Cut(bulk, []byte("\r\n"))
 	r := wire.NewReader(bytes.TrimSuffix(body, []byte("\r\n")))
-	result.WroteAt, result.Applied = r.Uvarint(), r.Uvarint()
+	result.WroteAt = r.Uvarint()
+	result.Applied = r.Uvarint()
 	flags := r.Uvarint()
-	result.Dropped, result.Delayed = flags&1 != 0, flags&2 != 0
+	result.Dropped = flags&1 != 0
+	result.Delayed = flags&2 != 0
 	result.Local = int64(r.Uvarint())
 	result.Replicas = int64(r.Uvarint())
 	result.RepeatWith = r.Bytes()

@@ -279,7 +279,9 @@ func (p *Pool) end(m *peer) {
 		close(m.ready)
 	}
 	streams := m.streams
-	m.up, m.streams, m.idle = false, nil, nil
+	m.up = false
+	m.streams = nil
+	m.idle = nil
 	p.mu.Unlock()
 	m.cancel()
 	for s := range streams {

@@ -30,7 +30,9 @@ func (s *scanner) scan(b []byte) (n int, ended bool) {
 		}
 		switch c := b[n]; {
 		case s.kind == 0:
-			s.kind, s.number, s.negative = c, 0, false
+			s.kind = c
+			s.number = 0
+			s.negative = false
 		case c == '\n':
 			s.endLine()
 		case c == '-':

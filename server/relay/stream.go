@@ -140,7 +140,8 @@ func (s *Stream) Next() (Part, bool) {
 	s.parts[s.taken] = Part{}
 	s.taken++
 	if s.taken == len(s.parts) {
-		s.parts, s.taken = s.parts[:0], 0
+		s.parts = s.parts[:0]
+		s.taken = 0
 	}
 	s.queued -= len(p.Data)
 	if s.queued == 0 {
@@ -193,7 +194,8 @@ func (s *Stream) signal() {
 func (s *Stream) track(invalidate func(keys [][]byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.invalidate, s.hasTracked = invalidate, true
+	s.invalidate = invalidate
+	s.hasTracked = true
 }
 
 // tracking reports whether a client tracks on the stream, and whether one ever has.
@@ -228,7 +230,8 @@ func (s *Stream) changed(keys [][]byte) {
 	case !s.holding:
 		s.invalidate(keys)
 	case keys == nil || s.heldAll || len(s.heldKeys)+len(keys) > maxHeldKeys:
-		s.heldAll, s.heldKeys = true, nil
+		s.heldAll = true
+		s.heldKeys = nil
 	default:
 		s.heldKeys = append(s.heldKeys, keys...)
 	}
@@ -243,7 +246,8 @@ func (s *Stream) release() {
 	} else if s.heldKeys != nil {
 		s.changed(s.heldKeys)
 	}
-	s.heldAll, s.heldKeys = false, nil
+	s.heldAll = false
+	s.heldKeys = nil
 	ends := s.open || s.retired
 	s.mu.Unlock()
 	if ends {
@@ -302,7 +306,8 @@ func (s *Stream) receive(in *incoming, b []byte) error {
 			return ErrLost
 		default:
 			s.parts = append(s.parts, Part{Kind: Reply, Data: b[:n:n], Last: ended})
-			s.queued, s.holding = s.queued+n, true
+			s.queued += n
+			s.holding = true
 		}
 		b = b[n:]
 		if in.isNotice && ended {

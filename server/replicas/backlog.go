@@ -84,7 +84,8 @@ func (l *backlog) append(index uint64, data []byte) {
 		}
 		n := min(len(data), blockBytes-len(l.last.data))
 		bigcopy.Yield()
-		l.last.data, data = append(l.last.data, data[:n]...), data[n:]
+		l.last.data = append(l.last.data, data[:n]...)
+		data = data[n:]
 	}
 	l.index = index
 	l.trim()

@@ -65,7 +65,8 @@ func NewHub(node Node, dir string, log *slog.Logger) *Hub {
 func (h *Hub) Configure(s Settings) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.settings, h.backlog.size = s, s.BacklogBytes
+	h.settings = s
+	h.backlog.size = s.BacklogBytes
 	h.backlog.trim()
 	signal(h.wake)
 }
@@ -170,7 +171,8 @@ func (h *Hub) dropIf(why error, condition func(r *Replica) bool) {
 		if !condition(r) {
 			return false
 		}
-		r.why, r.cursor = why, cursor{}
+		r.why = why
+		r.cursor = cursor{}
 		close(r.gone)
 		r.conn.Disconnect()
 		return true

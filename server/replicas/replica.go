@@ -66,7 +66,8 @@ type Replica struct {
 func (r *Replica) Acknowledge(offset int64) {
 	r.hub.mu.Lock()
 	defer r.hub.mu.Unlock()
-	r.acknowledged, r.heard = max(r.acknowledged, offset), time.Now()
+	r.acknowledged = max(r.acknowledged, offset)
+	r.heard = time.Now()
 }
 
 // Pending returns how many bytes of the stream have not been sent to the replica.
@@ -235,7 +236,8 @@ func (r *Replica) sendExport(e *export) error {
 func (r *Replica) advance(s State) {
 	r.hub.mu.Lock()
 	defer r.hub.mu.Unlock()
-	r.state, r.heard = s, time.Now()
+	r.state = s
+	r.heard = time.Now()
 }
 
 // sendStream sends the stream until the replica is removed, or a write fails.

@@ -47,7 +47,8 @@ func (h *Hub) Status(now time.Time) Status {
 	defer h.mu.Unlock()
 	st := Status{Counters: h.counters, End: h.backlog.position()}
 	if h.backlog.on() {
-		st.End.ID, st.Backlog = publicID(st.End.ID), st.End.Offset-h.backlog.start()
+		st.End.ID = publicID(st.End.ID)
+		st.Backlog = st.End.Offset - h.backlog.start()
 	}
 	st.Memory = st.Backlog
 	for _, r := range h.replicas {
@@ -55,7 +56,8 @@ func (h *Hub) Status(now time.Time) Status {
 		if r.state == Online {
 			info.Lag = max(0, now.Sub(r.lastHeard()))
 		}
-		st.Replicas, st.Memory = append(st.Replicas, info), max(st.Memory, r.pending())
+		st.Replicas = append(st.Replicas, info)
+		st.Memory = max(st.Memory, r.pending())
 	}
 	return st
 }

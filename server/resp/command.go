@@ -32,7 +32,8 @@ func DecodeCommand(b []byte) (args [][]byte) {
 		if n < 0 || !bytes.HasPrefix(b[n:], []byte("\r\n")) {
 			return nil
 		}
-		args, b = append(args, b[:n:n]), b[n+2:]
+		args = append(args, b[:n:n])
+		b = b[n+2:]
 	}
 	if len(b) > 0 {
 		return nil

@@ -94,10 +94,13 @@ func (f *framer) next(b []byte, limits *Limits, authenticated bool) event {
 			return needMore
 		}
 		b[f.end-2], b[f.end-1] = '\r', '\n'
-		f.pos, f.line, f.end = f.end, f.end, 0
+		f.pos = f.end
+		f.line = f.end
+		f.end = 0
 		f.args--
 	}
-	f.from, f.start = f.start, f.pos
+	f.from = f.start
+	f.start = f.pos
 	return foundCommand
 }
 
@@ -117,10 +120,12 @@ func (f *framer) readCount(b []byte, limits *Limits, authenticated bool) event {
 	b[cr+1] = '\n'
 	f.pos, f.line = cr+2, cr+2
 	if n <= 0 {
-		f.from, f.start = f.start, f.pos
+		f.from = f.start
+		f.start = f.pos
 		return foundEmpty
 	}
-	f.args, f.first = int(n), true
+	f.args = int(n)
+	f.first = true
 	return foundCommand
 }
 
@@ -188,7 +193,8 @@ func (f *framer) findLine(b []byte) event {
 			seen = seen[:found]
 		}
 		if bytes.IndexByte(seen, 0) >= 0 {
-			f.hidden, found = true, -1
+			f.hidden = true
+			found = -1
 		}
 	}
 	end := len(b)
@@ -203,13 +209,16 @@ func (f *framer) findLine(b []byte) event {
 		return needMore
 	}
 	f.from = f.start
-	f.start, f.line, f.pos = end+1, end+1, end+1
+	f.start = end + 1
+	f.line = end + 1
+	f.pos = end + 1
 	return foundInline
 }
 
 // fail makes this and all later events foundError.
 func (f *framer) fail(text string) event {
-	f.err, f.failed = text, true
+	f.err = text
+	f.failed = true
 	return foundError
 }
 

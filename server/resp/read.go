@@ -124,7 +124,8 @@ func (c *Conn) noteBuffer() {
 // Tidy frees the query buffer of an idle client, unless a part of a command is in it. It must not be called while another goroutine reads.
 func (c *Conn) Tidy() {
 	if len(c.buf) == c.framer.start && c.buf != nil {
-		c.buf, c.joined = nil, nil
+		c.buf = nil
+		c.joined = nil
 		c.framer.shift()
 		c.size, c.smallReads = minBuffer, 0
 		c.noteBuffer()

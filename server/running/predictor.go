@@ -50,7 +50,8 @@ func (p *Predictor) Record(name string, wrote bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.known == nil || len(p.known) >= mostKnown {
-		p.known, p.wrote = map[string]int{}, map[string]bool{}
+		p.known = map[string]int{}
+		p.wrote = map[string]bool{}
 	}
 	if wrote {
 		p.wrote[name] = true

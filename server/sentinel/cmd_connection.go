@@ -72,7 +72,8 @@ func (c *client) login(user string, password []byte) bool {
 		return false
 	}
 	c.setAuthenticated(true)
-	c.user, c.sentPassword = nil, wanted != ""
+	c.user = nil
+	c.sentPassword = wanted != ""
 	return true
 }
 
@@ -86,7 +87,8 @@ func (c *client) loginNamed(name string, password []byte) bool {
 		return false
 	}
 	c.setAuthenticated(true)
-	c.user, c.sentPassword = user, true
+	c.user = user
+	c.sentPassword = true
 	return true
 }
 
@@ -169,7 +171,9 @@ func quitCommand(c *client, _ [][]byte) {
 func resetCommand(c *client, _ [][]byte) {
 	c.unsubscribeAll()
 	c.out.SetProtocol(2)
-	c.name, c.user, c.sentPassword = "", nil, false
+	c.name = ""
+	c.user = nil
+	c.sentPassword = false
 	c.setAuthenticated(c.access().Password == "")
 	c.out.Status("RESET")
 }

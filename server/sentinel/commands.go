@@ -16,7 +16,8 @@ func commands() []*command.Spec {
 // inGroup sets Group of commands and their subcommands. It also sets Since where that is empty.
 func inGroup(group, since string, specs []*command.Spec) []*command.Spec {
 	for _, spec := range specs {
-		spec.Group, spec.Since = group, cmp.Or(spec.Since, since)
+		spec.Group = group
+		spec.Since = cmp.Or(spec.Since, since)
 		inGroup(group, spec.Since, spec.Sub)
 	}
 	return specs

@@ -123,7 +123,8 @@ func (p *publishedState) update(st *state) (events []event) {
 			events = append(events, event{sign(now.down) + "sdown", text})
 		}
 	}
-	p.master, p.others = &master, others
+	p.master = &master
+	p.others = others
 	return events
 }
 

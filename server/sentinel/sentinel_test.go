@@ -19,7 +19,10 @@ func TestDescription(t *testing.T) {
 	t.Parallel()
 	f := start(t)
 	f.change(func() {
-		f.group.Leader, f.group.Nodes[2].Down, f.group.Nodes[2].Voter, f.group.Nodes[0].Applied = "b", true, false, 77
+		f.group.Leader = "b"
+		f.group.Nodes[2].Down = true
+		f.group.Nodes[2].Voter = false
+		f.group.Nodes[0].Applied = 77
 	})
 	c := f.dial()
 	c.expect(askMaster, "*2|$127.0.0.2|$2")
@@ -108,7 +111,12 @@ func TestEvents(t *testing.T) {
 	one.expect("hello 3", "%6")
 	one.expect("subscribe +switch-master", ">3|$subscribe")
 	f.change(func() { f.group.Electing = true })
-	f.change(func() { f.group.Electing, f.group.Leader, f.group.Term, f.group.Nodes[2].Down = false, "b", 3, true })
+	f.change(func() {
+		f.group.Electing = false
+		f.group.Leader = "b"
+		f.group.Term = 3
+		f.group.Nodes[2].Down = true
+	})
 	const at = " @ mymaster 127.0.0.2 2"
 	all.expectEvents("+new-epoch 3", "+switch-master mymaster 127.0.0.1 1 127.0.0.2 2", "+slave slave 127.0.0.1:1 127.0.0.1 1"+at,
 		"+sdown slave 127.0.0.3:3 127.0.0.3 3"+at)

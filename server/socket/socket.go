@@ -44,7 +44,8 @@ func Of(conn net.Conn) net.Conn {
 		return conn
 	}
 	c := &Conn{Conn: conn, raw: raw}
-	c.in.work, c.out.work = c.in.read, c.out.write
+	c.in.work = c.in.read
+	c.out.work = c.out.write
 	return c
 }
 
@@ -84,7 +85,9 @@ func (c *Conn) WriteNow(p []byte) int {
 func (t *transfer) run(do func(func(fd uintptr) bool) error, p []byte, now bool) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.p, t.now, t.err = p, now, nil
+	t.p = p
+	t.now = now
+	t.err = nil
 	err := do(t.work)
 	n := len(p) - len(t.p)
 	t.p = nil

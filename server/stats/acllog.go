@@ -56,7 +56,8 @@ func (l *ACLLog) Add(d Denial, client string, maxLen int) {
 		e.ID, e.Created = l.entries[i].ID, l.entries[i].Created
 		l.entries = slices.Delete(l.entries, i, i+1)
 	} else {
-		e.ID, e.Created = l.nextID, e.Time
+		e.ID = l.nextID
+		e.Created = e.Time
 		l.nextID++
 	}
 	l.entries = slices.Insert(l.entries, 0, e)

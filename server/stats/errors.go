@@ -68,7 +68,8 @@ func (e *Errors) Undo(text string) {
 func (e *Errors) Reset() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.total, e.byKind = 0, nil
+	e.total = 0
+	e.byKind = nil
 }
 
 // Total returns the number of all errors.

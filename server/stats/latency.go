@@ -139,7 +139,7 @@ func (s *Series) Summary(now time.Time) (u Summary) {
 	for _, x := range s.Samples {
 		u.Min = min(u.Min, x.Millis)
 		u.Max = max(u.Max, x.Millis)
-		u.Mean = u.Mean + x.Millis
+		u.Mean += x.Millis
 	}
 	u.Mean /= int64(u.Samples)
 	for _, x := range s.Samples {

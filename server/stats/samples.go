@@ -80,7 +80,8 @@ func (b *Buffers) Sample(now time.Time, largest BufferSizes) {
 	defer b.mu.Unlock()
 	s := &b.seconds[now.Unix()%bufferSeconds]
 	if s.unix != now.Unix() {
-		s.unix, s.largest = now.Unix(), BufferSizes{}
+		s.unix = now.Unix()
+		s.largest = BufferSizes{}
 	}
 	s.largest = s.largest.Max(largest)
 }

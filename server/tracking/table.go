@@ -128,7 +128,9 @@ func (t *Table) Enable(s Session, o Options, prefixes []string) *Client {
 	t.mu.Lock() // everything that takes long is done
 	defer t.mu.Unlock()
 	t.clients[c.id] = c
-	c.Options, c.broken, c.Prefixes = o, false, texts
+	c.Options = o
+	c.broken = false
+	c.Prefixes = texts
 	t.prefixes = set
 	for _, p := range added {
 		p.clients = append(p.clients, c)

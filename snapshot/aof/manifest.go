@@ -79,7 +79,8 @@ func (m *manifest) addLine(line string) error {
 	case kind == "i" && sequence <= m.sequence:
 		return fmt.Errorf("seq %d comes after %d", sequence, m.sequence)
 	case kind == "i":
-		m.increments, m.sequence = append(m.increments, name), sequence
+		m.increments = append(m.increments, name)
+		m.sequence = sequence
 	default:
 		return fmt.Errorf("there is no type %.8q", kind)
 	}

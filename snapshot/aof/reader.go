@@ -87,7 +87,8 @@ func (r *Reader) Next() ([]Command, error) {
 		case c.is("EXEC"):
 			inMulti = false
 		case c.is("DISCARD"):
-			inMulti, r.commands = false, r.commands[:0]
+			inMulti = false
+			r.commands = r.commands[:0]
 		default:
 			r.commands = append(r.commands, c)
 		}

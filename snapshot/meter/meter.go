@@ -160,7 +160,8 @@ func Size(bytes int64) string {
 	}
 	n, prefixes := float64(bytes)/1000, "kMGTPE"
 	for n >= 999.95 {
-		n, prefixes = n/1000, prefixes[1:]
+		n = n / 1000
+		prefixes = prefixes[1:]
 	}
 	return fmt.Sprintf("%.1f %cB", n, prefixes[0])
 }

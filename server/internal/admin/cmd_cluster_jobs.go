@@ -63,7 +63,8 @@ func parseExports(rest [][]byte, source string) (jobs []slotjobs.Job, text strin
 			ranges = append(ranges, fmt.Sprintf("%s-%s", pair[0], pair[1]))
 		}
 		jobs = append(jobs, slotjobs.Job{Slots: set, Ranges: strings.Join(ranges, " "), Source: source, Target: string(rest[end+1])})
-		all, rest = all.Union(set), rest[end+2:]
+		all = all.Union(set)
+		rest = rest[end+2:]
 	}
 	return jobs, ""
 }
@@ -98,7 +99,8 @@ func (jc jobCommands) exportSlots(caller session.Caller, args [][]byte, out repl
 func (jc jobCommands) record(m *clustermap.Map, job *slotjobs.Job) {
 	target, _ := jc.nodeNamed([]byte(job.Target))
 	if home := m.HomeGroup(target.ID); home != nil {
-		job.Group, job.Epoch = home.Number, m.Epoch
+		job.Group = home.Number
+		job.Epoch = m.Epoch
 		job.ID = jc.Jobs.Add(*job)
 		jc.Jobs.Update(jc.Node.ClusterMap()) // the slots may have arrived already
 	}

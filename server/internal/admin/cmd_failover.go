@@ -60,7 +60,8 @@ func parseFailover(args [][]byte) (f failover, text string) {
 	for len(args) > 0 {
 		switch {
 		case command.IsWord(args[0], "FORCE") && !f.force:
-			f.force, args = true, args[1:]
+			f.force = true
+			args = args[1:]
 		case command.IsWord(args[0], "TO") && len(args) >= 3 && f.to == "":
 			port, ok := fsm.ParseInt(args[2])
 			if !ok {
@@ -76,7 +77,8 @@ func parseFailover(args [][]byte) (f failover, text string) {
 			if ms <= 0 {
 				return f, errs.FailoverTimeout
 			}
-			f.timeout, args = core.Milliseconds(ms), args[2:]
+			f.timeout = core.Milliseconds(ms)
+			args = args[2:]
 		default:
 			return f, errs.Syntax
 		}

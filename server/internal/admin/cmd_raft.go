@@ -245,7 +245,8 @@ func lagOf(m core.Member, all []core.Member) int64 {
 	newest, ahead := m.Applied, m.Ahead
 	for _, other := range all {
 		if other.Known && !other.Down {
-			newest, ahead = max(newest, other.Applied), max(ahead, other.Ahead)
+			newest = max(newest, other.Applied)
+			ahead = max(ahead, other.Ahead)
 		}
 	}
 	if m.Down {

@@ -49,7 +49,8 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 			Handler: session.Handler(rf.raftUndrain)},
 	}
 	for _, spec := range specs {
-		spec.Level, spec.Complexity = fsm.LevelGroups, perGroup
+		spec.Level = fsm.LevelGroups
+		spec.Complexity = perGroup
 	}
 	return append(specs, rf.raftSalvageCommands()...)
 }
@@ -168,10 +169,15 @@ func (rf *Raft) findTarget(m *clustermap.Map, target string) (g *clustermap.Grou
 		if g == nil {
 			return nil, "ERR " + clustermap.ErrNoGroup.Error() + "; RAFT GROUPS lists them"
 		}
-	} else if id, text := rf.findNode(target); text != "" {
-		return nil, text
-	} else if g = m.HomeGroup(id); g == nil {
-		return nil, errs.NoHomeGroup
+	} else {
+		id, text := rf.findNode(target)
+		if text != "" {
+			return nil, text
+		}
+		g = m.HomeGroup(id)
+		if g == nil {
+			return nil, errs.NoHomeGroup
+		}
 	}
 	if g.Number == core.RootGroup || m.Role(g.Home).Draining || !placement.CanTake(m, g.Number) {
 		return nil, errs.CannotTake

@@ -53,7 +53,8 @@ func (rp *Replication) syncCommand(caller session.Caller, _ [][]byte, out reply.
 	q := *caller.Handshake()
 	shard := rp.Leaders.OwnShard(caller.Client().Options.Clustered)
 	if shard != nil && shard.Leader == rp.Node.ID && q.Port == "" && q.Content == replicas.Everything {
-		q.Content, q.OnlySnapshot = replicas.OwnShard, true
+		q.Content = replicas.OwnShard
+		q.OnlySnapshot = true
 	}
 	rp.synchronize(caller, q, out)
 }

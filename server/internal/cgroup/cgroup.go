@@ -113,7 +113,8 @@ func (g Group) Read() Memory {
 		}
 		used, inherited := g.readStat(dir)
 		limit = min(limit, inherited)
-		least, free = min(least, limit), min(free, limit-used)
+		least = min(least, limit)
+		free = min(free, limit-used)
 	}
 	if least == unlimited {
 		return Memory{}

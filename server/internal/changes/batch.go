@@ -70,7 +70,8 @@ func (b *batch) add(id reader.ID, change *changefeed.Record) {
 	w.Array(fields)
 	w.Bulk(strconv.AppendUint(append(strconv.AppendInt(name, int64(id.Group), 10), '-'), id.Offset, 10))
 	if change.Time != b.time || b.encodedTime.Buf == nil {
-		b.time, b.encodedTime.Buf = change.Time, b.encodedTime.Buf[:0]
+		b.time = change.Time
+		b.encodedTime.Buf = b.encodedTime.Buf[:0]
 		b.encodedTime.Int(b.time)
 	}
 	w.WriteRaw(b.encodedTime.Buf)

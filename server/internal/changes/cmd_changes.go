@@ -41,7 +41,8 @@ type options struct {
 }
 
 func parseOptions(args [][]byte, databases int) (o options, problem string) {
-	o.count, o.filter.DB = defaultCount, reader.AllDatabases
+	o.count = defaultCount
+	o.filter.DB = reader.AllDatabases
 	for rest := args[cursorArg+1:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) == 1 {
 			return o, errs.Syntax

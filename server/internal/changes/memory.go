@@ -81,14 +81,16 @@ func (b *budget) roomWithoutGarbage() int64 {
 		return max(b.cleanRoom, b.ceiling())
 	}
 	b.monitor.Release()
-	b.collectedAt, b.cleanRoom = time.Now(), b.ceiling()
+	b.cleanRoom = b.ceiling()
+	b.collectedAt = time.Now()
 	return b.cleanRoom
 }
 
 // measure sets the ceiling, unless it is set. That must happen before the reply becomes large, or its memory would count twice.
 func (r *reservation) measure() {
 	if !r.measured {
-		r.ceiling, r.measured = r.budget.ceiling(), true
+		r.ceiling = r.budget.ceiling()
+		r.measured = true
 	}
 }
 

@@ -80,7 +80,8 @@ func (s *Service) fillGroup(group int, st *store.Store, h changefeed.Head) {
 			st.GiveUp(min(next, h.End))
 		}
 		now, _ := s.localHead(group)
-		at, filled = max(next+uint64(len(frames)), now.Start), filled || err == nil
+		at = max(next+uint64(len(frames)), now.Start)
+		filled = filled || err == nil
 	}
 	if filled {
 		st.Sync()
@@ -106,9 +107,9 @@ func (s *Service) Usage() (u Usage) {
 		for group, st := range d.All() {
 			h, _ := s.localHead(group)
 			size, _ := st.Usage()
-			u.Kept = u.Kept + int64(h.End-h.Start)
-			u.Missing = u.Missing + st.Lacks(st.Wanted(h.Start), h.End)
-			u.Disk = u.Disk + size
+			u.Kept += int64(h.End - h.Start)
+			u.Missing += st.Lacks(st.Wanted(h.Start), h.End)
+			u.Disk += size
 		}
 	}
 	return u

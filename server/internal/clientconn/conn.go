@@ -85,7 +85,8 @@ func (c *Conn) withSocket(f func(fd int)) {
 func (c *Conn) peek() (unread, ended bool) {
 	c.withSocket(func(fd int) {
 		n, _, err := syscall.Recvfrom(fd, make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-		unread, ended = n > 0, n == 0 && err == nil || err == syscall.ECONNRESET
+		unread = n > 0
+		ended = n == 0 && err == nil || err == syscall.ECONNRESET
 	})
 	return unread, ended
 }

@@ -73,7 +73,8 @@ func (s *Store) add(c *cursor) (id int64) {
 	for id == 0 || s.byID[id] != nil {
 		id = rand.Int64N(1 << 53) // JavaScript has no larger integers
 	}
-	s.byID[id], s.bytes = c, s.bytes+c.bytes
+	s.byID[id] = c
+	s.bytes += c.bytes
 	c.expiry = time.AfterFunc(c.idle, func() { s.Delete(c.owner, id) })
 	return id
 }

@@ -27,7 +27,9 @@ func parseResult(reply []byte) result {
 		if name := reply[at:value]; string(name) == "+results\r\n" || bytes.HasSuffix(name, []byte("\nresults\r\n")) {
 			array := reply[value:end]
 			return result{before: reply[:value], rows: array[output.ReplyHead(array):], after: reply[end:], left: arrayLen(array)}
-		} else if at = end; at == len(reply) {
+		}
+		at = end
+		if at == len(reply) {
 			panic("cursors: a reply to FT.AGGREGATE has no results")
 		}
 	}
@@ -45,7 +47,9 @@ func (r *result) cut(count int) (page result) {
 	for range page.left {
 		size += resp.ReplyLen(r.rows[size:])
 	}
-	page.rows, r.rows, r.left = r.rows[:size], r.rows[size:], r.left-page.left
+	page.rows = r.rows[:size]
+	r.rows = r.rows[size:]
+	r.left -= page.left
 	return page
 }
 

@@ -36,7 +36,8 @@ type groupMessages struct {
 func (g *Copy) connectMessages() {
 	g.Budget = push.NewBudget(g.Machine.Applying)
 	g.tracker = g.node.Tracking.Add(g.Machine, g.Budget)
-	g.passing.wake, g.source = make(chan struct{}, 1), new(messageSource)
+	g.passing.wake = make(chan struct{}, 1)
+	g.source = new(messageSource)
 	g.TellAfter(math.MaxUint64)
 	g.Machine.Deliver(g.publish)
 	g.Machine.Restored(g.restored)
@@ -147,7 +148,8 @@ func (g *Copy) passOn(p fsm.Publication) {
 	if mapped == nil || p.Event && mode != nil && !mode.PlainPort || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
 		return
 	}
-	p.From, p.Index = g.Number, g.Machine.Applying()
+	p.From = g.Number
+	p.Index = g.Machine.Applying()
 	if p.Index == 0 {
 		return // the event of a read, which belongs to this node
 	}
@@ -161,7 +163,8 @@ func (q *passQueue) add(item []byte) {
 	if q.bytes >= passBytes {
 		q.dropped++
 	} else {
-		q.items, q.bytes = append(q.items, item), q.bytes+len(item)
+		q.items = append(q.items, item)
+		q.bytes += len(item)
 	}
 	select {
 	case q.wake <- struct{}{}:
@@ -184,11 +187,12 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 	defer q.mu.Unlock()
 	n, size := 0, 0
 	for n < len(q.items) && (n == 0 || size+len(q.items[n]) <= core.BatchBytes) {
-		n, size = n+1, size+len(q.items[n])
+		size += len(q.items[n])
+		n++
 	}
 	items, dropped = q.items[:n:n], q.dropped
 	q.items = q.items[n:]
-	q.bytes = q.bytes - size
+	q.bytes -= size
 	q.dropped = 0
 	if len(q.items) == 0 {
 		q.items = nil

@@ -50,7 +50,8 @@ func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
 // Clear removes the items and the replies.
 func (p *Proposal) Clear() {
 	clear(p.Frame.Items)
-	p.Frame.Items, p.admitted = p.Frame.Items[:0], nil
+	p.Frame.Items = p.Frame.Items[:0]
+	p.admitted = nil
 	p.Out.Reset()
 	if cap(p.encoded) > keptBytes {
 		p.encoded = nil
@@ -63,8 +64,11 @@ func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 		p.admitHere(ctx, g)
 		return
 	}
-	p.Frame.Group, p.Frame.Protocol = g.Number, byte(p.Out.Protocol())
-	p.forwarded, p.rejection, p.encoded = true, nil, p.Frame.Append(p.encoded[:0])
+	p.Frame.Group = g.Number
+	p.Frame.Protocol = byte(p.Out.Protocol())
+	p.forwarded = true
+	p.rejection = nil
+	p.encoded = p.Frame.Append(p.encoded[:0])
 }
 
 // admitHere checks that the sender of the items knew the present users, that the group has the replicas, the memory and the disk space
@@ -90,7 +94,8 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	case sizeOf(p.Frame.Items) > g.node.Settings.MaxItem:
 		p.rejection = &forward.Answer{Outcome: forward.RefusedLarge}
 	case p.leftOut != nil && g.Machine.HasLevel(fsm.LevelFailover):
-		p.admitted, p.leftOut = withRefusalItems(p.admitted, p.leftOut), nil
+		p.admitted = withRefusalItems(p.admitted, p.leftOut)
+		p.leftOut = nil
 	}
 }
 
@@ -177,7 +182,8 @@ func (p *Proposal) answer(ctx context.Context) forward.Answer {
 		a.Outcome = forward.Uncertain
 	default:
 		p.Out.Encode()
-		a.Times, a.Replies = p.Out.Times, p.Out.Buf
+		a.Times = p.Out.Times
+		a.Replies = p.Out.Buf
 	}
 	return a
 }

@@ -67,7 +67,8 @@ func (g *Copy) GoodReplicas(seconds int64) int {
 	if now.Sub(c.at) < replicaCountAge {
 		return c.n
 	}
-	c.at, c.n = now, 0
+	c.at = now
+	c.n = 0
 	caughtUp := map[string]uint64{}
 	for _, other := range g.node.Cluster().Members(g.Number) {
 		if other.Leader || !other.Known {

@@ -84,7 +84,8 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 			continue
 		}
 		n := resp.ReplyLen(replies)
-		all, replies = bigcopy.Append(all, replies[:n]), replies[n:]
+		all = bigcopy.Append(all, replies[:n])
+		replies = replies[n:]
 	}
 	return all
 }

@@ -71,12 +71,15 @@ func (r *Ring) Advance(now time.Time, measure func() Point) {
 		return
 	}
 	totals := measure()
-	totals[Commits], totals[CommitMicros], totals[SlowestCommit] = r.commits.Load(), r.commitMicros.Load(), r.slowestCommit.Swap(0)
+	totals[Commits] = r.commits.Load()
+	totals[CommitMicros] = r.commitMicros.Load()
+	totals[SlowestCommit] = r.slowestCommit.Swap(0)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.end.IsZero() {
 		// The steps of all nodes end together. Unlike Truncate, Add keeps the monotonic clock.
-		r.end, r.totals = now.Add(now.Truncate(Step).Sub(now)), totals
+		r.end = now.Add(now.Truncate(Step).Sub(now))
+		r.totals = totals
 		return
 	}
 	steps, p := now.Sub(r.end)/Step, totals
@@ -90,7 +93,8 @@ func (r *Ring) Advance(now time.Time, measure func() Point) {
 		r.points[r.added%Length] = p
 		r.added++
 	}
-	r.end, r.totals = r.end.Add(steps*Step), totals
+	r.end = r.end.Add(steps * Step)
+	r.totals = totals
 }
 
 // Points returns the points up to now, the oldest first.

@@ -108,7 +108,9 @@ func (k *Keys) Report() *Report {
 		m.updateTimes(now)
 	}
 	r := m.report
-	r.ByNanos, r.ByBytes, r.RankedBytes = m.nanos.top(int(r.Count)), m.bytes.top(int(r.Count)), m.bytes.total
+	r.ByNanos = m.nanos.top(int(r.Count))
+	r.ByBytes = m.bytes.top(int(r.Count))
+	r.RankedBytes = m.bytes.total
 	return &r
 }
 

@@ -92,7 +92,8 @@ func (h counterHeap) Swap(i, j int) {
 // Push implements heap.Interface.
 func (h *counterHeap) Push(x any) {
 	c := x.(*counter)
-	c.index, *h = len(*h), append(*h, c)
+	c.index = len(*h)
+	*h = append(*h, c)
 }
 
 // Pop implements heap.Interface.

@@ -168,7 +168,8 @@ func writeDatabaseOverhead(out reply.Sink, db fsm.DatabaseStats, slotToKeys bool
 	names := []string{"main", "expires"}
 	sizes := []int64{db.Memory.Tables, db.Memory.Expires}
 	if slotToKeys {
-		names, sizes = append(names, "slot-to-keys"), append(sizes, 0)
+		names = append(names, "slot-to-keys")
+		sizes = append(sizes, 0)
 	}
 	out.Text(fmt.Sprintf("db.%d", db.Number))
 	out.Map(len(names))

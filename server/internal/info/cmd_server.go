@@ -107,7 +107,8 @@ func (rep *Reporter) replication(shard *topology.Group) replication {
 		return replication{leaderHost: core.UnknownHost, leaderPort: core.UnknownPort}
 	}
 	r := replication{status: c.Status(core.RootGroup), leads: c.Leads(core.RootGroup)}
-	r.feed, r.offset = rep.Feed.Status(time.Now()), int64(r.status.Applied)
+	r.feed = rep.Feed.Status(time.Now())
+	r.offset = int64(r.status.Applied)
 	if r.streaming() {
 		r.offset = r.feed.End.Offset
 	}

@@ -54,7 +54,8 @@ func (rep *Reporter) spreadFigures(keys map[int]int) *SpreadFigures {
 			g.Leader = id
 		}
 		if g.Copy {
-			g.Raft, g.LogBytes = c.Status(g.Number), c.LogBytes(g.Number)
+			g.Raft = c.Status(g.Number)
+			g.LogBytes = c.LogBytes(g.Number)
 		}
 		if driver := rep.Groups.Controller.Load().Mover(g.Number); driver != nil {
 			addProgress(&f.Moves, driver.Progress())

@@ -41,9 +41,9 @@ func laterClientLines(v *view, line func(name, value string)) {
 	var watched, awaited, needed int
 	for _, g := range v.reporter.Groups.HostedGroups() {
 		w, a, n := g.Machine.AwaitedKeys(v.reporter.Node.ID)
-		watched = watched + w
-		awaited = awaited + a
-		needed = needed + n
+		watched += w
+		awaited += a
+		needed += n
 	}
 	line("total_watched_keys", decimalOf(watched))
 	line("total_blocking_keys", decimalOf(awaited))

@@ -39,7 +39,9 @@ func (rep *Reporter) readMemory(machine fsm.Stats) memory {
 	}
 	metrics.Read(sample)
 	at := func(i int) int64 { return int64(sample[i].Value.Uint64()) }
-	m.allocated, m.active, m.mapped = at(0), at(0)+at(1), at(2)-at(3)
+	m.allocated = at(0)
+	m.active = at(0) + at(1)
+	m.mapped = at(2) - at(3)
 	resident, total := systemMemory()
 	m.resident, m.total = cmp.Or(resident, m.mapped+m.use.Used()), total // without a figure from the system, an estimate
 	m.cgroupLimit, m.cgroupUsed = rep.Node.Memory.Usage()

@@ -26,7 +26,8 @@ func (rep *Reporter) migrationFigures(s *fsm.Source, leads bool) MigrationFigure
 	f := MigrationFigures{Running: s.Following(), Stage: s.Stage.String(), Link: "down", Error: problem,
 		Offset: s.Offset, Loaded: s.Total, Total: s.Total, Skipped: s.Skipped, Lag: rep.Migrator.Lag()}
 	if s.Incomplete() {
-		f.Offset, f.Loaded = 0, s.Offset
+		f.Offset = 0
+		f.Loaded = s.Offset
 	}
 	switch {
 	case s.Stopped != "":

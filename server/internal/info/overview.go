@@ -44,7 +44,8 @@ func (rep *Reporter) Describe(line func(name, value string)) {
 // viewWithoutLocks returns the part of a view that Describe needs. It locks no machine.
 func (rep *Reporter) viewWithoutLocks() *view {
 	v := &view{reporter: rep, now: time.Now(), rates: rep.Node.Stats.Throughput.Rates(), backups: rep.backupStatus()}
-	v.load, v.memory.used = rep.loadState(v.now), rep.Groups.UsedMemory()
+	v.load = rep.loadState(v.now)
+	v.memory.used = rep.Groups.UsedMemory()
 	if c := rep.Node.Cluster(); c != nil {
 		status := c.Status(core.RootGroup)
 		v.replication = replication{status: status, known: status.Joined, leads: rep.Node.Leads()}

@@ -44,16 +44,20 @@ func (rep *Reporter) viewFor(caller session.Caller) *view {
 	saving := rep.Snapshots.InProgress() // read before the status, which then has the result of a snapshot that has ended
 	v := &view{reporter: rep, caller: caller, now: time.Now(), saving: saving}
 	v.replication = rep.replication(rep.Leaders.OwnShard(caller.Client().Options.Clustered))
-	v.rates, v.buffers, v.tracking = rep.Node.Stats.Throughput.Rates(), rep.Node.Stats.Buffers.Largest(v.now), rep.Node.Tracking.Stats()
+	v.rates = rep.Node.Stats.Throughput.Rates()
+	v.buffers = rep.Node.Stats.Buffers.Largest(v.now)
+	v.tracking = rep.Node.Tracking.Stats()
 	var keys map[int]int
 	v.machine, keys = rep.Groups.MachineStats()
 	v.spread = rep.spreadFigures(keys)
 	v.libraries, v.functions = rep.Node.Machine.FunctionCounts()
 	if c := rep.Node.Cluster(); c != nil {
-		v.attached, v.logBytes = true, c.LogBytes(core.RootGroup)
+		v.attached = true
+		v.logBytes = c.LogBytes(core.RootGroup)
 		v.storage = rep.Groups.Storage(c, v.replication.status)
 	}
-	v.backups, v.load = rep.backupStatus(), rep.loadState(v.now)
+	v.backups = rep.backupStatus()
+	v.load = rep.loadState(v.now)
 	v.since = rep.Node.Stats.SinceReset(v.machine)
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &v.usage)
 	v.memory = rep.readMemory(v.machine)

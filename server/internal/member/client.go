@@ -41,9 +41,11 @@ func (s *stream) adopt(g *groups.Copy, h *relay.Header) {
 	if g != s.copy {
 		s.release()
 		c.Untrack()
-		s.copy, s.release = g, context.AfterFunc(g.Ctx, func() { s.node.Go(s.endSoon) })
+		s.copy = g
+		s.release = context.AfterFunc(g.Ctx, func() { s.node.Go(s.endSoon) })
 	}
-	s.confirms, s.result = h.Confirms, relay.Result{Times: s.result.Times[:0]}
+	s.confirms = h.Confirms
+	s.result = relay.Result{Times: s.result.Times[:0]}
 	c.Addr = h.Addr
 	c.Options = router.Options{Level: h.Level, NoTouch: h.NoTouch, Imports: h.Imports, MarksScriptErrors: h.MarksScriptErrors}
 	c.SetWroteAt(g.Number, h.WroteAt)

@@ -49,7 +49,8 @@ type Host struct {
 // NewHost returns a Host without streams.
 func NewHost(cfg Config) *Host {
 	h := &Host{cfg: cfg, streams: map[*stream]struct{}{}}
-	h.relays.Patience, h.relays.Fatal = cfg.Patience, cfg.Node.Fatal
+	h.relays.Patience = cfg.Patience
+	h.relays.Fatal = cfg.Node.Fatal
 	h.relays.Snapshots = func(group int) (io.ReadCloser, int64, error) { return cfg.Groups.OpenOwnSnapshot(cfg.Node.Ctx, group) }
 	return h
 }

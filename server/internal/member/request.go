@@ -60,7 +60,8 @@ func (s *stream) addCommands(request *relay.Request) bool {
 	var token *fsm.Token // of the next command
 	for rest := request.Commands; len(rest) > 0; {
 		if after, begins := bytes.CutPrefix(rest, []byte(router.BeginTransaction)); begins {
-			rest, t = after, transaction{open: true}
+			rest = after
+			t = transaction{open: true}
 			continue
 		}
 		args, after, ok := resp.ParseCommand(rest, nil)
@@ -167,7 +168,8 @@ func (s *stream) Answered(calls []router.Call) {
 		call := &calls[i]
 		own, queued := call.Took, s.result.Times[len(s.result.Times)-len(call.Queue):]
 		for j := range call.Queue {
-			queued[j], own = call.Queue[j].Took, own-call.Queue[j].Took
+			queued[j] = call.Queue[j].Took
+			own = own - call.Queue[j].Took
 		}
 		s.result.Times = append(s.result.Times, max(0, own))
 		if call.Refused {
@@ -194,6 +196,7 @@ func (s *stream) completeResult(h *relay.Header) {
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()
 		groups.AskReplicas(g, h.WroteAt)
-		r.Local, r.Replicas = g.LocalCopies(h.WroteAt), g.ReplicasWith(h.WroteAt)
+		r.Local = g.LocalCopies(h.WroteAt)
+		r.Replicas = g.ReplicasWith(h.WroteAt)
 	}
 }

@@ -39,7 +39,8 @@ type stream struct {
 func newStream(h *Host, id uint64, conn *relay.Conn) *stream {
 	s := &stream{host: h, node: h.cfg.Node, conn: conn, release: func() bool { return false }}
 	out, outbox := output.New(2, nil), push.NewOutbox(s)
-	out.OverLimit, outbox.Fatal = s.overLimit, s.node.Fatal
+	out.OverLimit = s.overLimit
+	outbox.Fatal = s.node.Fatal
 	s.client = h.cfg.Router.NewClient(id, "", s, out, outbox)
 	s.request = s.client.NewRequest(s)
 	return s

@@ -70,7 +70,8 @@ func (o *Buffer) Flushed(command string, index uint64) {
 // Reset empties the buffer.
 func (o *Buffer) Reset() {
 	o.Writer.Reset()
-	o.forecast.elements, o.Flushes = 0, nil
+	o.forecast.elements = 0
+	o.Flushes = nil
 	o.Mark = 0
 	o.Errors = 0
 	o.Refusals = o.Refusals[:0]

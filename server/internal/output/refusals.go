@@ -59,7 +59,8 @@ func (o *Buffer) Encode() {
 		encoded = append(bigbuf.Move(encoded, o.Buf[done:at]), encodedRefusal...)
 		done = at
 	}
-	o.Buf, o.Refusals = bigbuf.Move(encoded, o.Buf[done:]), o.Refusals[:0]
+	o.Buf = bigbuf.Move(encoded, o.Buf[done:])
+	o.Refusals = o.Refusals[:0]
 }
 
 // Decode appends the replies and refusals that another node has encoded. It does not observe the output limit.

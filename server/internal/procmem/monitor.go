@@ -205,7 +205,8 @@ func (m *Monitor) measure() (room int64) {
 	now := measurement{heap: m.gc.read(), at: time.Now(), counted: m.c.Counted(), countedThen: m.last.countedThen}
 	if now.cycles != m.last.cycles {
 		// The collection was between the two measurements. The smaller figure gives the larger estimate.
-		now.countedThen, m.schedule.collected = min(m.last.counted, now.counted), now.at
+		now.countedThen = min(m.last.counted, now.counted)
+		m.schedule.collected = now.at
 	}
 	live := max(0, min(now.objects, now.live+now.counted-now.countedThen))
 	now.needed = now.held - now.free - now.objects + live

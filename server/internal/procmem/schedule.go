@@ -38,5 +38,6 @@ func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
 // released records a release, and the surplus that it has left.
 func (s *schedule) released(began, ended time.Time, surplus int64) {
 	s.notBefore = ended.Add(max(time.Second, restFactor*ended.Sub(began)))
-	s.pause, s.left = min(2*s.pause, longestPause), surplus
+	s.pause = min(2*s.pause, longestPause)
+	s.left = surplus
 }

@@ -161,7 +161,8 @@ func (c *Conn) writeWaits() {
 // Close implements net.Conn. It discards what has not been read, and waits until the goroutine has ended.
 func (c *Conn) Close() error {
 	c.mu.Lock()
-	c.buffered, c.err = bytes.Buffer{}, net.ErrClosed
+	c.buffered = bytes.Buffer{}
+	c.err = net.ErrClosed
 	c.changed.Broadcast()
 	c.mu.Unlock()
 	err := c.Conn.Close()

@@ -30,7 +30,8 @@ func (f *Feed) exportShard(ctx context.Context, root *fsm.Export, use func(write
 	}
 	var frozen []*fsm.Export
 	if len(led) > 0 && led[0].Number == core.RootGroup {
-		frozen, led = append(frozen, root), led[1:]
+		frozen = append(frozen, root)
+		led = led[1:]
 	}
 	return f.freeze(ctx, led, frozen, func(all []*fsm.Export) error {
 		return use(func(w io.Writer) error { return root.WriteShard(w, all) })

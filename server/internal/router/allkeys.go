@@ -109,7 +109,8 @@ func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
 		overlap = overlap || !f.slots.Intersect(g.covered).IsEmpty()
 		f.slots = f.slots.Minus(g.covered)
 		if !f.slots.IsEmpty() {
-			g.found, g.covered = append(g.found, f), g.covered.Union(f.slots)
+			g.found = append(g.found, f)
+			g.covered = g.covered.Union(f.slots)
 		}
 	}
 	return scope.Minus(g.covered).IsEmpty() && (divisible || !overlap), ""

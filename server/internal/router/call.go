@@ -252,6 +252,8 @@ func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 // reset makes a call wait for a place in a round, unless it has its result.
 func (c *Call) reset() {
 	if c.state != answered {
-		c.state, c.Failure, c.batch = waiting, "", nil
+		c.state = waiting
+		c.Failure = ""
+		c.batch = nil
 	}
 }

@@ -92,7 +92,8 @@ type Client struct {
 // NewClient returns the Client of a new connection. Its owner calls Close at the end.
 func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
 	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
-	c.Delays.client, c.gone = c, func(overdue bool) bool { return isGone(c, overdue) }
+	c.Delays.client = c
+	c.gone = func(overdue bool) bool { return isGone(c, overdue) }
 	c.Deadline.OnExpiry(c.Wake)
 	return c
 }

@@ -89,7 +89,8 @@ func (t *copyTarget) begin() {
 	if r.ctx == nil {
 		r.ctx = c.Delays.beginProposal(c.node.Settings.RequestTimeout() + core.TimeFor(r.size))
 	}
-	t.started, t.changed = c.node.Stats.Latencies.Start(), t.copy.NextLeaderChange()
+	t.started = c.node.Stats.Latencies.Start()
+	t.changed = t.copy.NextLeaderChange()
 }
 
 func (t *copyTarget) runTask(call *Call, task Task) {

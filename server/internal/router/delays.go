@@ -38,7 +38,8 @@ func (d *Delays) Add(since time.Time) {
 	if since.Before(d.until) {
 		since = d.until
 	}
-	d.Ever, d.until = true, time.Now()
+	d.Ever = true
+	d.until = time.Now()
 	d.Total += d.until.Sub(since)
 }
 

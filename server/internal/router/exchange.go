@@ -51,7 +51,8 @@ type exchange struct {
 func openExchange(c *Client, group int) *exchange {
 	x := &exchange{client: c, group: group, began: time.Now()}
 	if c.node.Cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
-		x.ended, x.err = true, core.ErrNotReady
+		x.ended = true
+		x.err = core.ErrNotReady
 		return x
 	}
 	if g := c.node.ClusterMap().Group(group); g != nil {
@@ -60,7 +61,8 @@ func openExchange(c *Client, group int) *exchange {
 		x.stream, _ = c.relays.streamsOf(c).Acquire(c.node.Ctx, c.router.relayRoute(g))
 	}
 	if x.stream == nil {
-		x.ended, x.err = true, relay.ErrNotRun
+		x.ended = true
+		x.err = relay.ErrNotRun
 	}
 	if x.ended || time.Since(x.began) > relayCheck { // a member does not answer
 		c.Delays.Add(x.began)
@@ -95,7 +97,8 @@ func (x *exchange) keepWatching() { x.client.relays.streams.Watch(x.group, x.str
 // send sends the request, unless it has failed.
 func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	if !x.readsOnly && x.client.Delays.DropsWrite() {
-		x.ended, x.err = true, errWriteDropped
+		x.ended = true
+		x.err = errWriteDropped
 	}
 	x.wroteAt = h.WroteAt
 	if !x.ended {
@@ -116,7 +119,9 @@ func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 		return nil, false
 	}
 	reply = x.replies[0]
-	x.replies[0], x.replies, x.buffered = nil, x.replies[1:], x.buffered-len(reply)
+	x.replies[0] = nil
+	x.replies = x.replies[1:]
+	x.buffered -= len(reply)
 	// Members below fsm.LevelPipelines report some refusals as errors.
 	if text := output.ErrorText(reply); output.IsEncodedRefusal(reply) || x.readsOnly && text == errs.SlotMoving ||
 		x.result.Dropped && (text == errs.NoLeader || text == errs.ReadWait) {
@@ -143,7 +148,8 @@ func (x *exchange) add(p relay.Part) {
 			x.stream.Proceed()
 		}
 	case relay.Done:
-		x.ended, x.result = true, p.Result
+		x.ended = true
+		x.result = p.Result
 		if p.Result.Delayed {
 			c.Delays.Add(x.began)
 		}
@@ -152,7 +158,8 @@ func (x *exchange) add(p relay.Part) {
 		}
 		c.router.groups.NoteRelayed(x.group, max(p.Result.WroteAt, p.Result.Applied))
 	case relay.Failed:
-		x.ended, x.err = true, p.Err
+		x.ended = true
+		x.err = p.Err
 		c.Delays.Add(x.began)
 		if errors.Is(p.Err, relay.ErrOverflow) {
 			c.Out.Overflowed = true
@@ -176,7 +183,8 @@ func (x *exchange) addReply(p relay.Part) {
 		x.partial = append(bigbuf.Grow(x.partial, max(len(p.Data), output.MissingBytes(x.partial))), p.Data...)
 	}
 	if p.Last {
-		x.replies, x.partial = append(x.replies, x.partial), nil
+		x.replies = append(x.replies, x.partial)
+		x.partial = nil
 	}
 }
 

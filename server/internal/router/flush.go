@@ -84,7 +84,8 @@ func (g *gathering) flushGroups(c *Client, call *Call) string {
 	parts := r.do()
 	for i := range parts {
 		if text := output.ErrorText(parts[i].Reply); fsm.IsIndexBusy(text) {
-			parts[i].Refused, parts[i].Failure = true, errs.Failure(text)
+			parts[i].Refused = true
+			parts[i].Failure = errs.Failure(text)
 		}
 	}
 	if text := errorOfParts(parts, g.applied); text != "" {
@@ -97,9 +98,11 @@ func (g *gathering) flushGroups(c *Client, call *Call) string {
 		}
 		text, _ := output.BulkIn(part.Reply)
 		flushed, _ := slots.Parse(string(text))
-		g.left, g.applied = g.left.Minus(flushed), true
+		g.left = g.left.Minus(flushed)
+		g.applied = true
 		if part.group == core.RootGroup {
-			g.others, g.reachedRoot = false, true
+			g.others = false
+			g.reachedRoot = true
 		}
 	}
 	return ""

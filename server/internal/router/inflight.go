@@ -92,7 +92,8 @@ func (t *copyTarget) awaitQuery() {
 			return
 		}
 	}
-	t.query, t.readFailure = nil, errs.Failure(errs.ReadError(q.Err))
+	t.query = nil
+	t.readFailure = errs.Failure(errs.ReadError(q.Err))
 	c.Delays.addRequest(t.changed, errs.OutcomeOf(q.Err))
 	c.node.Stats.Latencies.Since(stats.EventReadIndex, t.started)
 }

@@ -173,7 +173,8 @@ func (c *Client) Copies() (local, replicas int64) {
 	for _, w := range c.written {
 		if w.index != 0 {
 			here, there := c.copiesOf(w)
-			local, replicas = min(local, here), min(replicas, there)
+			local = min(local, here)
+			replicas = min(replicas, there)
 		}
 	}
 	if local == math.MaxInt64 {

@@ -95,8 +95,8 @@ func (c *Call) SetToken(t fsm.Token) {
 		c.kind, c.task = writeKind, nil
 	}
 	c.token = &token{Token: t}
-	c.traits = c.traits | logged
-	c.size = c.size + tokenBytes
+	c.traits |= logged
+	c.size += tokenBytes
 }
 
 // withToken returns the item of a call, given the one that it has without a token.

@@ -69,7 +69,8 @@ func (o *ordering) postpones(call *Call) bool {
 		waits = waits || o.followsLeaderless(call)
 		o.rootScript = o.rootScript || call.group == core.RootGroup && call.hasWritingScript()
 		if !call.is(command.PubSub) {
-			o.write, o.several = call, followsOthers
+			o.write = call
+			o.several = followsOthers
 		}
 	}
 	return waits

@@ -29,7 +29,8 @@ func (t *copyTarget) receive() {
 		t.takeReplies()
 		t.afterEntry()
 	case t.outcome == forward.Uncertain:
-		t.proposal, t.items = nil, nil
+		t.proposal = nil
+		t.items = nil
 		if t.batch.request.rules.idempotent || seeded.Bug == seeded.RepeatUncertain {
 			refuseAll(t.sent, errs.NoLeader)
 		} else {

@@ -118,9 +118,12 @@ func divide(call *Call) (args [][][]byte, partOf []int, text string) {
 		slot := command.Slot(key[0])
 		i, found := bySlot[slot]
 		if !found {
-			i, bySlot[slot], args = len(args), len(args), append(args, call.Args[:1:1])
+			i = len(args)
+			bySlot[slot] = i
+			args = append(args, call.Args[:1:1])
 		}
-		args[i], partOf = append(args[i], key...), append(partOf, i)
+		args[i] = append(args[i], key...)
+		partOf = append(partOf, i)
 	}
 	for i := 0; d.Part != nil && i < len(args); i++ {
 		args[i] = d.Part(args[i])
@@ -149,7 +152,8 @@ func errorOfParts(parts []Call, applied bool) (text string) {
 		case problem == "":
 			applied = true
 		case text == "" || parts[i].Failure.IsUncertain():
-			text, uncertain = problem, parts[i].Failure.IsUncertain()
+			text = problem
+			uncertain = parts[i].Failure.IsUncertain()
 		}
 	}
 	if text != "" && applied && parts[0].has(writes) && !uncertain {

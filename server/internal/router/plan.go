@@ -53,7 +53,8 @@ func (r *Request) plan() {
 		}
 		r.by = m
 	}
-	r.batches, r.abandoned = r.batches[:0], c.Delays.Abandoned()
+	r.batches = r.batches[:0]
+	r.abandoned = c.Delays.Abandoned()
 	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
 	order := ordering{request: r, spread: spread}
 	planned := 0
@@ -143,7 +144,8 @@ func (r *Request) assign(call *Call) bool {
 	if r.writes > 0 && !call.has(writes) && b.local.copy != nil && !(call.mayTravel() && b.local.readsTravel()) {
 		b.closed = true
 	}
-	call.batch, b.calls = b, append(b.calls, call)
+	call.batch = b
+	b.calls = append(b.calls, call)
 	return true
 }
 

@@ -234,7 +234,8 @@ func (t *copyTarget) encode(call *Call, following int) []byte {
 		t.items = call.token.AppendItem(t.items, following, t.client.Out.RESP3(), t.inner)
 	case call.item == nil:
 		h := t.client.itemHeader(call)
-		h.Travels, h.Following = call.kind == readKind, following
+		h.Travels = call.kind == readKind
+		h.Following = following
 		t.items = h.Append(t.items, call.Args)
 	case following > 0:
 		t.items = logitem.AppendFollowed(t.items, call.item, following)

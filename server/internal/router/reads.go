@@ -65,7 +65,9 @@ func (t *copyTarget) read(first *Call) {
 
 // awaitReads waits until reads may run in the copy. It returns a failure if that takes too long.
 func (t *copyTarget) awaitReads() errs.Failure {
-	c, g, leads := t.client, t.copy, t.copy.Leads()
+	c := t.client
+	g := t.copy
+	leads := t.copy.Leads()
 	if c.Tracks != nil && leads && g.OverMemory() { // the client is to get the invalidations of evicted keys first
 		g.Eviction.WaitEvicted(c.Begin())
 		c.Deadline.End()
@@ -101,9 +103,11 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 	}
 	started := time.Now()
 	n := g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
-	buffers.calls, buffers.times = reads, buffers.times[:0].AppendReads(reads[:n], time.Since(started))
+	buffers.calls = reads
+	buffers.times = buffers.times[:0].AppendReads(reads[:n], time.Since(started))
 	for i := range n {
-		calls[i].state, calls[i].Took = answered, buffers.times[i]
+		calls[i].state = answered
+		calls[i].Took = buffers.times[i]
 		if reads[i].Unfinished {
 			c.proposeUnfinished(g, unfinishedItem(c, calls[i].DB, calls[i].Args))
 		}

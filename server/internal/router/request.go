@@ -57,7 +57,8 @@ func (c *Client) NewRequest(receiver Receiver) *Request {
 
 // Add adds a call. Its arguments must stay as they are until the request has run.
 func (r *Request) Add(call Call) {
-	r.calls, r.size = append(r.calls, call), r.size+call.size
+	r.calls = append(r.calls, call)
+	r.size += call.size
 	if call.has(writes) {
 		r.writes++
 	}
@@ -124,7 +125,8 @@ func (r *Request) run(mayReturn bool) (done bool) {
 	for r.next < len(r.calls) {
 		if !r.inFlight {
 			r.plan()
-			if mustSend := r.advance(); mustSend {
+			mustSend := r.advance()
+			if mustSend {
 				r.send()
 			}
 			if mayReturn && r.inFlight && r.maySuspend() {
@@ -264,4 +266,8 @@ func (r *Request) Clear() {
 }
 
 // Shrink frees the buffers of an empty request.
-func (r *Request) Shrink() { r.calls, r.batches, r.reading = nil, nil, readBuffers{} }
+func (r *Request) Shrink() {
+	r.calls = nil
+	r.batches = nil
+	r.reading = readBuffers{}
+}

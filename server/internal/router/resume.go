@@ -29,7 +29,8 @@ func (u *upload) share(item logitem.Draft) {
 	for piece := range item.Parts(proposalBytes) {
 		sum = crc32.Update(sum, crc32.IEEETable, piece)
 	}
-	u.shared, u.id = true, fmt.Sprintf("once-%x-%d-%x", u.call.token.Token[:], item.Len(), sum)
+	u.shared = true
+	u.id = fmt.Sprintf("once-%x-%d-%x", u.call.token.Token[:], item.Len(), sum)
 }
 
 // isObsolete reports whether another attempt has used the token.

@@ -51,7 +51,9 @@ func (r *Request) pauseIfRefused(call *Call) {
 // awaitChange waits for a new leader or a new map, or for a moment. It returns false if the call has been refused for request-timeout,
 // or the connection is closed.
 func (r *Request) awaitChange(call *Call) bool {
-	c, t, now := r.client, &r.retries, time.Now()
+	c := r.client
+	t := &r.retries
+	now := time.Now()
 	if slices.Contains(t.expired, call.group) {
 		return false
 	}
@@ -99,7 +101,9 @@ func (r *Request) giveUp(group int) {
 func (r *Request) refuseRest() {
 	for i := r.next; i < len(r.calls); i++ {
 		if call := &r.calls[i]; call.state != answered {
-			call.state, call.Refused, call.Failure = answered, true, cmp.Or(call.Failure, errs.SlotMoving)
+			call.state = answered
+			call.Refused = true
+			call.Failure = cmp.Or(call.Failure, errs.SlotMoving)
 		}
 	}
 }

@@ -51,7 +51,9 @@ func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	if r.Rules == nil || u == nil || u != r.Rules && !u.SameRights(r.Rules) {
 		return false
 	}
-	r.Access, r.Rules, r.upTo = now, u, index
+	r.Access = now
+	r.Rules = u
+	r.upTo = index
 	return true
 }
 

@@ -47,7 +47,8 @@ func (t *scriptTracker) invalidate(key []byte) {
 	var keys [][]byte // nil stands for all
 	t.invalidated += len(key)
 	if t.invalidated <= mostInvalidatedBytes {
-		t.covered[string(key)], keys = true, [][]byte{key}
+		t.covered[string(key)] = true
+		keys = [][]byte{key}
 	}
 	t.client.node.Tracking.InvalidateKeys(t.client.Tracks, keys)
 }

@@ -20,7 +20,7 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 	call := Call{Info: e, Args: args, Queue: queue, kind: transactionKind, slot: unknownSlot, size: logitem.Size(args)}
 	for i := range queue {
 		q := &queue[i]
-		call.size = call.size + logitem.Size(q.Args)
+		call.size += logitem.Size(q.Args)
 		call.Remember = call.Remember || q.Remember
 		if q.Info.Writes() {
 			call.traits = writes | logged
@@ -114,7 +114,8 @@ func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 			q = scriptCache{c, g}.prepare(q, true)
 		}
 		h := c.itemHeader(q)
-		h.Author, tracked = nil, tracked || h.Tracked
+		h.Author = nil
+		tracked = tracked || h.Tracked
 		items[i] = logitem.Draft{Header: h, Args: q.Args}
 		if q.Route == commands.AsScript {
 			items[i] = fsm.DraftScript(c.Rights.User, items[i])

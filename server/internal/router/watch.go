@@ -60,7 +60,8 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	if w.active { // more keys join the earlier ones
 		result := c.atWatcher(call)
 		w.named.Add(int64(len(args) - 1))
-		w.slot, w.missed = slot, w.missed || result.Refused
+		w.slot = slot
+		w.missed = w.missed || result.Refused
 		return output.ErrorText(result.Reply)
 	}
 	result := c.do(rules{}, call)
@@ -83,7 +84,8 @@ func (c *Client) atWatcher(call Call) *Call {
 	switch g := w.copy.Load(); {
 	case w.missed || owner != w.group:
 	case g == nil:
-		call.slot, call.group = command.NoSlot, w.group
+		call.slot = command.NoSlot
+		call.group = w.group
 		return c.do(rules{atWatcher: true, once: true, whole: true}, call)
 	case g.Enter() != nil:
 		defer g.Exit()
@@ -132,7 +134,8 @@ func (c *Client) Unwatch() {
 	if !w.active {
 		return
 	}
-	w.active, w.missed = false, false
+	w.active = false
+	w.missed = false
 	w.named.Store(0)
 	if g := w.copy.Swap(nil); g != nil {
 		g.Machine.Unwatch(&w.keys)

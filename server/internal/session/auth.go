@@ -47,7 +47,11 @@ func (a *authentication) setUser(u *acl.User, authenticated bool) {
 	a.password = nil
 	a.forMeet = credentials.Login{}
 	a.client.Rights = router.Rights{User: u.Name(), Generation: u.Generation()}
-	a.status.show(func(p *profile) { p.user, p.userGeneration, p.configuredUser = u.Name(), u.Generation(), false })
+	a.status.show(func(p *profile) {
+		p.user = u.Name()
+		p.userGeneration = u.Generation()
+		p.configuredUser = false
+	})
 	a.conn.RESP.SetAuthenticated(authenticated)
 }
 
@@ -70,7 +74,8 @@ func (a *authentication) login(user, password []byte) bool {
 		a.forMeet = credentials.Login{User: u.Name(), Password: string(password)}
 	}
 	if early {
-		a.provisional, a.password = true, slices.Clone(password)
+		a.provisional = true
+		a.password = slices.Clone(password)
 		a.status.show(func(p *profile) {
 			p.configuredUser = u == a.node.Start.ConfiguredAccess.Users.Named(a.client.Rights.User)
 		})

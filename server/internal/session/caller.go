@@ -82,7 +82,8 @@ func (c Caller) CloseSilently() { c.s.replyMode.silent, c.s.life.closing = true,
 // HandOver ends the session after the command, and makes the Host keep connections for the next server. That one sends the reply.
 func (c Caller) HandOver() {
 	c.s.host.keeper.wanted.Store(true)
-	c.s.life.meets, c.s.life.closing = true, true
+	c.s.life.meets = true
+	c.s.life.closing = true
 }
 
 // HandOff lets another worker serve the other clients. A Handler calls it before long work that does not use the Client's Deadline.

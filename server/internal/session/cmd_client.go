@@ -75,7 +75,8 @@ func filterUsage(types string) []string {
 		"IP ip", "NAME name", "FLAGS flags", "LIB-NAME libname", "LIB-VER libver", "DB db:integer", "CAPA capa"}
 	var plain, negated []string
 	for _, o := range options {
-		plain, negated = append(plain, "["+o+"]"), append(negated, "[NOT-"+o+"]")
+		plain = append(plain, "["+o+"]")
+		negated = append(negated, "[NOT-"+o+"]")
 	}
 	return slices.Concat(plain, []string{"[SKIPME <YES | NO>]", "[MAXAGE maxage:integer]", "[IDLE idle:integer]"}, negated)
 }

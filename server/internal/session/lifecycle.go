@@ -107,7 +107,8 @@ func (s *session) end() {
 func (s *session) panicked(err error) {
 	defer panics.Catch(s.node.Fatal, nil)
 	s.node.Fatal(err)
-	s.life.closing, s.turnLock.stage = true, idle
+	s.life.closing = true
+	s.turnLock.stage = idle
 	s.end()
 }
 

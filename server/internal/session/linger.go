@@ -66,5 +66,6 @@ func (l *linger) end() {
 	if l.waiting {
 		l.timer.Stop()
 	}
-	l.expected, l.waiting = 0, false
+	l.expected = 0
+	l.waiting = false
 }

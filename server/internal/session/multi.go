@@ -117,7 +117,8 @@ func (t *transaction) cloneArgs(args [][]byte) [][]byte {
 	clone := make([][]byte, len(args))
 	for i, a := range args {
 		b := bigcopy.Append(t.room, a)
-		clone[i], t.room = slices.Clip(b), b[len(b):]
+		clone[i] = slices.Clip(b)
+		t.room = b[len(b):]
 	}
 	return clone
 }

@@ -38,7 +38,8 @@ func (p *pause) begin(kind pauseKind, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if old := pauseKind(p.kind.Load()); old == pauseNone {
-		p.until, p.ended = until, make(chan struct{})
+		p.until = until
+		p.ended = make(chan struct{})
 		p.kind.Store(int32(kind))
 	} else {
 		p.kind.Store(int32(max(old, kind)))

@@ -144,7 +144,8 @@ func (s *session) refuse(e *commands.Info, text string) {
 			text = errs.ExecRefused(text)
 		}
 	case s.multi.open:
-		s.multi.broken, s.multi.queue = true, nil
+		s.multi.broken = true
+		s.multi.queue = nil
 	}
 	s.out.SetMark()
 	hangUpIfUnavailable(s, e, failure)
@@ -236,7 +237,8 @@ func (m *replyMode) answers() bool {
 func (m *replyMode) set(mode string) (replies, ok bool) {
 	switch strings.ToLower(mode) {
 	case "on":
-		m.silent, m.forceReply = false, true
+		m.silent = false
+		m.forceReply = true
 		return true, true
 	case "off":
 		m.silent = true

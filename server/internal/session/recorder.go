@@ -68,8 +68,8 @@ func (r *recorder) countCalls(calls []router.Call) {
 		case call.Rejected():
 			call.Stats.Rejected.Add(1)
 		default:
-			count = count + 1
-			sum = sum + call.Took
+			count++
+			sum += call.Took
 			needsReplies = needsReplies || call.Queue != nil
 			figures.AddDuration(call.Info, call.Took)
 			if call.Took >= threshold {
@@ -82,7 +82,8 @@ func (r *recorder) countCalls(calls []router.Call) {
 		if i+1 == len(calls) || calls[i+1].Info != call.Info {
 			call.Stats.Calls.Add(uint64(count))
 			call.Stats.Nanos.Add(uint64(sum))
-			r.executed, count, sum = r.executed+count, 0, 0
+			r.executed += count
+			count, sum = 0, 0
 		}
 	}
 	if needsReplies && !r.out.Overflowed {

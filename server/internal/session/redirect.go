@@ -89,7 +89,11 @@ type destinations struct {
 }
 
 // forget begins a new batch.
-func (d *destinations) forget() { d.by, d.checked, d.decided = nil, false, d.decided[:0] }
+func (d *destinations) forget() {
+	d.by = nil
+	d.checked = false
+	d.decided = d.decided[:0]
+}
 
 // After maxRedirections batches with a redirection to the same node within redirectionPeriod, the commands of a connection are executed
 // instead, until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
@@ -101,7 +105,9 @@ const (
 // redirectsTooOften counts a batch that is to be redirected to a node, and reports whether there were too many.
 func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
 	if node != d.node || now.Sub(d.since) > redirectionPeriod {
-		d.node, d.count, d.since = node, 0, now
+		d.node = node
+		d.count = 0
+		d.since = now
 	}
 	d.count++
 	return d.count > maxRedirections
@@ -183,7 +189,8 @@ func (r *redirector) findDestination(number int) destination {
 func (r *redirector) slotsHaveLeft(number int) bool {
 	all, c := &r.destinations, r.node.Cluster()
 	if !all.checked && c.Status(core.RootGroup).LeaderID != "" {
-		all.checked, r.client.Delays.Ever = true, true
+		all.checked = true
+		r.client.Delays.Ever = true
 		// if that fails, the map is the best that the node has
 		_ = c.WaitLinearizable(r.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false)
 		r.client.Deadline.End()

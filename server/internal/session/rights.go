@@ -53,7 +53,8 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 // authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
 // refused if the user may not, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
-	q.verdict, q.refused = acl.Decision{}, ""
+	q.verdict = acl.Decision{}
+	q.refused = ""
 	if s.host.rules[q.Index].clusterRefusal != nil && s.client.Options.Clustered {
 		q.refused = s.host.rules[q.Index].clusterRefusal(s.node.Machine, q.args)
 	}

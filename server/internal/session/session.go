@@ -59,7 +59,8 @@ func newSession(h *Host, id uint64, conn *clientconn.Conn) *session {
 	s.client = h.router.NewClient(id, conn.Remote, routed{s}, s.out, s.outbox)
 	s.batch.request = s.client.NewRequest(routed{s})
 	subscriber := pubsub.NewSubscriber(receiver{s})
-	s.client.Options.Clustered, subscriber.Clustered = clustered, clustered
+	s.client.Options.Clustered = clustered
+	subscriber.Clustered = clustered
 
 	s.status = status{created: time.Now(), options: &s.client.Options}
 	s.finder = finder{node: node, listedOnly: !clustered}
@@ -91,7 +92,8 @@ func (s *session) reset() {
 	s.db = 0
 	s.client.Options = router.Options{Clustered: s.client.Options.Clustered, Redirects: library.redirects}
 	s.waiter.noteLeadership()
-	s.replyMode.silent, s.replyMode.skip = false, 0
+	s.replyMode.silent = false
+	s.replyMode.skip = 0
 	s.setProtocol(2)
 	s.status.shown.Store(&profile{resp: 2, libName: library.libName, libVersion: library.libVersion, redirects: library.redirects})
 	s.auth.forgetUser()

@@ -32,7 +32,8 @@ func (sub *subscriptions) awaitPublished() {
 	if sub.published && sub.publishedAfter == wroteAt {
 		return
 	}
-	sub.published, sub.publishedAfter = true, wroteAt
+	sub.published = true
+	sub.publishedAfter = wroteAt
 	ctx := sub.client.Deadline.Begin(min(publishedTimeout, sub.node.Settings.RequestTimeout()))
 	defer sub.client.Deadline.End()
 	for sub.node.Cluster().WaitLinearizable(ctx, core.RootGroup, false) != nil {

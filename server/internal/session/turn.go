@@ -52,7 +52,8 @@ func (d *driver) turn(w *eventloop.Worker) {
 	s.turnLock.stage = idle
 	switch at {
 	case idle:
-		d.received, d.more = false, false
+		d.received = false
+		d.more = false
 	case lingering:
 		d.more = w.HasInput()
 	case inFlight:
@@ -240,7 +241,8 @@ func (d *driver) carryOver() {
 		d.refusedUntil = d.endOfInput()
 	}
 	next, _ := s.conn.RESP.Offsets()
-	delays.Total, delays.Overdue = 0, next < d.overdueUntil
+	delays.Total = 0
+	delays.Overdue = next < d.overdueUntil
 	if next >= d.refusedUntil {
 		d.refusedUntil = 0
 		s.client.EndPipeline()

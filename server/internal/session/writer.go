@@ -47,7 +47,9 @@ func (w *replyWriter) writeReplies() error {
 func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	stop, w.stop, w.writing = w.stop, nil, writing
+	stop = w.stop
+	w.stop = nil
+	w.writing = writing
 	return stop
 }
 
@@ -100,7 +102,8 @@ func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 		case <-arrivals:
 		case <-check.C:
 			now := w.conn.Waiting.Load()
-			waiting, stalled = now, now == waiting
+			stalled = now == waiting
+			waiting = now
 		case <-stop:
 			return
 		}

@@ -84,7 +84,8 @@ type List struct {
 func (l *List) Add(j Job) string {
 	var id [20]byte
 	_, _ = rand.Read(id[:]) // never fails
-	j.ID, j.created = hex.EncodeToString(id[:]), time.Now()
+	j.ID = hex.EncodeToString(id[:])
+	j.created = time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.jobs) == maxJobs {

@@ -32,7 +32,8 @@ func (k *keyCounter) start(node *core.Node, set *groups.Set) <-chan struct{} {
 			k.mu.Lock()
 			defer k.mu.Unlock()
 			close(k.counting)
-			k.counts, k.counting = counts, nil
+			k.counts = counts
+			k.counting = nil
 		})
 	}
 	return k.counting

@@ -52,7 +52,8 @@ func numbered(kind string, records ...record) (lines []Line) {
 
 // startingLines returns the lines of a node that knows no cluster yet.
 func startingLines(own report) []Line {
-	own.Node["self"], own.Node["up"] = flag(true), flag(true)
+	own.Node["self"] = flag(true)
+	own.Node["up"] = flag(true)
 	return numbered("node", own.Node)
 }
 

@@ -75,16 +75,20 @@ func (d *download) Close() error {
 func (s *Survey) describeBackups(r record, counts map[int]keyCount) {
 	var saved, toSave, downloads, sent, size int64
 	for _, count := range counts {
-		saved, toSave = saved+count.saved, toSave+count.toSave
+		saved += count.saved
+		toSave += count.toSave
 	}
-	r["current_save_keys_processed"], r["current_save_keys_total"] = decimal(saved), decimal(toSave)
+	r["current_save_keys_processed"] = decimal(saved)
+	r["current_save_keys_total"] = decimal(toSave)
 	for key := range s.downloads.Range {
 		d := key.(*download)
-		downloads = downloads + 1
-		sent = sent + d.sent.Load()
-		size = size + d.size.Load()
+		downloads++
+		sent += d.sent.Load()
+		size += d.size.Load()
 	}
 	if downloads > 0 {
-		r["downloads"], r["download_sent_bytes"], r["download_total_bytes"] = decimal(downloads), decimal(sent), decimal(size)
+		r["downloads"] = decimal(downloads)
+		r["download_sent_bytes"] = decimal(sent)
+		r["download_total_bytes"] = decimal(size)
 	}
 }

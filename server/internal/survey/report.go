@@ -34,7 +34,8 @@ func (s *Survey) report(ctx context.Context) report {
 	r.Node["moving"] = flag(s.isMoving(core.RootGroup)) // before CheckReady, so that own_addr is not older than the confirmation
 	began := time.Now()
 	if err := s.Health.CheckReady(ctx); err != nil {
-		r.Node["ready"], r.Node["not_ready"] = flag(false), err.Error()
+		r.Node["ready"] = flag(false)
+		r.Node["not_ready"] = err.Error()
 	} else {
 		r.Node["read_usec"] = decimal(max(1, time.Since(began).Microseconds()))
 	}
@@ -47,8 +48,10 @@ func (s *Survey) report(ctx context.Context) report {
 	s.describeBackups(r.Node, counts)
 	s.describeCertificates(r.Node)
 	if c := s.Node.Cluster(); c != nil {
-		r.Node["removed"], r.Node["busy"] = flag(c.Removed(core.RootGroup)), flag(s.Node.Overdue() != nil)
-		r.Node["demoted"], r.Node["rejoins"] = flag(c.Status(core.RootGroup).Demoted), flag(s.Node.Config.Int("bootstrap-expect") > 0)
+		r.Node["removed"] = flag(c.Removed(core.RootGroup))
+		r.Node["busy"] = flag(s.Node.Overdue() != nil)
+		r.Node["demoted"] = flag(c.Status(core.RootGroup).Demoted)
+		r.Node["rejoins"] = flag(s.Node.Config.Int("bootstrap-expect") > 0)
 		r.Node["console"] = s.consoleURL()
 		r.Node["own_addr"] = s.Node.ClientAddr(s.Node.ID)
 		s.addCopies(&r, counts)
@@ -70,7 +73,8 @@ func (s *Survey) describeCertificates(r record) {
 	}
 	first := expiries[0]
 	r["certificate"] = string(first.Stage(time.Now()))
-	r["certificate_parameter"], r["certificate_expiry"] = first.Parameter, first.Date()
+	r["certificate_parameter"] = first.Parameter
+	r["certificate_expiry"] = first.Date()
 	r["certificate_error"] = s.Node.Settings.TLS.Defect(time.Now())
 	r["certificate_reload_error"] = s.Node.Settings.TLS.ReloadError()
 }

@@ -32,7 +32,8 @@ func (r *rounds) join(collect func() []Line) []Line {
 
 	time.Sleep(time.Until(due))
 	r.mu.Lock()
-	r.next, r.began = nil, time.Now()
+	r.next = nil
+	r.began = time.Now()
 	r.mu.Unlock()
 	own.lines = collect()
 	return own.lines

@@ -47,15 +47,18 @@ func (e *Exchange) ask(ctx context.Context, c Cluster, p *peer) {
 		}
 		switch {
 		case err == nil:
-			failed, q = false, request{run: a.run, last: a.number, open: openTime}
+			failed = false
+			q = request{run: a.run, last: a.number, open: openTime}
 		case !failed: // perhaps only the connection has broken
-			failed, q.open = true, 0
+			failed = true
+			q.open = 0
 		default:
 			if p.heard.Swap(nil) != nil {
 				e.log.Debug("the subscribers of a node are not counted any more", "node", p.id, "reason", err)
 			}
 			p.told.down()
-			q, next = request{}, nil
+			q = request{}
+			next = nil
 			p.pause(ctx)
 		}
 	}

@@ -34,7 +34,8 @@ func (q *request) append(dst []byte) []byte {
 func (q *request) decode(b []byte) error {
 	r := wire.NewReader(b)
 	known := r.Byte() == version
-	q.run, q.last = r.Uvarint(), r.Uvarint()
+	q.run = r.Uvarint()
+	q.last = r.Uvarint()
 	q.open = time.Duration(min(r.Uvarint(), math.MaxInt32)) * time.Millisecond
 	if r.Failed() || !known {
 		return errMessage
@@ -87,9 +88,11 @@ func (a *answer) append(dst []byte) []byte {
 func (a *answer) decode(b []byte) error {
 	r := wire.NewReader(b)
 	known := r.Byte() == version
-	a.run, a.number = r.Uvarint(), r.Uvarint()
+	a.run = r.Uvarint()
+	a.number = r.Uvarint()
 	flags := r.Byte()
-	a.first, a.more = flags&flagFirst != 0, flags&flagMore != 0
+	a.first = flags&flagFirst != 0
+	a.more = flags&flagMore != 0
 	n := r.Uvarint()
 	if !known || n > uint64(r.Len()) {
 		return errMessage

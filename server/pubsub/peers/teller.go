@@ -64,7 +64,8 @@ func (t *teller) change(x topic) {
 
 // forget ends the open request, and makes the next one be answered with all topics. The mutex is locked.
 func (t *teller) forget() {
-	t.topics, t.last = nil, 0
+	t.topics = nil
+	t.last = 0
 	signal(t.news)
 }
 
@@ -143,7 +144,8 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 		close(t.replaced)
 	}
 	replaced = make(chan struct{})
-	t.replaced, t.silent = replaced, false
+	t.replaced = replaced
+	t.silent = false
 	if q.last != 0 && q.last == t.last {
 		t.known = t.told
 		t.advance()
@@ -152,7 +154,9 @@ func (t *teller) begin(q request, hub *pubsub.Hub) (replaced chan struct{}) {
 	t.topics = map[topic]struct{}{}
 	t.most = maxChanged
 	t.first = true
-	t.last, t.told, t.known = 0, 0, 0
+	t.last = 0
+	t.told = 0
+	t.known = 0
 	for kind := range pubsub.Kinds {
 		t.mu.Unlock() // the Hub may be locked only before this mutex; changes meanwhile are added to topics
 		names := hub.Names(kind)

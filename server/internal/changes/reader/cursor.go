@@ -90,14 +90,16 @@ func (c *Cursor) pass(kind changefeed.Kind, m changefeed.Move) bool {
 		}
 		return c.hasPassed(m)
 	case kind == changefeed.Added && m.Group > c.lastGroup:
-		c.groups, c.lastGroup = append(c.groups, &progress{number: m.Group}), m.Group
+		c.groups = append(c.groups, &progress{number: m.Group})
+		c.lastGroup = m.Group
 	case g == nil:
 	case kind == changefeed.Gave:
 		g.given = m.Attempt
 	case kind == changefeed.Opened:
 		g.stage = opened
 	case kind == changefeed.Dropped:
-		g.stage, g.owed = dropped, max(g.owed, m.Attempt)
+		g.stage = dropped
+		g.owed = max(g.owed, m.Attempt)
 	}
 	c.groups = slices.DeleteFunc(c.groups, (*progress).isFinished)
 	return true
@@ -177,7 +179,8 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 			g.history = changefeed.History(upTo(math.MaxUint32))
 		}
 		valid = valid && last < g.number && g.number <= c.lastGroup && !g.isFinished()
-		c.groups, last = append(c.groups, g), g.number
+		c.groups = append(c.groups, g)
+		last = g.number
 	}
 	isRead := func(number int) bool { return c.group(number) != nil && c.group(number).stage != added }
 	switch {

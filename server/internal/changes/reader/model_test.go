@@ -86,7 +86,7 @@ func (w *world) step() {
 		}
 	case what < 12:
 		if g != owner && owner.leaving == nil {
-			owner.given = owner.given + 1
+			owner.given++
 			owner.leaving = k
 			owner.target = number
 			owner.took = false

@@ -90,7 +90,9 @@ func (r *Reader) Read() (s Status, waits bool, err error) {
 	}
 	if err != nil && r.emitted == 0 && (r.read == 0 || isFinal(err)) {
 		return "", false, err
-	} else if s = c.Status(); s == Behind && current {
+	}
+	s = c.Status()
+	if s == Behind && current {
 		s = Current
 	}
 	return s, err == nil && !r.isFull() && !(current && c.copying), nil
@@ -124,7 +126,8 @@ func (r *Reader) readGroups() (current bool, failure error) {
 			if err == ErrUnknown {
 				err = nil
 			} else if err != nil {
-				failed[g], failure = true, cmp.Or(failure, err)
+				failed[g] = true
+				failure = cmp.Or(failure, err)
 			}
 			if isFinal(err) {
 				c.next = g.number
@@ -209,7 +212,8 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 			return false, ErrDiverged
 		}
 		if record.Back == 0 {
-			c.partial, unit = false, g.offset
+			c.partial = false
+			unit = g.offset
 		}
 		switch {
 		case limited && record.Back == 0 && r.isFull():
@@ -226,7 +230,8 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 			return false, nil
 		}
 		r.read += in.offset - g.offset
-		g.offset, g.history = in.offset, in.history
+		g.offset = in.offset
+		g.history = in.history
 	}
 	c.partial = false
 	return true, nil

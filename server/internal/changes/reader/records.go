@@ -32,7 +32,8 @@ func (s *records) begin(r *changefeed.Record) error {
 		return err
 	}
 	valid := r.Decode(f.Piece) // the first frame has the history, even if it ends within the key
-	s.history, s.joined = r.History.After(frame), nil
+	s.history = r.History.After(frame)
+	s.joined = nil
 	if s.more {
 		s.joined = append(s.joined, f.Piece...)
 	}
@@ -80,7 +81,8 @@ func (s *records) explain(err error, key []byte, extra int) error {
 	if err := s.skip(); err != nil {
 		return err
 	}
-	e.Bytes, e.Extra = int64(s.offset-s.start), int64(extra)
+	e.Bytes = int64(s.offset - s.start)
+	e.Extra = int64(extra)
 	return e
 }
 

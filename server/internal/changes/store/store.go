@@ -87,9 +87,11 @@ func (s *Store) Append(segment, offset uint64, frames []byte) {
 		s.flush()
 	}
 	if offset != s.tailEnd() || len(s.tail) > maxTail {
-		s.tailAt, s.tail = offset, nil
+		s.tailAt = offset
+		s.tail = nil
 	}
-	s.segment, s.tail = segment, append(s.tail, frames...)
+	s.segment = segment
+	s.tail = append(s.tail, frames...)
 }
 
 func (s *Store) tailEnd() uint64 { return s.tailAt + uint64(len(s.tail)) }
@@ -100,7 +102,8 @@ func (s *Store) flush() {
 	err := s.put(s.segment, s.tailAt, s.tail)
 	s.warn(err)
 	if err == nil {
-		s.tailAt, s.tail = s.tailEnd(), s.tail[:0]
+		s.tailAt = s.tailEnd()
+		s.tail = s.tail[:0]
 	}
 }
 
@@ -185,7 +188,8 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 		default:
 			if f == nil || f.start < segment || f.end-f.start >= fileBytes {
 				f = s.newFile(offset, offset)
-				s.files, f.checked = slices.Insert(s.files, i, f), true
+				s.files = slices.Insert(s.files, i, f)
+				f.checked = true
 			}
 			if err := f.append(frames[:n]); err != nil {
 				s.files = slices.DeleteFunc(s.files, s.removeIfEmpty)
@@ -193,7 +197,8 @@ func (s *Store) put(segment, offset uint64, frames []byte) error {
 			}
 		}
 		f.synced, s.modified = false, time.Now() // a process that was killed may have written them
-		offset, frames = offset+n, frames[n:]
+		offset += n
+		frames = frames[n:]
 	}
 	return nil
 }
@@ -289,7 +294,8 @@ func (s *Store) Wanted(start uint64) uint64 { return max(start, s.givenUp.Load()
 func (s *Store) Lacks(start, end uint64) (bytes int64) {
 	for start < end {
 		from, to, _ := s.gap(start)
-		bytes, start = bytes+int64(min(to, end)-min(from, end)), to
+		bytes += int64(min(to, end) - min(from, end))
+		start = to
 	}
 	return bytes
 }
@@ -341,7 +347,8 @@ func (s *Store) takeUnsynced() (paths []string) {
 	s.flush()
 	for _, f := range s.files {
 		if !f.synced {
-			paths, f.synced = append(paths, f.path), true
+			paths = append(paths, f.path)
+			f.synced = true
 		}
 	}
 	return paths
@@ -356,7 +363,8 @@ func (s *Store) Trim(offset uint64) {
 func (s *Store) trimFirst(offset uint64) (trimmed bool) {
 	s.mu.Lock()
 	if s.tailEnd() <= offset {
-		s.tailAt, s.tail = s.tailEnd(), nil
+		s.tailAt = s.tailEnd()
+		s.tail = nil
 	}
 	trimmed = len(s.files) > 0 && s.files[0].end <= offset
 	if trimmed {

@@ -59,7 +59,8 @@ func (n joinResolver) clusterAddresses(ctx context.Context) ([]string, error) {
 	var failures []error
 	for range n.targets {
 		r := <-results
-		all, failures = append(all, r.addrs...), append(failures, r.err)
+		all = append(all, r.addrs...)
+		failures = append(failures, r.err)
 	}
 	slices.Sort(all)
 	return slices.Compact(all), errors.Join(failures...)
