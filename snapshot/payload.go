@@ -79,7 +79,8 @@ func openPayload(b []byte, optionalSum bool) (r *Reader, ok bool) {
 	}
 	// Since it has templates, Redis sends payloads without a checksum to its replicas.
 	sum := binary.LittleEndian.Uint64(b[len(b)-8:])
-	omitted := sum == 0 && (optionalSum || version >= versionTemplates && version < VersionValkey)
+	hasTemplates := version >= versionTemplates && version < VersionValkey
+	omitted := sum == 0 && (optionalSum || hasTemplates)
 	if !omitted && sum != Checksum(0, b[:len(b)-8]) {
 		return nil, false
 	}

@@ -58,7 +58,8 @@ func (r *Reader) Skipped() Skipped { return r.skipped }
 // CheckType returns an error unless a value of a type that OpenPayload or Next has returned can be read. For a type that redraft
 // does not have, it is an *UnsupportedError with the given key.
 func (r *Reader) CheckType(t Type, key []byte) error {
-	if r.err != nil || t.Kind() != KindUnsupported || t == TypeModule2 && r.modules.next.Name != "" {
+	knownModule := t == TypeModule2 && r.modules.next.Name != ""
+	if r.err != nil || t.Kind() != KindUnsupported || knownModule {
 		return r.err
 	}
 	problem, err := r.describeKey(r.offset()-1, t, key)
@@ -242,7 +243,8 @@ func (r *Reader) skipArray() error {
 
 // isAttribute reports whether an opcode is a property of the next key that redraft has no place for.
 func (r *Reader) isAttribute(op Op) bool {
-	return (op == opNoEvict || op == opKeyMeta) && r.version >= versionRedis86 && r.version < VersionValkey
+	hasAttributes := r.version >= versionRedis86 && r.version < VersionValkey
+	return hasAttributes && (op == opNoEvict || op == opKeyMeta)
 }
 
 // skipAttribute skips the operands of such an opcode. Those of opKeyMeta are a list of classes, each with 4 bytes that name it and

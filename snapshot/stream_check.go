@@ -27,7 +27,8 @@ func (c *streamCheck) node(key StreamID, lp []byte) error {
 	if _, err := ValidateListpack(lp); err != nil {
 		return err
 	}
-	if c.any && (key.Compare(c.key) <= 0 || c.live > 0 && key.Compare(c.last) <= 0) {
+	overlapsEntries := c.live > 0 && key.Compare(c.last) <= 0
+	if c.any && (key.Compare(c.key) <= 0 || overlapsEntries) {
 		return streamError("its nodes are out of order")
 	}
 	c.any = true

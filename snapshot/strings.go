@@ -21,7 +21,9 @@ func (r *Reader) wideLength() (n uint64, wide bool, err error) {
 	begin := r.offset()
 	n, err = r.Length()
 	size := r.offset() - begin
-	return n, n < 1<<6 && size == 2 || n < 1<<16 && size == 9, err
+	twoBytesForOne := n < 1<<6 && size == 2
+	nineBytesForShort := n < 1<<16 && size == 9
+	return n, twoBytesForOne || nineBytesForShort, err
 }
 
 // number reads a length that is at most limit.

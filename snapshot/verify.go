@@ -86,7 +86,8 @@ func sumAllBut(r io.Reader, buf []byte, held, keep int) (sum uint64, tail []byte
 			held = copy(buf, buf[done:held])
 		}
 	}
-	if errors.Is(err, ErrFormat) || !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+	atEnd := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	if errors.Is(err, ErrFormat) || !atEnd {
 		return 0, nil, 0, readError(total, err)
 	}
 	if held < keep {

@@ -29,7 +29,9 @@ const (
 
 // readable reports whether a Reader knows a version.
 func readable(version int) bool {
-	return 1 <= version && version <= newestRedis || VersionValkey <= version && version <= newestValkey
+	isRedis := 1 <= version && version <= newestRedis
+	isValkey := VersionValkey <= version && version <= newestValkey
+	return isRedis || isValkey
 }
 
 // writable reports whether a Writer can write a version.

@@ -27,8 +27,12 @@ func httpParameters() []*parameter.Spec {
 }
 
 func checkConsoleURL(value string) (string, error) {
+	if value == "" {
+		return value, nil
+	}
 	u, err := url.Parse(value)
-	if value != "" && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil) {
+	isWebURL := err == nil && (u.Scheme == "http" || u.Scheme == "https")
+	if !isWebURL || u.Host == "" || u.User != nil {
 		return "", errors.New("argument must be a URL that begins with http:// or https://, without a user")
 	}
 	return value, nil

@@ -36,7 +36,9 @@ func (c *Config) OnChangeTogether(apply func() error, names ...string) {
 
 func (c *Config) register(name string, f *callback) {
 	p := c.byName[name]
-	if p == nil || p.Name != name || p.Is(parameter.Replicated) && !p.Is(parameter.OwnFirst) || c.callbacks[name] != nil {
+	known := p != nil && p.Name == name
+	onlyReplicated := known && p.Is(parameter.Replicated) && !p.Is(parameter.OwnFirst)
+	if !known || onlyReplicated || c.callbacks[name] != nil {
 		panic("config: cannot register a function for " + name)
 	}
 	c.callbacks[name] = f

@@ -81,12 +81,14 @@ func (c *Config) TLS() (*TLS, error) {
 		return nil, nil
 	}
 	auth := map[string]identity.Auth{"no": identity.AuthNone, "optional": identity.AuthOptional, "yes": identity.AuthRequired}[c.Get("tls-auth-clients")]
+	verifiesPeers := cluster || clients && auth != identity.AuthNone
+	hasCA := c.Get("tls-ca-cert-file") != "" || c.Get("tls-ca-cert-dir") != ""
 	switch {
 	case replication && !cluster:
 		return nil, errReplicaTLS
 	case c.Get("tls-cert-file") == "" || c.Get("tls-key-file") == "":
 		return nil, errNoCertificate
-	case (cluster || clients && auth != identity.AuthNone) && c.Get("tls-ca-cert-file") == "" && c.Get("tls-ca-cert-dir") == "":
+	case verifiesPeers && !hasCA:
 		return nil, errNoAuthority
 	}
 	own, err := identity.Load(identity.Options{

@@ -129,7 +129,8 @@ func (h *host) lost(g *clustermap.Group) bool {
 	}
 	if hc := h.copies.byGroup[g.Number]; hc != nil {
 		// Another member may have an older configuration than the map, and a group that needs a seal must not be dropped by mistake.
-		return hc.mover.Load() != nil && (g.Status.Leader == h.NodeID || !g.NeedsSeal()) && h.votersGone(g.Number)
+		mayJudge := g.Status.Leader == h.NodeID || !g.NeedsSeal()
+		return hc.mover.Load() != nil && mayJudge && h.votersGone(g.Number)
 	}
 	return len(g.Status.Voters) < 3 && slices.Contains(g.Status.Voters, h.NodeID)
 }

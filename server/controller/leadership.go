@@ -97,7 +97,8 @@ func hasReplicas(m *clustermap.Map, g *clustermap.Group) bool {
 // does after successorTime at the latest.
 func Interim(m *clustermap.Map, g *clustermap.Group, leader string, term uint64) bool {
 	inherited := m.Role(g.Status.Leader).Draining && g.Home != "" && !m.Role(g.Home).Draining
-	return term > g.Status.Term && (hasReplicas(m, g) || inherited) && rank(m, g, leader) == otherRank
+	hasPreferredLeader := hasReplicas(m, g) || inherited
+	return term > g.Status.Term && hasPreferredLeader && rank(m, g, leader) == otherRank
 }
 
 // An election is the last one that this node has won in a group, and what it has done about the leadership since.
@@ -140,8 +141,9 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 	e.at = time.Now()
 	e.pass = false
 	e.declined = false
-	wanted := e.claimedIn != 0 && term == e.claimedIn+1 || hc.asked(m, g) || m.Role(g.Status.Leader).Draining ||
-		hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
+	claimed := e.claimedIn != 0 && term == e.claimedIn+1
+	preferred := hasReplicas(m, g) && rank(m, g, hc.NodeID) > otherRank
+	wanted := claimed || hc.asked(m, g) || m.Role(g.Status.Leader).Draining || preferred
 	switch p, last := hc.promotion.Load(), g.Status.Leader; {
 	case g.Slots.IsEmpty():
 	case wanted:
@@ -160,7 +162,10 @@ func (hc *hostedCopy) noteElection(g *clustermap.Group) {
 // isMaster reports whether a node leads a group with slots, as far as the map knows.
 func (c *Controller) isMaster(m *clustermap.Map, id string) bool {
 	return slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool {
-		return !g.Slots.IsEmpty() && (g.Status.Leader == id || g.Number == 0 && c.View(0).Leader == id)
+		if g.Slots.IsEmpty() {
+			return false
+		}
+		return g.Status.Leader == id || g.Number == 0 && c.View(0).Leader == id
 	})
 }
 

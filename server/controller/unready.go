@@ -13,7 +13,10 @@ const unreadyLeadTime = time.Second
 
 // canLead reports whether the leadership may be transferred to a member. It may ask that member.
 func (c *Controller) canLead(ctx context.Context, m Member) bool {
-	return m.ID != c.NodeID && m.Up && m.Voter && (c.PeerUnready == nil || !c.PeerUnready(ctx, m.ID))
+	if m.ID == c.NodeID || !m.Up || !m.Voter {
+		return false
+	}
+	return c.PeerUnready == nil || !c.PeerUnready(ctx, m.ID)
 }
 
 // passIfUnready transfers the leadership if this node has led for unreadyLeadTime without being ready. It does not use the cluster map,

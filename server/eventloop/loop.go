@@ -95,7 +95,8 @@ func (l *Loop) Close() {
 // wakeWorkerIfNeeded wakes or starts a worker, if another one may be active, and a connection is ready or nobody polls. If one is on its way
 // already, it does nothing. The mutex is locked.
 func (l *Loop) wakeWorkerIfNeeded() {
-	if l.waking > 0 || len(l.active) >= l.limit || l.ready.length+l.deferred.length == 0 && l.polling || l.closed {
+	nothingToDo := l.ready.length+l.deferred.length == 0 && l.polling
+	if l.waking > 0 || len(l.active) >= l.limit || nothingToDo || l.closed {
 		return
 	}
 	l.waking++
@@ -178,11 +179,13 @@ func (w *Worker) run() {
 func (w *Worker) next() *Conn {
 	l := w.loop
 	for !l.closed {
-		switch full := len(l.active) >= l.limit; {
+		full := len(l.active) >= l.limit
+		pollIsDue := l.round <= 0 && !l.polling
+		switch {
 		case l.deferred.length > 0 && !full && l.round <= 0:
 			w.activate()
 			return l.deferred.pop()
-		case l.ready.length > 0 && !full && (l.round > 0 || l.polling):
+		case l.ready.length > 0 && !full && !pollIsDue:
 			return w.beginTurn()
 		case !l.polling && !full:
 			l.poll()

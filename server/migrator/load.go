@@ -89,7 +89,12 @@ func (l *loader) clusterKeys() (keys int) {
 }
 
 func (l *loader) reportSkipped(what *snapshot.UnsupportedError) {
-	if n := l.rd.Skipped(); what.IsKey && n.Keys <= skipsLogged || !what.IsKey && n.ModuleData <= indexesLogged {
+	n := l.rd.Skipped()
+	logged := n.ModuleData <= indexesLogged
+	if what.IsKey {
+		logged = n.Keys <= skipsLogged
+	}
+	if logged {
 		l.c.Log.Warn("migration: left out because of migration-skip-unsupported", "what", what)
 	}
 }

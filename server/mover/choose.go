@@ -64,7 +64,8 @@ func (c *chooser) cut(machine *fsm.Machine, movable slots.Set) (chosen slots.Set
 		slotKeys, slotBytes := machine.SlotBytes(slot)
 		keys += slotKeys
 		bytes += slotBytes
-		if count > 0 && (count == c.maxSlots || keys > attemptKeys || bytes > attemptBytes) {
+		full := count == c.maxSlots || keys > attemptKeys || bytes > attemptBytes
+		if count > 0 && full {
 			break
 		}
 		chosen.Add(slot)

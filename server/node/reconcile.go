@@ -40,7 +40,8 @@ const adoptTimeout = time.Minute
 // out the clients of all others.
 func mayAdoptPassword(o *setup.Options, machine *fsm.Machine, wasAlone bool) bool {
 	present, _ := machine.Setting(fsm.ParamRequirePass)
-	return o.Config.Get(fsm.ParamRequirePass) != "" && present == "" && lacksPassword(machine) && (wasAlone || contents(machine) == "")
+	onlyNodeHasPassword := o.Config.Get(fsm.ParamRequirePass) != "" && present == "" && lacksPassword(machine)
+	return onlyNodeHasPassword && (wasAlone || contents(machine) == "")
 }
 
 // adoptPassword makes requirepass of this node the password of the cluster, if mayAdoptPassword allows it.

@@ -118,8 +118,9 @@ func (p *planner) adopter(g *clustermap.Group) string {
 	}
 	free := filter(ids(p.nodes), func(id string) bool {
 		role, own := p.m.Role(id), p.m.HomeGroup(id)
-		return p.up(id) && p.usable(id) && role.Claim.IsEmpty() && (role.ReplicaOf == 0 || role.ReplicaOf == g.Number) &&
-			(own == nil || own.Slots.IsEmpty() && own.Incoming.IsEmpty())
+		replicatesOther := role.ReplicaOf != 0 && role.ReplicaOf != g.Number
+		homeIsEmpty := own == nil || own.Slots.IsEmpty() && own.Incoming.IsEmpty()
+		return p.up(id) && p.usable(id) && role.Claim.IsEmpty() && !replicatesOther && homeIsEmpty
 	})
 	return cheapest(free, func(id string) []int {
 		return []int{prefer(p.m.Role(id).ReplicaOf == 0), prefer(slices.Contains(g.Members, id))}

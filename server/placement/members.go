@@ -69,7 +69,8 @@ func (p *planner) nextMembers(g *clustermap.Group) []string {
 	newcomer := p.newcomer(g)
 	for _, id := range without(g.Members, g.Home) {
 		// The group is not changing, so a member without a vote is down or not usable. The group waits for it only if it has no choice.
-		if p.gone(id) || !isVoter(g, id) && (!p.usable(id) || newcomer != "" || len(g.Members) > p.size) {
+		dispensable := !p.usable(id) || newcomer != "" || len(g.Members) > p.size
+		if p.gone(id) || !isVoter(g, id) && dispensable {
 			if newcomer != "" && len(g.Members) <= p.size && slices.ContainsFunc(g.Leaving, p.up) {
 				return with(without(g.Members, id), newcomer) // in one change, so that the leaving voter stays until the newcomer votes
 			}

@@ -21,7 +21,8 @@ func (p *planner) planMoves() {
 	if p.m.Balancing {
 		// The request lasts until it is fulfilled, so moves that fail are planned again. But the next call would not know the claims.
 		p.balance(targets, claimed)
-		if !claimed.IsEmpty() || p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome) {
+		fulfilled := p.m.Moving().IsEmpty() && !slices.ContainsFunc(p.groups(), p.awaitsHome)
+		if !claimed.IsEmpty() || fulfilled {
 			p.do(clustermap.Step{SetBalancing: new(false)})
 		}
 		return

@@ -71,7 +71,8 @@ type Options struct {
 
 // Plan is the function Plan with all options.
 func (o Options) Plan(m *clustermap.Map, nodes []Node) Decision {
-	if len(nodes) == 0 || !m.IsSpread() && !o.AutoBalance || len(m.Unsalvaged()) > 0 {
+	staysWhole := !m.IsSpread() && !o.AutoBalance
+	if len(nodes) == 0 || staysWhole || len(m.Unsalvaged()) > 0 {
 		return Decision{}
 	}
 	p := newPlanner(m, nodes)

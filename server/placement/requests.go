@@ -17,8 +17,10 @@ func Request(m *clustermap.Map, steps ...clustermap.Step) []clustermap.Step {
 	var moves, byHand bool
 	for _, s := range steps {
 		byHand = byHand || s.PlanMove != nil || s.CancelMove != nil
-		moves = moves || s.PlanMove != nil || s.SetBalancing != nil && *s.SetBalancing || s.SetRole != nil && s.SetRole.Draining ||
-			s.SetMode != nil && *s.SetMode == clustermap.Gathering
+		balances := s.SetBalancing != nil && *s.SetBalancing
+		drains := s.SetRole != nil && s.SetRole.Draining
+		gathers := s.SetMode != nil && *s.SetMode == clustermap.Gathering
+		moves = moves || s.PlanMove != nil || balances || drains || gathers
 	}
 	failed := !m.Failure.Slots.IsEmpty()
 	begun := failed || !m.Moving().IsEmpty() || slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return ledByOther(&g) })

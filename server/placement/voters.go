@@ -28,8 +28,9 @@ func (p *planner) planVoters() (promote, demote []string) {
 	if worst == "" {
 		return nil, nil
 	}
-	if next := filled(without(voters, worst)); len(voters) > MaxVoters ||
-		next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0 {
+	next := filled(without(voters, worst))
+	nextIsBetter := next != nil && slices.Compare(p.votersCost(next), p.votersCost(voters)) < 0
+	if len(voters) > MaxVoters || nextIsBetter {
 		demote = []string{worst}
 	}
 	return nil, demote

@@ -32,7 +32,10 @@ const (
 )
 
 func (s *Subscriber) isIn(a Audience) bool {
-	return s.Clustered && a&Clustered != 0 || !s.Clustered && a&Plain != 0
+	if s.Clustered {
+		return a&Clustered != 0
+	}
+	return a&Plain != 0
 }
 
 // Client is the connection of a subscriber. The methods are called with the mutex of the Hub locked, and must not wait.

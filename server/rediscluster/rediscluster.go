@@ -64,7 +64,8 @@ func countSlots(g topology.Group) (count int) {
 
 // hasFailed reports whether a node is the master of lost slots, and is down or has no others.
 func hasFailed(g topology.Group, n topology.Node) bool {
-	return n.ID == g.Leader && g.Lost > 0 && (n.Down || g.Lost == countSlots(g))
+	leadsLostSlots := n.ID == g.Leader && g.Lost > 0
+	return leadsLostSlots && (n.Down || g.Lost == countSlots(g))
 }
 
 // WriteSlots writes the reply to CLUSTER SLOTS: each range of slots with its master, and with the replicas that are online. It leaves out

@@ -138,7 +138,9 @@ func parseRequest(body []byte) (q Request, err error) {
 		q.Prefixes = append(q.Prefixes, string(r.Bytes()))
 	}
 	q.Commands = r.Rest()
-	if r.Failed() || q.Group < 0 || q.DB < 0 || q.Protocol != 2 && q.Protocol != 3 || q.Level.Kind > consistency.LinearizableStrict {
+	knownProtocol := q.Protocol == 2 || q.Protocol == 3
+	knownLevel := q.Level.Kind <= consistency.LinearizableStrict
+	if r.Failed() || q.Group < 0 || q.DB < 0 || !knownProtocol || !knownLevel {
 		return Request{}, errMalformed
 	}
 	return q, nil

@@ -192,8 +192,11 @@ func (h *Hub) begin(e *export, s Snapshot) {
 	defer h.mu.Unlock()
 	end := h.backlog.position()
 	h.dropIf(errRestarted, func(r *Replica) bool {
-		return r.export == e && r.wantsStream() &&
-			(!r.cursor.valid() || s.Position.ID != end.ID || s.Position.Offset < r.cursor.offset || s.Position.Offset > end.Offset)
+		if r.export != e || !r.wantsStream() {
+			return false
+		}
+		inBacklog := s.Position.ID == end.ID && s.Position.Offset <= end.Offset
+		return !r.cursor.valid() || !inBacklog || s.Position.Offset < r.cursor.offset
 	})
 	for _, r := range h.replicas {
 		if r.export == e && r.wantsStream() {

@@ -155,7 +155,8 @@ func (c *Conn) fitSize(n, space int) {
 // and ReadAhead must not change it.
 func (c *Conn) makeRoom(size int) {
 	live := c.unread()
-	if len(c.buf) < cap(c.buf) && (c.lent || live > 0 && c.framer.start == 0) {
+	alreadyCompact := live > 0 && c.framer.start == 0
+	if len(c.buf) < cap(c.buf) && (c.lent || alreadyCompact) {
 		return
 	}
 	if cap(c.joined) > minBuffer {

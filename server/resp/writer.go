@@ -129,7 +129,10 @@ func appendDouble(dst []byte, f float64) []byte {
 	case math.IsNaN(f):
 		return append(dst, "nan"...)
 	}
-	if n := int64(f); f == float64(n) && n > -1e15 && n < 1e15 && (n != 0 || !math.Signbit(f)) {
+	n := int64(f)
+	isSmallInteger := f == float64(n) && n > -1e15 && n < 1e15
+	isNegativeZero := n == 0 && math.Signbit(f)
+	if isSmallInteger && !isNegativeZero {
 		return strconv.AppendInt(dst, n, 10)
 	}
 	return strconv.AppendFloat(dst, f, 'g', 17, 64)

@@ -125,7 +125,10 @@ func (c *client) mayListen() bool {
 	allows := func(names []string, arePatterns bool) bool {
 		return !slices.ContainsFunc(names, func(name string) bool { return !c.user.MayListen(name, arePatterns) })
 	}
-	return c.user == nil || c.user.Valid() && allows(c.subscriptions.channels, false) && allows(c.subscriptions.patterns, true)
+	if c.user == nil {
+		return true
+	}
+	return c.user.Valid() && allows(c.subscriptions.channels, false) && allows(c.subscriptions.patterns, true)
 }
 
 // writeEvent writes a message for each subscription that matches an event.

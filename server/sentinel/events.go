@@ -103,7 +103,8 @@ type publishedState struct {
 
 // update records a new state, and returns the events that describe the change. An election that is under way causes none.
 func (p *publishedState) update(st *state) (events []event) {
-	if st.leader == leaderUnknown || st.leader == leaderElecting || st.leader == leaderLost && p.master == nil {
+	neverHadMaster := st.leader == leaderLost && p.master == nil
+	if st.leader == leaderUnknown || st.leader == leaderElecting || neverHadMaster {
 		return nil
 	}
 	master := p.srv.masterInstance(st)

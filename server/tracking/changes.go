@@ -165,7 +165,8 @@ func (t *Tracker) broadcast(p *prefix) {
 		}
 		var others [][]byte
 		for _, key := range all {
-			if (!c.NoLoop || p.changed[string(key)] != c.id) && (filter == nil || filter.Wants(key)) {
+			ownChange := c.NoLoop && p.changed[string(key)] == c.id
+			if !ownChange && (filter == nil || filter.Wants(key)) {
 				others = append(others, key)
 			}
 		}

@@ -28,7 +28,9 @@ type Options struct {
 
 // Remembers reports whether the keys of a command are to be remembered. caching says that CLIENT CACHING precedes the command.
 func (o *Options) Remembers(caching bool) bool {
-	return !o.Bcast && (!o.OptIn || caching) && !(o.OptOut && caching)
+	notOptedIn := o.OptIn && !caching
+	optedOut := o.OptOut && caching
+	return !o.Bcast && !notOptedIn && !optedOut
 }
 
 // Client is a client that tracks. The Table changes it in Enable only, which its session calls. So the session may read the

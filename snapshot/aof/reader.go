@@ -171,7 +171,8 @@ func (r *Reader) length(mark byte) (int, error) {
 		n = 10*n + int(line[end]-'0')
 	}
 	rest := line[end:]
-	if line[0] != mark || n > maxLength || end == 1 && len(rest) > 0 || !bytes.HasPrefix([]byte("\r\n"), rest) {
+	lacksDigits := end == 1 && len(rest) > 0
+	if line[0] != mark || n > maxLength || lacksDigits || !bytes.HasPrefix([]byte("\r\n"), rest) {
 		return 0, corrupt(at, "%.20q is where %c and a number belong", line, mark)
 	}
 	return n, err

@@ -37,10 +37,12 @@ func (cl *Cluster) clusterReplicate(caller session.Caller, args [][]byte, out re
 
 // becomeEmptyMaster is the goal of REPLICATE NO ONE. A node that is no replica of a group adds a home group by itself.
 func (cl *Cluster) becomeEmptyMaster(m *clustermap.Map) ([]clustermap.Step, error) {
-	switch role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID); {
+	role, home := m.Role(cl.Node.ID), m.HomeGroup(cl.Node.ID)
+	homeHasSlots := home != nil && !home.Slots.IsEmpty()
+	switch {
 	case cl.Leaders.IsMaster(true):
 		return nil, nil
-	case m.Mode != clustermap.Spread || role.Draining || cl.Node.Config.Bool("replica") || home != nil && !home.Slots.IsEmpty():
+	case m.Mode != clustermap.Spread || role.Draining || cl.Node.Config.Bool("replica") || homeHasSlots:
 		return nil, errors.New(errs.NoFixedReplica)
 	case role.ReplicaOf != 0:
 		return []clustermap.Step{{SetRole: &clustermap.Role{Node: cl.Node.ID}}}, nil
@@ -67,7 +69,8 @@ func (cl *Cluster) replicateMaster(caller session.Caller, name []byte, out reply
 				replicas++
 			}
 		}
-		if m.HomeGroup(cl.Node.ID) != nil || replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, cl.Node.ID) {
+		awaitsVote := replicas < placement.GroupSize && !slices.Contains(g.Status.Voters, cl.Node.ID)
+		if m.HomeGroup(cl.Node.ID) != nil || awaitsVote {
 			return nil, errPending
 		}
 		return nil, nil
@@ -238,7 +241,11 @@ func drainSteps(m *clustermap.Map, id string) []clustermap.Step {
 
 // isDrained reports whether a node is in no data group, and will not be added to one.
 func isDrained(m *clustermap.Map, id string) bool {
-	return !m.IsSpread() || m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], func(g clustermap.Group) bool { return g.Hosts(id) })
+	if !m.IsSpread() {
+		return true
+	}
+	hostsNode := func(g clustermap.Group) bool { return g.Hosts(id) }
+	return m.Role(id).Draining && !slices.ContainsFunc(m.Groups[1:], hostsNode)
 }
 
 // clusterReset forgets the slots of ADDSLOTS on a node that is alone. Any other node leaves its cluster, if it has not been removed

@@ -324,7 +324,8 @@ func (cl *Cluster) assignSlot(set slots.Set, target []byte) goal {
 			return nil, errors.New(errUnknownNode(target))
 		}
 		home, resting := m.HomeGroup(n.ID), set.Intersect(m.Moving()).IsEmpty()
-		if resting && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || home != nil && set.Minus(home.Slots).IsEmpty()) {
+		atHome := home != nil && set.Minus(home.Slots).IsEmpty()
+		if resting && (set.Minus(cl.slotsOf(n.ID)).IsEmpty() || atHome) {
 			return nil, nil
 		}
 		if f := &m.Failure; plannedAt != 0 && f.Epoch > plannedAt && !f.Slots.Intersect(set).IsEmpty() {

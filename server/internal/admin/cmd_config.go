@@ -49,7 +49,12 @@ func (cf *Config) Commands() []*command.Spec {
 func (cf *Config) configSecrets(args [][]byte) (secrets []int) {
 	hidesUser := cf.Node.Machine.Dialect().Server.HidesSourceUser
 	for i := 2; i+1 < len(args); i += 2 {
-		if p, ok := cf.Node.Config.Lookup(string(args[i])); ok && (p.Is(parameter.Sensitive) || hidesUser && p.Name == fsm.ParamSourceUser) {
+		p, ok := cf.Node.Config.Lookup(string(args[i]))
+		if !ok {
+			continue
+		}
+		isHiddenUser := hidesUser && p.Name == fsm.ParamSourceUser
+		if p.Is(parameter.Sensitive) || isHiddenUser {
 			secrets = append(secrets, i+1)
 		}
 	}

@@ -199,7 +199,9 @@ func (cl *Cluster) AwaitMasterRole(claim slots.Set) {
 			return nil, nil
 		}
 		home := m.HomeGroup(cl.Node.ID)
-		if home == nil || home.Founder != 0 || !claim.IsEmpty() && !claimsDone(m) {
+		homeIsReady := home != nil && home.Founder == 0
+		claimIsPending := !claim.IsEmpty() && !claimsDone(m)
+		if !homeIsReady || claimIsPending {
 			return nil, errPending
 		}
 		return nil, nil

@@ -88,7 +88,8 @@ func (ms *Members) awaitChange(ctx context.Context, request memberRequest, answe
 		case removesSelf: // it may never get the entry, and then learns of its removal from the leader's status
 			return c.Removed(core.RootGroup)
 		case request.verb == transferLeadership:
-			return status.Term > request.term && status.LeaderID != "" && (status.State != "leader" || c.Leads(core.RootGroup))
+			hasNewLeader := status.Term > request.term && status.LeaderID != ""
+			return hasNewLeader && (status.State != "leader" || c.Leads(core.RootGroup))
 		default:
 			return status.Applied >= answer.index
 		}

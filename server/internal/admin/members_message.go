@@ -75,6 +75,9 @@ func decodeMemberAnswer(b []byte) (a memberAnswer, ok bool) {
 // isUnknownAsk reports whether a node has refused a request because it has an earlier version. Such a node takes any request that it does
 // not know for one about subscriptions, or knows no requests at all.
 func isUnknownAsk(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), "a message about subscriptions that cannot be read") ||
-		strings.Contains(err.Error(), "unknown kind of call"))
+	if err == nil {
+		return false
+	}
+	text := err.Error()
+	return strings.Contains(text, "a message about subscriptions that cannot be read") || strings.Contains(text, "unknown kind of call")
 }

@@ -93,7 +93,11 @@ func parseMount(line string, isV1 bool) (top, point string, ok bool) {
 	if len(mount) < 5 || len(system) < 2 {
 		return "", "", false
 	}
-	if isV1 && (system[0] != "cgroup" || !hasMemory(system[len(system)-1])) || !isV1 && system[0] != "cgroup2" {
+	matches := system[0] == "cgroup2"
+	if isV1 {
+		matches = system[0] == "cgroup" && hasMemory(system[len(system)-1])
+	}
+	if !matches {
 		return "", "", false
 	}
 	escapes := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)

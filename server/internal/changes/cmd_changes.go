@@ -193,5 +193,8 @@ func (s *Service) restrict(f *reader.Filter, c *router.Client, spec *command.Spe
 func (s *source) hasSameRights(earlier *fsm.Access) bool {
 	name := s.caller.Client().Rights.User
 	was, now := earlier.Users.Named(name), s.node.Access().Users.Named(name)
-	return was == now || was != nil && now != nil && now.SameRights(was)
+	if was == now {
+		return true
+	}
+	return was != nil && now != nil && now.SameRights(was)
 }

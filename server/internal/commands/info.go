@@ -38,7 +38,10 @@ func (e *Info) LogsSlow() bool { return !e.Spec.Is(command.SkipSlowlog) }
 
 // Reads reports whether the command looks at the data without going through the log.
 func (e *Info) Reads() bool {
-	return e.Route == AsRead || e.Route == AsBlockingRead || e.Route == AsScript && e.Spec.IsRead()
+	if e.Route == AsScript {
+		return e.Spec.IsRead()
+	}
+	return e.Route == AsRead || e.Route == AsBlockingRead
 }
 
 // MayRead reports whether a command may read data when it is applied. A script may.

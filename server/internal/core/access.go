@@ -12,7 +12,11 @@ import (
 func (n *Node) Access() *fsm.Access {
 	ready := n.Ready.Load() // first: if it is true, the machine has the cluster's users
 	a := n.Machine.Access()
-	if !ready && (a.Index == 0 || needsNoAuth(a) && !needsNoAuth(n.Start.ConfiguredAccess)) {
+	if ready {
+		return a
+	}
+	onlyConfigNeedsAuth := a.Index != 0 && needsNoAuth(a) && !needsNoAuth(n.Start.ConfiguredAccess)
+	if a.Index == 0 || onlyConfigNeedsAuth {
 		return n.Start.ConfiguredAccess
 	}
 	return a

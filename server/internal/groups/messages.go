@@ -86,11 +86,20 @@ func (g *Copy) publish(p fsm.Publication) (receivers int) {
 // audience returns which subscribers of this node get a message of an entry. In cluster mode clients subscribe to the keyspace events of
 // every master, so they get only those of the groups that this node leads.
 func (g *Copy) audience(p fsm.Publication) (to pubsub.Audience) {
-	if p.From != 0 && g.set.takesPassed(p) || p.From == 0 && (g.Number == core.RootGroup || g.source.takesOwn(g.Machine.Applying())) {
+	var delivers bool
+	if p.From != 0 {
+		delivers = g.set.takesPassed(p)
+	} else {
+		delivers = g.Number == core.RootGroup || g.source.takesOwn(g.Machine.Applying())
+	}
+	if delivers {
 		to = pubsub.Everyone
 	}
-	if p.Event && g.node.ClusterMode != nil && g.node.ClusterMap().IsSpread() && (p.From != 0 || !g.Leads() && g.set.leadsDataGroup()) {
-		to &^= pubsub.Clustered
+	if p.Event && g.node.ClusterMode != nil && g.node.ClusterMap().IsSpread() {
+		belongsToOtherMaster := p.From != 0 || !g.Leads() && g.set.leadsDataGroup()
+		if belongsToOtherMaster {
+			to &^= pubsub.Clustered
+		}
 	}
 	return to
 }
@@ -145,7 +154,8 @@ type passQueue struct {
 // cluster-enabled and plain-port as itself.
 func (g *Copy) passOn(p fsm.Publication) {
 	mapped, mode := g.node.ClusterMap().Group(g.Number), g.node.ClusterMode
-	if mapped == nil || p.Event && mode != nil && !mode.PlainPort || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
+	isLocalEvent := p.Event && mode != nil && !mode.PlainPort
+	if mapped == nil || isLocalEvent || g.node.Peers.Receivers(p, g.Budget, stayingVoters(mapped)) == 0 {
 		return
 	}
 	p.From = g.Number

@@ -190,6 +190,11 @@ func (p *Proposal) answer(ctx context.Context) forward.Answer {
 
 // IsShort reports whether this node leads the group, and is likely to refuse writes for lack of replicas, memory or disk space.
 func (g *Copy) IsShort() bool {
-	return g.Leads() && (g.DisksFull() || g.TooFewReplicas() || g.Capacity.Reached() ||
-		g.OverMemory() && g.Machine.EvictionPolicy() == eviction.NoEviction)
+	if !g.Leads() {
+		return false
+	}
+	if g.DisksFull() || g.TooFewReplicas() || g.Capacity.Reached() {
+		return true
+	}
+	return g.OverMemory() && g.Machine.EvictionPolicy() == eviction.NoEviction
 }

@@ -98,7 +98,8 @@ func (rep *Reporter) infoCommand(caller session.Caller, args [][]byte, out reply
 	}
 	var b strings.Builder
 	for _, section := range rep.sections() {
-		implied := !section.costly && (all || usual && !section.extra)
+		byDefault := usual && !section.extra
+		implied := !section.costly && (all || byDefault)
 		if !implied && !slices.Contains(names, strings.ToLower(section.title)) {
 			continue
 		}

@@ -55,7 +55,9 @@ type loadState struct {
 func (rep *Reporter) loadState(now time.Time) loadState {
 	ready, m := rep.Node.Ready.Load(), rep.LongWork.load.Load()
 	l := loadState{Reading: meter.Reading{Began: rep.Node.Stats.Started}}
-	l.loading = rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || rep.Node.Machine.Unloaded() || m != nil && !ready
+	lacksData := rep.Node.Cluster() == nil || rep.Node.Machine.Source().Incomplete() || rep.Node.Machine.Unloaded()
+	loadsAtStart := m != nil && !ready
+	l.loading = lacksData || loadsAtStart
 	l.async = m != nil && !l.loading
 	if m == nil {
 		m = rep.LongWork.migration.Load()

@@ -26,7 +26,8 @@ func waitableReplicas(m *clustermap.Map, shard *topology.Group, own *core.Status
 	}
 	for i := range m.Groups {
 		g := &m.Groups[i]
-		if g.Number == core.RootGroup || g.Slots.IsEmpty() || shard != nil && g.Status.Leader != own.NodeID {
+		inOtherShard := shard != nil && g.Status.Leader != own.NodeID
+		if g.Number == core.RootGroup || g.Slots.IsEmpty() || inOtherShard {
 			continue
 		}
 		copies := 0

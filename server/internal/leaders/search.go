@@ -88,7 +88,8 @@ func (v *View) searchLeader(ctx context.Context, g *clustermap.Group, now time.T
 		if result.missing.IsZero() {
 			result.missing = now
 		}
-		result.inherited = v.searches.of(g).inherited || v.searches.rounds.Load() < inheritingRounds && v.isLostElsewhere(g.Number)
+		mayInherit := v.searches.rounds.Load() < inheritingRounds
+		result.inherited = v.searches.of(g).inherited || mayInherit && v.isLostElsewhere(g.Number)
 	}
 	return result
 }

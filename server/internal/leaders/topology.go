@@ -113,7 +113,8 @@ func (v *View) IsMaster(clustered bool) bool {
 func HasFixedShard(m *clustermap.Map, id string) bool {
 	home := m.HomeGroup(id)
 	return slices.ContainsFunc(m.Roles, func(r clustermap.Role) bool {
-		return r.ReplicaOf != 0 && (r.Node == id || home != nil && r.ReplicaOf == home.Number)
+		replicatesHome := home != nil && r.ReplicaOf == home.Number
+		return r.ReplicaOf != 0 && (r.Node == id || replicatesHome)
 	})
 }
 

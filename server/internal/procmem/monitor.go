@@ -141,7 +141,11 @@ func (m *Monitor) Short() bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.last.counted > m.ceiling.Load() && time.Since(m.last.at) < recheckAfter || m.measure() < 0
+	recentlyShort := m.last.counted > m.ceiling.Load() && time.Since(m.last.at) < recheckAfter
+	if recentlyShort {
+		return true
+	}
+	return m.measure() < 0
 }
 
 // Reserve sets so many more bytes aside for a short time, and reports whether they were free. allocated bytes of the caller's reservations

@@ -32,7 +32,8 @@ func (s *schedule) due(now time.Time, held, counted int64, short bool) bool {
 	if surplus > s.left+slack {
 		s.pause = firstPause
 	}
-	return !now.Before(s.notBefore) && (short || surplus > slack && now.Sub(s.collected) >= s.pause)
+	worthwhile := surplus > slack && now.Sub(s.collected) >= s.pause
+	return !now.Before(s.notBefore) && (short || worthwhile)
 }
 
 // released records a release, and the surplus that it has left.

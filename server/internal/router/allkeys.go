@@ -161,8 +161,10 @@ func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *owners
 	out.Array(2)
 	out.Text(before.Owned.String())
 	after := read()
-	if before.Owned != after.Owned || before.LastAttempt != after.LastAttempt || out.Errors > 0 && g.IsGone() ||
-		(before.Stage == ownership.None) != (after.Stage == ownership.None) { // the slots may have been given, and taken back
+	changed := before.Owned != after.Owned || before.LastAttempt != after.LastAttempt
+	moveBeganOrEnded := (before.Stage == ownership.None) != (after.Stage == ownership.None) // the slots may have left and come back
+	failedWithCopy := out.Errors > 0 && g.IsGone()
+	if changed || moveBeganOrEnded || failedWithCopy {
 		out.RefuseSlot()
 	}
 }

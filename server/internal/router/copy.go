@@ -44,7 +44,7 @@ func (t *copyTarget) release() {
 
 func (t *copyTarget) advance(call *Call) (mustSend bool) {
 	switch {
-	case t.place(call, false) == logged, call.kind == readKind && t.needsLeader() && (t.query == nil && t.mayAsk() || t.proposes()):
+	case t.place(call, false) == logged, call.kind == readKind && t.readNeedsRoundTrip():
 		return true
 	case call.kind == readKind:
 		t.read(call)
@@ -56,6 +56,15 @@ func (t *copyTarget) advance(call *Call) (mustSend bool) {
 		t.runTask(call, call.task)
 	}
 	return false
+}
+
+// readNeedsRoundTrip reports whether the next read must wait for a query or a proposal that has not been sent yet.
+func (t *copyTarget) readNeedsRoundTrip() bool {
+	if !t.needsLeader() {
+		return false
+	}
+	startsQuery := t.query == nil && t.mayAsk()
+	return startsQuery || t.proposes()
 }
 
 // needsLeader reports whether the copy is that of a follower, and reads there have to hear from the leader first.

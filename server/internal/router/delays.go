@@ -58,7 +58,13 @@ func (d *Delays) Abandoned() bool { return d.dropped || d.client.conn.Closed() }
 // for a client that still reads. Nothing may wait between the call and the sending of the write.
 func (d *Delays) DropsWrite() bool {
 	c := d.client
-	d.dropped = d.Abandoned() || (d.Total > 0 || d.Overdue) && c.conn.GivesUp(d.Overdue || d.Total > c.node.Settings.ElectionLimit())
+	hasWaited := d.Total > 0 || d.Overdue
+	if d.Abandoned() {
+		d.dropped = true
+	} else if hasWaited {
+		overdue := d.Overdue || d.Total > c.node.Settings.ElectionLimit()
+		d.dropped = c.conn.GivesUp(overdue)
+	}
 	return d.dropped
 }
 

@@ -112,7 +112,11 @@ func (x *exchange) send(h relay.Header, commands relay.Commands) {
 
 // take returns the next reply, or nil if there is none. It reads on to the result of the request, unless the replies are large.
 func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
-	for !x.ended && (len(x.replies) == 0 || isLast || x.buffered < output.FlushBytes) {
+	for !x.ended {
+		hasEnough := len(x.replies) > 0 && x.buffered >= output.FlushBytes
+		if hasEnough && !isLast {
+			break
+		}
 		x.add(x.awaitPart())
 	}
 	if len(x.replies) == 0 {
@@ -123,8 +127,10 @@ func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 	x.replies = x.replies[1:]
 	x.buffered -= len(reply)
 	// Members below fsm.LevelPipelines report some refusals as errors.
-	if text := output.ErrorText(reply); output.IsEncodedRefusal(reply) || x.readsOnly && text == errs.SlotMoving ||
-		x.result.Dropped && (text == errs.NoLeader || text == errs.ReadWait) {
+	text := output.ErrorText(reply)
+	slotMoves := x.readsOnly && text == errs.SlotMoving
+	copyDropped := x.result.Dropped && (text == errs.NoLeader || text == errs.ReadWait)
+	if output.IsEncodedRefusal(reply) || slotMoves || copyDropped {
 		return nil, true
 	}
 	return reply, false

@@ -64,7 +64,9 @@ func (o *ordering) postpones(call *Call) bool {
 	}
 	followsOthers := o.several || o.write != nil && o.write.slot != call.slot
 	followsScript := o.rootScript && call.group != core.RootGroup
-	waits := o.waiting[call.slot] || followsScript || followsOthers && (call.hasMessage() || call.DB == 0 && call.slot < 0)
+	hasNoSlot := call.DB == 0 && call.slot < 0
+	followsWrites := followsOthers && (call.hasMessage() || hasNoSlot)
+	waits := o.waiting[call.slot] || followsScript || followsWrites
 	if call.has(writes) {
 		waits = waits || o.followsLeaderless(call)
 		o.rootScript = o.rootScript || call.group == core.RootGroup && call.hasWritingScript()
@@ -120,5 +122,8 @@ func (c *Call) hasMessage() bool {
 // hasKeys reports whether the call is a command that names keys.
 func (c *Call) hasKeys() bool {
 	const numKeysAt = 2 // among the arguments of a script
-	return c.Info != nil && len(c.Spec.Keys) > 0 && (c.Spec.Script == 0 || string(c.Args[numKeysAt]) != "0")
+	if c.Info == nil || len(c.Spec.Keys) == 0 {
+		return false
+	}
+	return c.Spec.Script == 0 || string(c.Args[numKeysAt]) != "0"
 }

@@ -24,7 +24,8 @@ func (t *copyTarget) receive() {
 	if t.sent == nil {
 		return
 	}
-	switch failure := errs.Failure(t.proposal.ErrorText(t.outcome)); {
+	failure := errs.Failure(t.proposal.ErrorText(t.outcome))
+	switch {
 	case t.outcome == forward.Applied:
 		t.takeReplies()
 		t.afterEntry()
@@ -38,8 +39,13 @@ func (t *copyTarget) receive() {
 		}
 	case errs.Repeatable(t.outcome):
 		refuseAll(t.sent, failure)
-	case t.outcome == forward.StaleACL && t.client.reauthorizeAfter(t.index) == "":
-		refuseAll(t.sent, "")
+	case t.outcome == forward.StaleACL:
+		denied := t.client.reauthorizeAfter(t.index)
+		if denied == "" {
+			refuseAll(t.sent, "")
+		} else {
+			failWrites(t.sent, failure)
+		}
 	default:
 		failWrites(t.sent, failure)
 	}
@@ -116,7 +122,9 @@ func (t *copyTarget) afterEntry() {
 	// later read must not see older data than one that has travelled, even if its level waits for nothing.
 	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
 	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
-	if hasRead || c.node.Monitors.Count.Load() > 0 || forwarded && t.outdatesHints() {
+	monitored := c.node.Monitors.Count.Load() > 0
+	hintsOutdated := forwarded && t.outdatesHints()
+	if hasRead || monitored || hintsOutdated {
 		t.awaitEntry() // the proposal was applied in any case
 	}
 	if hasRead {

@@ -58,7 +58,10 @@ func (r *Request) plan() {
 	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
 	order := ordering{request: r, spread: spread}
 	planned := 0
-	for i := r.next; i < len(r.calls) && !order.closed && (r.window == 0 || planned < r.window); i++ {
+	for i := r.next; i < len(r.calls) && !order.closed; i++ {
+		if r.window != 0 && planned >= r.window {
+			return
+		}
 		call := &r.calls[i]
 		r.failIfBarred(call)
 		if call.state == answered {
@@ -69,7 +72,7 @@ func (r *Request) plan() {
 		} else if call.slot >= 0 || call.kind == scriptKind {
 			call.group = core.RootGroup // an earlier round may have had another map
 		}
-		if !r.rules.whole && (call.Waits() || spread && r.concernsOtherGroups(call)) {
+		if r.runsAlone(call, spread) {
 			if i == r.next {
 				r.planAlone(call, spread)
 			}
@@ -78,6 +81,14 @@ func (r *Request) plan() {
 		planned++
 		order.add(call)
 	}
+}
+
+// runsAlone reports whether a call needs a round of its own.
+func (r *Request) runsAlone(call *Call, spread bool) bool {
+	if r.rules.whole {
+		return false
+	}
+	return call.Waits() || spread && r.concernsOtherGroups(call)
 }
 
 // failIfBarred fails a call that has no result and must not run any more.
@@ -141,7 +152,8 @@ func (r *Request) assign(call *Call) bool {
 	if call.has(writes) && b.closed {
 		return false
 	}
-	if r.writes > 0 && !call.has(writes) && b.local.copy != nil && !(call.mayTravel() && b.local.readsTravel()) {
+	localReadAmongWrites := r.writes > 0 && !call.has(writes) && b.local.copy != nil
+	if localReadAmongWrites && !(call.mayTravel() && b.local.readsTravel()) {
 		b.closed = true
 	}
 	call.batch = b

@@ -67,7 +67,9 @@ func (t *copyTarget) nextProposal() []*Call {
 			break
 		}
 		size += call.size
-		if i > 0 && size > proposalBytes || short && end > 0 && !admittedAlike(call, calls[end-1]) {
+		full := i > 0 && size > proposalBytes
+		admittedDifferently := short && end > 0 && !admittedAlike(call, calls[end-1])
+		if full || admittedDifferently {
 			break
 		}
 		if t.place(call, end > 0) == logged {
@@ -97,8 +99,14 @@ func (t *copyTarget) prepare() {
 		return
 	}
 	calls := t.nextProposal()
-	if len(calls) == 0 || !t.copy.TakesWrites() && t.redirect(calls) {
+	if len(calls) == 0 {
 		return
+	}
+	if !t.copy.TakesWrites() {
+		redirected := t.redirect(calls)
+		if redirected {
+			return
+		}
 	}
 	calls = t.encodeNested(calls)
 	if len(calls) == 0 {
@@ -211,7 +219,8 @@ func (t *copyTarget) fillProposal() {
 	countsAll := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
 	for i, call := range t.sent {
 		following := 0
-		if counts && (countsAll || call.kind == readKind || i%countEvery == 0) {
+		needsCount := countsAll || call.kind == readKind || i%countEvery == 0
+		if counts && needsCount {
 			following = len(t.sent) - 1 - i
 		}
 		p.Frame.Items = append(p.Frame.Items, t.encode(call, following))

@@ -50,7 +50,8 @@ func (t *copyTarget) read(first *Call) {
 	}
 	if r.receiver == nil {
 		out := c.newOutput()
-		t.distribute(calls[:t.execute(calls, out, nil)], out)
+		n := t.execute(calls, out, nil)
+		t.distribute(calls[:n], out)
 		return
 	}
 	// From output.FlushBytes on, the replies are sent first. So a client that asks for much and reads nothing costs about one reply.
@@ -152,7 +153,10 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 // isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that
 // has left. So that ends only a read that is overdue.
 func isGone(c *Client, overdue bool) bool {
-	return c.node.Ctx.Err() != nil || c.conn.Closed() || overdue && c.conn.HasLeft()
+	if c.node.Ctx.Err() != nil || c.conn.Closed() {
+		return true
+	}
+	return overdue && c.conn.HasLeft()
 }
 
 // unfinishedItem returns the item that repeats a client's read, for proposeUnfinished.
@@ -170,7 +174,13 @@ func (c *Client) proposeUnfinished(g *groups.Copy, item []byte) {
 
 // proposesUnfinished reports whether reads may wait for the leader. Those at the level stale must not.
 func (c *Client) proposesUnfinished(g *groups.Copy) bool {
-	return c.node.Ready.Load() && (g.Leads() || c.node.ReplicaWrites() == core.WritesForward && c.ReadLevel(false).Kind != consistency.Stale)
+	if !c.node.Ready.Load() {
+		return false
+	}
+	if g.Leads() {
+		return true
+	}
+	return c.node.ReplicaWrites() == core.WritesForward && c.ReadLevel(false).Kind != consistency.Stale
 }
 
 // ReadSlot is for a Task that looks at a machine directly. It waits for a consistency level, and calls answer. It refuses the call unless
@@ -180,8 +190,13 @@ func ReadSlot(c *Client, g *groups.Copy, l consistency.Level, slot int, out *out
 		out.Error(text)
 		return
 	}
-	owned := slot < 0 || g.Owns(slot)
-	if !owned || !g.Machine.WithData(answer) || slot >= 0 && !g.Owns(slot) {
+	ownsSlot := func() bool { return slot < 0 || g.Owns(slot) }
+	if !ownsSlot() {
+		out.RefuseSlot()
+		return
+	}
+	ran := g.Machine.WithData(answer)
+	if !ran || !ownsSlot() {
 		out.RefuseSlot()
 	}
 }

@@ -180,7 +180,9 @@ func (t *relayTarget) withoutReply(call *Call) {
 // endBlocking ends a blocking command. If its waiting has ended without a reply, it closes the connection, as blockingWrite does.
 func (t *relayTarget) endBlocking(call *Call, lost bool) {
 	x := t.exchange
-	if lost && (x.blocked != nil || call.state != retrying) || x.leaving && output.ErrorText(call.Reply) == errs.Unblocked {
+	replyLost := lost && (x.blocked != nil || call.state != retrying)
+	endedByShutdown := x.leaving && output.ErrorText(call.Reply) == errs.Unblocked
+	if replyLost || endedByShutdown {
 		t.client.conn.HangUp()
 		return
 	}

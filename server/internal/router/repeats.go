@@ -46,5 +46,6 @@ func (r *Request) guardRepetition(index int) {
 
 func (c *Call) mayHaveWritten() bool {
 	mayHaveRun := c.Failure == "" || c.Failure.IsUncertain() || c.has(ambiguous)
-	return c.has(writes) && (c.state == sent || c.state == answered && mayHaveRun)
+	mayBeApplied := c.state == sent || c.state == answered && mayHaveRun
+	return c.has(writes) && mayBeApplied
 }

@@ -106,7 +106,12 @@ func (r *Request) Start(since groups.Moment) (done bool) {
 }
 
 // Resume goes on with a request that Start has left in flight, if the leaders have answered. It reports whether the request is done.
-func (r *Request) Resume() (done bool) { return !r.maySuspend() && r.run(true) }
+func (r *Request) Resume() (done bool) {
+	if r.maySuspend() {
+		return false
+	}
+	return r.run(true)
+}
 
 // do runs a request within a command, and returns its calls. Of its duration, only their execution counts for the command.
 func (r *Request) do() []Call {

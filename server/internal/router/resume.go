@@ -41,5 +41,6 @@ func (u *upload) isObsolete() bool {
 // mayBeResumed reports whether the attempt has ended in a way after which another one continues the upload.
 func (u *upload) mayBeResumed() bool {
 	failure := u.call.Failure
-	return u.shared && (failure == errs.NoLeader || failure == errs.MovingOn || failure == fsm.UploadIncomplete) && !u.isObsolete()
+	interrupted := failure == errs.NoLeader || failure == errs.MovingOn || failure == fsm.UploadIncomplete
+	return u.shared && interrupted && !u.isObsolete()
 }

@@ -27,7 +27,8 @@ func (r *Request) pauseIfRefused(call *Call) {
 		return
 	}
 	c, in := r.client, r.rules.in
-	if r.rules.once || in != nil && (call.Failure == errs.SlotMoving || in.IsGone()) {
+	cannotFollowSlot := in != nil && (call.Failure == errs.SlotMoving || in.IsGone())
+	if r.rules.once || cannotFollowSlot {
 		r.refuseRest()
 		return
 	}
@@ -86,7 +87,9 @@ func (r *Request) giveUp(group int) {
 	needsLeader := r.client.ReadLevel(false).Kind >= consistency.Linearizable
 	for i := r.next; i < len(r.calls); i++ {
 		call := &r.calls[i]
-		if call.state != retrying || call.Failure == "" || call.group != group && r.receiver != nil {
+		refused := call.state == retrying && call.Failure != ""
+		affected := call.group == group || r.receiver == nil
+		if !refused || !affected {
 			continue
 		}
 		if call.mayTravel() && !needsLeader {

@@ -48,7 +48,10 @@ func (r *Rights) index() uint64 {
 // returns false if the rights of the user are not the same any more.
 func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	u := r.userIn(now)
-	if r.Rules == nil || u == nil || u != r.Rules && !u.SameRights(r.Rules) {
+	if r.Rules == nil || u == nil {
+		return false
+	}
+	if u != r.Rules && !u.SameRights(r.Rules) {
 		return false
 	}
 	r.Access = now

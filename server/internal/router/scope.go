@@ -45,8 +45,11 @@ func settledScope(c *Client, call *Call) (_ slots.Set, settled bool) {
 	}
 	m := c.node.ClusterMap()
 	scope := c.Scope(m)
+	if !c.Options.Clustered {
+		return scope, true
+	}
 	// A node is listed as a master from a moment before it leads a group until a moment after.
-	if !c.Options.Clustered || c.router.leaders.LedSlots(m).IsEmpty() && !c.router.leaders.IsMaster(true) {
+	if c.router.leaders.LedSlots(m).IsEmpty() && !c.router.leaders.IsMaster(true) {
 		return scope, true
 	}
 	changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return leaderMayChange(c, m, &g) })
@@ -62,7 +65,8 @@ func leaderMayChange(c *Client, m *clustermap.Map, mapped *clustermap.Group) boo
 	number, id := mapped.Number, c.node.ID
 	g := c.router.groups.Hosted(number) // nil also after a start, until the copy has caught up
 	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
-	if number == core.RootGroup || mapped.Slots.IsEmpty() || m.IsAbandoned(number) || g == nil && !isVoter {
+	hasCopy := g != nil || isVoter
+	if number == core.RootGroup || mapped.Slots.IsEmpty() || m.IsAbandoned(number) || !hasCopy {
 		return false
 	}
 	cluster := c.node.Cluster()

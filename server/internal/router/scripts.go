@@ -32,7 +32,8 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 		proposes = hint.Declared
 	case !g.DisksFull():
 		// A script that never writes stays out of the log, where every node would run it and SCRIPT KILL could not stop it.
-		proposes = behindWrite && c.node.ScriptWrites.HasWritten(hint.Name) || c.node.ScriptWrites.Writes(hint.Name)
+		joinsProposal := behindWrite && c.node.ScriptWrites.HasWritten(hint.Name)
+		proposes = joinsProposal || c.node.ScriptWrites.Writes(hint.Name)
 	}
 	if proposes {
 		return logged

@@ -18,7 +18,10 @@ import (
 // usesDocuments reports whether the call reads or deletes the documents of a search index.
 func (c *Call) usesDocuments() bool {
 	h := c.IndexHooks
-	return h != nil && c.DB == 0 && (h.Merge != nil || h.DeletesKeys != nil && h.DeletesKeys(c.Args))
+	if h == nil || c.DB != 0 {
+		return false
+	}
+	return h.Merge != nil || h.DeletesKeys != nil && h.DeletesKeys(c.Args)
 }
 
 // onIndex is the Task of such a call in a cluster with one group.

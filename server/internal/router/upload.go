@@ -101,8 +101,10 @@ func (u *upload) end() {
 		return
 	}
 	defer u.client.node.Stats.Uploaded.Add(-int64(u.sent))
-	switch failure := u.call.Failure; {
-	case u.last != nil && u.call.state == answered && (failure == "" || failure == errs.Uncertain):
+	failure := u.call.Failure
+	lastWasProposed := u.last != nil && u.call.state == answered
+	switch {
+	case lastWasProposed && (failure == "" || failure == errs.Uncertain):
 	case u.mayBeResumed():
 	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not wait for that
 		u.client.node.Go(func() { u.copy.Uploads.Drop(u.id) })

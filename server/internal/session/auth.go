@@ -90,7 +90,14 @@ func (a *authentication) isAuthenticated() bool {
 		a.client.Rights.Access = nil
 		a.adoptClusterUser()
 		u := a.currentUser()
-		a.authenticated = u != nil && (a.password == nil && u.NeedsNoAuth() || a.password != nil && u.CheckPassword(a.password))
+		switch {
+		case u == nil:
+			a.authenticated = false
+		case a.password == nil:
+			a.authenticated = u.NeedsNoAuth()
+		default:
+			a.authenticated = u.CheckPassword(a.password)
+		}
 		a.conn.RESP.SetAuthenticated(a.authenticated)
 	}
 	u := a.currentUser()

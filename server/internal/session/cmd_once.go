@@ -77,7 +77,8 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	if router.DeletesDocuments(e, s.multi.db, args) {
 		return errs.OnceDocuments
 	}
-	if e.Route == commands.OnSession && s.host.rules[e.Index].hooks.selects == nil || fsm.RepliesDiffer(e.Spec) {
+	runsOutsideLog := e.Route == commands.OnSession && s.host.rules[e.Index].hooks.selects == nil
+	if runsOutsideLog || fsm.RepliesDiffer(e.Spec) {
 		return errs.OnceQueued(e.Name)
 	}
 	return ""

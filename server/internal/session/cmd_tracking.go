@@ -106,7 +106,7 @@ func (r *trackingRequest) conflict(now *tracking.Client) string {
 		return errs.BcastOpt
 	case r.OptIn && r.OptOut:
 		return errs.OptBoth
-	case r.OptIn && old.OptOut || r.OptOut && old.OptIn:
+	case r.OptIn && old.OptOut, r.OptOut && old.OptIn:
 		return errs.SwitchOpt
 	}
 	return r.overlap(prefixes)

@@ -113,7 +113,10 @@ func subscriberGate(s *session, e *commands.Info, _ [][]byte) string {
 
 // removedGate refuses commands on data, and subscriptions, on a node that was removed from the cluster: it gets no writes any more.
 func removedGate(s *session, e *commands.Info, _ [][]byte) string {
-	if s.node.Removed.Load() && (e.Route != commands.OnSession || e.Writes() || e.Spec.Is(command.PubSub)) {
+	if !s.node.Removed.Load() {
+		return ""
+	}
+	if e.Route != commands.OnSession || e.Writes() || e.Spec.Is(command.PubSub) {
 		return errs.Removed
 	}
 	return ""
@@ -172,7 +175,13 @@ func followerQueueGate(s *session) string {
 		return ""
 	}
 	s.flushPending()
-	if !s.multi.broken && s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout) != "" || !s.host.groups.LacksRoomFor(0) {
+	if !s.multi.broken {
+		text := s.client.AwaitLevel(root, s.client.ReadLevel(false), core.StateTimeout)
+		if text != "" {
+			return ""
+		}
+	}
+	if !s.host.groups.LacksRoomFor(0) {
 		return ""
 	}
 	return root.Capacity.OOM()
@@ -209,7 +218,10 @@ func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
 
 // monitorGate refuses commands on data from monitors and replicas, because pauses do not apply to them.
 func monitorGate(s *session, e *commands.Info, _ [][]byte) string {
-	if (s.subs.monitoring || s.replica.isReplica()) && (e.Reads() || e.Writes() || e.Spec.Flags&(command.Write|command.MayReplicate) != 0) {
+	if !s.subs.monitoring && !s.replica.isReplica() {
+		return ""
+	}
+	if e.Reads() || e.Writes() || e.Spec.Flags&(command.Write|command.MayReplicate) != 0 {
 		return errs.ReplicaData
 	}
 	return ""
@@ -248,6 +260,8 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 // mayOutlastStart reports whether a command could go on after Ready, even if its client turned out to need a password: messages
 // follow it, it waits for data, or it runs queued commands of which one may wait.
 func (s *session) mayOutlastStart(e *commands.Info, args [][]byte) bool {
-	return s.host.rules[e.Index].hooks.StartsMessages || e.Route == commands.AsBlockingRead && router.WantsToWait(args) ||
-		e.Spec.Is(command.RunQueue) && slices.ContainsFunc(s.multi.queue, func(q queued) bool { return q.Route == commands.OnSession })
+	waitsForData := e.Route == commands.AsBlockingRead && router.WantsToWait(args)
+	hasHandler := func(q queued) bool { return q.Route == commands.OnSession }
+	runsHandlers := e.Spec.Is(command.RunQueue) && slices.ContainsFunc(s.multi.queue, hasHandler)
+	return s.host.rules[e.Index].hooks.StartsMessages || waitsForData || runsHandlers
 }

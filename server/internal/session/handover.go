@@ -136,7 +136,11 @@ func (s *session) resume() bool {
 	if u := s.node.Access().Users.Named(acl.Default); len(k.password) > 0 && u.CheckPassword(k.password) {
 		s.auth.setUser(u, true)
 	}
-	keepsUser := k.login.User != "" && s.auth.login([]byte(k.login.User), []byte(k.login.Password)) || k.profile.user == acl.Default
+	loggedIn := false
+	if k.login.User != "" {
+		loggedIn = s.auth.login([]byte(k.login.User), []byte(k.login.Password))
+	}
+	keepsUser := loggedIn || k.profile.user == acl.Default
 	_, err := s.conn.Write(k.replies)
 	return err == nil && keepsUser
 }

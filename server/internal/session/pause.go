@@ -84,8 +84,8 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 // waitPause waits while a pause applies to the command, and reports whether it has waited. Then the command must be checked again,
 // because its conditions may have changed.
 func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
-	if s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone) ||
-		s.subs.monitoring || s.replica.isReplica() {
+	noPause := s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone)
+	if noPause || s.subs.monitoring || s.replica.isReplica() {
 		return false
 	}
 	least := pauseAll

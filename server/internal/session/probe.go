@@ -16,7 +16,10 @@ func (h *Host) Probes() (probes []Probe) {
 // Busy reports whether the session is not blocked, and has something to execute or to send.
 func (p Probe) Busy() bool {
 	f := p.s.figures()
-	return p.s.client.Blocked.Load() == nil && (p.s.turnLock.busy() || f.queued > 0 || f.waiting > 0)
+	if p.s.client.Blocked.Load() != nil {
+		return false
+	}
+	return p.s.turnLock.busy() || f.queued > 0 || f.waiting > 0
 }
 
 // HasBegunRequest reports whether the session has begun a request to the cluster.

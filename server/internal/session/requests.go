@@ -37,7 +37,8 @@ func (s *session) addCall(call *router.Call) {
 	mixes := s.mixes(call.Remember)
 	if last := s.batch.request.Last(); last != nil {
 		sameKind := last.Writes() == call.Writes() && last.Remember == call.Remember
-		if call.Waits() || s.batch.request.IsFull() || mixes != s.batch.mixed || !mixes && !sameKind {
+		compatible := mixes == s.batch.mixed && (mixes || sameKind)
+		if call.Waits() || s.batch.request.IsFull() || !compatible {
 			s.flushPending()
 		}
 	}

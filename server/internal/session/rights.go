@@ -14,7 +14,11 @@ import (
 )
 
 func authGate(s *session, e *commands.Info, _ [][]byte) string {
-	if s.auth.isAuthenticated() || e.Spec.Is(command.NoAuth) || s.auth.awaitNewerAccess() && s.auth.isAuthenticated() {
+	if s.auth.isAuthenticated() || e.Spec.Is(command.NoAuth) {
+		return ""
+	}
+	usersChanged := s.auth.awaitNewerAccess()
+	if usersChanged && s.auth.isAuthenticated() {
 		return ""
 	}
 	s.life.closing = s.life.closing || s.client.Rights.Rules == nil

@@ -163,7 +163,11 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 		s.execute(s.batch.argStorage.take(args))
 	}
 	d.unparsed = len(batch) > 0
-	return d.suspendUnless(!s.hasRequest() || s.batch.request.Start(s.batch.arrived))
+	done := true
+	if s.hasRequest() {
+		done = s.batch.request.Start(s.batch.arrived)
+	}
+	return d.suspendUnless(done)
 }
 
 // resumeBatch goes on with a batch whose request is in flight. hasInput says that the client has sent more, which is read meanwhile.
@@ -190,7 +194,10 @@ func (d *driver) suspendUnless(done bool) (turnEnds bool) {
 	d.endBatch()
 	next, end := s.conn.RESP.Offsets()
 	mayWait := d.received && len(s.out.Buf) < deferredBytes && next == end
-	return mayWait && d.deferTo(answering) || d.answer()
+	if mayWait && d.deferTo(answering) {
+		return true
+	}
+	return d.answer()
 }
 
 // deferredBytes is the size up to which replies wait for the end of the round. Sending those of all connections in a row wakes their

@@ -75,7 +75,8 @@ func (w *waiter) awaitLeader(number int, limit time.Duration) string {
 		st := c.Status(number)
 		// WaitLinearizable also fails if this node is far behind. So any message from the leader since this attempt began counts too.
 		contacted := st.Contact >= 0 && st.Contact < time.Since(began)
-		heard := st.LeaderID != "" && st.LeaderID != st.NodeID && (err == nil || contacted)
+		otherLeads := st.LeaderID != "" && st.LeaderID != st.NodeID
+		heard := otherLeads && (err == nil || contacted)
 		if !heard {
 			err = c.AwaitRetry(ctx, number, attempts)
 		}

@@ -131,7 +131,8 @@ func (s *Survey) describeCopy(g *groups.Copy, count keyCount) record {
 // refusal returns why a group that this node leads refuses writes, or an empty string.
 func refusal(g *groups.Copy, count keyCount) string {
 	policy := g.Machine.EvictionPolicy()
-	noVictims := policy == eviction.NoEviction || count.known && (count.keys == 0 || policy.Volatile() && count.expiring == 0)
+	noCandidates := count.keys == 0 || policy.Volatile() && count.expiring == 0
+	noVictims := policy == eviction.NoEviction || count.known && noCandidates
 	switch {
 	case g.DisksFull():
 		return "disk"
@@ -155,7 +156,8 @@ func (s *Survey) consoleURL() string {
 	host, _, err := net.SplitHostPort(s.Node.ClientAddr(s.Node.ID))
 	mode := c.Get("http-console")
 	loopback := host == "localhost" || net.ParseIP(host).IsLoopback()
-	if err != nil || c.Int("http-port") == 0 || mode == "no" || mode == "auto" && !loopback {
+	disabled := mode == "no" || mode == "auto" && !loopback
+	if err != nil || c.Int("http-port") == 0 || disabled {
 		return ""
 	}
 	u := url.URL{Scheme: "http", Host: net.JoinHostPort(host, c.Get("http-port")), Path: "/"}

@@ -183,8 +183,9 @@ func ParseCursor(text []byte, cluster string) (*Cursor, error) {
 		last = g.number
 	}
 	isRead := func(number int) bool { return c.group(number) != nil && c.group(number).stage != added }
+	canResume := !c.partial || isRead(c.next)
 	switch {
-	case !valid || !r.Done() || !isRead(0) || c.partial && !isRead(c.next):
+	case !valid || !r.Done() || !isRead(0) || !canResume:
 		return nil, ErrCursor
 	case tag != clusterTag(cluster):
 		return nil, ErrForeign

@@ -22,14 +22,19 @@ type Filter struct {
 
 // Database reports whether the consumer may get keys of a database.
 func (f *Filter) Database(db int) bool {
-	return (f.DB == AllDatabases || f.DB == db) && (f.Readable == nil || f.Readable.Database(db))
+	selected := f.DB == AllDatabases || f.DB == db
+	return selected && (f.Readable == nil || f.Readable.Database(db))
 }
 
 // Key reports whether the consumer gets a key. The error is ErrPattern.
 func (f *Filter) Key(db int, key []byte) (bool, error) {
-	if f.DB != AllDatabases && f.DB != db || f.Readable != nil && !f.Readable.Key(db, key) {
+	if f.DB != AllDatabases && f.DB != db {
 		return false, nil
-	} else if f.Pattern == nil {
+	}
+	if f.Readable != nil && !f.Readable.Key(db, key) {
+		return false, nil
+	}
+	if f.Pattern == nil {
 		return true, nil
 	}
 	matches, tries := glob.MatchWithin(f.Pattern, key, maxTries)

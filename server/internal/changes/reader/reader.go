@@ -88,7 +88,8 @@ func (r *Reader) Read() (s Status, waits bool, err error) {
 	if current && c.copying {
 		err = r.copyPages()
 	}
-	if err != nil && r.emitted == 0 && (r.read == 0 || isFinal(err)) {
+	failedEmpty := err != nil && r.emitted == 0
+	if failedEmpty && (r.read == 0 || isFinal(err)) {
 		return "", false, err
 	}
 	s = c.Status()
@@ -99,7 +100,10 @@ func (r *Reader) Read() (s Status, waits bool, err error) {
 }
 
 func (r *Reader) isFull() bool {
-	return r.emitted >= r.Count || r.read >= softBytes || r.Filter.Spent() || r.emitted > 0 && r.Memory.Scarce()
+	if r.emitted >= r.Count || r.read >= softBytes || r.Filter.Spent() {
+		return true
+	}
+	return r.emitted > 0 && r.Memory.Scarce()
 }
 
 // readGroups reads all groups up to their heads, and reports whether it has got there. A group that fails does not stop the others.
@@ -200,7 +204,11 @@ func (r *Reader) readUpTo(g *progress, end uint64, limited bool) (done bool, err
 	in := records{offset: g.offset, memory: r.Memory,
 		fetch: func(offset uint64) ([]byte, error) { return r.Source.Frames(g.number, offset) }}
 	var record changefeed.Record
-	for g.offset < end && !g.isFinished() && (end != untilOwed || g.given < g.owed || c.partial) {
+	for g.offset < end && !g.isFinished() {
+		gaveAllOwed := g.given >= g.owed && !c.partial
+		if end == untilOwed && gaveAllOwed {
+			break
+		}
 		if limited && !c.partial && r.isFull() {
 			c.next = g.number
 			return false, nil

@@ -82,7 +82,9 @@ func (f *Loader) checkRestored(origin *cluster.Origin) error {
 	path := f.options.Restore
 	now, err := originOf(path)
 	gone := errors.Is(err, fs.ErrNotExist) || f.isOwnDump(path)
-	if origin != nil && (err == nil && now.Digest == origin.Digest || gone && path == origin.Name) {
+	sameContent := origin != nil && err == nil && now.Digest == origin.Digest
+	sameName := origin != nil && gone && path == origin.Name
+	if sameContent || sameName {
 		f.log.Warn("--restore has no effect, because the cluster was created from these data already: leave it out", "restore", path)
 		return nil
 	}

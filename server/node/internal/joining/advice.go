@@ -17,7 +17,9 @@ import (
 func setupAdvice(o *setup.Options, target string, err error) string {
 	const bind = "the first address in its `bind` must be one that this machine can reach, such as 0.0.0.0"
 	var refusal client.Error
-	switch clientAdvice := joinAdvice(err); {
+	clientAdvice := joinAdvice(err)
+	wrongProtocol := errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, client.ErrProtocol)
+	switch {
 	case err == nil:
 		return ""
 	case errors.Is(err, ErrOwnAddress):
@@ -30,7 +32,7 @@ func setupAdvice(o *setup.Options, target string, err error) string {
 		return o.HowToSet("cluster-secret", "SECRET") + ", with the secret of that node, or restart that node with the secret of this one"
 	case errors.Is(err, ErrNoClusterYet):
 		return "if all nodes wait for each other, start the first one without replicaof and --join, or all of them with bootstrap-expect"
-	case !errors.As(err, &refusal) && (errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, client.ErrProtocol)):
+	case !errors.As(err, &refusal) && wrongProtocol:
 		return "check that the address has the port for clients, and not the cluster port; a TLS port needs tls-replication"
 	case errors.Is(err, errLoopbackMember):
 		return bind
