@@ -279,7 +279,7 @@ func inSlot(answer func(m *fsm.Machine, slot uint16, args [][]byte, out reply.Si
 	spec.Hooks = session.Hooks{InCopy: func(c *router.Client, g *groups.Copy, call *router.Call, out *output.Buffer) {
 		n, _ := fsm.ParseInt(call.Args[2])
 		slot := uint16(n) % command.Slots
-		router.ReadSlot(c, g, c.ReadLevel(g.Leads()), int(slot), out, func() { answer(g.Machine, slot, call.Args, out) })
+		c.ReadSlot(g, c.ReadLevel(g.Leads()), int(slot), out, func() { answer(g.Machine, slot, call.Args, out) })
 	}}
 	return spec
 }

@@ -60,7 +60,7 @@ func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sin
 		out.Error(errs.ToolsLevel)
 	default:
 		table := k.Node.Commands
-		caller.Out().WriteReply(router.FlushSlots(caller.Client(), table.Of(table.Specs.Named("flushdb")), set))
+		caller.Out().WriteReply(caller.Client().FlushSlots(table.Of(table.Specs.Named("flushdb")), set))
 	}
 }
 
@@ -179,7 +179,7 @@ func (k *SlotKeys) scanPage(caller session.Caller, from router.Cursor, options [
 		return "", nil, text
 	}
 	table := k.Node.Commands
-	next, keys, text := router.ScanFrom(caller.Client(), table.Of(table.Specs.Named("scan")), from, options)
+	next, keys, text := caller.Client().ScanFrom(table.Of(table.Specs.Named("scan")), from, options)
 	if oneSlot {
 		keys = slices.DeleteFunc(keys, func(key []byte) bool { return int(command.Slot(key)) != from.Slot })
 	}

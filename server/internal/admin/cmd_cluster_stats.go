@@ -193,7 +193,7 @@ func slotSizesInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *o
 		return
 	}
 	q.memory = command.IsWord(call.Args[4], "TRUE")
-	router.ReadSlot(c, g, c.ReadLevel(g.Leads()), command.NoSlot, out, func() {
+	c.ReadSlot(g, c.ReadLevel(g.Leads()), command.NoSlot, out, func() {
 		encoded, _ := binary.Append(nil, binary.BigEndian, q.sizesIn(g.Machine)) // the type has a fixed size
 		out.Bulk(encoded)
 	})

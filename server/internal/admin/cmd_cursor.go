@@ -5,7 +5,6 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 	"github.com/redraftdb/redraft/fsm/reply"
 	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
@@ -29,7 +28,7 @@ func cursorRead(caller session.Caller, args [][]byte, out reply.Sink) {
 	if len(args) == 6 && command.IsWord(args[4], "COUNT") {
 		count, valid = fsm.ParseInt(args[5])
 	}
-	switch store, owner := router.Cursors(caller.Client()); {
+	switch store, owner := caller.Client().Cursors(); {
 	case !isID:
 		out.Error(errs.CursorID)
 	case !valid || count < 0:
@@ -41,7 +40,7 @@ func cursorRead(caller session.Caller, args [][]byte, out reply.Sink) {
 
 func cursorDel(caller session.Caller, args [][]byte, out reply.Sink) {
 	id, isID := fsm.ParseInt(args[3])
-	switch store, owner := router.Cursors(caller.Client()); {
+	switch store, owner := caller.Client().Cursors(); {
 	case !isID:
 		out.Error(errs.CursorID)
 	case !store.Delete(owner, id):

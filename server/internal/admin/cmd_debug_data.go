@@ -84,7 +84,7 @@ func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *outpu
 	if call.DB == 0 {
 		slot = int(command.Slot(key))
 	}
-	router.ReadSlot(c, g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
+	c.ReadSlot(g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
 		if !command.IsWord(call.Args[1], "OBJECT") {
 			out.Array(1)
 			out.Status(g.Machine.DebugDigestValue(call.DB, key))
@@ -99,7 +99,7 @@ func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *outpu
 // digestOfSlots answers with the part that a group has in DEBUG DIGEST.
 func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output.Buffer) {
 	level := consistency.Level{Kind: consistency.Linearizable}
-	router.ReadSlot(c, g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
+	c.ReadSlot(g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
 }
 
 // debugReload takes a snapshot of this node's state and replaces the state by loading it. The data are the same afterwards,

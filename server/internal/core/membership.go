@@ -2,7 +2,6 @@ package core
 
 import (
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/redraftdb/redraft/fsm"
@@ -17,7 +16,6 @@ type Start struct {
 	ConfiguredRenames *command.Renames // its lines of rename-command; see Node.Renames
 	CaughtUp          chan struct{}    // closed after Node.Ready is set
 	WhyWaiting        func() string    // see WaitReason; may be nil
-	attached          atomic.Pointer[attachment]
 }
 
 // WaitReason says in one line why the node cannot join its cluster yet. It is empty unless the node waits for other nodes.
@@ -46,11 +44,11 @@ var ErrNotReady = errors.New("this node is still loading")
 const StateTimeout = 500 * time.Millisecond
 
 // Attach gives the node its cluster. ID and Incarnation must be set.
-func (n *Node) Attach(c Cluster) { n.Start.attached.Store(&attachment{c}) }
+func (n *Node) Attach(c Cluster) { n.attached.Store(&attachment{c}) }
 
 // Cluster returns the Cluster, or nil before Attach.
 func (n *Node) Cluster() Cluster {
-	if a := n.Start.attached.Load(); a != nil {
+	if a := n.attached.Load(); a != nil {
 		return a.cluster
 	}
 	return nil

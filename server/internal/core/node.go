@@ -38,6 +38,7 @@ type Node struct {
 	Ready       atomic.Bool // the node has caught up with its cluster since its start
 	Removed     atomic.Bool // the node was removed from the cluster
 	Start       Start
+	attached    atomic.Pointer[attachment] // see Attach and Cluster
 
 	Ctx      context.Context // ends when the server closes
 	Grace    context.Context // commands may finish until it ends, which is with the context of Server.Close or with a panic

@@ -96,7 +96,7 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 		},
 		Leads:    g.Leads,
 		ClockLag: g.ClockLag,
-		Propose:  g.Uploads.proposeEvictions,
+		Propose:  g.proposeEvictions,
 	})
 }
 

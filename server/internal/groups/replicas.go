@@ -99,7 +99,7 @@ func (g *Copy) LocalCopies(index uint64) int64 {
 }
 
 // AskReplicas asks the other nodes whether they have the entry at index, for a later ReplicasWith. It does not wait.
-func AskReplicas(g *Copy, index uint64) {
+func (g *Copy) AskReplicas(index uint64) {
 	if c, ok := g.node.Cluster().(core.EntryAsker); ok {
 		c.AskForEntry(g.Number, index)
 	}

@@ -33,11 +33,11 @@ type Set struct {
 	// OnCopy is called with each new copy of a data group, before it applies anything. Its result is called when the copy is withdrawn.
 	OnCopy func(*Copy) (withdrawn func())
 
-	Controller   atomic.Pointer[controller.Controller] // set before core.Node.Attach
-	forwards     sync.Pool                             // of *Proposal, for HandleForward
-	moment       atomic.Uint64                         // see Moment
-	sharedCopies sharedCopies
-	tally        tally
+	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
+	forwards      sync.Pool                             // of *Proposal, for HandleForward
+	moment        atomic.Uint64                         // see Moment
+	sharedVersion atomic.Uint64                         // the last version of the shared state that Share proposed to all data groups, successfully or not
+	tally         tally
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
 	// Delivered counts the messages that subscribers have got while the cluster is spread; see AwaitMessages.

@@ -4,21 +4,15 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 
 	"github.com/redraftdb/redraft/cluster/panics"
 	"github.com/redraftdb/redraft/fsm/clustermap"
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// sharedCopies is what a node knows of the copies of the shared state that its sessions have proposed.
-type sharedCopies struct {
-	version atomic.Uint64 // the last version that Share has proposed to all data groups, successfully or not
-}
-
 // Share proposes the shared state to all data groups at once, unless it has done so for this version. It waits for at most request-timeout.
 func (s *Set) Share() {
-	if s.node.Machine.SharedVersion() <= s.sharedCopies.version.Load() {
+	if s.node.Machine.SharedVersion() <= s.sharedVersion.Load() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.node.Ctx, s.node.Settings.RequestTimeout())
@@ -31,7 +25,7 @@ func (s *Set) Share() {
 		}
 	}
 	copies.Wait()
-	s.sharedCopies.version.Store(version) // an older version of a slower client only causes another copy
+	s.sharedVersion.Store(version) // an older version of a slower client only causes another copy
 }
 
 // copyShared proposes the item with a version of the shared state to a data group, until that has it or ctx ends.

@@ -63,12 +63,12 @@ func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (inde
 }
 
 // proposeEvictions proposes items of any size on this node, which leads. They pass although memory is short.
-func (u Uploads) proposeEvictions(ctx context.Context, items [][]byte) error {
-	node := u.copy.node
+func (g *Copy) proposeEvictions(ctx context.Context, items [][]byte) error {
+	node := g.node
 	propose := func(items ...[]byte) error {
 		ctx, cancel := context.WithTimeout(ctx, node.Settings.RequestTimeout())
 		defer cancel()
-		_, err := node.Cluster().Propose(ctx, u.copy.Number, items, nil)
+		_, err := node.Cluster().Propose(ctx, g.Number, items, nil)
 		return err
 	}
 	if !node.NeedsParts(sizeOf(items)) || !node.Machine.HasLevel(fsm.LevelMigration) {

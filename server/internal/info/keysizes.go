@@ -31,7 +31,7 @@ func (h *sizeHistogram) String() string {
 func keysizesLines(v *view, line func(name, value string)) {
 	v.caller.HandOff()
 	for _, db := range v.machine.Databases {
-		byType := measureDatabase(v.reporter, db.Number)
+		byType := v.reporter.measureDatabase(db.Number)
 		for _, f := range []struct{ typ, name string }{
 			{"string", "strings_sizes"}, {"list", "lists_items"}, {"set", "sets_items"}, {"zset", "zsets_items"}, {"hash", "hashes_items"},
 		} {
@@ -43,7 +43,7 @@ func keysizesLines(v *view, line func(name, value string)) {
 }
 
 // measureDatabase returns a histogram for each type that a database has in this node's copies.
-func measureDatabase(rep *Reporter, db int) map[string]*sizeHistogram {
+func (rep *Reporter) measureDatabase(db int) map[string]*sizeHistogram {
 	byType := map[string]*sizeHistogram{}
 	count := func(typ string, length int) {
 		h := byType[typ]

@@ -9,7 +9,6 @@ import (
 	"github.com/redraftdb/redraft/server/commandinfo"
 	"github.com/redraftdb/redraft/server/internal/commands"
 	"github.com/redraftdb/redraft/server/internal/errs"
-	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/output"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/relay"
@@ -195,7 +194,7 @@ func (s *stream) completeResult(h *relay.Header) {
 	r.Applied, _ = g.Machine.Applied()
 	if h.Copies {
 		s.host.cfg.Leaders.AskMembers()
-		groups.AskReplicas(g, h.WroteAt)
+		g.AskReplicas(h.WroteAt)
 		r.Local = g.LocalCopies(h.WroteAt)
 		r.Replicas = g.ReplicasWith(h.WroteAt)
 	}

@@ -56,29 +56,30 @@ func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, text
 }
 
 // gather is one round of a read of all keys.
-func gather(c *Client, call *Call, out *output.Buffer) {
+func (f fanOut) gather(out *output.Buffer) {
+	c, call := f.client, f.call
 	if call.gathering == nil {
 		call.gathering = new(gathering)
 	}
 	join := call.Spec.Spread.Join
 	addsUp := join == command.JoinSum || join == command.JoinKeys // a client would count the keys of a former master twice
-	if addsUp && isFormerMaster(c, false) {
+	if addsUp && c.isFormerMaster(false) {
 		out.Error(errs.NoMaster)
 		return
 	}
-	switch complete, text := call.gathering.ask(c, call); {
+	switch complete, text := call.gathering.ask(f); {
 	case text != "":
-		failOrWait(call, text, out)
+		call.failOrWait(text, out)
 	case !complete:
 		out.RefuseSlot()
-	case addsUp && isFormerMaster(c, false): // the node has lost its groups meanwhile
+	case addsUp && c.isFormerMaster(false): // the node has lost its groups meanwhile
 		out.Error(errs.NoMaster)
 	case join == command.JoinSum:
 		joinSum(out, call.gathering.found)
 	case join == command.JoinKeys:
 		joinKeys(out, call.gathering.found)
 	case join == command.JoinByCommand:
-		joinByCommand(c, call, out)
+		f.joinByCommand(out)
 	case join == command.JoinRandomKey:
 		joinRandomKey(out, call.gathering.found)
 	}
@@ -87,37 +88,38 @@ func gather(c *Client, call *Call, out *output.Buffer) {
 // ask asks the groups whose slots are not covered yet. It reports whether the replies cover the scope now, or returns an error text.
 //
 // Only keys can be divided by slots. For other replies, such as a count, one round must cover each slot exactly once.
-func (g *gathering) ask(c *Client, call *Call) (complete bool, text string) {
-	join := call.Spec.Spread.Join
+func (g *gathering) ask(f fanOut) (complete bool, text string) {
+	join := f.call.Spec.Spread.Join
 	divisible := join == command.JoinKeys || join == command.JoinRandomKey
 	overlap := false
 	if !divisible {
 		*g = gathering{}
 	}
-	scope, settled := settledScope(c, call)
+	scope, settled := f.settledScope()
 	if !settled {
 		return false, ""
 	}
-	for _, part := range askGroups(c, call, scope.Minus(g.covered)) {
+	for _, part := range f.askGroups(scope.Minus(g.covered)) {
 		if part.Refused {
 			continue
 		}
-		f, text := parseGroupReply(part.Reply)
+		answer, text := parseGroupReply(part.Reply)
 		if text != "" {
 			return false, text
 		}
-		overlap = overlap || !f.slots.Intersect(g.covered).IsEmpty()
-		f.slots = f.slots.Minus(g.covered)
-		if !f.slots.IsEmpty() {
-			g.found = append(g.found, f)
-			g.covered = g.covered.Union(f.slots)
+		overlap = overlap || !answer.slots.Intersect(g.covered).IsEmpty()
+		answer.slots = answer.slots.Minus(g.covered)
+		if !answer.slots.IsEmpty() {
+			g.found = append(g.found, answer)
+			g.covered = g.covered.Union(answer.slots)
 		}
 	}
 	return scope.Minus(g.covered).IsEmpty() && (divisible || !overlap), ""
 }
 
 // askGroups sends a call once to each group that has some of the slots.
-func askGroups(c *Client, call *Call, wanted slots.Set) []Call {
+func (f fanOut) askGroups(wanted slots.Set) []Call {
+	c, call := f.client, f.call
 	r := Request{client: c, rules: rules{whole: true, once: true}}
 	m := c.node.ClusterMap()
 	task := call.task
@@ -148,7 +150,7 @@ func WithOwnership(read Task) Task {
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answerWithOwnership(g, out, func() (seen *ownership.State) {
 		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
-		read := plainCall(c, call.Info, call.DB, call.Args, false)
+		read := c.plainCall(call.Info, call.DB, call.Args, false)
 		read.traits |= partial
 		c.do(in, read).writeTo(out)
 		return cmp.Or(seen, g.Machine.Ownership())
@@ -240,13 +242,14 @@ const cursorSlotShift = 32
 //
 // A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
 // SCAN allows.
-func scan(c *Client, call *Call, out *output.Buffer) {
-	scope, settled := settledScope(c, call)
+func (f fanOut) scan(out *output.Buffer) {
+	c, call := f.client, f.call
+	scope, settled := f.settledScope()
 	if !settled {
 		out.RefuseSlot()
 		return
 	}
-	if isFormerMaster(c, false) {
+	if c.isFormerMaster(false) {
 		scope = slots.All()
 	}
 	page := c.NewCall(call.Info, 0, slices.Clone(call.Args), false) // without a slot, group 0 checks the arguments
@@ -274,7 +277,7 @@ type Cursor struct {
 
 // ScanFrom runs e, which is SCAN, with options at the owner of the cursor's slot, whatever the client's scope is. It returns the next
 // cursor and the keys, or an error text.
-func ScanFrom(c *Client, e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
+func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
 	cursor := strconv.AppendUint(nil, uint64(from.Slot)<<cursorSlotShift|uint64(from.Position), 10)
 	page := c.NewCall(e, 0, append([][]byte{[]byte(e.Name), cursor}, options...), false)
 	page.slot = from.Slot

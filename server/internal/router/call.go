@@ -93,7 +93,7 @@ func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 
 // NewCall returns the call for a command on data that has passed the checks of its connection.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
-	call := plainCall(c, e, db, args, remember)
+	call := c.plainCall(e, db, args, remember)
 	if call.usesDocuments() {
 		call.kind = taskKind
 		call.traits = call.traits & writes
@@ -103,7 +103,7 @@ func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool)
 }
 
 // plainCall is NewCall for a call that gets the reply of one machine, even if it is about a search index.
-func plainCall(c *Client, e *commands.Info, db int, args [][]byte, remember bool) Call {
+func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := Call{Info: e, Args: args, DB: db, Remember: remember, slot: unknownSlot, size: logitem.Size(args)}
 	switch e.RouteOf(c.node.Machine, args) {
 	case commands.AsWrite:
@@ -134,7 +134,7 @@ func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remembe
 	case readsAllKeys(e.Spec):
 		return taskCall(e, db, command.NoSlot, args, readWithOwnership), true
 	}
-	call = plainCall(c, e, db, args, remember)
+	call = c.plainCall(e, db, args, remember)
 	if e.Spec.Is(command.WholeDatabase) || e.IndexHooks != nil && e.IndexHooks.DeletesKeys != nil {
 		call.traits |= partial
 	}

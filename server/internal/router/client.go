@@ -93,7 +93,7 @@ type Client struct {
 func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
 	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
 	c.Delays.client = c
-	c.gone = func(overdue bool) bool { return isGone(c, overdue) }
+	c.gone = c.isGone
 	c.Deadline.OnExpiry(c.Wake)
 	return c
 }

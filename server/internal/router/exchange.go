@@ -48,7 +48,7 @@ type exchange struct {
 }
 
 // openExchange returns an exchange with a member of a group that is ready to be sent, or has failed. The caller closes it.
-func openExchange(c *Client, group int) *exchange {
+func (c *Client) openExchange(group int) *exchange {
 	x := &exchange{client: c, group: group, began: time.Now()}
 	if c.node.Cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
 		x.ended = true
@@ -71,7 +71,7 @@ func openExchange(c *Client, group int) *exchange {
 }
 
 // relayHeader describes the client for a member of a group. Data groups have only database 0.
-func relayHeader(c *Client, group int) relay.Header {
+func (c *Client) relayHeader(group int) relay.Header {
 	h := relay.Header{Group: group, User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Addr: c.Addr,
 		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch, Imports: c.Options.Imports}
 	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members

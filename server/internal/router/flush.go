@@ -14,7 +14,7 @@ import (
 )
 
 // FlushSlots runs e, which is FLUSHDB, for those of some slots that are in the client's scope. It returns the reply.
-func FlushSlots(c *Client, e *commands.Info, set slots.Set) []byte {
+func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 	call := c.NewCall(e, 0, [][]byte{[]byte(e.Name)}, false)
 	call.gathering = &gathering{left: set, keepIndexes: true}
 	return c.do(rules{}, call).Reply
@@ -27,6 +27,7 @@ func FlushSlots(c *Client, e *commands.Info, set slots.Set) []byte {
 // time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
+	f := fanOut{client: c, call: call}
 	if call.gathering == nil {
 		call.gathering = &gathering{left: slots.All(), others: call.Spec.Spread.Scope == command.ScopeAllDatabases && !c.Options.Clustered,
 			keepIndexes: c.Options.Clustered && call.is(command.WholeDatabase)} // the other masters keep their keys
@@ -34,12 +35,12 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	g := call.gathering
 	text := ""
 	before := call.gathering.left
-	scope, settled := settledScope(c, call)
+	scope, settled := f.settledScope()
 	switch {
 	case !settled:
-	case call.usesDocuments() || !isFormerMaster(c, true):
+	case call.usesDocuments() || !c.isFormerMaster(true):
 		g.left = g.left.Intersect(scope)
-		text = g.flushGroups(c, call)
+		text = g.flushGroups(f)
 	case g.applied:
 		text = errs.Partial + "this node is no longer the master of all its slots"
 	default:
@@ -47,7 +48,7 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	}
 	done := g.left.IsEmpty() && !g.others
 	if text == "" && done && !g.keepIndexes {
-		text = dropIndexes(c, call)
+		text = f.dropIndexes()
 	}
 	switch {
 	case text != "":
@@ -67,7 +68,8 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 
 // flushGroups sends a part to each group that has something left to flush. It returns an error text, or "". If a part is refused,
 // call.Failure says why.
-func (g *gathering) flushGroups(c *Client, call *Call) string {
+func (g *gathering) flushGroups(f fanOut) string {
+	c, call := f.client, f.call
 	r := Request{client: c, rules: rules{whole: true, once: true}}
 	m := c.node.ClusterMap()
 	for i := range m.Groups {

@@ -65,7 +65,7 @@ func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 // awaitLevel is AwaitLevel for the reads of the present request.
 func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
 	if c.hasLevel(g, l) {
-		return awaitKeys(c, g, timeout)
+		return c.awaitKeys(g, timeout)
 	}
 	changed := g.NextLeaderChange()
 	err := c.waitFor(c.Deadline.Begin(timeout), g, l)
@@ -74,12 +74,12 @@ func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 	if err != nil {
 		return errs.ReadError(err)
 	}
-	return awaitKeys(c, g, timeout)
+	return c.awaitKeys(g, timeout)
 }
 
 // awaitKeys returns LOADING if a copy has dropped its keys for the leader's snapshot. It waits a moment first, so that clients do not
 // notice a short load.
-func awaitKeys(c *Client, g *groups.Copy, timeout time.Duration) string {
+func (c *Client) awaitKeys(g *groups.Copy, timeout time.Duration) string {
 	if !g.Machine.Unloaded() {
 		return ""
 	}
@@ -184,11 +184,11 @@ func (c *Client) Copies() (local, replicas int64) {
 }
 
 // AskForCopies asks the other nodes whether they have the client's writes, for a later call of Copies. It does not wait.
-func AskForCopies(c *Client) {
+func (c *Client) AskForCopies() {
 	c.router.leaders.AskMembers()
 	for _, w := range c.written {
 		if g := c.router.groups.Serving(w.group); g != nil {
-			groups.AskReplicas(g, w.index)
+			g.AskReplicas(w.index)
 		}
 	}
 }

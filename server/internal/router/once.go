@@ -165,7 +165,7 @@ func Recall(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	if slot == otherDatabases {
 		slot = command.NoSlot
 	}
-	ReadSlot(c, g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
+	c.ReadSlot(g, consistency.Level{Kind: consistency.Linearizable}, slot, out, func() {
 		out.Array(1)
 		if !g.Machine.Recall(&t, out) {
 			out.Reset()

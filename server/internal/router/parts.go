@@ -43,10 +43,18 @@ func (r *Request) needsSplit(call *Call) bool {
 		call.spreadTokenRefusal(r.client.node.Machine) != ""
 }
 
+// A fanOut runs one command that spans several groups: it sends a piece to each group, and merges the replies. The goroutine that owns
+// the client uses it for one round.
+type fanOut struct {
+	client *Client
+	call   *Call
+}
+
 // split runs a call as a request of its parts, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
 // in the next round.
 func (r *Request) split(call *Call) {
 	c := r.client
+	f := fanOut{client: c, call: call}
 	if call.token != nil { // a token stands for one step in one group
 		call.token.barred = true
 	}
@@ -59,25 +67,26 @@ func (r *Request) split(call *Call) {
 		case call.spreadTokenRefusal(c.node.Machine) != "":
 			out.Error(call.spreadTokenRefusal(c.node.Machine))
 		case spread.Scope == command.ScopeEachSlot && call.token == nil:
-			splitBySlot(c, call, out)
+			f.splitBySlot(out)
 		case call.slot == command.SeveralSlots:
 			out.Error(errs.CrossSlot)
 		case call.token != nil:
 			out.Error(errs.OnceAllKeys)
 		case spread.Join == command.JoinByCursor:
-			scan(c, call, out)
+			f.scan(out)
 		case call.Spec.IsWrite():
 			r.flush(call, out)
 		default:
-			gather(c, call, out)
+			f.gather(out)
 		}
 		c.pushes.held = held
 	})
 }
 
 // splitBySlot runs a command as one command for each slot of its keys. A part is repeated only if it was refused, so none is applied twice.
-func splitBySlot(c *Client, call *Call, out *output.Buffer) {
-	args, partOf, text := divide(call)
+func (f fanOut) splitBySlot(out *output.Buffer) {
+	c, call := f.client, f.call
+	args, partOf, text := call.divide()
 	if text != "" {
 		out.Error(text)
 		return
@@ -102,7 +111,7 @@ func splitBySlot(c *Client, call *Call, out *output.Buffer) {
 }
 
 // divide returns the arguments of one command for each slot, and the index of that command for each key. Otherwise it returns an error.
-func divide(call *Call) (args [][][]byte, partOf []int, text string) {
+func (call *Call) divide() (args [][][]byte, partOf []int, text string) {
 	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
 	if call.Spec.Spread.Divide != nil {
 		d = call.Spec.Spread.Divide(call.Args)

@@ -136,7 +136,7 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 		if write.Info == nil || !call.has(writes) {
 			return done
 		}
-		switch failure := errs.Failure(WriteRefusal(t.client, t.copy, write.Info, write.Args)); failure {
+		switch failure := errs.Failure(t.client.WriteRefusal(t.copy, write.Info, write.Args)); failure {
 		case "": // this node has just become the leader
 			return done
 		case errs.NoLeader:

@@ -110,7 +110,7 @@ func (t *copyTarget) execute(calls []Call, out *output.Buffer, enough func() boo
 		calls[i].state = answered
 		calls[i].Took = buffers.times[i]
 		if reads[i].Unfinished {
-			c.proposeUnfinished(g, unfinishedItem(c, calls[i].DB, calls[i].Args))
+			c.proposeUnfinished(g, c.unfinishedItem(calls[i].DB, calls[i].Args))
 		}
 	}
 	if n < len(calls) && reads[n].Refused {
@@ -152,7 +152,7 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 
 // isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that
 // has left. So that ends only a read that is overdue.
-func isGone(c *Client, overdue bool) bool {
+func (c *Client) isGone(overdue bool) bool {
 	if c.node.Ctx.Err() != nil || c.conn.Closed() {
 		return true
 	}
@@ -160,7 +160,7 @@ func isGone(c *Client, overdue bool) bool {
 }
 
 // unfinishedItem returns the item that repeats a client's read, for proposeUnfinished.
-func unfinishedItem(c *Client, db int, args [][]byte) []byte {
+func (c *Client) unfinishedItem(db int, args [][]byte) []byte {
 	return logitem.Header{DB: db, Author: c.Author(false), Imports: c.Options.Imports}.Append(nil, args)
 }
 
@@ -185,7 +185,7 @@ func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 
 // ReadSlot is for a Task that looks at a machine directly. It waits for a consistency level, and calls answer. It refuses the call unless
 // the copy owns the slot before and after that, and has its keys meanwhile. slot may be command.NoSlot.
-func ReadSlot(c *Client, g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
+func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
 	if text := c.awaitRead(g, l); text != "" {
 		out.Error(text)
 		return

@@ -42,7 +42,7 @@ func (t *relayTarget) prepare() {
 		failAll(calls, errs.Failure(errs.RelayTooLong(size, relay.MaxCommands)))
 		return
 	}
-	t.exchange = openExchange(c, t.batch.number)
+	t.exchange = c.openExchange(t.batch.number)
 	if t.batch.request.rules.atWatcher && !t.exchange.isWatching() {
 		refuseAll(calls, errs.SlotMoving)
 		return
@@ -63,7 +63,7 @@ func (t *relayTarget) send() {
 	if t.sent == nil {
 		return
 	}
-	h := relayHeader(t.client, t.batch.number)
+	h := t.client.relayHeader(t.batch.number)
 	h.Multi = t.sent[0].kind == transactionKind
 	h.Remember = slices.ContainsFunc(t.sent, func(call *Call) bool { return call.Remember })
 	t.exchange.send(h, t.commands)

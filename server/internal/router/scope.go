@@ -39,7 +39,8 @@ func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 // A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
 // client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
 // copy.
-func settledScope(c *Client, call *Call) (_ slots.Set, settled bool) {
+func (f fanOut) settledScope() (_ slots.Set, settled bool) {
+	c, call := f.client, f.call
 	if call.usesDocuments() {
 		return slots.All(), true
 	}
@@ -52,7 +53,7 @@ func settledScope(c *Client, call *Call) (_ slots.Set, settled bool) {
 	if c.router.leaders.LedSlots(m).IsEmpty() && !c.router.leaders.IsMaster(true) {
 		return scope, true
 	}
-	changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return leaderMayChange(c, m, &g) })
+	changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return c.leaderMayChange(m, &g) })
 	return scope, !changing && scope == c.Scope(m) // a group may have been passed to this node meanwhile
 }
 
@@ -61,7 +62,7 @@ func settledScope(c *Client, call *Call) (_ slots.Set, settled bool) {
 //
 // It asks the leader. After a no, groups.Copy.KeptIn has the term, and the leader is not asked again in that term. A leader that does not
 // answer, or does not know the request, counts as one that keeps the group.
-func leaderMayChange(c *Client, m *clustermap.Map, mapped *clustermap.Group) bool {
+func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bool {
 	number, id := mapped.Number, c.node.ID
 	g := c.router.groups.Hosted(number) // nil also after a start, until the copy has caught up
 	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
@@ -95,7 +96,7 @@ func leaderMayChange(c *Client, m *clustermap.Map, mapped *clustermap.Group) boo
 // The result is false in two cases, in which a replica answers for its master as in Redis:
 //   - The node stays with one master: CLUSTER REPLICATE has formed its shard, or it is a read-only replica.
 //   - The command only reads, and the client has sent READONLY, so it expects a replica.
-func isFormerMaster(c *Client, writes bool) bool {
+func (c *Client) isFormerMaster(writes bool) bool {
 	if !c.Options.Clustered || !writes && c.Options.ReadOnly {
 		return false
 	}

@@ -26,15 +26,16 @@ func (c *Call) usesDocuments() bool {
 
 // onIndex is the Task of such a call in a cluster with one group.
 func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
-	if result := c.do(rules{in: g}, plainCall(c, call.Info, call.DB, call.Args, false)); result.Refused {
+	if result := c.do(rules{in: g}, c.plainCall(call.Info, call.DB, call.Args, false)); result.Refused {
 		out.RefuseSlot()
 	} else {
-		answerFromIndex(c, call, result.Reply, out)
+		c.answerFromIndex(call, result.Reply, out)
 	}
 }
 
 // joinByCommand merges the parts of a query.
-func joinByCommand(c *Client, call *Call, out *output.Buffer) {
+func (f fanOut) joinByCommand(out *output.Buffer) {
+	c, call := f.client, f.call
 	var parts [][]byte
 	for i := range call.gathering.found {
 		part, _ := output.BulkIn(call.gathering.found[i].reply)
@@ -44,20 +45,20 @@ func joinByCommand(c *Client, call *Call, out *output.Buffer) {
 	c.node.Machine.Merge(call.Spec, call.Args, parts, merged)
 	out.Overflowed = merged.Overflowed
 	if !out.Overflowed {
-		answerFromIndex(c, call, merged.Buf, out)
+		c.answerFromIndex(call, merged.Buf, out)
 	}
 }
 
 // answerFromIndex writes a reply, or its first page if the call asks for a cursor.
-func answerFromIndex(c *Client, call *Call, reply []byte, out *output.Buffer) {
+func (c *Client) answerFromIndex(call *Call, reply []byte, out *output.Buffer) {
 	if text := output.ErrorText(reply); text != "" {
-		failOrWait(call, text, out)
+		call.failOrWait(text, out)
 		return
 	}
 	if option := call.IndexHooks.Cursor; option != nil {
 		if count, idleMS, ok := option(call.Args); ok {
-			store, owner := Cursors(c)
-			store.Open(owner, stillPermitted(c, call), reply, count, idleMS, out)
+			store, owner := c.Cursors()
+			store.Open(owner, c.stillPermitted(call), reply, count, idleMS, out)
 			return
 		}
 	}
@@ -66,7 +67,7 @@ func answerFromIndex(c *Client, call *Call, reply []byte, out *output.Buffer) {
 
 // stillPermitted returns a function that reports whether the client's user has kept the rights with which it ran a query. It does not look
 // at the index, whose name may stand for other keys by then.
-func stillPermitted(c *Client, call *Call) func() bool {
+func (c *Client) stillPermitted(call *Call) func() bool {
 	node, rights, spec := c.node, c.Rights, call.Spec
 	args := [][]byte{[]byte(spec.Name), bytes.Clone(call.Args[1])} // a rule may name the first argument
 	rights.Access = nil                                            // a cursor must not keep all other users in memory
@@ -77,7 +78,7 @@ func stillPermitted(c *Client, call *Call) func() bool {
 }
 
 // failOrWait answers a call with an error. If that says that an index is not ready, it leaves the call for the next round instead.
-func failOrWait(call *Call, text string, out *output.Buffer) {
+func (call *Call) failOrWait(text string, out *output.Buffer) {
 	if !fsm.IsIndexBusy(text) {
 		out.Error(text)
 		return
@@ -87,18 +88,19 @@ func failOrWait(call *Call, text string, out *output.Buffer) {
 }
 
 // Cursors returns the cursors of the node, and who the client is to them.
-func Cursors(c *Client) (*cursors.Store, cursors.Owner) {
+func (c *Client) Cursors() (*cursors.Store, cursors.Owner) {
 	return &c.router.cursors, cursors.Owner{User: c.Rights.User, Generation: c.Rights.Generation}
 }
 
 // dropIndexes ends a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them. It
 // returns an error text, or "".
-func dropIndexes(c *Client, call *Call) string {
+func (f fanOut) dropIndexes() string {
+	c, call := f.client, f.call
 	root := rules{in: c.router.groups.Root}
 	last := itemCall(nil, nil, fsm.DropIndexes())
 	switch m := c.node.Machine; {
 	case !call.is(command.WholeDatabase):
-		last = plainCall(c, call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
+		last = c.plainCall(call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
 	case !m.HasIndexes(): // this node may be behind. But a flush of a cluster without indexes must not fail because of group 0

@@ -27,7 +27,7 @@ func (t *copyTarget) shareChanges() {
 	}
 	for _, call := range t.sent {
 		if call.state == answered && call.is(command.AllGroups) {
-			acceptRepeated(t.client, call)
+			t.client.acceptRepeated(call)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func (t *copyTarget) changedShared(call *Call) bool {
 }
 
 // acceptRepeated replaces the error of a change that a client in cluster mode has already made at another node.
-func acceptRepeated(c *Client, call *Call) {
+func (c *Client) acceptRepeated(call *Call) {
 	if c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
 		if out := c.newOutput(); c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
 			call.Reply = out.Buf

@@ -64,13 +64,13 @@ func (c *Client) RelayBroadcast() {
 	streams := c.relays.streamsOf(c)
 	c.relays.track(c, true, func() {
 		for _, route := range c.router.foreignRoutes() {
-			x := openExchange(c, route.Group)
-			x.send(relayHeader(c, route.Group), nil)
+			x := c.openExchange(route.Group)
+			x.send(c.relayHeader(route.Group), nil)
 			x.take(true)
 			x.close()
 		}
 	})
-	h := relayHeader(c, core.RootGroup)
+	h := c.relayHeader(core.RootGroup)
 	h.WroteAt = 0
 	ctx, cancel := context.WithCancel(c.node.Ctx)
 	done := make(chan struct{})

@@ -32,14 +32,14 @@ func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 // Execute runs a transaction, and returns it with its result. Afterwards no keys are watched. If the slot of watched keys has moved or
 // is moving, the reply is null.
 func (c *Client) Execute(transaction Call) *Call {
-	call := execute(c, transaction)
+	call := c.execute(transaction)
 	if call.needsRecall() {
 		call.recall(c)
 	}
 	return call
 }
 
-func execute(c *Client, transaction Call) *Call {
+func (c *Client) execute(transaction Call) *Call {
 	defer c.Unwatch()
 	switch {
 	case c.refusal != "" && transaction.has(writes): // see repeats.go
@@ -146,7 +146,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 			return
 		}
 	}
-	end := beginScripts(c, reads)
+	end := c.beginScripts(reads)
 	out.Array(len(reads))
 	started := time.Now()
 	same := g.Machine.Consistent(&c.watch.keys, g.ClockLag(), rand.Uint64(), reads)
@@ -162,7 +162,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 		for i := range reads {
 			scriptCache{c, g}.replicate(&reads[i])
 			if read := &reads[i]; read.Unfinished && read.Spec.Script == 0 {
-				c.proposeUnfinished(g, unfinishedItem(c, read.DB, read.Args))
+				c.proposeUnfinished(g, c.unfinishedItem(read.DB, read.Args))
 			}
 		}
 	}
@@ -170,7 +170,7 @@ func readTransaction(c *Client, g *groups.Copy, call *Call, out *output.Buffer) 
 
 // beginScripts lets SCRIPT KILL stop the reads of a transaction until end is called, if there is a script among them. Other reads do not
 // make the node busy, however long they take.
-func beginScripts(c *Client, reads []fsm.Call) (end func()) {
+func (c *Client) beginScripts(reads []fsm.Call) (end func()) {
 	if !slices.ContainsFunc(reads, func(read fsm.Call) bool { return read.Spec.Script != 0 }) {
 		return func() {}
 	}
@@ -189,7 +189,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 		return ""
 	}
 	check := func(_ *Client, _ *groups.Copy, call *Call, out *output.Buffer) {
-		call.Failure = errs.Failure(WriteRefusal(c, root, e, args))
+		call.Failure = errs.Failure(c.WriteRefusal(root, e, args))
 		if call.Failure == errs.NoLeader {
 			out.RefuseSlot()
 		} else if call.Failure != "" {
@@ -200,7 +200,7 @@ func (c *Client) RefusesWrite(e *commands.Info, args [][]byte) string {
 }
 
 // WriteRefusal is groups.Copy.RefusesWrite, with the error in the form that the client has asked for. It does not wait.
-func WriteRefusal(c *Client, g *groups.Copy, e *commands.Info, args [][]byte) string {
+func (c *Client) WriteRefusal(g *groups.Copy, e *commands.Info, args [][]byte) string {
 	text := g.RefusesWrite(e, args)
 	if text == "" || !c.Options.Redirects || c.Options.Clustered {
 		return text

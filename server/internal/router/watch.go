@@ -42,7 +42,7 @@ func (c *Client) WatchedKeyChanged() bool {
 }
 
 // WatchedKeys returns how many keys the client watches. If another node watches them, a key that was named twice counts twice.
-func WatchedKeys(c *Client) int64 {
+func (c *Client) WatchedKeys() int64 {
 	if g := c.watch.copy.Load(); g != nil {
 		return int64(g.Machine.CountWatched(&c.watch.keys))
 	}

@@ -39,7 +39,7 @@ func authCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 	case len(args) == 2 && s.node.Access().Users.Named(acl.Default).NoPass():
 		out.Error(errs.NoPassword)
-	case !login(s, user, password, args[0]):
+	case !s.login(user, password, args[0]):
 		out.Error(errs.WrongPass)
 	default:
 		out.Status("OK")
@@ -98,7 +98,7 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	if g.user != nil && !login(s, g.user, g.password, args[0]) {
+	if g.user != nil && !s.login(g.user, g.password, args[0]) {
 		out.Error(errs.WrongPass)
 		return
 	}
@@ -111,11 +111,11 @@ func helloCommand(s *session, args [][]byte, out reply.Sink) {
 	}
 	s.setProtocol(g.protocol)
 	s.status.show(func(p *profile) { p.resp = g.protocol })
-	greet(s, out)
+	s.greet(out)
 }
 
 // greet writes the reply to HELLO.
-func greet(s *session, out reply.Sink) {
+func (s *session) greet(out reply.Sink) {
 	role := "replica"
 	if clustered := s.client.Options.Clustered; s.host.leaders.IsMaster(clustered) || s.host.leaders.AlwaysSaysMaster(clustered) {
 		role = "master"
@@ -157,7 +157,7 @@ func validName(name []byte) bool {
 }
 
 // login authenticates the session, or adds the failure to ACL LOG. verb is the command that contained the password.
-func login(s *session, user, password, verb []byte) bool {
+func (s *session) login(user, password, verb []byte) bool {
 	ok := s.auth.login(user, password)
 	if !ok {
 		s.denied(stats.Denial{Reason: "auth", Object: string(verb), User: string(user)})

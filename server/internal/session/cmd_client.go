@@ -136,19 +136,19 @@ func clientImportSource(s *session, args [][]byte, out reply.Sink) {
 		out.Error(errs.NoImportMode)
 		return
 	}
-	setOnOff(s, args[2], out, func(p *profile, on bool) { p.imports = on })
+	s.setOnOff(args[2], out, func(p *profile, on bool) { p.imports = on })
 }
 
 func clientNoEvict(s *session, args [][]byte, out reply.Sink) {
-	setOnOff(s, args[2], out, func(p *profile, on bool) { p.noEvict = on })
+	s.setOnOff(args[2], out, func(p *profile, on bool) { p.noEvict = on })
 }
 
 func clientNoTouch(s *session, args [][]byte, out reply.Sink) {
-	setOnOff(s, args[2], out, func(p *profile, on bool) { p.noTouch = on })
+	s.setOnOff(args[2], out, func(p *profile, on bool) { p.noTouch = on })
 }
 
 // setOnOff parses ON or OFF, applies it to the profile with set, and replies.
-func setOnOff(s *session, word []byte, out reply.Sink, set func(p *profile, on bool)) {
+func (s *session) setOnOff(word []byte, out reply.Sink, set func(p *profile, on bool)) {
 	on := command.IsWord(word, "ON")
 	if !on && !command.IsWord(word, "OFF") {
 		out.Error(errs.Syntax)
@@ -170,7 +170,7 @@ func clientReply(s *session, args [][]byte, out reply.Sink) {
 }
 
 func clientInfo(s *session, args [][]byte, out reply.Sink) {
-	describeClients(s, args, []*session{s}, out)
+	s.describeClients(args, []*session{s}, out)
 }
 
 func clientList(s *session, args [][]byte, out reply.Sink) {
@@ -179,11 +179,11 @@ func clientList(s *session, args [][]byte, out reply.Sink) {
 		out.Error(text)
 		return
 	}
-	describeClients(s, args, f.sessions(), out)
+	s.describeClients(args, f.sessions(), out)
 }
 
 // describeClients answers the command args of s with a line for each session in list.
-func describeClients(s *session, args [][]byte, list []*session, out reply.Sink) {
+func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink) {
 	var b []byte
 	now := time.Now()
 	s.recorder.publish()
@@ -252,12 +252,12 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 		b.Finish(why)
 		out.Int(1)
 	default:
-		proposeUnblock(s, b.Group, fsm.Unblock(*b.Origin, how))
+		s.proposeUnblock(b.Group, fsm.Unblock(*b.Origin, how))
 	}
 }
 
 // proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the waiting by itself.
-func proposeUnblock(s *session, g *groups.Copy, item []byte) {
+func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
 	if g.Enter() != nil {
 		defer g.Exit()
 		if result := &s.client.Propose(g, item)[0]; !result.Refused {

@@ -60,7 +60,7 @@ func pingCommand(s *session, args [][]byte, out reply.Sink) {
 func echoCommand(_ *session, args [][]byte, out reply.Sink) { out.Bulk(args[1]) }
 
 func selectCommand(s *session, args [][]byte, out reply.Sink) {
-	n, text := parseDatabase(s, args[1])
+	n, text := s.parseDatabase(args[1])
 	if text != "" {
 		out.Error(text)
 		return
@@ -72,12 +72,12 @@ func selectCommand(s *session, args [][]byte, out reply.Sink) {
 
 // selectedDatabase returns the database that a SELECT selects. ok is false if the argument is invalid.
 func selectedDatabase(s *session, args [][]byte) (db int, ok bool) {
-	db, text := parseDatabase(s, args[1])
+	db, text := s.parseDatabase(args[1])
 	return db, text == ""
 }
 
 // parseDatabase parses the number of a database. It returns an error text if the number is invalid.
-func parseDatabase(s *session, arg []byte) (n int, text string) {
+func (s *session) parseDatabase(arg []byte) (n int, text string) {
 	n, err := strconv.Atoi(string(arg))
 	switch {
 	case err != nil:

@@ -57,7 +57,7 @@ func (t *transaction) tokenRefusal() string {
 
 // abortPartial answers EXEC with an error if the transaction has a token, and a command that may no longer run. The other commands must
 // not run without it, because a token stands for the same commands in every attempt.
-func abortPartial(s *session, t *transaction) (aborted bool) {
+func (s *session) abortPartial(t *transaction) (aborted bool) {
 	if t.token().by == nil {
 		return false
 	}
@@ -85,8 +85,8 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 }
 
 // admitOnce is admit for RAFT ONCE, which is by. It returns the command within it. In a transaction it returns RAFT ONCE itself.
-func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
-	text = checkOnce(s, by, sent)
+func (s *session) admitOnce(by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
+	text = s.checkOnce(by, sent)
 	if text != "" || s.multi.open {
 		return by, sent, token{}, text
 	}
@@ -115,7 +115,7 @@ func admitOnce(s *session, by *commands.Info, sent [][]byte) (e *commands.Info, 
 }
 
 // checkOnce returns the error for RAFT ONCE itself, or "".
-func checkOnce(s *session, e *commands.Info, args [][]byte) string {
+func (s *session) checkOnce(e *commands.Info, args [][]byte) string {
 	for _, g := range [...]gate{arityGate, authGate, startGate, aclGate} {
 		if text := g(s, e, args); text != "" {
 			return text

@@ -94,7 +94,7 @@ func subscribeTo(kind pubsub.Kind) handler {
 		}
 		s.outbox.Enable()
 		for _, name := range args[1:] {
-			s.node.Hub.Subscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { confirm(s, subscribed[kind], name, kind) })
+			s.node.Hub.Subscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { s.confirm(subscribed[kind], name, kind) })
 		}
 		s.subs.changed = true
 		s.subs.subscriber.UpdateMode()
@@ -113,10 +113,10 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 			}
 		}
 		for _, name := range names {
-			s.node.Hub.Unsubscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { confirm(s, unsubscribed[kind], name, kind) })
+			s.node.Hub.Unsubscribe(s.subs.subscriber, kind, bigcopy.String(name), func() { s.confirm(unsubscribed[kind], name, kind) })
 		}
 		if len(names) == 0 {
-			confirm(s, unsubscribed[kind], nil, kind)
+			s.confirm(unsubscribed[kind], nil, kind)
 		}
 		s.subs.changed = s.subs.changed || len(names) > 0
 		s.subs.subscriber.UpdateMode()
@@ -125,7 +125,7 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 
 // confirm confirms the start or end of a subscription; name is nil if there was none to end. The confirmation goes through the
 // outbox, which keeps it in order with messages. Within EXEC it is a reply among the others.
-func confirm(s *session, word string, name []byte, kind pubsub.Kind) {
+func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 	w := &s.out.Writer
 	if !s.batch.inExec || s.replyMode.silent {
 		w = new(resp.Writer)
@@ -144,7 +144,7 @@ func confirm(s *session, word string, name []byte, kind pubsub.Kind) {
 
 // subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.
 // A client in cluster mode adds up the answers of all nodes, so it gets only the names of this one.
-func subscribedNames(s *session, kind pubsub.Kind) []string {
+func (s *session) subscribedNames(kind pubsub.Kind) []string {
 	names := s.node.Hub.Names(kind)
 	if s.client.Options.Clustered {
 		return names
@@ -164,7 +164,7 @@ func listChannels(kind pubsub.Kind) handler {
 			out.Error(errs.SubcommandArgs("PUBSUB", args[1]))
 			return
 		}
-		all := subscribedNames(s, kind)
+		all := s.subscribedNames(kind)
 		names, ok := pubsub.Matching(all, pattern)
 		if !ok {
 			out.Error(errs.PatternTooSlow(len(pattern), len(all)))
@@ -193,6 +193,6 @@ func countSubscribers(kind pubsub.Kind) handler {
 }
 
 func pubsubNumpat(s *session, _ [][]byte, out reply.Sink) {
-	patterns, _ := pubsub.Matching(subscribedNames(s, pubsub.Pattern), nil)
+	patterns, _ := pubsub.Matching(s.subscribedNames(pubsub.Pattern), nil)
 	out.Int(int64(len(patterns)))
 }

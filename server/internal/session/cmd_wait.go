@@ -10,7 +10,6 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/errs"
 	"github.com/redraftdb/redraft/server/internal/groups"
-	"github.com/redraftdb/redraft/server/internal/router"
 )
 
 // WaitCommands declares WAIT and WAITAOF.
@@ -47,7 +46,7 @@ func waitCommand(s *session, args [][]byte, out reply.Sink) {
 		_, replicas := s.client.Copies()
 		return replicas >= want
 	}
-	if awaitReplicas(s, limit, enough) == groups.EndError {
+	if s.awaitReplicas(limit, enough) == groups.EndError {
 		out.Error(errs.Unblocked)
 		return
 	}
@@ -76,7 +75,7 @@ func waitaofCommand(s *session, args [][]byte, out reply.Sink) {
 		local, replicas := s.client.Copies()
 		return local >= here && replicas >= there
 	}
-	if awaitReplicas(s, limit, enough) == groups.EndError {
+	if s.awaitReplicas(limit, enough) == groups.EndError {
 		out.Error(errs.Unblocked)
 		return
 	}
@@ -96,13 +95,13 @@ func waitLimit(arg []byte) (time.Duration, string) {
 }
 
 // awaitReplicas waits until enough nodes have the connection's last write.
-func awaitReplicas(s *session, limit time.Duration, enough func() bool) groups.Ending {
+func (s *session) awaitReplicas(limit time.Duration, enough func() bool) groups.Ending {
 	if enough() || s.batch.inExec {
 		return groups.EndDone
 	}
-	router.AskForCopies(s.client)
+	s.client.AskForCopies()
 	return s.client.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, limit, nil, func() bool {
-		router.AskForCopies(s.client)
+		s.client.AskForCopies()
 		return enough()
 	})
 }

@@ -160,7 +160,7 @@ func negatableParser(option string) parseCondition {
 	case "laddr":
 		return byText(func(s *session) string { return s.conn.Bound })
 	case "ip":
-		return byText(remoteIP)
+		return byText((*session).remoteIP)
 	case "name":
 		return byText(func(s *session) string { return s.status.profile().name })
 	case "lib-name":
@@ -179,7 +179,7 @@ func negatableParser(option string) parseCondition {
 }
 
 // remoteIP returns the IP address of a client, or "" if it uses the Unix socket.
-func remoteIP(s *session) string {
+func (s *session) remoteIP() string {
 	if host, _, err := net.SplitHostPort(s.conn.Remote); err == nil && !s.conn.IsUnix() {
 		return host
 	}

@@ -146,7 +146,7 @@ func (h *Host) CountListening() (subscribers, watchers int) {
 		if ss.subs.subscriber.Subscribed() {
 			subscribers++
 		}
-		if router.WatchedKeys(ss.client) > 0 {
+		if ss.client.WatchedKeys() > 0 {
 			watchers++
 		}
 	}

@@ -21,7 +21,7 @@ func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token
 	switch {
 	case text != "":
 	case e.Spec.Spread.Wraps > 0:
-		e, args, t, text = admitOnce(s, e, args)
+		e, args, t, text = s.admitOnce(e, args)
 	default:
 		text = s.passGates(e, args)
 	}

@@ -62,7 +62,7 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	switch {
 	case text != "":
 	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
-		text = router.WriteRefusal(s.client, s.host.groups.Root, e, args)
+		text = s.client.WriteRefusal(s.host.groups.Root, e, args)
 	case e.Writes():
 		text = s.client.RefusesWrite(e, args)
 	}
@@ -144,7 +144,7 @@ func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) rout
 // The replies are in the order of the queue.
 func (s *session) executeMulti(t *transaction, args [][]byte) {
 	data := s.dataCall(t, s.status.command.Load(), args)
-	if abortPartial(s, t) {
+	if s.abortPartial(t) {
 		return
 	}
 	t.token().giveTo(s, &data)

@@ -89,7 +89,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	if s.out.Errors > 0 && !s.out.Overflowed {
 		failure := errs.ParseFailure(output.ErrorText(s.out.Buf[s.out.Mark:]))
 		s.client.NoteFailure(failure)
-		hangUpIfUnavailable(s, e, failure)
+		s.hangUpIfUnavailable(e, failure)
 		s.recorder.countError(e, s.out.Buf[s.out.Mark:], failure)
 	}
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
@@ -148,7 +148,7 @@ func (s *session) refuse(e *commands.Info, text string) {
 		s.multi.queue = nil
 	}
 	s.out.SetMark()
-	hangUpIfUnavailable(s, e, failure)
+	s.hangUpIfUnavailable(e, failure)
 	if s.recorder.reachesClient(failure) {
 		s.node.Stats.Errors.Add(text)
 	}
@@ -160,7 +160,7 @@ func (s *session) refuse(e *commands.Info, text string) {
 
 // hangUpIfUnavailable applies unavailable-reply to a command that has failed, and whose error is behind the mark of the output. With the
 // value close, it sends only the earlier replies and closes the connection. No further command starts then. e may be nil.
-func hangUpIfUnavailable(s *session, e *commands.Info, failure errs.Failure) {
+func (s *session) hangUpIfUnavailable(e *commands.Info, failure errs.Failure) {
 	if !failure.IsUnavailable() || isForOperators(e) || s.life.killed.Load() || s.node.Config.Get("unavailable-reply") != "close" {
 		return
 	}

@@ -101,7 +101,7 @@ type routed struct{ s *session }
 func (r routed) Answered(calls []router.Call) {
 	s := r.s
 	if call := &calls[0]; call.Failure != "" && !call.Overflowed() {
-		hangUpIfUnavailable(s, call.Info, call.Failure)
+		s.hangUpIfUnavailable(call.Info, call.Failure)
 	}
 	s.recorder.countCalls(calls)
 	if s.replyMode.silent {

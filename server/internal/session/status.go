@@ -180,7 +180,7 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 	l.number("ssub", int64(s.subs.subscriber.Len(pubsub.ShardChannel)))
 	l.number("multi", int64(s.status.queued.Load()))
 	if totals {
-		l.number("watch", router.WatchedKeys(s.client))
+		l.number("watch", s.client.WatchedKeys())
 	}
 	l.buffers(s.figures())
 	l.text("cmd", command)
