@@ -35,13 +35,13 @@ func (s *Server) closeClients() {
 		if passed > s.closeTimes.hurry {
 			s.sessions.Hurry()
 		}
-		left := s.members.EndIdle() + s.sessions.EndQuiet(began, s.closeTimes.quiet)
+		left := s.relayHost.EndIdle() + s.sessions.EndQuiet(began, s.closeTimes.quiet)
 		if left == 0 || passed > s.closeTimes.finish {
 			return
 		}
 		for _, g := range s.groups.HostedGroups() {
 			if s.node.Cluster() != nil && s.node.Ready.Load() && g.Machine.Waits(s.node.ID, 0) {
-				s.node.StartTask(&g.Dropping, func() { g.ProposeOnce(s.closeTimes.finish-passed, fsm.DropWaiting(s.node.ID, 0)) })
+				s.node.StartTask(&g.Dropping, func() { g.TryItems(s.closeTimes.finish-passed, fsm.DropWaiting(s.node.ID, 0)) })
 			}
 		}
 		time.Sleep(time.Millisecond)

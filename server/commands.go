@@ -104,7 +104,7 @@ func (s *Server) wireFamilies() {
 	f.scripts = admin.Scripts{Node: node}
 	f.selfTest = admin.SelfTest{Node: node}
 	f.info = info.Reporter{
-		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Members: s.members, Sessions: s.sessions,
+		Node: node, Groups: s.groups, Leaders: s.leaders, Router: s.router, RelayHost: s.relayHost, Sessions: s.sessions,
 		Feed: s.replicaFeed.Hub, Migrator: s.migrator, LongWork: &s.longWork, Snapshots: &f.persistence, Port: s.port, Survey: &s.survey,
 		Version: o.Version, RunID: o.RunID, ConfigFile: o.ConfigFile, Supervisor: o.Supervisor, Backups: o.Backups, Events: o.Events,
 		Changes: &f.changes,

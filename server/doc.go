@@ -4,13 +4,13 @@
 //	bytes → clientconn → session: command table → gates
 //	    command about the connection   its handler in session
 //	    command about the node         its handler in admin or info
-//	    command on data                router → this node's copy of a group (groups), or another node (member)
+//	    command on data                router → this node's copy of a group (groups), or another node (relayhost)
 //
 // Each of these packages knows only those in later rows:
 //
 //	admin, info              the commands about the node and the cluster
 //	changes                  the change feed
-//	session, member          a client of this node; a client whose commands another node relays
+//	session, relayhost       a client of this node; a client whose commands another node relays
 //	router, health           where a command runs; the checks for probes
 //	replicafeed              the stream for Redis replicas
 //	leaders                  who leads which group

@@ -76,7 +76,7 @@ func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadClos
 func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
 
 // HandleSession serves a connection that the node with the ID from has opened with Cluster.DialSession, until it ends.
-func (s *Server) HandleSession(from string, conn net.Conn) { s.members.Serve(from, conn) }
+func (s *Server) HandleSession(from string, conn net.Conn) { s.relayHost.Serve(from, conn) }
 
 // Took records an event for LATENCY if it took long enough. The names of events are in package stats.
 func (s *Server) Took(event string, d time.Duration) { s.node.Stats.Latencies.Add(event, d) }

@@ -87,8 +87,8 @@ func manualTick(s *Server) func() (busy bool) {
 	return func() bool { return s.doPeriodicWork(time.Now(), &state) }
 }
 
-// unpauseAtOnce is CLIENT UNPAUSE without the event loop, so it can overtake the end of a connection.
-func unpauseAtOnce(s *Server) { s.sessions.Unpause() }
+// unpauseDirectly is CLIENT UNPAUSE without the event loop, so it can overtake the end of a connection.
+func unpauseDirectly(s *Server) { s.sessions.Unpause() }
 
 // commandTables returns the table of commands, and the table of those that only cluster mode has. The second may be nil.
 func commandTables(s *Server) (listed, unlisted *command.Table) {

@@ -385,7 +385,7 @@ func TestPausedWriteIsDropped(t *testing.T) {
 		c.send("INCR a")
 		n.waitBlocked(1)
 		c.closeWrite()
-		unpauseAtOnce(n.srv)
+		unpauseDirectly(n.srv)
 		c.expectClosed()
 	}
 	admin.expect("EXISTS a", ":0")

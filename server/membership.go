@@ -27,7 +27,7 @@ func (s *Server) noteRemoval(since *int) {
 	*since++
 	if *since == ticksToLeave {
 		s.node.Log.Warn("all clients are disconnected, because this node was removed from the cluster")
-		s.members.Disconnect()
+		s.relayHost.Disconnect()
 	}
 	if *since == ticksToLeave || *since == ticksToReset {
 		s.sessions.DisconnectSoon(*since == ticksToReset)

@@ -21,7 +21,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/health"
 	"github.com/redraftdb/redraft/server/internal/info"
 	"github.com/redraftdb/redraft/server/internal/leaders"
-	"github.com/redraftdb/redraft/server/internal/member"
+	"github.com/redraftdb/redraft/server/internal/relayhost"
 	"github.com/redraftdb/redraft/server/internal/replicafeed"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
@@ -94,7 +94,7 @@ type Server struct {
 	groups      *groups.Set        // the Raft groups of which this node has a copy
 	leaders     *leaders.View      // who leads which group
 	router      *router.Router     // runs the commands on data
-	members     *member.Host       // runs those that other nodes relay
+	relayHost   *relayhost.Host    // runs those that other nodes relay
 	sessions    *session.Host      // the clients
 	loop        *eventloop.Loop    // serves their connections
 	families    families           // the administrative commands, and INFO
@@ -207,7 +207,7 @@ func (s *Server) prepareClients(rules session.Rules) (err error) {
 	}
 	s.sessions = session.NewHost(session.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, Rules: rules,
 		Loop: s.loop})
-	s.members = member.NewHost(member.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.NewID,
+	s.relayHost = relayhost.NewHost(relayhost.Config{Node: s.node, Groups: s.groups, Leaders: s.leaders, Router: s.router, NewID: s.sessions.NewID,
 		Patience: patience})
 	return nil
 }

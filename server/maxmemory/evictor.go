@@ -198,7 +198,7 @@ func (ev *Evictor) take() []fsm.Victim {
 	if len(ev.queue) == 0 {
 		ev.choose(time.Now(), 0)
 	}
-	n := min(len(ev.queue), evictAtOnce)
+	n := min(len(ev.queue), evictionsPerProposal)
 	victims := ev.queue[:n:n]
 	ev.queue = ev.queue[n:]
 	if len(ev.queue) == 0 {
@@ -207,8 +207,8 @@ func (ev *Evictor) take() []fsm.Victim {
 	return victims
 }
 
-// evictAtOnce is how many keys one proposal deletes at most, so that its log entry does not delay others.
-const evictAtOnce = 512
+// evictionsPerProposal is how many keys one proposal deletes at most, so that its log entry does not delay others.
+const evictionsPerProposal = 512
 
 // deletions returns the items that delete victims: one for each database.
 func deletions(victims []fsm.Victim) [][]byte {

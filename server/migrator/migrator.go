@@ -125,15 +125,15 @@ func (m *Migrator) Run(ctx context.Context) {
 	for await(ctx, m.wake) == nil {
 		for ctx.Err() == nil && m.isDue() {
 			m.fallBehind()
-			m.tryOnce(ctx)
+			m.tryConnection(ctx)
 		}
 		m.resetLag()
 		m.setLink(false, "")
 	}
 }
 
-// tryOnce follows the source over one connection, and reports why that has ended. It pauses if another attempt may follow.
-func (m *Migrator) tryOnce(ctx context.Context) {
+// tryConnection follows the source over one connection, and reports why that has ended. It pauses if another attempt may follow.
+func (m *Migrator) tryConnection(ctx context.Context) {
 	a := newAttempt(m)
 	err := a.run(ctx)
 	log := m.c.Log.With("source", a.addr)

@@ -81,12 +81,12 @@ func repeatable(err error) bool {
 // own, whose last items are proposed only once.
 func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (replies []string, err error) {
 	if size(items) <= m.c.MaxItem() {
-		return m.proposeOnce(ctx, group, items...)
+		return m.tryPropose(ctx, group, items...)
 	}
 	for _, item := range items {
 		var reply []string
 		err := m.c.Machine.ProposeInParts("move-"+rand.Text(), item, m.c.MaxItem(), func(part []byte) (err error) {
-			reply, err = m.proposeOnce(ctx, group, part)
+			reply, err = m.tryPropose(ctx, group, part)
 			return err
 		})
 		if err != nil {
@@ -97,8 +97,8 @@ func (m *Mover) proposeFitting(ctx context.Context, group int, items [][]byte) (
 	return replies, nil
 }
 
-// proposeOnce calls Config.Propose. Each item of a move answers with one line. An error reply becomes a replyError.
-func (m *Mover) proposeOnce(ctx context.Context, group int, items ...[]byte) ([]string, error) {
+// tryPropose calls Config.Propose. Each item of a move answers with one line. An error reply becomes a replyError.
+func (m *Mover) tryPropose(ctx context.Context, group int, items ...[]byte) ([]string, error) {
 	answer, _, err := m.c.Propose(ctx, group, items...)
 	var short interface{ OutOfSpace() bool }
 	if errors.As(err, &short) && short.OutOfSpace() {

@@ -21,17 +21,17 @@ func contentsOf(m *fsm.Machine, withUsers bool) []string {
 		keys += int(db.Keys)
 	}
 	libraries, _ := m.FunctionCounts()
-	var parts []string
+	var phrases []string
 	for _, p := range []struct {
 		n    int
 		what string
 	}{{keys, "keys"}, {users, "users"}, {libraries, "function libraries"},
 		{m.Stats().Indexes.Count, "search indexes"}, {len(m.ClusterMap().Groups) - 1, "data groups"}} {
 		if p.n > 0 {
-			parts = append(parts, fmt.Sprintf("%s (%d)", p.what, p.n))
+			phrases = append(phrases, fmt.Sprintf("%s (%d)", p.what, p.n))
 		}
 	}
-	return parts
+	return phrases
 }
 
 // isAlone reports whether a node is the only member of its cluster.

@@ -209,9 +209,9 @@ func (h *Hub) publishToPatterns(to Audience, p fsm.Publication, budget *push.Bud
 	return receivers
 }
 
-// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two parts are the
+// send delivers a message to the subscribers of a topic, which may be nil, and returns their number. The last two elements are the
 // channel and the text. The Hub is locked.
-func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word string, parts ...[]byte) (receivers int) {
+func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word string, elements ...[]byte) (receivers int) {
 	if t == nil || h.isCutOff(budget, kind) {
 		return 0
 	}
@@ -219,15 +219,15 @@ func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word s
 	if kind == Pattern {
 		share = push.PatternShare
 	}
-	for _, part := range parts {
-		size += len(part)
+	for _, element := range elements {
+		size += len(element)
 	}
 	m := push.NewSizedMessage(size, func(w *resp.Writer) {
 		budget.Spend(size / push.BytesEncoded)
-		w.Push(1 + len(parts))
+		w.Push(1 + len(elements))
 		w.Text(word)
-		for _, part := range parts {
-			w.Bulk(part)
+		for _, element := range elements {
+			w.Bulk(element)
 		}
 	})
 	perClient := push.ClientCost
@@ -235,7 +235,7 @@ func (h *Hub) send(to Audience, budget *push.Budget, kind Kind, t *topic, word s
 		perClient += size / push.BytesEncoded
 	}
 	if !budget.Allow(share, len(t.members)*perClient) {
-		h.cutOffKind(budget, kind, "the messages of an entry take too long to send", parts[len(parts)-2])
+		h.cutOffKind(budget, kind, "the messages of an entry take too long to send", elements[len(elements)-2])
 		return 0
 	}
 	for _, sub := range t.members {

@@ -98,10 +98,10 @@ func searchPrefix(all []*prefix, text string) (at int, found bool) {
 
 // commonLength returns the length of the longest common prefix of a and b.
 func commonLength(a string, b []byte) int {
-	const atOnce = 256
+	const stride = 256
 	n, same := min(len(a), len(b)), 0
-	for same+atOnce <= n && a[same:same+atOnce] == string(b[same:same+atOnce]) {
-		same += atOnce
+	for same+stride <= n && a[same:same+stride] == string(b[same:same+stride]) {
+		same += stride
 	}
 	for same < n && a[same] == b[same] {
 		same++

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-const trimAtOnce = 100 // keys that trim forgets; more if the table is over its limit again and again
+const keysPerTrim = 100 // keys that trim forgets; more if the table is over its limit again and again
 
 // Machine is what a Table needs of the replicated machine.
 type Machine interface {
@@ -244,7 +244,7 @@ func (t *Table) trim() {
 		return
 	}
 	t.overdue++
-	most := trimAtOnce * t.overdue
+	most := keysPerTrim * t.overdue
 	for key, ids := range t.keys { // in random order
 		if len(t.keys) <= t.maxKeys || most == 0 {
 			break

@@ -131,13 +131,13 @@ func (k *SlotKeys) formatCursor(c router.Cursor) string {
 
 // parseCursor reads the result of formatCursor. With the cursor of another server, the slot begins again.
 func parseCursor(text []byte) (c router.Cursor, ok bool) {
-	parts := bytes.SplitN(text, []byte("-"), 3)
-	if len(parts) < 3 {
+	fields := bytes.SplitN(text, []byte("-"), 3)
+	if len(fields) < 3 {
 		return c, false
 	}
-	c.Slot = int(command.Slot(parts[1]))
-	position, err := strconv.ParseUint(string(parts[2]), 10, 64)
-	if string(parts[0]) == keyOrder && position>>32 == 0 {
+	c.Slot = int(command.Slot(fields[1]))
+	position, err := strconv.ParseUint(string(fields[2]), 10, 64)
+	if string(fields[0]) == keyOrder && position>>32 == 0 {
 		c.Position = uint32(position)
 	}
 	return c, err == nil

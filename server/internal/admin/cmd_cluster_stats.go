@@ -172,13 +172,13 @@ func (q *slotQuery) sizes(node *core.Node, caller session.Caller) (sum []slotSiz
 	answers, text := caller.Client().Gather(caller.Command(), [][]byte{[]byte("cluster"), []byte("slot-stats"),
 		[]byte(strconv.Itoa(q.first)), []byte(strconv.Itoa(q.last)), strconv.AppendBool(nil, q.memory)})
 	sum = make([]slotSize, q.last-q.first+1)
-	part := make([]slotSize, q.last-q.first+1)
+	inGroup := make([]slotSize, q.last-q.first+1)
 	for _, answer := range answers {
 		encoded, _ := output.BulkIn(answer)
-		if _, err := binary.Decode(encoded, binary.BigEndian, part); err != nil {
+		if _, err := binary.Decode(encoded, binary.BigEndian, inGroup); err != nil {
 			return nil, cmp.Or(text, errs.Uncertain)
 		}
-		for i, size := range part {
+		for i, size := range inGroup {
 			sum[i] = slotSize{sum[i].Keys + size.Keys, sum[i].Bytes + size.Bytes}
 		}
 	}

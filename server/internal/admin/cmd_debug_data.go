@@ -34,17 +34,17 @@ func (dbg *Debug) awaitLinearizable(caller session.Caller) string {
 
 func (dbg *Debug) debugDigest(caller session.Caller, args [][]byte, out reply.Sink) {
 	text, spread := dbg.awaitLinearizable(caller), dbg.Node.ClusterMap().IsSpread()
-	var parts [][]byte
+	var pieces [][]byte
 	if text == "" && spread {
-		parts, text = caller.Client().Gather(caller.Command(), args)
+		pieces, text = caller.Client().Gather(caller.Command(), args)
 	}
-	for i := range parts {
-		parts[i], _ = output.BulkIn(parts[i])
+	for i := range pieces {
+		pieces[i], _ = output.BulkIn(pieces[i])
 	}
 	var digest string
 	sum := func() { digest = dbg.Node.Machine.DebugDigest() }
 	if spread {
-		sum = func() { digest = dbg.Node.Machine.DebugDigestWith(parts) }
+		sum = func() { digest = dbg.Node.Machine.DebugDigestWith(pieces) }
 	}
 	switch {
 	case text != "":
@@ -96,7 +96,7 @@ func debugInCopy(c *router.Client, g *groups.Copy, call *router.Call, out *outpu
 	})
 }
 
-// digestOfSlots answers with the part that a group has in DEBUG DIGEST.
+// digestOfSlots answers with a group's share of DEBUG DIGEST.
 func digestOfSlots(c *router.Client, g *groups.Copy, _ *router.Call, out *output.Buffer) {
 	level := consistency.Level{Kind: consistency.Linearizable}
 	c.ReadSlot(g, level, command.NoSlot, out, func() { out.Bulk(g.Machine.DebugDigestPart()) })
@@ -222,9 +222,9 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 		out.Error(text)
 		return
 	}
-	atOnce := min(populateBatch, max(1, core.BatchBytes/(size+1)))
-	for from := int64(0); from < count; from += atOnce {
-		if text := dbg.populate(caller, prefix, size, from, min(count, from+atOnce)); text != "" {
+	step := min(populateBatch, max(1, core.BatchBytes/(size+1)))
+	for from := int64(0); from < count; from += step {
+		if text := dbg.populate(caller, prefix, size, from, min(count, from+step)); text != "" {
 			out.Error(text)
 			return
 		}
@@ -235,7 +235,7 @@ func (dbg *Debug) debugPopulate(caller session.Caller, args [][]byte, out reply.
 // populate stores the strings with the numbers from from to to, which is excluded, in one entry. It returns the first error.
 func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to int64) string {
 	setnx := dbg.Node.Commands.Of(dbg.Node.Commands.Specs.Named("setnx"))
-	var parts [][][]byte
+	var pieces [][][]byte
 	for n := from; n < to; n++ {
 		digits := strconv.FormatInt(n, 10)
 		value := []byte("value:" + digits)
@@ -244,9 +244,9 @@ func (dbg *Debug) populate(caller session.Caller, prefix string, size, from, to 
 			copy(sized, value)
 			value = sized
 		}
-		parts = append(parts, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value})
+		pieces = append(pieces, [][]byte{[]byte("setnx"), []byte(prefix + ":" + digits), value})
 	}
-	_, text := caller.Client().RunParts(setnx, caller.DB(), parts, false)
+	_, text := caller.Client().RunEach(setnx, caller.DB(), pieces, false)
 	return text
 }
 

@@ -120,10 +120,10 @@ func (rf *Raft) raftGather(caller session.Caller, _ [][]byte, out reply.Sink) {
 
 // parseSlots reads slots and ranges of slots, which are separated by commas, in any order. It returns an error text if there are none.
 func parseSlots(arg []byte) (set slots.Set, text string) {
-	for part := range strings.SplitSeq(string(arg), ",") {
-		some, err := slots.Parse(part)
+	for slotRange := range strings.SplitSeq(string(arg), ",") {
+		some, err := slots.Parse(slotRange)
 		if err != nil || some.IsEmpty() {
-			return slots.Set{}, fmt.Sprintf("ERR invalid slots %.20q: want slots from 0 to %d, such as 0-99,200", part, slots.Count-1)
+			return slots.Set{}, fmt.Sprintf("ERR invalid slots %.20q: want slots from 0 to %d, such as 0-99,200", slotRange, slots.Count-1)
 		}
 		set = set.Union(some)
 	}

@@ -205,7 +205,7 @@ func (rp *Replication) tryCutOver(caller session.Caller, at replicas.Position) (
 	if caller.InputEnded() {
 		return nil, errs.NoLeader // nobody gets it: keepTrying ends the session
 	}
-	result := caller.Client().ProposeOnce(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
+	result := caller.Client().TryPropose(rp.Groups.Root, fsm.CutOver(at.ID, at.Offset))
 	return result.Reply, string(result.Failure)
 }
 

@@ -111,10 +111,10 @@ func (r *reservation) explain(err error) error {
 }
 
 // Reserve implements reader.Memory.
-func (r *reservation) Reserve(bytes int64) error { return r.ReserveOnce(copiesInReply * bytes) }
+func (r *reservation) Reserve(bytes int64) error { return r.ReserveMoved(copiesInReply * bytes) }
 
-// ReserveOnce implements reader.Memory.
-func (r *reservation) ReserveOnce(bytes int64) error {
+// ReserveMoved implements reader.Memory.
+func (r *reservation) ReserveMoved(bytes int64) error {
 	if missing := r.used + bytes - r.reserved - reserveStep; missing > 0 {
 		r.measure()
 		step := max(missing, reserveStep)

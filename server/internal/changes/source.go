@@ -130,7 +130,7 @@ func (m *pageMemory) growTo(bytes int64) bool {
 	if bytes <= m.bytes {
 		return true
 	}
-	if err := m.reply.ReserveOnce(memoryFor(bytes) - memoryFor(m.bytes)); err != nil {
+	if err := m.reply.ReserveMoved(memoryFor(bytes) - memoryFor(m.bytes)); err != nil {
 		return false
 	}
 	m.bytes = bytes

@@ -60,7 +60,7 @@ func (g *Copy) vacate() (done bool) {
 	if len(items) > 0 {
 		g.node.StartTask(&g.Dropping, func() {
 			for some := range slices.Chunk(items, core.BatchCommands) {
-				if !g.ProposeOnce(g.node.Settings.RequestTimeout(), some...) {
+				if !g.TryItems(g.node.Settings.RequestTimeout(), some...) {
 					return
 				}
 			}

@@ -104,7 +104,7 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 // reports whether there is more to free. An entry that waits for the machine's lock gets it before the next step: otherwise, entries
 // take eight times as long meanwhile.
 func (g *Copy) Tidy(until time.Time) (more bool) {
-	for g.Machine.Tidy(TidyAtOnce) {
+	for g.Machine.Tidy(TidyCells) {
 		if !time.Now().Before(until) {
 			return true
 		}
@@ -113,5 +113,5 @@ func (g *Copy) Tidy(until time.Time) (more bool) {
 	return false
 }
 
-// TidyAtOnce is how many cells of deleted values are freed under one lock while there are no writes.
-const TidyAtOnce = 2048
+// TidyCells is how many cells of deleted values are freed under one lock while there are no writes.
+const TidyCells = 2048

@@ -32,11 +32,11 @@ func (s *Set) ownFrame(number int, items [][]byte) *forward.Frame {
 
 // TryItem proposes an item of the node itself once, here or on the leader, and reports whether it was applied.
 func (g *Copy) TryItem(item []byte) bool {
-	return g.ProposeOnce(g.node.Settings.RequestTimeout(), item)
+	return g.TryItems(g.node.Settings.RequestTimeout(), item)
 }
 
-// ProposeOnce is TryItem for several items, which are proposed together, and with a time-out.
-func (g *Copy) ProposeOnce(timeout time.Duration, items ...[]byte) bool {
+// TryItems is TryItem for several items, which are proposed together, and with a time-out.
+func (g *Copy) TryItems(timeout time.Duration, items ...[]byte) bool {
 	ctx, cancel := context.WithTimeout(g.node.Grace, timeout)
 	defer cancel()
 	if g.Leads() {
@@ -70,7 +70,7 @@ func (e *proposalError) OutOfSpace() bool {
 func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
 	for attempt := 0; ; attempt++ {
 		changed := s.MapChanged()
-		a, err := s.proposeToOnce(ctx, s.ownFrame(number, items), attempt)
+		a, err := s.tryProposeTo(ctx, s.ownFrame(number, items), attempt)
 		switch {
 		case err != nil:
 			return nil, 0, err
@@ -82,9 +82,9 @@ func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (repli
 	}
 }
 
-// proposeToOnce is one attempt of ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
+// tryProposeTo is one attempt of ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
 // members in turn.
-func (s *Set) proposeToOnce(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
+func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
 	if g := s.Hosted(f.Group); g != nil && (!g.Use.Closed.Load() || g.Leads()) {
 		return g.submit(ctx, f.Items), nil
 	}

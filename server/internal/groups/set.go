@@ -57,7 +57,7 @@ func NewSet(node *core.Node) *Set {
 // AddGroup.
 func (s *Set) NewGroup(number int, m *fsm.Machine) *Copy {
 	g := &Copy{node: s.node, set: s, Number: number, Machine: m}
-	g.Uploads = Uploads{g, make(chan struct{}, uploadsAtOnce)}
+	g.Uploads = Uploads{g, make(chan struct{}, maxUploaders)}
 	g.Reads.copy = g
 	g.Capacity.copy = g
 	g.Indexes.copy = g

@@ -98,20 +98,20 @@ func FirstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
 	return databases[0]
 }
 
-// AddDatabase adds a group's part of database 0 to a list, which it changes.
-func AddDatabase(list []fsm.DatabaseStats, part fsm.DatabaseStats) []fsm.DatabaseStats {
+// AddDatabase adds a group's share of database 0 to a list, which it changes.
+func AddDatabase(list []fsm.DatabaseStats, share fsm.DatabaseStats) []fsm.DatabaseStats {
 	switch {
-	case part.Keys == 0:
+	case share.Keys == 0:
 		return list
 	case len(list) == 0 || list[0].Number != 0:
-		return slices.Insert(list, 0, part)
+		return slices.Insert(list, 0, share)
 	}
 	db := &list[0]
-	db.Keys += part.Keys
-	db.Expires += part.Expires
-	db.ExpiringHashes += part.ExpiringHashes
-	db.AverageTTL += int64(float64(part.AverageTTL-db.AverageTTL) * core.Fraction(int64(part.Expires), int64(db.Expires)))
-	db.Memory.Add(part.Memory)
+	db.Keys += share.Keys
+	db.Expires += share.Expires
+	db.ExpiringHashes += share.ExpiringHashes
+	db.AverageTTL += int64(float64(share.AverageTTL-db.AverageTTL) * core.Fraction(int64(share.Expires), int64(db.Expires)))
+	db.Memory.Add(share.Memory)
 	return list
 }
 

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// uploadsAtOnce is how many clients of a node send parts to a group at a time. A short write waits behind one part of each.
-const uploadsAtOnce = 8
+// maxUploaders is how many clients of a node send parts to a group at a time. A short write waits behind one part of each.
+const maxUploaders = 8
 
 // Uploads lets the clients of a node take turns at sending parts to a group.
 type Uploads struct {

@@ -129,7 +129,7 @@ func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 func (g *Copy) announceReturn() {
 	g.node.StartTask(&g.waiters.returning, func() {
 		for g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
-			g.ProposeOnce(g.node.Settings.RequestTimeout(),
+			g.TryItems(g.node.Settings.RequestTimeout(),
 				append(g.waiters.abandoned.items(), fsm.NodeReturned(g.node.ID, g.node.Incarnation))...)
 			select {
 			case <-g.Ctx.Done():

@@ -132,11 +132,11 @@ func latencystatsLines(v *view, line func(name, value string)) {
 		if d == nil {
 			continue
 		}
-		var parts []string
+		var fields []string
 		for _, p := range *v.reporter.Node.Stats.Percentiles.Load() {
-			parts = append(parts, fmt.Sprintf("p%s=%.3f", p, float64(d.Percentile(float64(p)))/1000))
+			fields = append(fields, fmt.Sprintf("p%s=%.3f", p, float64(d.Percentile(float64(p)))/1000))
 		}
-		line("latency_percentiles_usec_"+e.Name, strings.Join(parts, ","))
+		line("latency_percentiles_usec_"+e.Name, strings.Join(fields, ","))
 	}
 }
 

@@ -89,7 +89,7 @@ func (rep *Reporter) memoryStats(caller session.Caller, _ [][]byte, out reply.Si
 // memoryPurge frees deleted data, runs the garbage collector, and returns as much memory as possible to the system.
 func (rep *Reporter) memoryPurge(_ session.Caller, _ [][]byte, out reply.Sink) {
 	for _, g := range rep.Groups.HostedGroups() {
-		for g.Machine.Tidy(groups.TidyAtOnce) {
+		for g.Machine.Tidy(groups.TidyCells) {
 		}
 	}
 	debug.FreeOSMemory()

@@ -44,7 +44,7 @@ func (rep *Reporter) spreadFigures(keys map[int]int) *SpreadFigures {
 	if c == nil || !m.IsSpread() {
 		return nil
 	}
-	f := &SpreadFigures{Map: m, RelayStreams: rep.Router.Streams(), RelaySessions: rep.Members.Len(),
+	f := &SpreadFigures{Map: m, RelayStreams: rep.Router.Streams(), RelaySessions: rep.RelayHost.Len(),
 		LostSlots: rep.Leaders.LostSlots(m).Len()}
 	for i := range m.Groups {
 		mapped := &m.Groups[i]

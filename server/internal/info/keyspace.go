@@ -34,7 +34,7 @@ func expiringHashes(v *view, n int) string {
 	switch {
 	case !v.reporter.Node.Machine.Dialect().Hashes.CountsInKeyspace:
 		return ""
-	case n == 0: // some versions of redis_exporter ignore a line of five parts
+	case n == 0: // some versions of redis_exporter ignore a line of five fields
 		return ",subexpiry=0"
 	}
 	return fmt.Sprintf(",subexpiry=%d,keys_with_volatile_items=%[1]d", n)
@@ -59,13 +59,13 @@ const countTimeout = 250 * time.Millisecond
 func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats {
 	counted := rep.countedGroups(caller)
 	until := time.Now().Add(countTimeout)
-	parts := make([]fsm.DatabaseStats, len(counted))
+	shares := make([]fsm.DatabaseStats, len(counted))
 	copies := make([]*groups.Copy, len(counted))
 	var asking sync.WaitGroup
 	for i, mapped := range counted {
 		copies[i] = rep.Groups.Serving(mapped.Number)
 		if copies[i] == nil {
-			asking.Go(panics.Guard(rep.Node.Fatal, func() { parts[i] = rep.countElsewhere(&mapped) }))
+			asking.Go(panics.Guard(rep.Node.Fatal, func() { shares[i] = rep.countElsewhere(&mapped) }))
 		}
 	}
 	for i, g := range copies {
@@ -76,12 +76,12 @@ func (rep *Reporter) countSpreadKeys(caller session.Caller) []fsm.DatabaseStats 
 			// after an error the figures are older
 			_ = caller.Client().AwaitLevel(g, caller.Client().ReadLevel(g.Leads()), time.Until(until))
 		}
-		parts[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
+		shares[i] = groups.FirstDatabase(g.Machine.Stats().Databases)
 	}
 	asking.Wait()
 	list := slices.DeleteFunc(rep.Node.Machine.Stats().Databases, func(db fsm.DatabaseStats) bool { return db.Number == 0 })
-	for _, part := range parts {
-		list = groups.AddDatabase(list, part)
+	for _, share := range shares {
+		list = groups.AddDatabase(list, share)
 	}
 	return list
 }

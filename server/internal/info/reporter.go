@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 	"github.com/redraftdb/redraft/server/internal/groups"
 	"github.com/redraftdb/redraft/server/internal/leaders"
-	"github.com/redraftdb/redraft/server/internal/member"
+	"github.com/redraftdb/redraft/server/internal/relayhost"
 	"github.com/redraftdb/redraft/server/internal/router"
 	"github.com/redraftdb/redraft/server/internal/session"
 	"github.com/redraftdb/redraft/server/internal/survey"
@@ -24,7 +24,7 @@ type Reporter struct {
 	Groups    *groups.Set
 	Leaders   *leaders.View
 	Router    *router.Router
-	Members   *member.Host
+	RelayHost *relayhost.Host
 	Sessions  *session.Host
 	Feed      *replicas.Hub
 	Changes   *changes.Service

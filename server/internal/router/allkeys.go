@@ -99,11 +99,11 @@ func (g *gathering) ask(f fanOut) (complete bool, text string) {
 	if !settled {
 		return false, ""
 	}
-	for _, part := range f.askGroups(scope.Minus(g.covered)) {
-		if part.Refused {
+	for _, piece := range f.askGroups(scope.Minus(g.covered)) {
+		if piece.Refused {
 			continue
 		}
-		answer, text := parseGroupReply(part.Reply)
+		answer, text := parseGroupReply(piece.Reply)
 		if text != "" {
 			return false, text
 		}
@@ -120,7 +120,7 @@ func (g *gathering) ask(f fanOut) (complete bool, text string) {
 // askGroups sends a call once to each group that has some of the slots.
 func (f fanOut) askGroups(wanted slots.Set) []Call {
 	c, call := f.client, f.call
-	r := Request{client: c, rules: rules{whole: true, once: true}}
+	r := Request{client: c, rules: rules{whole: true, noRetry: true}}
 	m := c.node.ClusterMap()
 	task := call.task
 	if task == nil || call.usesDocuments() {
@@ -269,7 +269,7 @@ func (f fanOut) scan(out *output.Buffer) {
 	out.WriteRaw(elements[1])
 }
 
-// A Cursor is a cursor of SCAN, in its two parts. The zero value is the beginning of a scan, and also its end.
+// A Cursor is a cursor of SCAN, in its two pieces. The zero value is the beginning of a scan, and also its end.
 type Cursor struct {
 	Slot     int
 	Position uint32 // within the slot

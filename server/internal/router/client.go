@@ -138,9 +138,9 @@ func (c *Client) Propose(g *groups.Copy, items ...[]byte) []Call {
 	return r.do()
 }
 
-// ProposeOnce is Propose for one item, without waiting for a leader. The call's Failure is set unless the item was applied.
-func (c *Client) ProposeOnce(g *groups.Copy, item []byte) *Call {
-	return c.do(rules{in: g, once: true}, itemCall(nil, nil, item))
+// TryPropose is Propose for one item, without waiting for a leader. The call's Failure is set unless the item was applied.
+func (c *Client) TryPropose(g *groups.Copy, item []byte) *Call {
+	return c.do(rules{in: g, noRetry: true}, itemCall(nil, nil, item))
 }
 
 // RunTask runs the Task of a command in the group that has a slot of the database db, and returns the reply.

@@ -11,7 +11,7 @@
 //  6. If the next call was refused, because its slot moves or its group has no leader, pauseIfRefused waits for a change.
 //
 // Most requests take one round. A command for several groups, such as MGET or DBSIZE, has a round of its own, in which it makes a request
-// of its parts (parts.go).
+// of its parts (fanout.go).
 //
 // # Order
 //

@@ -66,11 +66,11 @@ func (r *Request) flush(call *Call, out *output.Buffer) {
 	}
 }
 
-// flushGroups sends a part to each group that has something left to flush. It returns an error text, or "". If a part is refused,
+// flushGroups sends a piece to each group that has something left to flush. It returns an error text, or "". If a piece is refused,
 // call.Failure says why.
 func (g *gathering) flushGroups(f fanOut) string {
 	c, call := f.client, f.call
-	r := Request{client: c, rules: rules{whole: true, once: true}}
+	r := Request{client: c, rules: rules{whole: true, noRetry: true}}
 	m := c.node.ClusterMap()
 	for i := range m.Groups {
 		number, wanted := m.Groups[i].Number, m.Groups[i].Slots.Intersect(g.left)
@@ -83,26 +83,26 @@ func (g *gathering) flushGroups(f fanOut) string {
 		}
 		r.Add(Call{Info: call.Info, Args: args, kind: writeKind, traits: writes | logged | partial, slot: command.NoSlot, group: number})
 	}
-	parts := r.do()
-	for i := range parts {
-		if text := output.ErrorText(parts[i].Reply); fsm.IsIndexBusy(text) {
-			parts[i].Refused = true
-			parts[i].Failure = errs.Failure(text)
+	pieces := r.do()
+	for i := range pieces {
+		if text := output.ErrorText(pieces[i].Reply); fsm.IsIndexBusy(text) {
+			pieces[i].Refused = true
+			pieces[i].Failure = errs.Failure(text)
 		}
 	}
-	if text := errorOfParts(parts, g.applied); text != "" {
+	if text := combinedError(pieces, g.applied); text != "" {
 		return text
 	}
-	for _, part := range parts {
-		if part.Refused {
-			call.Failure = part.Failure
+	for _, piece := range pieces {
+		if piece.Refused {
+			call.Failure = piece.Failure
 			continue
 		}
-		text, _ := output.BulkIn(part.Reply)
+		text, _ := output.BulkIn(piece.Reply)
 		flushed, _ := slots.Parse(string(text))
 		g.left = g.left.Minus(flushed)
 		g.applied = true
-		if part.group == core.RootGroup {
+		if piece.group == core.RootGroup {
 			g.others = false
 			g.reachedRoot = true
 		}

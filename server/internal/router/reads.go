@@ -16,8 +16,8 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// readsAtOnce is the number of reads in a call of Machine.Read.
-const readsAtOnce = 256
+// readsPerLock is the number of reads in a call of Machine.Read.
+const readsPerLock = 256
 
 // readBuffers are reused by the reads of a request.
 type readBuffers struct {
@@ -37,7 +37,7 @@ func (t *copyTarget) read(first *Call) {
 		first.fail(failure)
 		return
 	}
-	calls := r.calls[r.next:min(len(r.calls), r.next+readsAtOnce)]
+	calls := r.calls[r.next:min(len(r.calls), r.next+readsPerLock)]
 	for i := 1; i < len(calls); i++ {
 		// After a command such as PFCOUNT, the next one must see what proposeUnfinished proposes.
 		if next := &calls[i]; next.kind != readKind || next.state != waiting || next.batch != t.batch || calls[i-1].is(command.MayReplicate) {

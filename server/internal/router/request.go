@@ -44,7 +44,7 @@ type Request struct {
 type rules struct {
 	in         *groups.Copy // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
 	atWatcher  bool         // the calls run only at the member that watches the client's keys
-	once       bool         // a call that would have to wait for a slot or a leader ends as Refused
+	noRetry    bool         // a call that would have to wait for a slot or a leader ends as Refused
 	whole      bool         // no call is split or runs alone, for example because all are parts of one command
 	idempotent bool         // a call is also repeated if its outcome is unknown
 	atRead     func()       // if not nil, it is called while the machine has the state that a read sees; see fsm.Call.Then
@@ -82,7 +82,7 @@ func (r *Request) Writes() bool { return r.writes > 0 }
 
 // IsFull reports whether the request should run before more is added. Reads gain nothing from a long request.
 func (r *Request) IsFull() bool {
-	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsAtOnce
+	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsPerLock
 }
 
 // Run runs the request. Its reads see what was acknowledged before the moment since, by which all its commands must have arrived.
@@ -248,7 +248,7 @@ const shrinkAfter = 16
 // Clear empties a request that is not in flight.
 func (r *Request) Clear() {
 	r.small++
-	if len(r.calls) > cap(r.calls)/8 || cap(r.calls) <= readsAtOnce {
+	if len(r.calls) > cap(r.calls)/8 || cap(r.calls) <= readsPerLock {
 		r.small = 0
 	}
 	if r.small > shrinkAfter {

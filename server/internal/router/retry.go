@@ -28,7 +28,7 @@ func (r *Request) pauseIfRefused(call *Call) {
 	}
 	c, in := r.client, r.rules.in
 	cannotFollowSlot := in != nil && (call.Failure == errs.SlotMoving || in.IsGone())
-	if r.rules.once || cannotFollowSlot {
+	if r.rules.noRetry || cannotFollowSlot {
 		r.refuseRest()
 		return
 	}

@@ -59,7 +59,7 @@ func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
 func (s scriptCache) keepInRoot(source []byte) {
 	c := s.client
 	if root := c.router.groups.Root; !root.Machine.FindScript(fsm.ScriptDigest(source)).Found {
-		c.ProposeOnce(root, fsm.KeepScript(source))
+		c.TryPropose(root, fsm.KeepScript(source))
 		_ = c.Untimed(func() string { return c.AwaitOwnWrites(root) }) // otherwise the next EVAL adds the script again
 	}
 }

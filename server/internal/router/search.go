@@ -33,16 +33,16 @@ func onIndex(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
-// joinByCommand merges the parts of a query.
+// joinByCommand merges the pieces of a query.
 func (f fanOut) joinByCommand(out *output.Buffer) {
 	c, call := f.client, f.call
-	var parts [][]byte
+	var pieces [][]byte
 	for i := range call.gathering.found {
-		part, _ := output.BulkIn(call.gathering.found[i].reply)
-		parts = append(parts, part)
+		piece, _ := output.BulkIn(call.gathering.found[i].reply)
+		pieces = append(pieces, piece)
 	}
 	merged := c.newOutput()
-	c.node.Machine.Merge(call.Spec, call.Args, parts, merged)
+	c.node.Machine.Merge(call.Spec, call.Args, pieces, merged)
 	out.Overflowed = merged.Overflowed
 	if !out.Overflowed {
 		c.answerFromIndex(call, merged.Buf, out)
@@ -104,7 +104,7 @@ func (f fanOut) dropIndexes() string {
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
 	case !m.HasIndexes(): // this node may be behind. But a flush of a cluster without indexes must not fail because of group 0
-		c.ProposeOnce(root.in, last.item)
+		c.TryPropose(root.in, last.item)
 		return ""
 	}
 	result := c.do(root, last)

@@ -45,7 +45,7 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	whole = call.withToken(c, whole)
 	u.share(whole)
 	u.items = c.node.Machine.NewUpload(u.id, whole)
-	if !u.sendParts(rules{in: t.copy, idempotent: true, once: t.batch.request.rules.once}) {
+	if !u.sendParts(rules{in: t.copy, idempotent: true, noRetry: t.batch.request.rules.noRetry}) {
 		return
 	}
 	if !watchesLast {

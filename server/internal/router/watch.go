@@ -86,7 +86,7 @@ func (c *Client) atWatcher(call Call) *Call {
 	case g == nil:
 		call.slot = command.NoSlot
 		call.group = w.group
-		return c.do(rules{atWatcher: true, once: true, whole: true}, call)
+		return c.do(rules{atWatcher: true, noRetry: true, whole: true}, call)
 	case g.Enter() != nil:
 		defer g.Exit()
 		return c.do(rules{in: g}, call)

@@ -106,7 +106,7 @@ func (r *Reader) reserveFraming(changes []pageChange, pageBytes int) error {
 	for i := range changes {
 		framing += int64(overhead + Framing(changes[i].Commands))
 	}
-	err := r.Memory.ReserveOnce(framing)
+	err := r.Memory.ReserveMoved(framing)
 	if err == ErrMemory && len(changes) > 0 {
 		e := NewNoRoom(changes[len(changes)-1].Key, int64(pageBytes)) // a large key ends its page
 		e.Extra = framing

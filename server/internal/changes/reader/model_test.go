@@ -135,7 +135,7 @@ func (w *world) disturb() error {
 
 func (w *world) Scarce() bool { return w.rnd.IntN(50) == 0 }
 
-func (w *world) ReserveOnce(bytes int64) error { return w.Reserve(bytes) }
+func (w *world) ReserveMoved(bytes int64) error { return w.Reserve(bytes) }
 
 func (w *world) Reserve(int64) error {
 	if !w.calm && w.rnd.IntN(50) == 0 {

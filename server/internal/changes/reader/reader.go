@@ -27,8 +27,8 @@ type Source interface {
 type Memory interface {
 	// Reserve is called before more bytes of changes are kept. The error is ErrMemory. After it the reply ends, even within a unit.
 	Reserve(bytes int64) error
-	// ReserveOnce is Reserve for bytes that are moved instead of copied, so that they are in memory only once.
-	ReserveOnce(bytes int64) error
+	// ReserveMoved is Reserve for bytes that are moved instead of copied, so that they are in memory only once.
+	ReserveMoved(bytes int64) error
 	// Scarce reports whether the reply should end with the present unit.
 	Scarce() bool
 }

@@ -64,7 +64,7 @@ func (s *records) finish(r *changefeed.Record) error {
 	framing := 0
 	if err == nil && moved {
 		framing = Framing(r.Commands)
-		err = s.memory.ReserveOnce(int64(framing))
+		err = s.memory.ReserveMoved(int64(framing))
 	}
 	return s.explain(err, r.Key, framing+2*len(r.Key))
 }
@@ -111,7 +111,7 @@ func (s *records) skip() (err error) {
 func (s *records) joinNext(moved bool) error {
 	reserve := s.memory.Reserve
 	if moved {
-		reserve = s.memory.ReserveOnce
+		reserve = s.memory.ReserveMoved
 	}
 	piece, err := s.nextPiece()
 	if err == nil {

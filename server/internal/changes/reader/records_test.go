@@ -17,7 +17,7 @@ func (m *tally) Reserve(bytes int64) error {
 	return nil
 }
 
-func (m *tally) ReserveOnce(bytes int64) error {
+func (m *tally) ReserveMoved(bytes int64) error {
 	m.moved += bytes
 	return nil
 }
@@ -45,8 +45,8 @@ func TestLargeChangeIsReservedOnce(t *testing.T) {
 // A tight is a Memory with room for so many bytes.
 type tight struct{ room int64 }
 
-func (m *tight) Scarce() bool                  { return false }
-func (m *tight) ReserveOnce(bytes int64) error { return m.Reserve(bytes) }
+func (m *tight) Scarce() bool                   { return false }
+func (m *tight) ReserveMoved(bytes int64) error { return m.Reserve(bytes) }
 
 func (m *tight) Reserve(bytes int64) error {
 	m.room -= bytes

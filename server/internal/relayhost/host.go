@@ -1,11 +1,11 @@
-// Package member runs the commands that other nodes relay to this one, because they have no copy of a group.
+// Package relayhost runs the commands that other nodes relay to this one, because they have no copy of a group.
 //
 // Each request names a group and describes its client. Its commands become a router.Request for this node's copy. What the copy refuses
 // goes back to the client's node, the origin, which finds the right group.
 //
 // The origin counts the commands, shows them to its monitors, and has the limits for its client. So a stream is no client of this node:
 // CLIENT commands, pauses, maxclients and the idle timeout do not concern it. It has a goroutine instead of turns in the event loop.
-package member
+package relayhost
 
 import (
 	"context"

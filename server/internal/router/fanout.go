@@ -50,7 +50,7 @@ type fanOut struct {
 	call   *Call
 }
 
-// split runs a call as a request of its parts, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
+// split runs a call as a request of its pieces, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
 // in the next round.
 func (r *Request) split(call *Call) {
 	c := r.client
@@ -83,35 +83,35 @@ func (r *Request) split(call *Call) {
 	})
 }
 
-// splitBySlot runs a command as one command for each slot of its keys. A part is repeated only if it was refused, so none is applied twice.
+// splitBySlot runs a command as one command for each slot of its keys. A piece is repeated only if it was refused, so none is applied twice.
 func (f fanOut) splitBySlot(out *output.Buffer) {
 	c, call := f.client, f.call
-	args, partOf, text := call.divide()
+	args, pieceOf, text := call.divide()
 	if text != "" {
 		out.Error(text)
 		return
 	}
-	parts, text := c.RunParts(call.Info, 0, args, call.Remember)
+	pieces, text := c.RunEach(call.Info, 0, args, call.Remember)
 	switch {
 	case text != "":
 		out.Error(text)
 	case call.Spec.Spread.Join == command.JoinInKeyOrder:
-		joinInKeyOrder(out, parts, partOf)
+		joinInKeyOrder(out, pieces, pieceOf)
 	case call.Spec.Spread.Join == command.JoinSum:
 		var sum int64
-		for i := range parts {
-			sum += output.IntegerIn(parts[i].Reply)
+		for i := range pieces {
+			sum += output.IntegerIn(pieces[i].Reply)
 		}
 		out.Int(sum)
 	case call.Spec.Spread.Join == command.JoinSame:
-		out.WriteRaw(parts[0].Reply)
+		out.WriteRaw(pieces[0].Reply)
 	default:
 		out.Status("OK")
 	}
 }
 
 // divide returns the arguments of one command for each slot, and the index of that command for each key. Otherwise it returns an error.
-func (call *Call) divide() (args [][][]byte, partOf []int, text string) {
+func (call *Call) divide() (args [][][]byte, pieceOf []int, text string) {
 	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
 	if call.Spec.Spread.Divide != nil {
 		d = call.Spec.Spread.Divide(call.Args)
@@ -122,7 +122,7 @@ func (call *Call) divide() (args [][][]byte, partOf []int, text string) {
 	case len(d.Keys)%step != 0:
 		return nil, nil, errs.Arity(call.Name)
 	}
-	partOf, bySlot := make([]int, 0, len(d.Keys)), map[uint16]int{}
+	pieceOf, bySlot := make([]int, 0, len(d.Keys)), map[uint16]int{}
 	for key := range slices.Chunk(d.Keys, step) {
 		slot := command.Slot(key[0])
 		i, found := bySlot[slot]
@@ -132,60 +132,60 @@ func (call *Call) divide() (args [][][]byte, partOf []int, text string) {
 			args = append(args, call.Args[:1:1])
 		}
 		args[i] = append(args[i], key...)
-		partOf = append(partOf, i)
+		pieceOf = append(pieceOf, i)
 	}
 	for i := 0; d.Part != nil && i < len(args); i++ {
 		args[i] = d.Part(args[i])
 	}
-	return args, partOf, ""
+	return args, pieceOf, ""
 }
 
-// RunParts runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or
+// RunEach runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or
 // the error of the whole.
-func (c *Client) RunParts(e *commands.Info, db int, args [][][]byte, remember bool) (parts []Call, text string) {
+func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember bool) (pieces []Call, text string) {
 	r := Request{client: c, rules: rules{whole: true}, calls: make([]Call, 0, len(args))}
 	for _, a := range args {
 		r.Add(c.NewCall(e, db, a, remember))
 	}
-	parts = r.do()
-	return parts, errorOfParts(parts, false)
+	pieces = r.do()
+	return pieces, combinedError(pieces, false)
 }
 
-// errorOfParts returns the error of a command whose parts have their results, or "". applied says whether earlier parts have succeeded.
+// combinedError returns the error of a command whose pieces have their results, or "". applied says whether earlier pieces have succeeded.
 // Every error but UNCERTAIN promises that nothing has changed, so a write that has succeeded in part must not return one.
-func errorOfParts(parts []Call, applied bool) (text string) {
+func combinedError(pieces []Call, applied bool) (text string) {
 	uncertain := false
-	for i := range parts {
-		switch problem := output.ErrorText(parts[i].Reply); {
-		case parts[i].Refused:
+	for i := range pieces {
+		switch problem := output.ErrorText(pieces[i].Reply); {
+		case pieces[i].Refused:
 		case problem == "":
 			applied = true
-		case text == "" || parts[i].Failure.IsUncertain():
+		case text == "" || pieces[i].Failure.IsUncertain():
 			text = problem
-			uncertain = parts[i].Failure.IsUncertain()
+			uncertain = pieces[i].Failure.IsUncertain()
 		}
 	}
-	if text != "" && applied && parts[0].has(writes) && !uncertain {
+	if text != "" && applied && pieces[0].has(writes) && !uncertain {
 		return errs.Partial + text
 	}
 	return text
 }
 
-// joinInKeyOrder merges the arrays of parts. partOf has the index of the part for each key.
-func joinInKeyOrder(out *output.Buffer, parts []Call, partOf []int) {
-	values, keys := make([][][]byte, len(parts)), make([]int, len(parts))
-	for _, i := range partOf {
+// joinInKeyOrder merges the arrays of pieces. pieceOf has the index of the piece for each key.
+func joinInKeyOrder(out *output.Buffer, pieces []Call, pieceOf []int) {
+	values, keys := make([][][]byte, len(pieces)), make([]int, len(pieces))
+	for _, i := range pieceOf {
 		keys[i]++
 	}
-	for i := range parts {
-		values[i] = output.ElementsOf(parts[i].Reply)
+	for i := range pieces {
+		values[i] = output.ElementsOf(pieces[i].Reply)
 		if len(values[i]) != keys[i] {
 			out.Error(errs.Uncertain) // the reply is incomplete
 			return
 		}
 	}
-	out.Array(len(partOf))
-	for _, i := range partOf {
+	out.Array(len(pieceOf))
+	for _, i := range pieceOf {
 		out.WriteRaw(values[i][0])
 		values[i] = values[i][1:]
 	}
