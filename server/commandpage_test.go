@@ -20,11 +20,11 @@ func commandPage(t *testing.T) string {
 	var b strings.Builder
 	b.WriteString(`# Commands
 
-All commands, with their arguments in the notation of Redis' documentation, the version of Redis that introduced them ("redraft" for
-redraft's own), and how they differ from Redis 7.0.15. Differences that concern several commands are in
-[the list of differences](differences.md).
+This page lists every command with its arguments, in the notation of the Redis documentation. It also gives the Redis version that
+introduced the command ("redraft" for redraft's own commands), and how the command differs from Redis 7.0.15. Differences that affect
+several commands are in [the list of differences](differences.md).
 
-This page is generated from the table in the program: ` + "`go test ./server -run CommandPage -rewrite`" + `.
+This page is generated from the command table in the source code: ` + "`go test ./server -run CommandPage -rewrite`" + `.
 `)
 	group := ""
 	for _, s := range specs {

@@ -11,21 +11,22 @@ import (
 func backupParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "dbfilename", Default: "dump.rdb", Flags: parameter.Immutable, Check: checkFileName, Usage: "name",
-			Help: "RDB file in dir that has the newest snapshot; a node that creates a cluster loads it; empty for none"},
+			Help: "RDB file in dir that holds the newest snapshot; a node loads it when it creates a cluster; empty to disable"},
 		{Name: "backup-dir", Flags: parameter.Immutable, Usage: "path",
-			Help: "directory to which this node writes backups on a schedule; empty for none"},
+			Help: "directory to which this node writes scheduled backups; empty to disable"},
 		{Name: "backup-schedule", Default: "24h", Flags: parameter.MultiArg, Check: checkSchedule, Usage: "interval or times",
-			Help: "when backups are written: an interval such as 30m or 6h, or times of day in UTC such as 03:00 15:00; empty for never"},
+			Help: "when to write backups: an interval such as 30m or 6h, or times of day in UTC such as 03:00 15:00; empty to disable"},
 		{Name: "backup-keep", Kind: parameter.Int, Default: "7", Max: max32, Usage: "number",
-			Help: "backups of this node that stay in backup-dir; 0 for all"},
+			Help: "number of this node's backups to keep in backup-dir; 0 keeps all of them"},
 		{Name: "archive-dir", Flags: parameter.Immutable, Usage: "path",
-			Help: "directory to which this node writes the entries that it has applied, for point-in-time recovery; empty for none"},
+			Help: "directory in which this node archives the log entries it has applied, for point-in-time recovery; empty to disable"},
 		{Name: "archive-keep", Kind: parameter.Int, Default: "7", Max: 36500, Usage: "days",
-			Help: "how far back the archive reaches at least; older files are deleted; 0 to delete nothing"},
+			Help: "minimum retention period of the archive; older files are deleted; 0 never deletes anything"},
 		{Name: "undo-keep", Kind: parameter.Int, Default: "24", Max: 876000, Usage: "hours",
-			Help: "how long this node keeps the files that undo a FLUSHALL, FLUSHDB or SWAPDB; 0 to keep none"},
+			Help: "how long this node keeps the files needed to undo a FLUSHALL, FLUSHDB or SWAPDB; 0 disables undo"},
 		{Name: "undo-disk-percent", Kind: parameter.Int, Default: "25", Max: 100, Usage: "percent",
-			Help: "share of the disk that the files for undo may take; beyond it, and when the disk is short, the oldest are deleted"},
+			Help: "percentage of the disk that undo files may use; the oldest are deleted when they exceed it, or when the disk runs " +
+				"low on space"},
 	}
 }
 

@@ -12,15 +12,15 @@ import (
 func trafficParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "commandlog-request-larger-than", Kind: parameter.Int, Default: "1048576", Min: -1, Max: max64, Usage: "bytes",
-			Help: "size from which on a command is in the log of large requests; -1 for none"},
+			Help: "request size at which a command is recorded in the log of large requests; -1 to disable"},
 		{Name: "commandlog-large-request-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "entries",
-			Help: "length of the log of large requests"},
+			Help: "maximum number of entries in the log of large requests"},
 		{Name: "commandlog-reply-larger-than", Kind: parameter.Int, Default: "1048576", Min: -1, Max: max64, Usage: "bytes",
-			Help: "size of its reply from which on a command is in the log of large replies; -1 for none"},
+			Help: "reply size at which a command is recorded in the log of large replies; -1 to disable"},
 		{Name: "commandlog-large-reply-max-len", Kind: parameter.Int, Default: "128", Max: max64, Usage: "entries",
-			Help: "length of the log of large replies"},
+			Help: "maximum number of entries in the log of large replies"},
 		{Name: "cluster-slot-stats-enabled", Default: "no", Check: checkSlotStats, Usage: "metric…",
-			Help: "what CLUSTER SLOT-STATS shows besides the number of keys: some of cpu, net and mem, yes for all, or no"},
+			Help: "statistics that CLUSTER SLOT-STATS shows besides the key count: any of cpu, net and mem, yes for all, or no"},
 	}
 }
 

@@ -10,19 +10,22 @@ import (
 func httpParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "http-port", Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
-			Help: "TCP port for HTTP, on the addresses of bind; /metrics, /healthz and /readyz need no password; 0 for none"},
+			Help: "TCP port for HTTP, on the bind addresses; /metrics, /healthz and /readyz need no password; 0 to disable"},
 		{Name: "http-tls", Kind: parameter.Bool, Default: "no", Flags: parameter.Immutable,
-			Help: "whether http-port speaks HTTPS instead of HTTP, with tls-cert-file; it asks for no client certificate"},
+			Help: "whether http-port serves HTTPS instead of HTTP, using tls-cert-file; no client certificate is required"},
 		{Name: "http-console", Kind: parameter.Enum, Default: "auto", Values: []string{"auto", "yes", "no"},
-			Help: "whether http-port serves the web console, which asks for the password of clients; auto serves it at loopback addresses only"},
+			Help: "whether http-port serves the web console, which asks for the same password as clients use; auto serves it on " +
+				"loopback addresses only"},
 		{Name: "http-console-writes", Kind: parameter.Bool, Default: "no",
-			Help: "whether the console may edit and delete keys, and run commands that change data or the server; ACL rules still apply"},
+			Help: "whether the console may edit and delete keys, and run commands that change the data or the server; ACL rules still " +
+				"apply"},
 		{Name: "http-console-url", Usage: "url", Check: checkConsoleURL,
-			Help: "where browsers reach this node's console, for links to it; empty for the announced address with http-port"},
+			Help: "URL at which browsers reach this node's console, used in links; if empty, the announced address with http-port"},
 		{Name: "http-pprof", Kind: parameter.Enum, Default: "no", Values: []string{"no", "local", "yes"},
-			Help: "who may read Go's profiles at /debug/pprof/ of http-port, without a password: nobody, clients on this machine, everybody"},
+			Help: "who may read Go profiles at /debug/pprof/ on http-port without a password: nobody, clients on this machine, or " +
+				"everybody"},
 		{Name: "pprof", Flags: parameter.Immutable, Usage: "host:port",
-			Help: "address at which everybody may read Go's profiles, without a password and without http-port; empty for none"},
+			Help: "separate address at which anybody may read Go profiles, without a password and without http-port; empty to disable"},
 	}
 }
 

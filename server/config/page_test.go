@@ -19,24 +19,24 @@ func configurationPage() string {
 
 There are three ways to set a parameter:
 
-- in a configuration file with the syntax of redis.conf: ` + "`redraft redraft.conf`" + `
+- in a configuration file, in redis.conf syntax: ` + "`redraft redraft.conf`" + `
 - with a flag of the same name, which overrides the file: ` + "`redraft redraft.conf --port 7000`" + `
-- while the server runs: ` + "`CONFIG SET timeout 60`" + `. CONFIG REWRITE writes the changed values to the file and keeps the rest of it,
-  comments included.
+- at runtime: ` + "`CONFIG SET timeout 60`" + `. CONFIG REWRITE saves the changed values to the file and preserves everything else in it,
+  including comments.
 
-The column *Set* says which of them a parameter supports:
+The *Set* column shows which of these a parameter supports:
 
 | Set | Meaning |
 |---|---|
 | start | file and flags only |
-| any time | also CONFIG SET, for this node; the value is lost when the node stops, unless CONFIG REWRITE saves it |
-| cluster | CONFIG SET on any node changes the value on all nodes, permanently. File and flags only count when the cluster is created; later, a different value there is reported in the log, and a different requirepass is an error |
-| fixed cluster | file and flags, when the cluster is created; never changed later |
+| any time | file, flags, or CONFIG SET, which affects only this node; the value is lost when the node stops, unless CONFIG REWRITE saves it |
+| cluster | CONFIG SET on any node permanently changes the value on all nodes. The file and flags apply only when the cluster is created; after that, a value that differs from the cluster's is logged, and a different requirepass is an error |
+| fixed cluster | file and flags, when the cluster is created; cannot be changed later |
 
-Parameters of Redis that have no effect here, or are refused, are in [Using a redis.conf](reference/redis-conf.md). Among them are
-` + "`appendonly` and `appendfsync`" + `: every write is logged, and synced before its reply.
+[Using a redis.conf](reference/redis-conf.md) lists the Redis parameters that have no effect or are rejected. They include
+` + "`appendonly` and `appendfsync`" + `: every write is logged and synced to disk before its reply is sent.
 
-This page is generated from the table in the program: ` + "`go test ./server/config -run ConfigurationPage -rewrite`" + `.
+This page is generated from the parameter table in the source code: ` + "`go test ./server/config -run ConfigurationPage -rewrite`" + `.
 `)
 	group := ""
 	for _, p := range Parameters() {

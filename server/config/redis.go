@@ -15,11 +15,12 @@ const includeDirective = "include"
 func redisFileParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: includeDirective, Flags: parameter.Immutable | parameter.Secret, Usage: "path",
-			Help: "another configuration file, or a pattern with *, that is read in place of this line; may be repeated"},
+			Help: "another configuration file, or a pattern with *, to read in place of this line; may be repeated"},
 		{Name: "appenddirname", Default: "appendonlydir", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
-			Help: "AOF directory of Redis 7 in dir; a node never writes it; if it exists, a node with `appendonly yes` creates no empty cluster"},
+			Help: "Redis 7's AOF directory in dir; a node never writes to it; if it exists, a node with `appendonly yes` will not " +
+				"create an empty cluster"},
 		{Name: "appendfilename", Default: "appendonly.aof", Flags: parameter.Immutable, Check: checkAOFName, Usage: "name",
-			Help: "AOF of earlier versions of Redis in dir; treated like appenddirname"},
+			Help: "AOF file of earlier Redis versions in dir; treated like appenddirname"},
 	}
 }
 

@@ -32,9 +32,9 @@ func directiveTables() string {
 		}
 	}
 	return "\n## Refused\n\n| Directive | With the value | Why, and what to write instead |\n|---|---|---|\n" + refusals.String() +
-		"\n## Without effect\n\nA line with the actual value is in force. A line with another value has no effect, unless the table above refuses it.\n\n" +
+		"\n## Without effect\n\nThese settings are fixed. A line that sets the actual value is accepted. A line that sets another value is ignored, unless the table above lists it.\n\n" +
 		"| Directive | Actual value | Why |\n|---|---|---|\n" + ignored.String() +
-		"\n## In force\n\n[Configuration](../configuration.md) describes these, which include the parameters that only redraft has.\n\n" +
+		"\n## In force\n\n[Configuration](../configuration.md) describes these parameters, including those that are specific to redraft.\n\n" +
 		strings.Join(inForce, ",\n") + "\n"
 }
 

@@ -10,9 +10,9 @@ import (
 func sentinelParameters() []*parameter.Spec {
 	return []*parameter.Spec{
 		{Name: "sentinel-port", Kind: parameter.Int, Default: "0", Max: 65535, Flags: parameter.Immutable, Usage: "port",
-			Help: "TCP port at which the node answers like a Redis Sentinel, usually 26379; 0 for none"},
+			Help: "TCP port on which the node acts as a Redis Sentinel, usually 26379; 0 to disable"},
 		{Name: "sentinel-master-name", Default: "mymaster", Flags: parameter.Immutable, Check: checkMasterName, Usage: "name",
-			Help: "name under which Sentinel clients ask for the leader; the same on all nodes"},
+			Help: "master name that Sentinel clients use to ask for the leader; must be the same on all nodes"},
 		{Name: "sentinel-password", Flags: parameter.Sensitive, Usage: "password",
 			Help: "password for sentinel-port; empty for none"},
 	}

@@ -23,20 +23,22 @@ type timeout struct {
 func timeouts() []timeout {
 	return []timeout{
 		{"heartbeat-timeout", "300", "1500", 50, 60000,
-			"silence of the leader after which an election starts; the same on all nodes"},
+			"how long the leader may be silent before an election starts; must be the same on all nodes"},
 		{"election-timeout", "300", "1500", 50, 60000,
-			"how long a candidate has to win an election, at least heartbeat-timeout; the same on all nodes"},
+			"how long a candidate has to win an election; at least heartbeat-timeout; must be the same on all nodes"},
 		{"lease-timeout", "300", "1000", 20, 60000,
-			"how long voters that acknowledged a leader do not vote for another node, at most heartbeat-timeout; the same on all nodes"},
+			"how long a voter refuses to vote for another node after acknowledging a leader; at most heartbeat-timeout; must be the " +
+				"same on all nodes"},
 		{"commit-timeout", "4", "20", 1, 1000,
-			"how long the leader waits after a commit before it sends the commit index to followers that lack it"},
+			"how long the leader waits after a commit before it sends the commit index to followers that do not have it yet"},
 	}
 }
 
 // timeoutParameters lists the profile and the timeouts. The defaults are those of the profile lan.
 func timeoutParameters() []*parameter.Spec {
 	list := []*parameter.Spec{{Name: "profile", Kind: parameter.Enum, Default: profileLAN, Values: []string{profileLAN, profileWAN},
-		Flags: parameter.Immutable, Help: "timeouts for nodes that are close to each other, or far apart; the same on all nodes"}}
+		Flags: parameter.Immutable, Help: "preset timeouts for nodes that are close together or far apart; must be the same on all " +
+			"nodes"}}
 	for _, t := range timeouts() {
 		list = append(list, &parameter.Spec{Name: t.name, Kind: parameter.Int, Default: t.lan, Min: t.least, Max: t.most,
 			Flags: parameter.Immutable, Usage: "ms", Help: t.help + fmt.Sprintf("; %s with profile %s", t.wan, profileWAN)})

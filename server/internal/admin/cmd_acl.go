@@ -33,13 +33,14 @@ type ACL struct {
 // Commands declares ACL.
 func (ac *ACL) Commands() []*command.Spec {
 	const (
-		own       = command.NoScript | command.Loading | command.Stale
-		admin     = own | command.Admin
-		perUser   = "O(N). Where N is the number of configured users."
-		onAll     = "The change applies to all nodes."
-		onThis    = "Each node has its own list."
-		fromFile  = "Each node has its own file. " + onAll
-		summedUp  = "With `redis-version 7.0` rules are summarized, which also depends on the commands that Redis 7.0 lacks."
+		own      = command.NoScript | command.Loading | command.Stale
+		admin    = own | command.Admin
+		perUser  = "O(N). Where N is the number of configured users."
+		onAll    = "The change applies to all nodes."
+		onThis   = "Each node has its own list."
+		fromFile = "Each node has its own file. " + onAll
+		summedUp = "With `redis-version 7.0`, rules are shown in summarized form, and the summary also depends on commands that Redis " +
+			"7.0 does not have."
 		onlyNeeds = "O(N). Where N is the number of password, command and pattern rules that the user has."
 	)
 	return []*command.Spec{{Name: "acl", Summary: "A container for users and their permissions", Since: "6.0.0",

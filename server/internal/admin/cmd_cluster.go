@@ -63,8 +63,8 @@ func (cl *Cluster) Commands() []*command.Spec {
 	replicate.Earlier = command.EarlierArity{Below: fsm.LevelRedis8, Arity: 3}
 	return []*command.Spec{{Name: "cluster", Group: "cluster", Since: "3.0.0", Complexity: "Depends on subcommand.",
 		Summary: "A container for commands about Redis Cluster",
-		Differs: "It needs [cluster mode](cluster-mode.md). Slots move as a whole, and always have an owner. " +
-			"MEET needs one empty node, and FORGET removes a node from the whole cluster.",
+		Differs: "Requires [cluster mode](cluster-mode.md). A slot moves as a whole and always has an owner. MEET requires one of the " +
+			"two nodes to be empty, and FORGET removes a node from the whole cluster.",
 		Sub: append(jobCommands{cl}.subcommands(),
 			sub("addslots", "slot:integer [slot:integer ...]", "3.0.0", slots, change, nil,
 				"Assign slots to a node", withSlots(false, cl.addSlots)),

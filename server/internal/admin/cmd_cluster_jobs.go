@@ -33,7 +33,8 @@ func (jc jobCommands) subcommands() []*command.Spec {
 			Level: fsm.LevelGroups, Flags: command.Own, Handler: inClusterMode(jc.exportSlots)},
 		{Name: "migration", Usage: "subcommand=<IMPORT " + ranges + " | CANCEL <ID task-id:string | ALL> | STATUS <ID task-id:string | ALL>>",
 			Summary: "Move ranges of slots to this node, and list or cancel such moves", Since: "8.4.0", Level: fsm.LevelRedis8,
-			Handler: inClusterMode(jc.migration), Differs: "Only the node that has started a task knows it. Several tasks may run at once."},
+			Handler: inClusterMode(jc.migration), Differs: "A task is known only to the node that started it. Several tasks may run at " +
+				"the same time."},
 	}
 	for _, spec := range specs {
 		spec.Flags |= command.Admin | command.Stale | command.NoAsyncLoading

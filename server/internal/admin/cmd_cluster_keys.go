@@ -45,7 +45,7 @@ func (k *SlotKeys) flushSlotCommand() *command.Spec {
 	return &command.Spec{Name: "flushslot", Usage: "slot:integer [ASYNC | SYNC]", Level: fsm.LevelRedis8,
 		Complexity: "O(N) where N is the number of keys in the slot", Summary: "Delete all keys of a slot",
 		Flags: command.Write | command.Admin | command.NoScript | command.NoMulti | command.Own, Categories: command.CatKeyspace,
-		Handler: inClusterMode(k.flushSlot), Differs: "It is refused in transactions and scripts, and publishes no keyspace events."}
+		Handler: inClusterMode(k.flushSlot), Differs: "Not allowed in transactions or scripts. It publishes no keyspace events."}
 }
 
 func (k *SlotKeys) flushSlot(caller session.Caller, args [][]byte, out reply.Sink) {

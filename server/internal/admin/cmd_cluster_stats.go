@@ -29,7 +29,8 @@ func (cl *Cluster) slotStatsCommand() *command.Spec {
 		Flags: command.Loading | command.Stale, Tips: []string{"nondeterministic_output", "request_policy:all_shards"},
 		Handler: inClusterMode(func(caller session.Caller, args [][]byte, out reply.Sink) { slotStats(cl.Node, caller, args, out) }),
 		Hooks:   session.Hooks{InCopy: router.WithOwnership(slotSizesInCopy)},
-		Differs: "Time and traffic are those of this node's clients, without replication. For memory-bytes it visits all keys of the slots."}
+		Differs: "CPU time and traffic cover only this node's clients, and exclude replication. memory-bytes visits every key in the " +
+			"slots."}
 }
 
 // shardSlots returns the slots that a client sees at this node.

@@ -35,12 +35,12 @@ func (cf *Config) Commands() []*command.Spec {
 				Since: "2.0.0", Complexity: "O(N) when N is the number of configuration parameters provided", Flags: flags,
 				Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: session.Handler(cf.configSet),
 				Hooks: session.Hooks{Secrets: cf.configSecrets},
-				Differs: "Replicated parameters are set on all nodes. Values that would have no effect are refused. " +
+				Differs: "Replicated parameters are set on all nodes. Values that would have no effect are rejected. " +
 					"docs/configuration.md lists the parameters."},
 			{Name: "resetstat", Summary: "Reset the statistics that INFO shows", Since: "2.0.0", Complexity: "O(1)", Flags: flags,
 				Handler: session.Handler(cf.configResetstat)},
 			{Name: "rewrite", Summary: "Rewrite the configuration file", Since: "2.8.0", Complexity: "O(1)", Flags: flags,
-				Handler: session.Handler(cf.configRewrite), Differs: "Replicated parameters are written with the values of the cluster."},
+				Handler: session.Handler(cf.configRewrite), Differs: "Replicated parameters are written with the cluster's values."},
 			command.HelpSub("5.0.0", session.Handler(session.Help)),
 		}}}
 }

@@ -15,7 +15,8 @@ func CursorCommands() []*command.Spec {
 		Summary: "A container for commands about the cursors of FT.AGGREGATE", Complexity: "Depends on subcommand.", Sub: []*command.Spec{
 			{Name: "read", Usage: "index:string cursor [COUNT count]", Since: "8.0.0", Summary: "Return the next rows of a cursor",
 				Complexity: "O(N) for N rows", Flags: flags, Tips: []string{"request_policy:special"}, Handler: session.Handler(cursorRead),
-				Differs: "All pages show the data as FT.AGGREGATE found them. Only the node that has answered it has the cursor."},
+				Differs: "Every page shows the data as it was when FT.AGGREGATE ran. The cursor exists only on the node that answered " +
+					"that command."},
 			{Name: "del", Usage: "index:string cursor", Since: "8.0.0", Summary: "Delete a cursor",
 				Complexity: "O(1)", Flags: flags, Tips: []string{"request_policy:special"}, Handler: session.Handler(cursorDel)},
 			command.HelpSub("8.0.0", session.Handler(session.Help)),

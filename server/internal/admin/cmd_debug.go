@@ -32,9 +32,8 @@ func (dbg *Debug) Commands() []*command.Spec {
 			Flags:      command.Admin | command.NoScript | command.Loading | command.Stale | command.Protected | command.SysCmd,
 			Handler:    session.Handler(dbg.debugCommand), Hooks: session.Hooks{InCopy: debugInCopy},
 			InScript: fsm.DebugInScript,
-			Differs: "SLEEP suspends the clients of this node only. " +
-				"RELOAD and LOADAOF write and read a snapshot in memory, on this node. " +
-				"Subcommands that would have no effect are missing. DEBUG HELP lists the others."},
+			Differs: "SLEEP suspends only this node's clients. RELOAD and LOADAOF write and read a snapshot in memory, on this node. " +
+				"Subcommands that would have no effect are not supported. DEBUG HELP lists the others."},
 	}
 }
 

@@ -20,8 +20,8 @@ func (rf *Raft) FailoverCommands() []*command.Spec {
 	return []*command.Spec{{Name: "failover", Usage: "[TO host port:integer [FORCE]] [ABORT] [TIMEOUT milliseconds]",
 		Summary: "Transfer the leadership to another node", Since: "6.2.0", Group: "server", Complexity: "O(1)",
 		Flags: command.Admin | command.NoScript | command.Stale, Level: fsm.LevelRedis8, Handler: session.Handler(rf.failoverCommand),
-		Differs: "The target is a voter, never a Redis server. The reply comes after the transfer, so ABORT finds nothing to abort. " +
-			"FORCE has no effect. A spread cluster refuses it."}}
+		Differs: "The target is a voter, never a Redis server. The reply is sent after the transfer, so there is never anything for " +
+			"ABORT to abort. FORCE has no effect. A sharded cluster rejects the command."}}
 }
 
 // A failover is what the arguments of FAILOVER ask for.

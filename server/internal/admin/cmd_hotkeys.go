@@ -26,7 +26,7 @@ func (hk *HotKeys) Commands() []*command.Spec {
 	const flags, since, oneNode = command.Admin | command.NoScript, "8.6.0", "request_policy:special"
 	return []*command.Spec{{Name: "hotkeys", Summary: "A container for commands that find the busiest keys", Since: since,
 		Group: "server", Complexity: "Depends on subcommand.", Level: fsm.LevelRedis8,
-		Differs: "It measures the commands of this node's clients, wherever they run. Keys are cut after 1024 bytes.",
+		Differs: "Measures the commands of this node's clients, wherever they run. Keys are truncated to 1024 bytes.",
 		Sub: []*command.Spec{
 			{Name: "get", Summary: "Return the busiest keys of the present or the last measurement", Since: since, Complexity: "O(1)",
 				Flags: flags, Tips: []string{"nondeterministic_output", oneNode, "response_policy:special"}, Handler: session.Handler(hk.get)},

@@ -47,8 +47,8 @@ func (mg *Migrate) Commands() []*command.Spec {
 			Flags:      command.Write | command.NoMulti,
 			Categories: command.CatDangerous, Keys: command.MigrateKeys(), Tips: []string{"nondeterministic_output"},
 			Handler: session.Handler(migrateCommand), Hooks: session.Hooks{Secrets: migrateSecrets, InCopy: mg.migrateInCopy},
-			Differs: "Other clients do not wait meanwhile. A key that changes during the transfer is sent again. " +
-				"The command is refused in transactions and in scripts. Connections are not reused."},
+			Differs: "Other clients are not blocked during the transfer. A key that changes during the transfer is sent again. Not " +
+				"allowed in transactions or scripts. Connections are not reused."},
 	}
 }
 

@@ -13,14 +13,14 @@ func (ct *Catalog) ModuleCommands() []*command.Spec {
 	const (
 		flags  = command.Admin | command.NoScript
 		change = flags | command.NoAsyncLoading
-		none   = "Always refused: no module can be loaded or unloaded."
+		none   = "Always returns an error: modules cannot be loaded or unloaded."
 	)
 	return []*command.Spec{{Name: "module", Group: "server", Since: "4.0.0", Summary: "A container for commands about modules",
 		Complexity: "Depends on subcommand.", Level: fsm.LevelFailover, Sub: []*command.Spec{
 			{Name: "list", Summary: "List the modules of the server", Since: "4.0.0",
 				Complexity: "O(N) where N is the number of loaded modules.",
 				Flags:      flags, Tips: []string{"nondeterministic_output_order"}, Handler: session.Handler(ct.moduleList),
-				Differs: "It lists what is built in under the names of the modules of Redis."},
+				Differs: "Lists the built-in features under the names of the corresponding Redis modules."},
 			{Name: "load", Usage: "path [arg [arg ...]]", Summary: "Load a module", Since: "4.0.0", Complexity: "O(1)", Flags: change,
 				Handler: session.Handler(moduleChange), Differs: none},
 			{Name: "loadex", Usage: "path [CONFIG name value [CONFIG name value ...]] [ARGS arg [arg ...]]",

@@ -31,7 +31,7 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 	const perGroup = "O(N) where N is the number of groups"
 	varies := []string{"nondeterministic_output"}
 	specs := []*command.Spec{
-		{Name: "spread", Summary: "Spread the slots over one group for each node, or balance them again",
+		{Name: "spread", Summary: "Shard the cluster into one group per node, or rebalance its slots",
 			Flags: change, Handler: session.Handler(rf.raftSpread)},
 		{Name: "gather", Summary: "Move all slots back to group 0, and drop the other groups", Flags: change,
 			Handler: session.Handler(rf.raftGather)},
@@ -41,11 +41,11 @@ func (rf *Raft) raftGroupCommands() []*command.Spec {
 			Flags: change, Handler: session.Handler(rf.raftMove)},
 		{Name: "moves", Summary: "Return the planned moves, their progress on this node, and the last failure",
 			Flags: look, Tips: varies, Handler: session.Handler(rf.raftMoves)},
-		{Name: "cancelmove", Usage: "[slots]", Summary: "Cancel the planned moves of some slots, or all of them",
+		{Name: "cancelmove", Usage: "[slots]", Summary: "Cancel the planned moves of the given slots, or of all slots",
 			Flags: change, Handler: session.Handler(rf.raftCancelMove)},
 		{Name: "drain", Usage: "node", Summary: "Make a node hand over its slots and leave all data groups",
 			Flags: change, Handler: session.Handler(rf.raftDrain)},
-		{Name: "undrain", Usage: "node", Summary: "Let a drained node have groups again", Flags: change,
+		{Name: "undrain", Usage: "node", Summary: "Undo a drain, so that the node can host groups again", Flags: change,
 			Handler: session.Handler(rf.raftUndrain)},
 	}
 	for _, spec := range specs {

@@ -27,12 +27,13 @@ import (
 func (rf *Raft) raftSalvageCommands() []*command.Spec {
 	const flags = command.NoScript | command.Admin | command.NoMulti
 	return []*command.Spec{
-		{Name: "abandon", Usage: "group [group ...]", Summary: "Give up data groups that have lost their majority for good",
+		{Name: "abandon", Usage: "group [group ...]", Summary: "Give up on data groups that have permanently lost their majority",
 			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of groups", Flags: flags,
 			Handler: session.Handler(rf.raftAbandon)},
 		{Name: "salvage", Usage: "group [COPY | EMPTY slots]",
-			Summary: "Describe this node's copy of an abandoned group, or serve its slots again: with the keys of that copy, or empty",
-			Level:   fsm.LevelGroups, Complexity: "O(N) where N is the number of keys in the group", Flags: flags,
+			Summary: "Describe this node's copy of an abandoned group, or serve the group's slots again, either with that copy's keys " +
+				"or empty",
+			Level: fsm.LevelGroups, Complexity: "O(N) where N is the number of keys in the group", Flags: flags,
 			Handler: session.Handler(rf.raftSalvage)},
 	}
 }

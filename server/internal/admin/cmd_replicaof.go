@@ -41,9 +41,10 @@ const identifyTimeout = 2 * time.Second
 
 // ReplicaofCommands declares REPLICAOF and SLAVEOF.
 func (rp *Replication) ReplicaofCommands() []*command.Spec {
-	const own = "The whole cluster follows a Redis or Valkey server, and only if it holds no keys ([migration](../migration.md)). " +
-		"With the address of a member nothing changes. With that of another redraft node it means `--join`. " +
-		"EXEC refuses a transaction that has it, which is how [Redis Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
+	const own = "The whole cluster replicates from a Redis or Valkey server, which is allowed only while the cluster holds no keys " +
+		"([migration](../migration.md)). Given the address of a member, the command does nothing. Given the address of another " +
+		"redraft node, it acts like `--join`. EXEC rejects a transaction that contains it, which is how [Redis " +
+		"Sentinel](sentinel.md#switch-redis-sentinel-off) sends it."
 	replicaof := func(name, since string) *command.Spec {
 		return &command.Spec{Name: name, Usage: "args=<host port | NO ONE>",
 			Summary: "Make the server a replica of another one, or a master", Since: since, Group: "server", Complexity: "O(1)",

@@ -41,10 +41,10 @@ func (ps *Persistence) Commands() []*command.Spec {
 		{Name: "bgsave", Usage: "operation=[SCHEDULE | CANCEL]", Summary: "Take a snapshot of the data set in the background",
 			Since: "1.0.0", Group: "server",
 			Complexity: "O(1)", Flags: admin, Handler: session.Handler(ps.bgsaveCommand),
-			Differs: "CANCEL, from Valkey, does not end a snapshot that the node has begun in order to shorten its log."},
+			Differs: "CANCEL, from Valkey, does not stop a snapshot that the node started in order to truncate its log."},
 		{Name: "bgrewriteaof", Summary: "Take a snapshot in the background, and shorten the log", Since: "1.0.0", Group: "server",
 			Complexity: "O(1)", Flags: admin, Handler: session.Handler(ps.bgrewriteaofCommand),
-			Differs: "It does the same as BGSAVE: a snapshot replaces the beginning of the log, which corresponds to the AOF of Redis."},
+			Differs: "Same as BGSAVE: a snapshot replaces the beginning of the log, which corresponds to Redis' AOF."},
 		{Name: "save", Summary: "Take a snapshot of the data set and wait for it", Since: "1.0.0", Group: "server",
 			Complexity: "O(N) where N is the total number of keys in all databases", Flags: admin | command.NoMulti,
 			Handler: session.Handler(ps.Save)},
@@ -58,7 +58,8 @@ func (ps *Persistence) Commands() []*command.Spec {
 			Complexity: "O(N) when saving, where N is the total number of keys in all databases when saving data, otherwise O(1)",
 			Flags:      command.Admin | command.NoScript | command.Loading | command.Stale | command.NoMulti | command.AllowBusy,
 			Handler:    session.Handler(ps.shutdownCommand),
-			Differs:    "SAFE, from Valkey, refuses if a group would lose its majority. FAILOVER works without cluster mode, and overrides NOW."},
+			Differs: "SAFE, from Valkey, returns an error if a group would lose its majority. FAILOVER also works without cluster " +
+				"mode, and overrides NOW."},
 	}
 }
 

@@ -30,7 +30,7 @@ func (rp *Replication) SyncCommands() []*command.Spec {
 		{Name: "psync", Usage: "replicationid offset [arg [arg ...]]", Since: "2.8.0", Group: "server", Flags: flags,
 			Summary: "Get all writes from an offset on, or else a snapshot first",
 			Level:   fsm.LevelMigration, Handler: session.Handler(rp.psyncCommand), Hooks: hooks,
-			Differs: "Every node accepts it, with the same id and the same offsets."},
+			Differs: "Every node accepts it, with the same replication ID and the same offsets."},
 		{Name: "replconf", Usage: "[option value [option value ...]]", Summary: "Describe a replica, or acknowledge its offset",
 			Since: "3.0.0", Group: "server", Complexity: "O(1)", Level: fsm.LevelMigration, Handler: session.Handler(replconfCommand),
 			Flags: command.Admin | command.NoScript | command.Loading | command.Stale | command.AllowBusy},

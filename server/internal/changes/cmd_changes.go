@@ -19,7 +19,7 @@ import (
 // Command declares the subcommand CHANGES of RAFT.
 func (s *Service) Command() *command.Spec {
 	return &command.Spec{Name: "changes", Usage: "cursor:string [COUNT count] [BLOCK milliseconds] [MATCH pattern] [DB index]",
-		Summary:    "Return the changes of keys behind a cursor, and the next cursor; begin with NOW or COPY",
+		Summary:    "Return the key changes after a cursor, and the next cursor; start with NOW or COPY",
 		Complexity: "O(N) where N is the size of the changes that are read", Level: fsm.LevelOnce, Flags: command.NoScript | command.NoMulti,
 		Categories: command.CatRead | command.CatDangerous, Tips: []string{"nondeterministic_output"},
 		Handler: session.Handler(s.changesCommand), Hooks: session.Hooks{InCopy: s.readPage}}

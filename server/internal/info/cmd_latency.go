@@ -38,7 +38,8 @@ func (lt *Latency) Commands() []*command.Spec {
 				Handler: session.Handler(lt.latencyHistory)},
 			{Name: "latest", Summary: "Return the latest and the highest latency of each event", Since: "2.8.13", Complexity: "O(1)",
 				Flags: flags, Tips: tips, Handler: session.Handler(lt.latencyLatest),
-				Differs: "There are two more events, for the time that commands wait for the cluster: log-commit and read-index."},
+				Differs: "There are two additional events, log-commit and read-index, for the time that commands spend waiting for the " +
+					"cluster."},
 			{Name: "reset", Usage: "[event [event ...]]", Summary: "Delete the recorded latencies of some events, or of all",
 				Since: "2.8.13", Complexity: "O(1)", Flags: flags,
 				Tips: []string{"request_policy:all_nodes", "response_policy:all_succeeded"}, Handler: session.Handler(lt.latencyReset)},

@@ -31,7 +31,7 @@ func (sl *Slowlog) Commands() []*command.Spec {
 		Complexity: "Depends on subcommand.", Sub: []*command.Spec{
 			{Name: "get", Usage: "[count]", Summary: "Get the newest entries of the slow log", Since: "2.2.12",
 				Complexity: returned, Flags: flags, Tips: getTips, Handler: session.Handler(sl.slowlogGet),
-				Differs: "The time of a write does not include the time that the log takes. LATENCY shows that."},
+				Differs: "The duration of a write excludes the time spent committing it to the log, which LATENCY shows."},
 			{Name: "len", Summary: "Get the number of entries in the slow log", Since: "2.2.12", Complexity: "O(1)", Flags: flags,
 				Tips: lenTips, Handler: session.Handler(sl.length)},
 			{Name: "reset", Summary: "Empty the slow log", Since: "2.2.12", Flags: flags, Tips: resetTips,
@@ -39,7 +39,7 @@ func (sl *Slowlog) Commands() []*command.Spec {
 			command.HelpSub("6.2.0", session.Handler(session.Help)),
 		}}, {Name: "commandlog", Summary: "A container for the logs of slow commands, large requests and large replies", Since: "8.1.0",
 		Group: "server", Complexity: "Depends on subcommand.", Level: fsm.LevelRedis8,
-		Differs: "From Valkey. The logs have scripts, but not the commands that these call.", Sub: []*command.Spec{
+		Differs: "From Valkey. The logs record scripts, but not the commands that they call.", Sub: []*command.Spec{
 			{Name: "get", Usage: "count " + kind, Summary: "Get the newest entries of a command log", Since: "8.1.0",
 				Complexity: returned, Flags: flags, Tips: getTips, Handler: session.Handler(sl.get)},
 			{Name: "len", Usage: kind, Summary: "Get the number of entries in a command log", Since: "8.1.0", Complexity: "O(1)",

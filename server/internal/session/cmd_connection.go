@@ -15,8 +15,8 @@ func ConnectionCommands() []*command.Spec {
 	const (
 		always  = command.Loading | command.Stale | command.Fast
 		leave   = always | command.NoScript | command.NoAuth | command.AllowBusy | command.RunInMulti | command.AllowSubscriber
-		anyNode = "Outside [cluster mode](cluster-mode.md) it has no effect, because every node accepts all commands; Redis refuses it " +
-			"there."
+		anyNode = "Has no effect outside [cluster mode](cluster-mode.md), because every node accepts all commands. Redis returns an " +
+			"error in that case."
 	)
 	return []*command.Spec{
 		{Name: "ping", Usage: "[message]", Summary: "Ping the server", Since: "1.0.0", Group: "connection",

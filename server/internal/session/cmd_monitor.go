@@ -11,7 +11,7 @@ func MonitorCommands() []*command.Spec {
 		{Name: "monitor", Summary: "Show all commands that the clients of this node send", Since: "1.0.0", Group: "server",
 			Flags: command.Admin | command.NoScript | command.Loading | command.Stale, Handler: handler(monitorCommand),
 			Hooks:   Hooks{StartsMessages: true},
-			Differs: "Each node shows the commands of its own clients, and what the scripts in the log call."},
+			Differs: "Each node shows the commands of its own clients, and the commands called by scripts in the log."},
 	}
 }
 

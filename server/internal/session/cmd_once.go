@@ -21,7 +21,7 @@ const (
 // the handler runs only in a transaction.
 func OnceCommand() *command.Spec {
 	return &command.Spec{Name: "once", Usage: "token [command [arg [arg ...]]]", Spread: command.Spread{Wraps: tokenAt + 1},
-		Summary:    "Apply a write, or the present transaction, at most once for a token; a repetition gets the first reply",
+		Summary:    "Apply a write, or the current transaction, at most once per token; a retry gets the first reply",
 		Complexity: "That of the command", Flags: command.NoScript, Categories: command.CatWrite, Level: fsm.LevelOnce,
 		Handler: handler(func(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }), Hooks: Hooks{InCopy: router.Recall}}
 }

@@ -16,11 +16,11 @@ func PubSubCommands() []*command.Spec {
 		own    = flags | command.NoScript | command.AllowSubscriber
 		joins  = "O(N) where N is the number of channels to subscribe to."
 		leaves = "O(N) where N is the number of channels to unsubscribe."
-		all    = "The subscribers of all nodes count. Those of a node that is down count for up to five seconds. " +
-			"In cluster mode only those of this node count, as in Redis Cluster."
-		late = "A follower first waits, for at most a second, until it has applied all messages that were published before. " +
-			"The command is refused while the node loads its data. With redis-version 8.6, maxmemory limits subscriptions only under " +
-			"the policy noeviction."
+		all    = "Counts the subscribers on all nodes. Subscribers on a node that is down still count for up to five seconds. In " +
+			"cluster mode only this node's subscribers count, as in Redis Cluster."
+		late = "A follower first waits up to one second until it has applied all messages that were published earlier. The command is " +
+			"rejected while the node is loading its data. With redis-version 8.6, maxmemory limits subscriptions only under the " +
+			"noeviction policy."
 	)
 	channels := func(f command.ChannelFlags) command.ChannelSpec {
 		return command.ChannelSpec{Flags: f, First: 1, Last: -1}

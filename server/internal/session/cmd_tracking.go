@@ -24,8 +24,8 @@ func trackingCommands() []*command.Spec {
 			Summary: "Turn invalidation messages for client-side caching on or off", Since: "6.0.0",
 			Complexity: "O(1). Some options may introduce additional complexity.", Flags: flags, Handler: handler(clientTracking),
 			Hooks: Hooks{switchesTracking: true, StartsMessages: true},
-			Differs: "The node that the client is connected to sends a message when it applies a change. " +
-				"SWAPDB invalidates all keys, as FLUSHALL does."},
+			Differs: "Invalidation messages are sent by the client's own node when it applies a change. SWAPDB invalidates all keys, " +
+				"as FLUSHALL does."},
 		{Name: "trackinginfo", Summary: "Return the options of client-side caching for the current connection", Since: "6.2.0",
 			Complexity: "O(1)", Flags: flags, Handler: handler(clientTrackinginfo)},
 	}

@@ -24,8 +24,7 @@ func WaitCommands() []*command.Spec {
 			Summary: "Wait until a number of nodes have the writes of the connection in their logs on disk",
 			Since:   "7.2.0", Group: "generic", Complexity: "O(1)", Flags: command.NoScript, Categories: categories, Tips: tips,
 			Handler: handler(waitaofCommand), InScript: fsm.WaitAOFInScript,
-			Differs: "The log corresponds to the AOF of Redis. A write is on disk before its reply is sent. " +
-				"Followers accept the command, too."},
+			Differs: "The log corresponds to Redis' AOF. A write is on disk before its reply is sent. Followers accept the command too."},
 	}
 }
 
