@@ -27,10 +27,10 @@ func (s *Server) Listen() error {
 	return err
 }
 
-// Serve accepts clients from a listener of any kind of connection. It returns at once; Close closes the listener.
+// Serve accepts clients from any kind of listener. It returns immediately; Close closes the listener.
 func (s *Server) Serve(l net.Listener) { s.listeners.Add(listen.Listener{Listener: l}) }
 
-// ServeTLS is Serve for clients that use TLS, which must be configured.
+// ServeTLS is like Serve, but for clients that use TLS, which must be configured.
 func (s *Server) ServeTLS(l net.Listener) {
 	s.listeners.Add(listen.Listener{Listener: l, Endpoint: listen.Endpoint{TLS: true}})
 }
@@ -41,7 +41,8 @@ func (s *Server) updateListeners() error {
 	if !s.listeners.Started() {
 		return nil
 	}
-	// This comes first. If the files are unusable, a closed listener could not be opened again when CONFIG SET restores the old values.
+	// Load the certificates first. If the files are unusable, a closed listener could not be opened again when CONFIG SET restores the old
+	// values.
 	if err := s.node.Settings.TLS.Load(); err != nil {
 		return err
 	}
@@ -53,7 +54,7 @@ func (s *Server) updateListeners() error {
 // Addrs returns the addresses at which the server listens for clients, except those of plain-port.
 func (s *Server) Addrs() []net.Addr { return s.listeners.Addrs() }
 
-// port returns the TCP port for clients, or 0 if there is none. If there are two it is the one without TLS.
+// port returns the TCP port for clients, or 0 if there is none. If there are two ports, it returns the one without TLS.
 func (s *Server) port() int {
 	for _, a := range s.Addrs() {
 		if tcp, ok := a.(*net.TCPAddr); ok {
@@ -105,7 +106,7 @@ const rejectTimeout = 500 * time.Millisecond
 func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 	s.node.Stats.CountRejected(errs.MaxClients)
 	reject := func() {
-		if !usesTLS { // with TLS the error would take a handshake, while other clients wait
+		if !usesTLS { // with TLS, sending the error would require a handshake while other clients wait
 			_ = conn.SetWriteDeadline(time.Now().Add(rejectTimeout))
 			n, _ := conn.Write(resp.AppendError(nil, errs.MaxClients))
 			s.node.Stats.NetOut.Add(int64(n))
@@ -119,7 +120,7 @@ func (s *Server) rejectClient(conn net.Conn, usesTLS bool) {
 	}
 }
 
-// hasRoomForClient reports whether maxclients allows another connection. Those at the Sentinel port count too.
+// hasRoomForClient reports whether maxclients allows another connection. Connections to the Sentinel port count too.
 func (s *Server) hasRoomForClient() bool {
 	return int64(s.sessions.Len()+s.sentinel.clients()) < s.node.Config.Int("maxclients")
 }
@@ -139,7 +140,7 @@ func (l *connections) Accept() (net.Conn, error) {
 	}
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		seconds := l.srv.node.Config.Int("tcp-keepalive")
-		// As in Redis, there are three probes, and between them a third of the idle time.
+		// As in Redis, there are three probes, spaced a third of the idle time apart.
 		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: seconds > 0, Idle: time.Duration(seconds) * time.Second,
 			Interval: max(time.Second, time.Duration(seconds)*time.Second/3), Count: 3})
 	}

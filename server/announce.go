@@ -19,8 +19,8 @@ type announcer struct {
 	announcing atomic.Bool // announcePort is proposing an item
 }
 
-// announceItem returns the item that corrects this node's client port in the node table of the cluster, or nil if the port is
-// right. At the start, the cluster package has proposed the address that the node was started with.
+// announceItem returns the item that corrects this node's client port in the node table of the cluster, or nil if the port is right. At
+// startup, package cluster proposed the address that the node was started with.
 func (a *announcer) announceItem() []byte {
 	known := a.node.ClientAddr(a.node.ID)
 	host, port, err := net.SplitHostPort(known)
@@ -31,8 +31,8 @@ func (a *announcer) announceItem() []byte {
 	return fsm.SetNode(a.node.ID, net.JoinHostPort(host, wanted))
 }
 
-// announcePort proposes a new entry in the node table if the client port has changed: after a CONFIG SET, or at the first start
-// after one. It does not wait for the result; tick calls it again and again.
+// announcePort proposes a new entry in the node table if the client port has changed: after a CONFIG SET, or at the first start after one.
+// It does not wait for the result; tick calls it repeatedly.
 func (a *announcer) announcePort() {
 	if !a.node.Ready.Load() || !a.listeners.Started() || a.announcing.Load() {
 		return

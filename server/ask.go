@@ -37,8 +37,8 @@ func (o others) Ask(ctx context.Context, id string, request []byte) ([]byte, err
 	return o.cluster.Ask(ctx, core.RootGroup, id, request)
 }
 
-// HandleAsk answers a request of the server on another node, which core.Cluster.Ask has sent. The first byte says what it is about; by
-// default, subscriptions.
+// HandleAsk answers a request that the server on another node sent with core.Cluster.Ask. The first byte identifies the kind of request.
+// Requests of any other kind are about subscriptions.
 func (s *Server) HandleAsk(ctx context.Context, from string, request []byte) (answer []byte, err error) {
 	err = core.ErrPanicked
 	defer panics.Catch(s.node.Fatal, nil)

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// withBindCheck returns a function that calls update, unless bind has changed in a way that only a restart can put into force. Only the
-// ports for clients follow a change. The cluster port and the node's address in the cluster come from the first address.
+// withBindCheck returns a function that calls update, unless bind has changed in a way that only a restart can apply. Only the ports for
+// clients follow a change. The cluster port and the node's address in the cluster come from the first address.
 func withBindCheck(c *config.Config, update func() error) func() error {
 	initial := strings.Fields(c.Get("bind"))
 	return func() error {

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// closeTimes are the times of closeClients. They differ only in tests.
+// closeTimes holds the timings of closeClients. Only tests change them.
 type closeTimes struct {
 	quiet  time.Duration // a session ends this long after its last reply
 	hurry  time.Duration // this long after closeClients began, a session ends with its next reply
@@ -17,13 +17,14 @@ func defaultCloseTimes() closeTimes {
 	return closeTimes{quiet: 50 * time.Millisecond, hurry: 500 * time.Millisecond, finish: time.Second}
 }
 
-// closeClients ends the sessions before the server closes, each at a moment when its client waits for no reply. Client libraries then
-// connect again, and the application does not notice. A client that is disconnected while it waits for a reply reports an error.
+// closeClients ends the sessions before the server closes. It ends each session at a moment when its client is not waiting for a reply.
+// Client libraries then reconnect, and the application does not notice. A client that is disconnected while it waits for a reply would
+// report an error.
 //
-//  1. A session ends a moment after its last reply, unless its client has sent something. Until then it executes commands as always.
+//  1. A session ends a moment after its last reply, unless its client has sent something. Until then it executes commands as usual.
 //  2. Clients that never pause are given half a second. Then a session ends as soon as it has sent its replies.
-//  3. Commands that wait in the replicated state are dropped there first. Otherwise their clients could be given something that they do
-//     not receive.
+//  3. Commands that wait in the replicated state are dropped there first. Otherwise their clients could be assigned an element that they
+//     never receive.
 //  4. A replica is sent the rest of the stream first.
 //
 // closeClients returns after one second at most, or when the shutdown is aborted, even if sessions are left.

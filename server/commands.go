@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/survey"
 )
 
-// families has the families of commands that need parts of the server. Most of those parts need the command table in turn. So the table
-// is built first, with handlers that point to zero values, and wireFamilies fills these in before any client is served.
+// families holds the families of commands that need components of the server. Most of those components need the command table in turn. So
+// the table is built first, with handlers that point to zero values, and wireFamilies fills those in before any client is served.
 type families struct {
 	acl         admin.ACL
 	catalog     admin.Catalog
@@ -81,7 +81,7 @@ func (s *Server) declareCommands() (rules session.Rules, err error) {
 	return rules, err
 }
 
-// wireFamilies gives each family of commands the parts that it needs.
+// wireFamilies gives each family of commands the components that it needs.
 func (s *Server) wireFamilies() {
 	f, node, o := &s.families, s.node, &s.options
 	s.survey = survey.Survey{Node: node, Groups: s.groups, Leaders: s.leaders, Health: s.health, Describe: f.info.Describe}

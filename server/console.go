@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/listen"
 )
 
-// Console is what a web console needs of a server, besides the commands of clients. Any goroutine may call its methods.
+// Console is what a web console needs from a server, beyond ordinary client commands. Any goroutine may call its methods.
 type Console struct{ server *Server }
 
 // ConsoleOf returns the Console of a server.
@@ -30,10 +30,10 @@ func (c Console) TLS() *tls.Config {
 	return nil
 }
 
-// NoteCommit records for INFO history how long an entry of the log has taken from its proposal until it was applied. It does not block.
+// NoteCommit records for INFO history how long an entry of the log took from its proposal until it was applied. It does not block.
 func (c Console) NoteCommit(took time.Duration) { c.server.families.info.History.Own.NoteCommit(took) }
 
-// Find returns the command that a request would run, with regard to rename-command. It returns the container if the subcommand is
+// Find returns the command that a request would run, taking rename-command into account. It returns the container if the subcommand is
 // missing or unknown, and nil for an unknown command.
 func (c Console) Find(args [][]byte) *command.Spec {
 	spec, _ := c.server.node.Commands.Specs.Lookup(c.server.node.Renames().Translate(args))

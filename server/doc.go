@@ -1,5 +1,5 @@
-// Package server serves Redis clients. It has the listeners, the periodic work and the shutdown, and it connects the packages below
-// internal, which do the rest. A command takes this way:
+// Package server serves Redis clients. It owns the listeners, the periodic work and the shutdown, and it wires together the packages below
+// internal, which do the rest. A command takes this path:
 //
 //	bytes → clientconn → session: command table → gates
 //	    command about the connection   its handler in session
@@ -19,11 +19,11 @@
 //
 // Start reading at New, and at commands.go for the list of commands.
 //
-// The server needs the Machine from the start, and the Cluster later. So a start has three stages:
+// The server needs the Machine from the start, and the Cluster later. So startup has three stages:
 //
 //  1. Until Attach, commands get -LOADING, as in Redis.
-//  2. Then the Machine has the data of this node's disk, which may be old. Stale reads are served. Other commands wait for Ready,
-//     or get an error after request-timeout.
+//  2. Then the Machine has the data from this node's disk, which may be stale. Stale reads are served. Other commands wait for Ready, or
+//     get an error after request-timeout.
 //  3. From Ready on, the node has everything that the cluster had acknowledged when the node started. All commands are served.
 //
 // Clients see the first two stages only if they last for longer than three seconds.

@@ -14,9 +14,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// This file has the exported names that the packages below internal implement.
+// This file contains the exported names that the packages below internal implement.
 
-// RedisVersion is the version of Redis that the server reports to clients, unless redis-version chooses another.
+// RedisVersion is the version of Redis that the server reports to clients, unless redis-version selects a different version.
 const RedisVersion = core.RedisVersion
 
 type (
@@ -34,11 +34,11 @@ type (
 	KeptCopy = core.KeptCopy
 	// Storage is the state of the logs and snapshots of all copies of a node together.
 	Storage = groups.Storage
-	// Backups is what the server needs of the node's backups.
+	// Backups is the server's interface to the node's backups.
 	Backups = core.Backups
 	// BackupStatus is what INFO says about the node's backups and its archive.
 	BackupStatus = core.BackupStatus
-	// Figures are numbers of INFO, for monitoring.
+	// Figures holds numbers from INFO, for monitoring.
 	Figures = info.Figures
 	// MachineFigures are the figures of the machines of all copies.
 	MachineFigures = info.MachineFigures
@@ -52,25 +52,25 @@ type (
 	GroupFigures = info.GroupFigures
 )
 
-// HandleForward serves a frame that another node has sent because it believes that this node leads. It
-// proposes the items to the group number and returns the encoded answer. It never forwards them again. from is
-// the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
-// outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
-// fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
+// HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the items to the group
+// with the given number, and returns the encoded answer. It never forwards the items again. from is the ID of the sending node, as
+// authenticated by the connection. The call takes ownership of b, which passes to the log entry if the outcome is unknown. HandleForward
+// returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the outcome and the
+// replies from its own log.
 func (s *Server) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	return s.groups.HandleForward(ctx, number, from, b)
 }
 
-// OpenGroupSnapshot opens a snapshot with everything that a group has acknowledged before the call, and returns its size in bytes. If this
-// node has no copy of the group, it reads that of a member. The reader may fail when ctx ends. The caller has to close it.
+// OpenGroupSnapshot opens a snapshot with everything that a group acknowledged before the call, and returns its size in bytes. If this node
+// has no copy of the group, it reads a member's snapshot. The reader may fail when ctx ends. The caller must close it.
 func (s *Server) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 	return s.groups.OpenGroupSnapshot(ctx, number)
 }
 
-// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose address for clients is not known
-// yet are left out.
+// Topology returns the cluster as this node sees it. Before Attach the map has no groups. Members whose client address is not known yet are
+// left out.
 //
-// Topology does not wait. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
+// Topology does not block. On a follower it asks the other nodes in the background, so that the next call knows which of them are down.
 //
 // In a spread cluster the groups of the map are shards, in which each node appears once (topology.Shards).
 func (s *Server) Topology() topology.Map { return s.leaders.Topology() }
@@ -81,17 +81,17 @@ func (s *Server) HandleSession(from string, conn net.Conn) { s.relayHost.Serve(f
 // Took records an event for LATENCY if it took long enough. The names of events are in package stats.
 func (s *Server) Took(event string, d time.Duration) { s.node.Stats.Latencies.Add(event, d) }
 
-// SetReplicated sets replicated parameters for the whole cluster, and reports whether that has succeeded. This node may not have applied
-// the change yet. It must be called after Attach.
+// SetReplicated sets replicated parameters for the whole cluster, and reports whether it succeeded. This node may not have applied the
+// change yet. It must be called after Attach.
 func (s *Server) SetReplicated(settings ...fsm.Setting) bool {
 	return s.groups.Root.TryItem(fsm.SetParameters(settings...))
 }
 
-// CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed.
-// Otherwise the error says why not, in a sentence for an operator. The sentence names no key and no address.
+// CheckReady returns nil if clients should use this node: it is a member, has caught up, and a linearizable read would succeed. Otherwise
+// the error says why not, in a sentence for an operator. The sentence does not name any key or address.
 //
-// In a spread cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. Later only
-// group 0 counts: without one data group, a node still serves the slots of the others.
+// In a spread cluster the node must also have caught up with its data groups once, so that a rolling restart waits for that. After that
+// only group 0 counts: a node that loses one data group still serves the slots of the others.
 //
 // CheckReady may ask the leader, and waits for half a second at most. It does not lock the machine.
 func (s *Server) CheckReady(ctx context.Context) error {
@@ -99,15 +99,15 @@ func (s *Server) CheckReady(ctx context.Context) error {
 }
 
 // CheckSafeToStop returns nil if this node can be stopped now without any group losing its majority. Otherwise the error says why not, in a
-// sentence for an operator. What cannot be found out counts against stopping.
+// sentence for an operator. Anything that cannot be determined counts as unsafe.
 //
 // It relies only on answers that the other nodes give after it was called. That takes three seconds at most. It does not lock the machine.
 func (s *Server) CheckSafeToStop() error {
 	return s.health.CheckSafeToStop()
 }
 
-// CheckRemove returns why a member must not be removed from the cluster now, because of its data groups, or nil. It is for the leader of
-// group 0. It asks the voters of these groups, and may wait for request-timeout.
+// CheckRemove returns an error if removing a member now would endanger its data groups. It must be called on the leader of group 0. It asks
+// the voters of those groups, and may wait for up to request-timeout.
 func (s *Server) CheckRemove(id string) error {
 	return s.health.CheckRemove(id)
 }
@@ -118,8 +118,8 @@ func (s *Server) MachineFigures() MachineFigures {
 	return s.families.info.MachineFigures()
 }
 
-// Figures returns the present figures. Those about keys and memory follow from machine, which may be old. Figures does not lock the
-// machine.
+// Figures returns the present figures. The figures about keys and memory are derived from machine, which may be outdated. Figures does not
+// lock the machine.
 func (s *Server) Figures(machine MachineFigures) Figures {
 	return s.families.info.Figures(machine)
 }
@@ -129,8 +129,8 @@ func MigrationOf(s *Server) MigrationFigures {
 	return s.families.info.MigrationFigures()
 }
 
-// ShowLoad makes INFO show that data are being loaded into the machine, in the fields loading and loading_*. m counts their bytes. The
-// caller calls hide when the work has ended.
+// ShowLoad makes INFO show that data is being loaded into the machine, in the fields loading and loading_*. m counts the bytes. The caller
+// must call hide when the work is done.
 func (s *Server) ShowLoad(m *meter.Meter) (hide func()) {
 	return s.longWork.ShowLoad(m)
 }

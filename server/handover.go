@@ -5,16 +5,16 @@ import (
 	"github.com/redraftdb/redraft/server/internal/session"
 )
 
-// This file keeps clients connected while an empty node gives up its cluster to join another one. The process then closes its Server, and
-// makes a new one. Tools for Redis Cluster send CLUSTER MEET, and go on with the same connection.
+// This file keeps clients connected while an empty node leaves its cluster to join another one. The process then closes its Server, and
+// creates a new one. Redis Cluster tools send CLUSTER MEET, and then keep using the same connection.
 //
-//  1. The session that has sent MEET ends without closing its connection, and without sending its last replies.
+//  1. The session that sent MEET ends without closing its connection, and without sending its last replies.
 //  2. Close ends the other sessions in the same way, each between two commands. What clients send meanwhile stays in their sockets.
 //  3. When the new Server has joined, it starts a session for each connection, and sends those replies.
 //
 // A connection is closed instead if its session has state that refers to the old data, such as a transaction or a subscription.
 
-// A Handover is what a closed Server passes on to the next one of the process.
+// A Handover is what a closed Server passes on to the next Server in the process.
 type Handover struct {
 	cluster     string // ID of the old cluster
 	claim       slots.Set
@@ -39,8 +39,8 @@ func (h *Handover) Close() {
 	h.connections = nil
 }
 
-// Resume continues the work of the last Server. It is called after Ready, and returns at once. If the node has not joined another cluster
-// after all, the client that has sent MEET is disconnected instead of being told OK.
+// Resume continues the work of the previous Server. It is called after Ready, and returns immediately. If the node has not joined another
+// cluster after all, the client that sent MEET is disconnected instead of being told OK.
 func (s *Server) Resume(h *Handover) {
 	connections, joined := h.connections, s.node.ClusterID() != h.cluster
 	h.connections = nil

@@ -63,7 +63,7 @@ func (l *clientLimits) possibleClients() int64 {
 	return max(1, int64(limit.Cur)-reservedFiles-int64(l.peerFiles))
 }
 
-// lowerMaxclients lowers maxclients to possibleClients, as Redis does at its start.
+// lowerMaxclients lowers maxclients to possibleClients, as Redis does at startup.
 func (l *clientLimits) lowerMaxclients() {
 	if wanted, possible := l.node.Config.Int("maxclients"), l.possibleClients(); wanted > possible {
 		l.node.Log.Warn("maxclients was lowered, because of the limit on open files", "wanted", wanted, "maxclients", possible)
@@ -71,7 +71,7 @@ func (l *clientLimits) lowerMaxclients() {
 	}
 }
 
-// applyMaxclients refuses more than possibleClients.
+// applyMaxclients rejects values above possibleClients.
 func (l *clientLimits) applyMaxclients(value string) error {
 	n, err := strconv.ParseInt(value, 10, 64)
 	if possible := l.possibleClients(); err == nil && n > possible {

@@ -5,17 +5,17 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// ticksToLeave is how many ticks after its removal a node disconnects its clients. The client that has sent the command to remove it
-// has its reply by then.
+// ticksToLeave is how many ticks after its removal a node disconnects its clients. By then, the client that sent the removal command has
+// its reply.
 const ticksToLeave = 10
 
-// ticksToReset is ticksToLeave for clients that have sent CLUSTER NODES. redis-cli sends CLUSTER RESET to a node that it has deleted, on a
-// connection that it has opened before.
+// ticksToReset replaces ticksToLeave for clients that have sent CLUSTER NODES. redis-cli sends CLUSTER RESET to a node that it has deleted,
+// on a connection that it opened earlier.
 const ticksToReset = 100
 
-// noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. What they wait for,
-// subscribe to or cache would never change again, and a client that connects anew can find another node. tick calls noteRemoval.
-// The number of calls after the removal is kept in *since.
+// noteRemoval notices that this node was removed from the cluster, and disconnects all clients a little later. Whatever they wait for,
+// subscribe to or cache would never change again, and a client that reconnects can find another node. tick calls noteRemoval. The number of
+// calls after the removal is kept in *since.
 func (s *Server) noteRemoval(since *int) {
 	c := s.node.Cluster()
 	removed := c != nil && c.Removed(core.RootGroup)
@@ -34,7 +34,7 @@ func (s *Server) noteRemoval(since *int) {
 	}
 }
 
-// IsStandby reports whether a member without a vote in group 0 is a full node of a spread cluster, and not a read-only replica.
+// IsStandby reports whether a non-voting member of group 0 is a full node of a spread cluster, and not a read-only replica.
 func (s *Server) IsStandby(id string) bool {
 	m := s.node.ClusterMap()
 	return m.IsSpread() && controller.IsPlaced(m, id)

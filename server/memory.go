@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/procmem"
 )
 
-// newMemoryMonitor returns what watches the memory of the process. used is groups.Set.UsedMemory.
+// newMemoryMonitor returns the monitor that watches the memory of the process. used is groups.Set.UsedMemory.
 func newMemoryMonitor(o Options, used func() int64) *procmem.Monitor {
 	root := o.systemRoot
 	if root == nil {
@@ -17,9 +17,9 @@ func newMemoryMonitor(o Options, used func() int64) *procmem.Monitor {
 	return procmem.New(procmem.Config{Cgroup: cgroup.Find(root).Read, Counted: used, Shared: o.SharedProcess})
 }
 
-// DataLimit returns how many bytes the data of a group may take on this node, whatever maxmemory is; 0 if that is unknown. The leader of the
-// group needs to know that; see cluster.Options.DataLimit.
+// DataLimit returns how many bytes the data of a group may take on this node, regardless of maxmemory; 0 if that is unknown. The leader of
+// the group needs to know that; see cluster.Options.DataLimit.
 func (s *Server) DataLimit(group int) int64 { return s.groups.DataLimit(group) }
 
-// CapacityFigures are the part of Figures about the limits of memory other than maxmemory.
+// CapacityFigures are the part of Figures about memory limits other than maxmemory.
 type CapacityFigures = info.CapacityFigures

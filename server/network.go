@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/socket"
 )
 
-// Network is a replacement for TCP, such as a network in memory.
+// Network is a replacement for TCP, such as an in-memory network.
 type Network interface {
 	// Listen opens a listener, as net.ListenConfig does.
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)

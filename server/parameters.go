@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// registerParameters registers the functions that put parameters into force, at the start and after each change.
+// registerParameters registers the functions that apply parameters, at startup and after each change.
 func (s *Server) registerParameters(c *config.Config) {
 	c.OnChangeTogether(withBindCheck(c, s.updateListeners), "port", "tls-port", "bind")
 	c.OnChangeTogether(s.node.Settings.TLS.Load, "tls-cert-file", "tls-key-file", "tls-key-file-pass",
@@ -68,15 +68,15 @@ func (s *Server) applyTrackingLimit(value string) error {
 	return err
 }
 
-// shortestElectionLimit is the least value of electionLimit. On a busy machine an election takes longer than the timeouts say.
+// shortestElectionLimit is the minimum value of electionLimit. On a busy machine an election takes longer than the timeouts say.
 const shortestElectionLimit = 1500 * time.Millisecond
 
-// electionLimit returns how long an ordinary election takes at most: the nodes notice the silence of the leader, and vote up to twice.
+// electionLimit returns the longest that an ordinary election takes: the nodes notice that the leader is silent, and vote up to twice.
 func electionLimit(c *config.Config) time.Duration {
 	return max(shortestElectionLimit, core.Milliseconds(c.Int("heartbeat-timeout")+2*c.Int("election-timeout")))
 }
 
-// configChanged is called after each CONFIG SET. It updates what follows from several parameters, or from replicated ones.
+// configChanged is called after each CONFIG SET. It updates the settings that depend on several parameters, or on replicated parameters.
 func (s *Server) configChanged() {
 	s.limits.update()
 	s.replicaFeed.Configure()

@@ -9,8 +9,8 @@ import (
 // The operator could not notice otherwise: CONFIG GET shows that value, although DUMP may write a higher version.
 // checkRDBVersion returns false if it cannot tell yet, and has to be called again.
 //
-// The node does not set the parameter itself. One node's file would then make DUMP drop deadlines in the whole cluster, and could overwrite
-// a CONFIG SET that is on its way.
+// The node does not set the parameter itself. One node's file would then make DUMP drop field TTLs in the whole cluster, and could
+// overwrite a CONFIG SET that is in flight.
 func checkRDBVersion(node *core.Node) (done bool) {
 	const name = fsm.ParamRDBVersion
 	if !node.Ready.Load() || !node.Machine.HasLevel(fsm.LevelSafeguards) {

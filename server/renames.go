@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/admin"
 )
 
-// configuredRenames checks the lines of rename-command against the commands, and returns their effect.
+// configuredRenames checks the rename-command lines against the commands, and returns their effect.
 func configuredRenames(c *config.Config, table *command.Table) (*command.Renames, error) {
 	renames, err := command.ParseRenames(c.Get(fsm.ParamRenames), table)
 	if err != nil {

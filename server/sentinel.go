@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// sentinelPort is the port at which the node speaks Sentinel's protocol. It implements sentinel.Node. The zero value is a port that is off.
+// sentinelPort is the port at which the node speaks the Sentinel protocol. It implements sentinel.Node. The zero value is a disabled port.
 type sentinelPort struct {
 	srv       *Server
 	protocol  *sentinel.Server
@@ -83,7 +83,7 @@ func (p *sentinelPort) clients() int {
 	return p.protocol.Clients()
 }
 
-// nodeReady makes the node learn the leader and the Sentinel ports of the others, before a client asks for them.
+// nodeReady makes the node learn the leader and the Sentinel ports of the other nodes, before a client asks for them.
 func (p *sentinelPort) nodeReady() {
 	if p.protocol != nil {
 		p.srv.leaders.RootTopology() // remembers the leader, and asks the other nodes in the background
@@ -108,7 +108,7 @@ func (p *sentinelPort) View() sentinel.View {
 	switch {
 	case c == nil:
 		return sentinel.View{Changed: s.node.Start.CaughtUp}
-	case !s.node.Ready.Load(): // the addresses in the machine may be old
+	case !s.node.Ready.Load(): // the addresses in the machine may be outdated
 		return sentinel.View{Map: topology.Map{Self: s.node.ID}, Changed: s.node.Start.CaughtUp}
 	case c.Removed(core.RootGroup):
 		return sentinel.View{Map: topology.Map{Self: s.node.ID}}
@@ -117,7 +117,7 @@ func (p *sentinelPort) View() sentinel.View {
 	return sentinel.View{Map: s.leaders.RootTopology(), Silence: c.Status(core.RootGroup).Contact, Changed: changed}
 }
 
-// refreshWait is how long clients wait for a refresh, counted from its beginning. Some give a Sentinel only 100 ms to answer.
+// refreshWait is how long clients wait for a refresh, counted from its start. Some clients give a Sentinel only 100 ms to answer.
 const refreshWait = 50 * time.Millisecond
 
 // Refresh implements sentinel.Node. Callers share one refresh. It continues in the background after refreshWait, so that a

@@ -12,11 +12,11 @@ import (
 
 // sentinelUser is a client of the Sentinel port that has logged in as a user of the cluster. It implements sentinel.User.
 //
-// The port answers without a leader, and while the node starts, so a login may have been checked against old users. Therefore the password
-// is checked again whenever the user has changed.
+// The port answers without a leader, and while the node starts, so a login may have been checked against outdated users. Therefore the
+// password is checked again whenever the user has changed.
 type sentinelUser struct {
 	node     *core.Node
-	rules    *acl.User // that has last accepted the password
+	rules    *acl.User // the version of the user that last accepted the password
 	password []byte
 	client   string // for ACL LOG
 }
@@ -37,7 +37,7 @@ func (p *sentinelPort) login(name string, password []byte, client string) sentin
 // Name implements sentinel.User.
 func (u *sentinelUser) Name() string { return u.rules.Name() }
 
-// Valid implements sentinel.User. A user without a password is no way around sentinel-password.
+// Valid implements sentinel.User. A user without a password cannot be used to bypass sentinel-password.
 func (u *sentinelUser) Valid() bool {
 	now := u.node.Access().Users.Named(u.Name())
 	if now == nil || now != u.rules && !now.CheckPassword(u.password) {

@@ -33,7 +33,7 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// Options are the parts and settings of a Server. Only Machine is required.
+// Options are the components and settings of a Server. Only Machine is required.
 type Options struct {
 	Machine *fsm.Machine
 	// Config holds the parameters; nil means the defaults. The Server owns it from now on.
@@ -51,57 +51,57 @@ type Options struct {
 	// Supervisor is process_supervised in INFO, such as "systemd"; empty if there is none.
 	Supervisor string
 	// WaitReason, if not nil, says in one line why the node cannot join its cluster yet, or returns "". Any goroutine may call it. Errors,
-	// CheckReady and INFO show the reason, also to clients without a password.
+	// CheckReady and INFO show the reason, even to clients without a password.
 	WaitReason func() string
-	// Shutdown is called for the command SHUTDOWN. save asks for a snapshot first, and now to stop without waiting for another
-	// leader. It makes the process exit, but returns at once. An error is the reply to the client.
+	// Shutdown is called for the command SHUTDOWN. save requests a snapshot first, and now requests a stop without waiting for another
+	// leader. It makes the process exit, but returns immediately. An error is the reply to the client.
 	Shutdown func(save bool, now bool) error
 	// Backups are the backups of the node; nil means that RAFT BACKUP is refused.
 	Backups Backups
-	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own. It makes the
-	// process start again to join, but returns at once. An error says why the node cannot. If Join is nil, the command is refused.
+	// Join is called for REPLICAOF with the address of a node of another cluster, if this node is the only member of its own cluster. It
+	// restarts the node so that it joins, but returns immediately. An error says why the node cannot join. If Join is nil, the command is
+	// refused.
 	Join func(addr string) error
-	// Meet is called for CLUSTER MEET with the addresses of another node, for clients and for nodes. It returns when that node is a member
-	// of this cluster. Or it returns leave, which ends this Server so that the node joins the other cluster; see Handover. If Meet is nil,
-	// the command is refused.
+	// Meet is called for CLUSTER MEET with the client address and the cluster address of another node. It returns when that node is a
+	// member of this cluster. Alternatively it returns leave, which ends this Server so that the node joins the other cluster; see
+	// Handover. If Meet is nil, the command is refused.
 	Meet func(ctx context.Context, addr, clusterAddr string) (leave func(), err error)
 	// Events calls its argument for each event of INFO events, the oldest first; nil means that there are none.
 	Events func(each func(number uint64, at time.Time, kind, text string))
 	// PeerFiles is the number of open files that unauthenticated connections to the cluster port and the HTTP port may use. They
 	// are not available for clients.
 	PeerFiles int
-	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the TCP of the system. With a Network
-	// the server does not use epoll.
+	// Network takes the place of TCP for all listeners, and for MIGRATE and REPLICAOF; nil means the system's TCP stack. With a Network the
+	// server does not use epoll.
 	Network Network
-	// Disk changes the files of the change feed. The zero value is that of the system.
+	// Disk is used to modify the files of the change feed. The zero value uses the real file system.
 	Disk fileutil.Disk
-	// Fatal gets the first panic of a goroutine of the server, as a *panics.Error. The server has then disconnected its clients, and must
-	// be closed. Fatal must not wait for that. If Fatal is nil, a panic ends the process.
+	// Fatal receives the first panic in any of the server's goroutines, as a *panics.Error. By then the server has disconnected its
+	// clients, and it must be closed. Fatal must not wait for that. If Fatal is nil, a panic crashes the process.
 	Fatal func(error)
 	// SharedProcess says that the process also runs other things, such as a host program or other nodes. The heap that is in use at New
 	// then does not count as used memory, so maxmemory limits only this node's data and the buffers of its clients.
 	// The server also leaves the garbage collector and the limit of the cgroup to the program.
 	SharedProcess bool
 
-	systemRoot fs.FS // has /proc and the cgroups; nil except in tests
+	systemRoot fs.FS // contains /proc and the cgroups; nil except in tests
 }
 
-// Server serves clients. The calls are New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any
-// goroutine.
+// Server serves clients. Call New, Listen, Attach, Ready and Close, in this order. Its methods may be called from any goroutine.
 type Server struct {
 	options     Options            // for Machine, Config, Log and Fatal, use node
-	node        *core.Node         // what all parts of the server share
+	node        *core.Node         // the state that all components share
 	groups      *groups.Set        // the Raft groups of which this node has a copy
 	leaders     *leaders.View      // who leads which group
 	router      *router.Router     // runs the commands on data
-	relayHost   *relayhost.Host    // runs those that other nodes relay
+	relayHost   *relayhost.Host    // runs the commands that other nodes relay
 	sessions    *session.Host      // the clients
 	loop        *eventloop.Loop    // serves their connections
 	families    families           // the administrative commands, and INFO
 	replicaFeed *replicafeed.Feed  // Redis servers that replicate this node
 	migrator    *migrator.Migrator // the Redis server that the cluster follows
 	health      *health.Checker
-	survey      survey.Survey // the facts of all nodes
+	survey      survey.Survey // collects the status of all nodes
 	longWork    info.LongWork
 
 	listeners *listen.Set
@@ -109,14 +109,14 @@ type Server struct {
 	announcer announcer
 	limits    clientLimits
 
-	notingSpread atomic.Bool // noteSpread is telling the backups
+	notingSpread atomic.Bool // noteSpread is notifying the backups
 
 	cancel     context.CancelFunc // ends core.Node.Ctx
 	shutdown   shutdown
 	closeTimes closeTimes
 }
 
-// New returns a Server that does not listen yet. It returns an error if the configuration contradicts itself.
+// New returns a Server that is not listening yet. It returns an error if the configuration contradicts itself.
 func New(o Options) (*Server, error) {
 	if o.Config == nil {
 		o.Config = config.New()
@@ -153,7 +153,7 @@ func New(o Options) (*Server, error) {
 	return s, nil
 }
 
-// prepareNode makes the parts that parameters act on.
+// prepareNode creates the components that parameters act on.
 func (s *Server) prepareNode() {
 	node := s.node
 	node.Start.CaughtUp = make(chan struct{})
@@ -176,7 +176,7 @@ func (s *Server) prepareNode() {
 	s.announcer = announcer{node: node, root: s.groups.Root, listeners: s.listeners}
 }
 
-// applyConfig puts the parameters and the users of the configuration into force.
+// applyConfig applies the parameters and the users from the configuration.
 func (s *Server) applyConfig() error {
 	s.node.Config.ReplicatedFrom(s.node.Machine)
 	s.registerParameters(s.node.Config)
@@ -189,7 +189,7 @@ func (s *Server) applyConfig() error {
 	return s.loadConfiguredAccess()
 }
 
-// prepareClients makes the parts that talk to clients, Redis servers and other nodes.
+// prepareClients creates the components that talk to clients, Redis servers and other nodes.
 func (s *Server) prepareClients(rules session.Rules) (err error) {
 	patience := core.Milliseconds(s.node.Config.Int("heartbeat-timeout"))
 	s.replicaFeed = replicafeed.New(s.node, s.groups)
@@ -218,7 +218,7 @@ func KeepChanges(s *Server, dir, clusterID string) {
 	s.families.changes.Open(s.options.Disk, dir, clusterID)
 }
 
-// Attach gives the server its cluster, and ends the loading state. The Machine must have the data of this node's disk.
+// Attach gives the server its cluster, and ends the loading state. The Machine must have the data from this node's disk.
 func (s *Server) Attach(c Cluster) {
 	st := c.Status(core.RootGroup)
 	s.node.ID, s.node.Incarnation = st.NodeID, st.Incarnation
@@ -236,7 +236,7 @@ func (s *Server) Attach(c Cluster) {
 func (s *Server) Ready() {
 	machine, _ := s.groups.MachineStats()
 	s.node.Stats.MachineThen.Store(&machine)
-	s.limits.update()             // the replicated ones are known now
+	s.limits.update()             // the replicated limits are known now
 	s.node.Peers.RefreshMembers() // and so are the members, if this node has just joined
 	s.node.Ready.Store(true)
 	close(s.node.Start.CaughtUp)
@@ -244,7 +244,7 @@ func (s *Server) Ready() {
 	s.sentinel.nodeReady()
 }
 
-// heapBytes returns the size of the live objects in the Go heap. Garbage would make it differ by megabytes from one start to the next.
+// heapBytes returns the size of the live objects in the Go heap. Garbage would make it vary by megabytes from one start to the next.
 func heapBytes() int64 {
 	runtime.GC()
 	sample := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}

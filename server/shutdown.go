@@ -10,13 +10,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file ends a Server: by Close, or by a panic.
+// This file shuts a Server down, either through Close or after a panic.
 //
-// Every goroutine that runs the server's code defers panics.Catch with core.Node.Fatal. After a panic nothing in the server can be
-// trusted. So its clients are disconnected before those who wait for the goroutine go on, and none gets a reply made of half a result.
+// Every goroutine that runs the server's code defers panics.Catch with core.Node.Fatal. After a panic nothing in the server can be trusted.
+// So its clients are disconnected before anything that waits for the goroutine continues, and no client gets a reply built from half a
+// result.
 
-// abortWait is how long Close waits for goroutines after it has cancelled all that they wait for. They need that long only if they are
-// stuck, for example at a lock that a panic has left locked.
+// abortWait is how long Close waits for goroutines after it has cancelled everything that they wait for. They need that long only if they
+// are stuck, for example on a lock that a panic left locked.
 const abortWait = 2 * time.Second
 
 // shutdown is the state of Close.
@@ -26,7 +27,7 @@ type shutdown struct {
 	ended chan struct{}      // closed when all goroutines have ended
 }
 
-// prepareShutdown makes the contexts of a new server, and puts halt in front of Options.Fatal.
+// prepareShutdown creates the contexts of a new server, and arranges for halt to run before Options.Fatal.
 func (s *Server) prepareShutdown() {
 	s.node.Ctx, s.cancel = context.WithCancel(context.Background())
 	s.node.Grace, s.shutdown.abort = context.WithCancel(context.Background())
@@ -56,8 +57,8 @@ func (s *Server) halt() {
 // Close closes the listeners, ends all sessions, and waits for all goroutines. Commands that are being executed have a second to finish,
 // so that their clients get the replies; see closeClients.
 //
-// If ctx ends first, or has ended, Close disconnects the clients at once, and returns the error of ctx. It still waits for the goroutines,
-// but for two seconds at most. That limit also holds after a panic.
+// If ctx ends first, or has already ended, Close disconnects the clients immediately, and returns the error of ctx. It still waits for the
+// goroutines, but for two seconds at most. That limit also holds after a panic.
 func (s *Server) Close(ctx context.Context) error {
 	if ctx.Err() != nil {
 		s.shutdown.abort()

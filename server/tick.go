@@ -18,7 +18,7 @@ const (
 
 // tickState is what one run of the periodic work keeps for the next one.
 type tickState struct {
-	lastSecond        int64       // the Unix time of the last run of the work that is done once a second
+	lastSecond        int64       // the Unix time at which the once-per-second work last ran
 	ticksSinceRemoval int         // see noteRemoval
 	checkedRDBVersion bool        // see checkRDBVersion
 	releasing         atomic.Bool // memory is being returned to the system
@@ -29,7 +29,7 @@ type tickState struct {
 func (s *Server) tick() {
 	timer := time.NewTimer(tickEvery)
 	defer timer.Stop()
-	defer s.node.Memory.SetPercent(0) // the process may go on without this server
+	defer s.node.Memory.SetPercent(0) // the process may keep running without this server
 	var state tickState
 	for {
 		select {
@@ -43,7 +43,7 @@ func (s *Server) tick() {
 		if !s.families.debug.CronPaused() && s.doPeriodicWork(now, &state) {
 			interval = tickEvery
 		}
-		// At the same moments as the periodic tasks of package cluster, so that an idle process wakes up less often.
+		// Wake at the same moments as the periodic tasks of package cluster, so that an idle process wakes up less often.
 		now = time.Now()
 		timer.Reset(now.Truncate(interval).Add(interval).Sub(now))
 	}

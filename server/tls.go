@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// ClusterTLS returns the present configurations for connections between nodes, accepted and dialled ones; nil without
-// tls-cluster.
+// ClusterTLS returns the current TLS configurations for incoming and outgoing connections between nodes. Both are nil without tls-cluster.
 func (s *Server) ClusterTLS() (accept, dial *tls.Config) {
 	if now := s.node.Settings.TLS.Current(); now != nil && s.node.Config.Bool("tls-cluster") {
 		return now.Nodes, now.Connector

@@ -20,8 +20,8 @@ var (
 	errDuplicateUser = errors.New("Duplicate user found. A user can only be defined once in config files")
 )
 
-// ConfiguredUsers returns the users with which a new cluster starts, from aclfile or from the user lines of the configuration;
-// nil if there are neither. If the user lines do not define the default user, requirepass is its password.
+// ConfiguredUsers returns the users with which a new cluster starts, from aclfile or from the user lines of the configuration; nil if there
+// is neither. If the user lines do not define the default user, requirepass is its password.
 func (s *Server) ConfiguredUsers() (*acl.Users, error) {
 	return configuredUsers(s.node.Config, s.node.Commands.Specs)
 }
@@ -40,7 +40,7 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	users := onlyDefaultUser(c)
 	seen := map[string]bool{}
 	for _, line := range strings.Split(lines, "\n") {
-		// patterns may have the others
+		// Split only at ASCII white space, because patterns may contain other kinds.
 		words := strings.FieldsFunc(line, func(r rune) bool { return r < utf8.RuneSelf && unicode.IsSpace(r) })
 		if len(words) == 0 {
 			continue
@@ -59,7 +59,7 @@ func configuredUsers(c *config.Config, table *command.Table) (*acl.Users, error)
 	return users, nil
 }
 
-// CheckUsers returns the error with which New refuses the aclfile, the user lines or the lines of rename-command of a configuration, or nil.
+// CheckUsers returns the error with which New refuses the aclfile, the user lines or the rename-command lines of a configuration, or nil.
 func CheckUsers(c *config.Config) error {
 	table, _, err := new(families).table()
 	if err == nil {
@@ -77,8 +77,8 @@ func onlyDefaultUser(c *config.Config) *acl.Users {
 	return users.With(users.Named(acl.Default).WithPassword(c.Get(fsm.ParamRequirePass)))
 }
 
-// UsersDiffer reports whether the users of the cluster differ from those that the configuration has for a new cluster. It returns
-// false if the configuration has none.
+// UsersDiffer reports whether the users of the cluster differ from those that the configuration defines for a new cluster. It returns false
+// if the configuration defines no users.
 func (s *Server) UsersDiffer() bool {
 	users, err := s.ConfiguredUsers()
 	return err == nil && users != nil && comparableText(s.node, users) != comparableText(s.node, s.node.Machine.Access().Users)

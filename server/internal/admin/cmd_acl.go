@@ -57,7 +57,7 @@ func (ac *ACL) Commands() []*command.Spec {
 			{Name: "getuser", Usage: "username", Summary: "Return the flags, passwords and rules of a user", Since: "6.0.0",
 				Complexity: onlyNeeds,
 				Flags:      admin, Handler: session.Handler(ac.aclGetuser), Hooks: session.Hooks{Secrets: ac.userNames},
-				Differs: summedUp + " Only a user with rules about databases has Valkey's field `databases`."},
+				Differs: summedUp + " Valkey's `databases` field appears only for a user that has database rules."},
 			{Name: "genpass", Usage: "[bits]", Summary: "Generate a random password", Since: "6.0.0", Complexity: "O(1)",
 				Flags: own, Handler: session.Handler(aclGenpass)},
 			{Name: "list", Summary: "List the users in the format of ACL files", Since: "6.0.0", Complexity: perUser, Flags: admin,

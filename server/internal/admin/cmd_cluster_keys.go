@@ -24,19 +24,19 @@ type SlotKeys struct {
 
 // Commands declares CLUSTERSCAN, TRIMSLOTS and CLUSTER FLUSHSLOT. In the table they must follow Cluster.Commands.
 func (k *SlotKeys) Commands() []*command.Spec {
-	const mode = "It needs [cluster mode](cluster-mode.md), and scripts cannot call it. "
+	const mode = "Requires [cluster mode](cluster-mode.md), and cannot be called from scripts. "
 	return []*command.Spec{
 		{Name: "cluster", Sub: []*command.Spec{k.flushSlotCommand()}},
 		{Name: "clusterscan", Usage: "cursor:string [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot:integer]", Group: "cluster",
 			Level: fsm.LevelRedis8, Complexity: "O(1) for a call, O(N) for all N keys", Summary: "Iterate over the keys of all shards",
 			Flags: command.ReadOnly | command.NoScript | command.Own, Categories: command.CatKeyspace, Keys: command.OneKey(command.NotKey),
 			Tips:    []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
-			Handler: inClusterMode(k.clusterScan), Differs: mode + "A cursor keeps its place when its slot gets another master."},
+			Handler: inClusterMode(k.clusterScan), Differs: mode + "A cursor stays valid when its slot moves to another master."},
 		{Name: "trimslots", Usage: "RANGES numranges:integer start-slot:integer end-slot:integer [start-slot:integer end-slot:integer ...]",
 			Group: "server", Since: "8.4.0", Level: fsm.LevelRedis8, Complexity: "O(N) where N is the number of slots that are named",
 			Summary: "Delete the keys of slots that this node does not serve", Flags: command.Write | command.NoScript,
 			Categories: command.CatKeyspace | command.CatDangerous, Handler: inClusterMode(k.trimSlots),
-			Differs: mode + "It only checks its arguments: a group deletes the keys of slots that have left by itself."},
+			Differs: mode + "It only checks its arguments: a group automatically deletes the keys of slots that have moved away."},
 	}
 }
 

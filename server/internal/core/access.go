@@ -7,10 +7,11 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// Access returns the ACL users by which clients are checked. Normally they are those of the machine. Before Ready they are those of the
-// configuration, if the machine has got no users from a snapshot or the log yet, or if only the configuration demands a password.
+// Access returns the ACL users against which clients are checked. Normally these are the machine's users. Before Ready, the users from the
+// configuration apply instead if the machine has not received any users from a snapshot or the log yet, or if only the configuration
+// requires a password.
 func (n *Node) Access() *fsm.Access {
-	ready := n.Ready.Load() // first: if it is true, the machine has the cluster's users
+	ready := n.Ready.Load() // read first: if it is true, the machine has the cluster's users
 	a := n.Machine.Access()
 	if ready {
 		return a
@@ -33,10 +34,10 @@ func Denial(name string, args [][]byte, v acl.Decision, context, user string) st
 	return d
 }
 
-// Place returns where a command in a database runs, for the check of its user.
+// Place returns where a command in a database runs, for the ACL check.
 func (n *Node) Place(db int) acl.Place { return acl.Place{DB: db, Databases: n.Machine.Databases()} }
 
-// Wording returns the texts of denials that redis-version chooses.
+// Wording returns the wording of denials that redis-version selects.
 func (n *Node) Wording() acl.Wording {
 	return acl.Wording{NamesUser: n.Machine.Dialect().ACL.DenialsNameUser}
 }

@@ -21,7 +21,7 @@ func (n *Node) LeaderAddr() string {
 // ClientAddr returns the client address of the node id, or "" if it is unknown.
 func (n *Node) ClientAddr(id string) string { return n.Machine.ClientAddr(id) }
 
-// NodeName returns what the log calls a node: its address for clients, or its ID if that is not known.
+// NodeName returns a node's name for log messages: its client address, or its ID if that is not known.
 func (n *Node) NodeName(id string) string { return cmp.Or(n.ClientAddr(id), id) }
 
 // Moved returns the MOVED error for a write, which names the leader.

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// Cluster is the part of the replicated log that the server needs. Groups are numbered from 0. The methods of an error
-// tell what happened to the request:
+// Cluster is the part of the replicated log that the server needs. Groups are numbered from 0. An error's methods tell what happened to the
+// request:
 //
 //   - NotLeader() (addr string): this node does not lead the group and nothing was proposed; addr
 //     is the leader's address for nodes, empty if no leader is known
@@ -23,53 +23,52 @@ import (
 //
 // An error of Propose or Forward with none of these counts as unknown.
 type Cluster interface {
-	// Leads reports whether this node leads the group, as far as it knows. It is called with every batch of commands and must be
-	// cheap. A wrong result costs a detour and nothing else.
+	// Leads reports whether this node leads the group, as far as it knows. It is called with every batch of commands and must be cheap. A
+	// wrong result only causes a detour.
 	Leads(group int) bool
 	// Removed reports whether this node was removed from the group, as far as it knows.
 	Removed(group int) bool
-	// Propose proposes items as part of one log entry, and returns when this node has applied them, in
-	// order. local[i], if not nil, is the reply.Sink for the reply to item i; local may be shorter than
-	// items. Without items there is an entry all the same, which sets the machine's clock to the
-	// leader's. If the outcome is unknown, items and local belong to the entry for good; otherwise the
-	// caller may use them again.
+	// Propose proposes items as part of one log entry, and returns when this node has applied them, in order. local[i], if not nil, is the
+	// reply.Sink for the reply to item i; local may be shorter than items. An entry is written even if there are no items, which sets the
+	// machine's clock to the leader's. If the outcome is unknown, items and local belong to the entry permanently; otherwise the caller may
+	// reuse them.
 	Propose(ctx context.Context, group int, items [][]byte, local []any) (index uint64, err error)
-	// WaitLinearizable returns when a read of this node's machine is linearizable. With strict that
-	// does not depend on clocks. While there is no leader, it waits for one.
+	// WaitLinearizable returns when a read of this node's machine is linearizable. If strict is set, the guarantee does not depend on
+	// clocks. While there is no leader, it waits for one.
 	WaitLinearizable(ctx context.Context, group int, strict bool) error
 	// WaitApplied returns when this node has applied the entry at index.
 	WaitApplied(ctx context.Context, group int, index uint64) error
 	// WaitFresh returns when the state of this node is at most d old.
 	WaitFresh(ctx context.Context, group int, d time.Duration) error
-	// Forward sends a frame with a number of items to HandleForward of the leader's server, and returns its answer. local is empty, or
-	// has a sink for each item. A nil answer without an error means that this node has applied the items and written the replies to
-	// local. index is then that of the entry with the last item. No sink is used after Forward has returned.
+	// Forward sends a frame with a number of items to HandleForward of the leader's server, and returns its answer. local is empty, or has
+	// a sink for each item. A nil answer without an error means that this node has applied the items and written the replies to local.
+	// index then identifies the entry with the last item. No sink is used after Forward has returned.
 	Forward(ctx context.Context, group int, frame []byte, items int, local []any) (answer []byte, index uint64, err error)
-	// ForwardTo is Forward to the node with an id, for a group of which this node may have no copy.
+	// ForwardTo is like Forward, but sends the frame to the node with the given id. This node need not have a copy of the group.
 	ForwardTo(ctx context.Context, group int, id string, frame []byte) (answer []byte, err error)
-	// DialSession opens a connection to Server.HandleSession of the node with an id. ctx limits only the dial.
+	// DialSession opens a connection to Server.HandleSession on the node with the given id. ctx limits only the dial.
 	DialSession(ctx context.Context, id string) (net.Conn, error)
-	// AwaitRetry returns when it makes sense to repeat a request that was refused because there was no leader, or because the
-	// leader took nothing at that moment. attempts is how often the request was refused before. It returns an error if ctx ends
-	// first.
+	// AwaitRetry returns when a refused request is worth retrying. It is for requests that were refused because there was no leader, or
+	// because the leader was temporarily not accepting any. attempts is how many times the request has been refused before. AwaitRetry
+	// returns an error if ctx ends first.
 	AwaitRetry(ctx context.Context, group, attempts int) error
 	// LeaderChanged returns a channel that is closed when this node next learns of a new leader, or that there is none.
 	LeaderChanged(group int) <-chan struct{}
-	// RequestTransfer asks the leader of a term, which may be another node, to transfer the leadership to the voter with an id.
+	// RequestTransfer asks the leader of a term, which may be another node, to transfer the leadership to the voter with the given id.
 	RequestTransfer(ctx context.Context, group int, term uint64, id string) error
-	// Ask sends a request to HandleAsk of the server on the member with an id, and returns its answer. If that node has answered with an
+	// Ask sends a request to HandleAsk of the server on the member with the given id, and returns its answer. If that node answered with an
 	// error, the error has a method Refused() bool.
 	Ask(ctx context.Context, group int, id string, request []byte) ([]byte, error)
-	// ClockLag returns by how many ms the machine's clock is behind: how many have passed on this node since it last changed.
+	// ClockLag returns how far the machine's clock is behind, in ms: the time that has passed on this node since the clock last changed.
 	ClockLag(group int) int64
 	// ReplicationBytes returns the bytes of entries, snapshots and heartbeats that this node has received and sent. It is cheap.
 	ReplicationBytes() (received, sent int64)
-	// KeepLog sets about how many bytes of the log are kept after a snapshot, for nodes that come back.
+	// KeepLog sets roughly how many bytes of the log are kept after a snapshot, for nodes that come back.
 	KeepLog(bytes int64)
-	// LimitLog sets about how many bytes of this node's disk the log may use at most; 0 for no limit of its own.
+	// LimitLog sets the approximate maximum size of the log on this node's disk, in bytes; 0 means no separate limit.
 	LimitLog(bytes int64)
-	// DisksFull reports whether this node leads the group and the disks have no space for writes that need some. It is
-	// called with every such command and must be cheap.
+	// DisksFull reports whether this node leads the group and the disks have no space for writes that need it. It is called with every such
+	// command and must be cheap.
 	DisksFull(group int) bool
 	// Disk returns how much space the group has on this node's disk.
 	Disk(group int) DiskStatus
@@ -78,31 +77,31 @@ type Cluster interface {
 	// Status returns what this node knows of itself and the group. Members returns the nodes of the group.
 	Status(group int) Status
 	Members(group int) []Member
-	// AskMembers updates what a follower knows of the other nodes. It returns when all have answered, or ctx ends. The leader asks
-	// them all the time, so there it does nothing.
+	// AskMembers updates what a follower knows of the other nodes. It returns when all have answered, or ctx ends. The leader asks them all
+	// the time, so on the leader it does nothing.
 	AskMembers(ctx context.Context, group int)
 	// Links returns the connections for requests between this node and the others, oldest first.
 	Links() []topology.Link
 	// BetweenSnapshots calls f while no snapshot is being taken or installed, so that f can take a view of the machine. Snapshots
 	// wait for f. paced wraps a writer, so that it pauses while clients write.
 	BetweenSnapshots(ctx context.Context, group int, f func(paced func(io.Writer) io.Writer) error) error
-	// OpenSnapshot opens a snapshot with everything that this node has applied before the call, and returns its size in bytes.
+	// OpenSnapshot opens a snapshot with everything that this node applied before the call, and returns its size in bytes.
 	OpenSnapshot(ctx context.Context, group int) (io.ReadCloser, int64, error)
-	// The following methods administer a group. Only its leader can, except for TakeSnapshot.
+	// The following methods administer a group. Except for TakeSnapshot, they work only on its leader.
 	AddMember(ctx context.Context, group int, id, addr string) error
 	RemoveMember(ctx context.Context, group int, id string) error
 	Promote(ctx context.Context, group int, id string) error
 	Demote(ctx context.Context, group int, id string) error
 	TransferLeadership(ctx context.Context, group int, id string) error
 	TakeSnapshot(ctx context.Context, group int) error
-	// OpenGroup starts this node's copy of a data group, and returns when its Raft runs. It continues with the group's directory, creates
-	// the group, or joins it. DropGroup stops a copy if it is open, and deletes its directory. StoredGroups returns the data groups that
-	// have a directory.
+	// OpenGroup starts this node's copy of a data group, and returns once its Raft is running. It resumes from the group's directory,
+	// creates the group, or joins it. DropGroup stops a copy if it is open, and deletes its directory. StoredGroups returns the data groups
+	// that have a directory.
 	OpenGroup(ctx context.Context, o controller.GroupOptions) error
 	DropGroup(group int) error
 	StoredGroups() []int
-	// SetGroupAside is DropGroup, but keeps the directory under another name. ReadKeptCopy describes what can be read of such a directory,
-	// and applies that to m, unless m is nil.
+	// SetGroupAside is like DropGroup, but keeps the directory under another name. ReadKeptCopy describes what can be read from such a
+	// directory, and applies it to m, unless m is nil.
 	SetGroupAside(group int) error
 	ReadKeptCopy(ctx context.Context, group int, m *fsm.Machine) (KeptCopy, error)
 }
@@ -110,7 +109,7 @@ type Cluster interface {
 // A KeptCopy is the directory of a data group that was set aside.
 type KeptCopy struct {
 	Path       string // empty if there is none
-	Term, Last uint64 // of the last entry that can be read
+	Term, Last uint64 // term and index of the last readable entry
 }
 
 // Status is a node's view of one group.
@@ -120,34 +119,35 @@ type Status struct {
 	Incarnation uint64 // a number that is new at each start of the node
 	Joined      bool   // the node is a member, and has caught up since its start; see Server.Ready
 	Voter       bool
-	Demoted     bool   // the node has lost its vote, and does not ask for one
+	Demoted     bool   // the node was demoted, and does not ask to become a voter again
 	State       string // leader, follower, candidate, or shutdown
 	LeaderID    string // empty if none is known
 	Term        uint64
-	FirstIndex  uint64 // of the log
+	FirstIndex  uint64 // first index in the log
 	LastIndex   uint64
-	LastTerm    uint64 // of the entry at LastIndex
+	LastTerm    uint64 // term of the entry at LastIndex
 	Commit      uint64
 	Applied     uint64
-	Contact     time.Duration // time since the last message of the leader; negative if there was none
+	Contact     time.Duration // time since the last message from the leader; negative if there was none
 
-	// Of the newest snapshot on disk; zero if there is none.
+	// The newest snapshot on disk; zero if there is none.
 	SnapshotIndex uint64
 	SnapshotBytes int64
 	LastSnapshot  time.Time
 
-	// Of the snapshots that this node has taken since its start, on request or by itself.
-	SnapshotBegan    time.Time     // of the one in progress; zero if there is none
+	// The snapshots that this node has taken since it started, on request or automatically.
+	SnapshotBegan    time.Time     // start of the snapshot in progress; zero if there is none
 	SnapshotFailed   bool          // the last attempt failed
 	SnapshotFailures uint64        // attempts that have failed since the last one that succeeded
 	SnapshotTook     time.Duration // duration of the last attempt; negative if there was none
 	Snapshots        uint64
 
-	// What was applied since the last snapshot; its bytes are those of the entries in the log.
+	// What has been applied since the last snapshot. The bytes are the size of the entries in the log.
 	SinceEntries uint64
 	SinceBytes   int64
-	// ClockOffset is by how much this node's wall clock is ahead of the other members', and LogClockOffset by how much the timestamps
-	// of a group that it leads are. WrongClocks names the members whose clocks are far from the others. They are set only for group 0.
+	// ClockOffset is how far this node's wall clock is ahead of the other members' clocks. LogClockOffset is how far ahead the timestamps
+	// of a group that it leads are. WrongClocks names the members whose clocks are far from the others. These fields are set only for group
+	// 0.
 	ClockOffset, LogClockOffset time.Duration
 	WrongClocks                 string
 }
@@ -155,7 +155,7 @@ type Status struct {
 // DiskStatus is how much space a group has on this node's disk, in bytes.
 type DiskStatus struct {
 	Free     int64    // in the file system
-	Reserved int64    // of that, for the next snapshot and the log
+	Reserved int64    // the share of Free that is reserved for the next snapshot and the log
 	MaxLog   int64    // approximate size that the log may reach
 	Short    []string // IDs of the nodes that have no space for writes, as far as this one knows
 }
@@ -163,41 +163,44 @@ type DiskStatus struct {
 // A Member is a node of a group's configuration.
 type Member struct {
 	ID      string
-	Addr    string // for other nodes
+	Addr    string // address for connections from other nodes
 	Voter   bool
 	Leader  bool
-	Known   bool          // the following fields are set; they are what this node knows
+	Known   bool          // the following fields are set, to what this node knows
 	Applied uint64        // last entry that it has reported as applied
 	Last    uint64        // last entry that it has reported as on disk
 	Contact time.Duration // time since its last response
-	Ahead   int64         // how many more entries than this node it had applied at that response; negative for fewer
+	Ahead   int64         // how many more entries than this node it had applied at that response; negative if it had applied fewer
 	// SentinelPort is the sentinel-port of another member; 0 if it has none, or has not reported it yet.
 	SentinelPort int
 	// Silent is set if this node leads, and the member has not answered for the heartbeat timeout.
 	Silent bool
-	// Down is set if Silent is. On a follower, and just after an election, it is set if the last request for the member's status has failed.
+	// Down is set whenever Silent is set. On a follower, and just after an election, it is set if the last request for the member's status
+	// has failed.
 	Down bool
 }
 
-// An EntryAsker is a Cluster that can find out sooner than once a second which members have an entry.
+// An EntryAsker is a Cluster that can find out which members have an entry without waiting for the once-per-second poll.
 type EntryAsker interface {
-	// AskForEntry updates Member.Last of the members that are not known to have the entry at index. It does not wait.
+	// AskForEntry updates Member.Last of the members that are not known to have the entry at index. It does not block.
 	AskForEntry(group int, index uint64)
 }
 
-// A Poller is a Cluster that can ask the members of any group about their state, also if this node has no copy of the group. ids are the
+// A Poller is a Cluster that can ask the members of any group about their state, even if this node has no copy of the group. ids are the
 // nodes to ask, beginning with the likely leader.
 type Poller interface {
-	// FindLeader returns the ID and the term of a node that says that it leads a group. id is empty if none does.
+	// FindLeader returns the ID and the term of a node that claims to lead a group. id is empty if no node does.
 	FindLeader(ctx context.Context, group int, ids []string) (id string, term uint64)
-	// CheckWithout returns nil as soon as a majority of a group's voters proves to be up and to have caught up, not counting the node with
-	// an id. Otherwise it says why not when ctx ends. If the error has a method Summary() string, that names no node.
+	// CheckWithout returns nil as soon as a majority of a group's voters, not counting the node with the given id, proves to be up and
+	// caught up. Otherwise it returns the reason when ctx ends. If the error has a method Summary() string, the summary does not name any
+	// node.
 	CheckWithout(ctx context.Context, group int, ids []string, id string) error
 }
 
 // A DataLimiter is a Cluster whose members tell the leader how much memory they have for the data.
 type DataLimiter interface {
-	// DataLimit returns the smallest limit of the other voters of a group that this node leads, and who has it; 0 if there is none.
+	// DataLimit returns the smallest limit of the other voters of a group that this node leads, and the voter that has it; 0 if there is
+	// none.
 	DataLimit(group int) (bytes int64, voter string)
 }
 
@@ -207,7 +210,7 @@ type MoveReporter interface {
 	Moving(group int) bool
 }
 
-// A SlowAsker is a Cluster that can send requests whose answers may be large or take long.
+// A SlowAsker is a Cluster that can send requests whose answers may be large or slow.
 type SlowAsker interface {
 	// AskSlow is like Cluster.Ask in group 0.
 	AskSlow(ctx context.Context, id string, request []byte) ([]byte, error)

@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// SetFatal sets the function that gets the panics of the server's goroutines. Without one, a panic ends the process. SetFatal must be
+// SetFatal sets the function that gets the panics of the server's goroutines. Without one, a panic crashes the process. SetFatal must be
 // called before Go.
 func (n *Node) SetFatal(fatal func(error)) { n.Fatal, n.done.fatal = fatal, fatal }
 
-// Go calls f in a new goroutine. It may be called at any time, also during Wait.
+// Go calls f in a new goroutine. It may be called at any time, even during Wait.
 func (n *Node) Go(f func()) { n.done.Go(f) }
 
-// StartTask runs f in a goroutine, unless a goroutine with the same flag is running. It reports whether it has started one.
+// StartTask runs f in a goroutine, unless a goroutine with the same flag is running. It reports whether it started one.
 func (n *Node) StartTask(running *atomic.Bool, f func()) bool {
 	if !running.CompareAndSwap(false, true) {
 		return false
@@ -30,10 +30,10 @@ func (n *Node) StartTask(running *atomic.Bool, f func()) bool {
 // Wait waits until no goroutine of Go or StartTask is running.
 func (n *Node) Wait() { n.done.Wait() }
 
-// goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, also while Wait returns. The machines need
+// goroutines counts running goroutines. Unlike a sync.WaitGroup, it allows Go at any time, even while Wait is returning. The machines need
 // that: they apply entries, and call the server's hooks, until the node is closed after the server.
 type goroutines struct {
-	fatal func(error) // gets their panics; see panics.Catch
+	fatal func(error) // receives their panics; see panics.Catch
 
 	mu      sync.Mutex
 	running int
@@ -74,7 +74,7 @@ func (g *goroutines) Wait() {
 	}
 }
 
-// IsClosed reports whether a channel on which nothing is ever sent is closed. A nil channel is not.
+// IsClosed reports whether a channel on which nothing is ever sent is closed. A nil channel counts as open.
 func IsClosed(c <-chan struct{}) bool {
 	select {
 	case <-c:

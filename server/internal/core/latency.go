@@ -16,7 +16,7 @@ func (c *Stats) AddDuration(e *commands.Info, ns int64) {
 	}
 }
 
-// SlowThreshold returns the execution time in ns from which on LATENCY or the slow log record a command.
+// SlowThreshold returns the execution time in ns at which LATENCY or the slow log records a command.
 func (c *Stats) SlowThreshold() int64 {
 	threshold := int64(math.MaxInt64)
 	if micros := c.Costs.Slowlog.Threshold(); micros >= 0 && micros < math.MaxInt64/1000 {

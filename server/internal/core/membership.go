@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// Start holds what a node needs for the stages of its start.
+// Start holds what a node needs for the stages of its startup.
 type Start struct {
-	ConfiguredAccess  *fsm.Access      // the users of the configuration; see Node.Access
-	ConfiguredRenames *command.Renames // its lines of rename-command; see Node.Renames
+	ConfiguredAccess  *fsm.Access      // the users from the configuration; see Node.Access
+	ConfiguredRenames *command.Renames // the rename-command lines from the configuration; see Node.Renames
 	CaughtUp          chan struct{}    // closed after Node.Ready is set
 	WhyWaiting        func() string    // see WaitReason; may be nil
 }
@@ -40,7 +40,7 @@ type attachment struct{ cluster Cluster }
 // ErrNotReady is the error of a request that a node cannot serve yet, because it is starting.
 var ErrNotReady = errors.New("this node is still loading")
 
-// StateTimeout is how long a command waits for recent state if it can also do without.
+// StateTimeout is how long a command waits for recent state if it can manage without it.
 const StateTimeout = 500 * time.Millisecond
 
 // Attach gives the node its cluster. ID and Incarnation must be set.
@@ -74,7 +74,7 @@ func (n *Node) ClusterID() string {
 // ClusterMap returns the cluster map as this node knows it.
 func (n *Node) ClusterMap() *clustermap.Map { return n.Machine.ClusterMap() }
 
-// Origin returns the identity in the log of a session of this node. request is the number of a blocking command, or 0.
+// Origin returns the identity under which a session of this node appears in the log. request is the number of a blocking command, or 0.
 func (n *Node) Origin(session, request uint64) logitem.Origin {
 	return logitem.Origin{Node: n.ID, Incarnation: n.Incarnation, Session: session, Request: request}
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A Monitor is a client that has sent MONITOR. It must be comparable. Its methods must not wait: a machine's lock may be held.
+// A Monitor is a client that has sent MONITOR. It must be comparable. Its methods must not block: a machine's lock may be held.
 type Monitor interface {
 	// Show sends an encoded reply to the client.
 	Show(line []byte)
@@ -44,7 +44,7 @@ func (m *Monitors) Remove(s Monitor) {
 	m.Count.Store(int32(len(m.list)))
 }
 
-// Show sends a command to all of them. source is the address of the client, or "lua" for a script.
+// Show sends a command to all monitors. source is the address of the client, or "lua" for a script.
 func (m *Monitors) Show(db int, source string, args [][]byte) {
 	line := appendMonitorLine(nil, time.Now(), db, source, args)
 	m.mu.Lock()
@@ -67,7 +67,7 @@ func appendMonitorLine(dst []byte, at time.Time, db int, source string, args [][
 	dst = append(dst, ' ')
 	dst = append(dst, resp.OneLine(source)...) // the path of a socket may contain anything
 	dst = append(dst, ']')
-	size := 2 // of the end of the line
+	size := 2 // for the line ending
 	for _, a := range args {
 		size += 1 + command.QuotedLength(a)
 	}
@@ -79,7 +79,7 @@ func appendMonitorLine(dst []byte, at time.Time, db int, source string, args [][
 	return append(dst, '\r', '\n')
 }
 
-// Disconnect disconnects all of them.
+// Disconnect disconnects all monitors.
 func (m *Monitors) Disconnect() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,5 +1,5 @@
-// Package core holds what all parts of a server share: the configuration, the cluster, background tasks, statistics and subscribers.
-// Start reading at Node. The package knows neither sessions nor the copies of data groups.
+// Package core holds the state that all components of a server share: the configuration, the cluster, background tasks, statistics and
+// subscribers. Start reading at Node. The package knows nothing about sessions or the copies of data groups.
 package core
 
 import (
@@ -17,16 +17,16 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// RootGroup is the number of group 0. Every node is a member of it. It has the state of the whole cluster, such as users and the cluster
-// map, and unless the cluster is spread, all keys.
+// RootGroup is the number of group 0. Every node is a member of it. It holds the state of the whole cluster, such as users and the cluster
+// map, and also all keys unless the cluster is sharded.
 const RootGroup = 0
 
-// A Node holds what all parts of a server share. The server sets its fields before it serves clients. After that, any goroutine may
-// use them, and call the methods.
+// A Node holds the state that all components of a server share. The server sets its fields before it serves clients. After that, any
+// goroutine may use them, and call the methods.
 type Node struct {
 	Log         *slog.Logger
 	Config      *config.Config
-	Machine     *fsm.Machine // of group 0, which has the state of the whole cluster
+	Machine     *fsm.Machine // the machine of group 0, which holds the state of the whole cluster
 	Commands    *commands.Table
 	Settings    Settings
 	ClusterMode *ClusterMode // nil without cluster-enabled
@@ -41,15 +41,15 @@ type Node struct {
 	attached    atomic.Pointer[attachment] // see Attach and Cluster
 
 	Ctx      context.Context // ends when the server closes
-	Grace    context.Context // commands may finish until it ends, which is with the context of Server.Close or with a panic
-	Stopping atomic.Bool     // Server.Close was called; no command begins to wait any more
-	Fatal    func(error)     // gets panics; see SetFatal
+	Grace    context.Context // commands may finish until Grace ends, which happens when the context of Server.Close ends, or on a panic
+	Stopping atomic.Bool     // Server.Close was called; no more commands may start to wait
+	Fatal    func(error)     // receives panics; see SetFatal
 	done     goroutines
 
-	announcing atomic.Int32 // requests of AnnounceFlush that are on their way
+	announcing atomic.Int32 // AnnounceFlush requests in flight
 
 	Hub      *pubsub.Hub
-	Peers    *peers.Exchange // the subscribers at the other nodes
+	Peers    *peers.Exchange // the subscribers on the other nodes
 	Tracking *tracking.Table
 	Monitors Monitors
 
@@ -62,5 +62,5 @@ type ClusterMode struct {
 	PlainPort bool // some clients may not be in cluster mode
 }
 
-// RedisVersion is the version of Redis that the server reports to clients, unless redis-version chooses another.
+// RedisVersion is the version of Redis that the server reports to clients, unless redis-version selects a different version.
 const RedisVersion = "7.0.15"

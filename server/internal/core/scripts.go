@@ -26,7 +26,7 @@ func (n *Node) KillScripts(functions bool) string {
 	}
 }
 
-// Interrupted returns a function that reports whether a reading script must stop: it was killed, or the server is closing.
+// Interrupted returns a function that reports whether a script that runs as a read must stop: it was killed, or the server is closing.
 func (n *Node) Interrupted(r *running.Script) func() bool {
 	return func() bool { return r.Killed() || n.Ctx.Err() != nil }
 }
@@ -49,7 +49,7 @@ func (n *Node) CountCall(spec *command.Spec, rejected bool, failed string) {
 	}
 }
 
-// LogScript writes a line of redis.log.
+// LogScript logs a message from a script's redis.log call.
 func (n *Node) LogScript(level int, text string) {
 	levels := [...]slog.Level{slog.LevelDebug, slog.LevelInfo - 1, slog.LevelInfo, slog.LevelWarn}
 	n.Log.Log(context.Background(), levels[level], text)

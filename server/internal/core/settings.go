@@ -16,7 +16,7 @@ import (
 // from Node.Config.
 type Settings struct {
 	ReadLevel     atomic.Pointer[consistency.Level]   // read-consistency
-	replicaWrites atomic.Int32                        // replica-writes: WritesForward and its like
+	replicaWrites atomic.Int32                        // replica-writes: one of the Writes constants
 	timeout       atomic.Int64                        // request-timeout, as a time.Duration
 	OutputLimits  atomic.Pointer[config.OutputLimits] // client-output-buffer-limit
 	busyAfter     atomic.Int64                        // busy-reply-threshold in ms; 0 for no limit
@@ -79,7 +79,8 @@ func (s *Settings) ApplyReplicaWrites(value string) error {
 	return nil
 }
 
-// ApplyMaxLog tells the cluster. Before Attach there is none; it then starts with the value of the file or the flags.
+// ApplyMaxLog passes max-log-bytes to the cluster. Before Attach there is no cluster; it later starts with the value from the file or the
+// flags.
 func (n *Node) ApplyMaxLog(value string) error {
 	bytes, err := strconv.ParseInt(value, 10, 64)
 	if c := n.Cluster(); c != nil {
@@ -88,7 +89,7 @@ func (n *Node) ApplyMaxLog(value string) error {
 	return err
 }
 
-// ApplyBacklog tells the cluster. Attach does so with the value at the start.
+// ApplyBacklog passes repl-backlog-size to the cluster. Attach passes the initial value.
 func (n *Node) ApplyBacklog(value string) error {
 	bytes, err := strconv.ParseInt(value, 10, 64)
 	if c := n.Cluster(); c != nil {

@@ -17,7 +17,7 @@ const (
 	// LargestProposal is what the cluster must accept in one proposal, in bytes. It is the highest value of max-item-bytes, plus room for the
 	// limits that the leader adds to the items. The server checks that parameter itself, before it adds them.
 	LargestProposal = 48<<20 + 64<<10
-	// slowBytes is how many bytes of a large write a slow node handles in a second.
+	// slowBytes is how many bytes of a large write a slow node handles per second.
 	slowBytes = 2 << 20
 )
 

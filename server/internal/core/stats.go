@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// Stats holds what INFO, LATENCY, SLOWLOG and ACL LOG show of this node. Sessions update the counters once for each batch of commands.
+// Stats holds what INFO, LATENCY, SLOWLOG and ACL LOG show for this node. Sessions update the counters once per batch of commands.
 type Stats struct {
 	Costs Costs
 	Peak  Peak
@@ -23,7 +23,7 @@ type Stats struct {
 	NetIn       atomic.Int64
 	NetOut      atomic.Int64
 	Reads       atomic.Uint64 // batches of commands
-	Writes      atomic.Uint64 // of replies to sockets
+	Writes      atomic.Uint64 // writes of replies to sockets
 	Errors      stats.Errors
 	Refusals    Refusals
 	Throughput  stats.Throughput
@@ -34,7 +34,7 @@ type Stats struct {
 
 	MemoryAtStart int64        // bytes of the heap in use when the server was created; 0 if the process also runs other things
 	ClientMemory  atomic.Int64 // bytes, as of the last tick
-	Uploaded      atomic.Int64 // bytes of clients' commands that the machines have as parts, too
+	Uploaded      atomic.Int64 // bytes of client commands that the machines also hold as upload parts
 
 	ACLLog        stats.ACLLog
 	Latencies     stats.Latencies
@@ -48,13 +48,13 @@ func (c *Stats) CountRejected(text string) {
 	c.Errors.Add(text)
 }
 
-// Peak is the most memory that the node has used.
+// Peak records the node's highest memory usage.
 type Peak struct {
-	Bytes atomic.Int64 // bytes
+	Bytes atomic.Int64 // peak usage
 	Time  atomic.Int64 // when that was reached, in seconds since the epoch
 }
 
-// Raise records an amount of used memory, of which Bytes is the highest.
+// Raise updates the peak if used exceeds it.
 func (c *Peak) Raise(used int64) {
 	for old := c.Bytes.Load(); used > old; old = c.Bytes.Load() {
 		if c.Bytes.CompareAndSwap(old, used) {
@@ -74,7 +74,7 @@ func (c *Stats) SinceReset(now fsm.Stats) fsm.Stats {
 	return now
 }
 
-// Reset implements CONFIG RESETSTAT. machine are the present counters of the machine.
+// Reset implements CONFIG RESETSTAT. machine holds the machine's current counters.
 func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	c.MachineThen.Store(&machine)
 	c.Peak.Bytes.Store(0)
@@ -91,7 +91,7 @@ func (c *Stats) Reset(table []*commands.Info, machine fsm.Stats) {
 	}
 }
 
-// MachineCounters has the values of CountersOf.
+// MachineCounters holds the values of CountersOf.
 type MachineCounters [12]uint64
 
 // CountersOf returns the fields of s that only grow.

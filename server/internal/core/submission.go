@@ -6,7 +6,7 @@ import (
 )
 
 // A Submission splits Cluster.Propose and Cluster.Forward into a start, which does not block, and a wait. Each start is followed by one
-// call of Wait, which has the results of these methods.
+// call of Wait, which returns the results of the underlying method.
 type Submission interface {
 	Propose(group int, items [][]byte, local []any)
 	Forward(group int, frame []byte, items int, local []any)
@@ -20,7 +20,7 @@ type Submitter interface {
 	NewSubmission(ready func()) Submission
 }
 
-// NewSubmission is Submitter.NewSubmission for any Cluster. If that is no Submitter, the request is made by Wait.
+// NewSubmission is like Submitter.NewSubmission, but works for any Cluster. If the Cluster is not a Submitter, Wait makes the request.
 func (n *Node) NewSubmission(ready func()) Submission {
 	if s, ok := n.Cluster().(Submitter); ok {
 		return s.NewSubmission(ready)
@@ -28,7 +28,7 @@ func (n *Node) NewSubmission(ready func()) Submission {
 	return &lateSubmission{node: n, ready: ready}
 }
 
-// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. A frame of another node needs that: the
+// NewBlockingSubmission returns a Submission whose request is made by Wait, with its context. A frame from another node needs that: the
 // context identifies the request, so that it is applied only once.
 func (n *Node) NewBlockingSubmission() Submission { return &lateSubmission{node: n} }
 
@@ -40,7 +40,7 @@ type lateSubmission struct {
 	group int
 	items [][]byte
 	frame []byte // nil for Propose
-	count int    // of the items in frame
+	count int    // number of items in frame
 	local []any
 }
 

@@ -15,7 +15,8 @@ type Costs struct {
 	Slots   hotspots.Slots
 }
 
-// WantsTraffic reports whether sessions must measure the request and the reply of each command, if none is larger than these sizes.
+// WantsTraffic reports whether sessions must measure the request and the reply of each command, given that no request or reply is larger
+// than these sizes.
 func (c *Costs) WantsTraffic(request, reply int) bool {
 	return c.LargeRequests.Wants(int64(request)) || c.LargeReplies.Wants(int64(reply)) || c.HotKeys.On() || c.Slots.On()
 }

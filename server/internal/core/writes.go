@@ -6,14 +6,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// The limits of a proposal that the node makes on its own account.
+// The limits of a proposal that the node makes on its own behalf.
 const (
 	BatchCommands = 256       // items
-	BatchBytes    = 128 << 10 // bytes of items together, unless there is only one
+	BatchBytes    = 128 << 10 // total bytes of the items, unless there is only one
 )
 
 // ReplicaWrites returns what a node does with a write for a group that it does not lead. In a spread cluster it forwards the write,
-// whatever the parameter says, because no node leads all groups.
+// regardless of the parameter, because no node leads all groups.
 func (n *Node) ReplicaWrites() int32 {
 	if n.ClusterMap().IsSpread() {
 		return WritesForward
@@ -32,8 +32,8 @@ func (n *Node) AsksReplicas(items [][]byte) bool {
 	return slices.ContainsFunc(items, func(item []byte) bool { return n.Machine.HasFlag(item, command.Write) })
 }
 
-// DeclaresWrite reports whether a command writes according to its flags, or to those of its script. As in Redis, a script without
-// flags counts as a read.
+// DeclaresWrite reports whether a command writes according to its flags, or to its script's flags. As in Redis, a script without flags
+// counts as a read.
 func (n *Node) DeclaresWrite(spec *command.Spec, args [][]byte) bool {
 	if spec.Script == 0 {
 		return spec.IsWrite()

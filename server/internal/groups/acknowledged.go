@@ -7,10 +7,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// Acknowledged knows the newest write that this node has forwarded to the leader, and acknowledged to its client. Reads at the level
-// session wait until this node has applied it, whichever client it was.
+// Acknowledged tracks the newest write that this node has forwarded to the leader and acknowledged to a client. Reads at the session level
+// wait until this node has applied that write, whichever client made it.
 type Acknowledged struct {
-	index   atomic.Uint64 // of the write's entry; 0 if this node has applied it
+	index   atomic.Uint64 // index of the write's entry; 0 once this node has applied it
 	takenAt atomic.Uint64 // the last clustermap.Group.TakenAt that was added
 }
 
@@ -20,10 +20,10 @@ func (a *Acknowledged) Add(index uint64) {
 	}
 }
 
-// Applied reports whether this node is known to have applied all these writes.
+// Applied reports whether this node is known to have applied all recorded writes.
 func (a *Acknowledged) Applied() bool { return a.index.Load() == 0 }
 
-// Wait waits until this node has applied all these writes.
+// Wait waits until this node has applied all recorded writes.
 func (a *Acknowledged) Wait(ctx context.Context, c core.Cluster, number int) error {
 	index := a.index.Load()
 	if index == 0 {
@@ -32,12 +32,12 @@ func (a *Acknowledged) Wait(ctx context.Context, c core.Cluster, number int) err
 	if err := c.WaitApplied(ctx, number, index); err != nil {
 		return err
 	}
-	a.index.CompareAndSwap(index, 0) // otherwise there is a newer write
+	a.index.CompareAndSwap(index, 0) // fails if there is a newer write
 	return nil
 }
 
 // NoteRelayed records that a client has written or seen the entry at index through a member. If this node gets a copy of the group, reads
-// at the level session wait until that has the entry.
+// at the session level wait until the copy has the entry.
 func (s *Set) NoteRelayed(number int, index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// Blocked describes what a session waits for. Other goroutines use it to find the command among the blocked commands in the
-// replicated state, and to end the waiting.
+// Blocked describes what a session waits for. Other goroutines use it to find the command among the blocked commands in the replicated
+// state, and to end the wait.
 type Blocked struct {
-	Group   *Copy           // in whose replicated state the command waits; nil without origin
-	Origin  *logitem.Origin // the ID of the command there; nil if it waits on this node only
-	End     chan Ending     // has a capacity of 1; nil if other goroutines cannot end the waiting
+	Group   *Copy           // the group in whose replicated state the command waits; nil if Origin is nil
+	Origin  *logitem.Origin // the command's ID in that state; nil if the command waits only on this node
+	End     chan Ending     // has a capacity of 1; nil if other goroutines cannot end the wait
 	Timed   bool            // there is a timeout
-	Relayed bool            // the command waits at a member of its group, to which the session passes on an ending
+	Relayed bool            // the command waits on a member of its group, to which the session forwards the ending
 }
 
 // Ending is the reason why a session stops waiting.
@@ -23,14 +23,14 @@ type Ending byte
 
 // The reasons.
 const (
-	EndDone    Ending = iota // what it waited for has happened
+	EndDone    Ending = iota // the awaited event has happened
 	EndTimeout               // the timeout has passed, or CLIENT UNBLOCK was called
 	EndError                 // CLIENT UNBLOCK … ERROR
 	EndLost                  // there has been no leader for longer than request-timeout
 	EndGone                  // the client has disconnected, or is being disconnected
 )
 
-// Finish ends the waiting, unless another goroutine has done so. It does not wait.
+// Finish ends the wait, unless another goroutine has already done so. It does not block.
 func (b *Blocked) Finish(why Ending) {
 	select {
 	case b.End <- why:
@@ -38,14 +38,14 @@ func (b *Blocked) Finish(why Ending) {
 	}
 }
 
-// blockedList has the commands of this node's sessions that wait in the replicated state of one group.
+// blockedList holds the commands of this node's sessions that wait in the replicated state of one group.
 type blockedList struct {
 	mu      sync.Mutex
 	waiting map[*Blocked]struct{}
 }
 
 // AddBlocked records that a session waits for a command in the replicated state of the group. b must have an origin. Until RemoveBlocked,
-// the copy ends the waiting if the node leaves the group, or knows no leader for too long.
+// the copy ends the wait if the node leaves the group, or is without a leader for too long.
 func (g *Copy) AddBlocked(b *Blocked) {
 	g.waiters.blocked.mu.Lock()
 	defer g.waiters.blocked.mu.Unlock()
@@ -53,7 +53,7 @@ func (g *Copy) AddBlocked(b *Blocked) {
 		g.waiters.blocked.waiting = map[*Blocked]struct{}{}
 	}
 	g.waiters.blocked.waiting[b] = struct{}{}
-	if g.IsGone() && g.Ctx.Err() != nil { // RemoveGroup may have ended the others already
+	if g.IsGone() && g.Ctx.Err() != nil { // RemoveGroup may already have ended the other waits
 		b.Finish(EndLost)
 	}
 }
@@ -72,7 +72,7 @@ func (l *blockedList) all() []*Blocked {
 	return slices.Collect(maps.Keys(l.waiting))
 }
 
-// endWaiting ends the waiting of all sessions of this node whose commands wait in the replicated state of the group.
+// endWaiting ends the wait of every session on this node whose command waits in the replicated state of the group.
 func (g *Copy) endWaiting(why Ending) {
 	for _, b := range g.waiters.blocked.all() {
 		b.Finish(why)

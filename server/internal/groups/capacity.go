@@ -11,18 +11,19 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// Besides maxmemory there are limits at which a node would end: that of its cgroup, and the size of a database. All members have the same
-// data, so they would end at the same entry, and again after each restart. A group is at capacity when its leader or any other voter is
-// near such a limit. The leader then refuses writes as it does under noeviction. It evicts nothing for this reason.
+// Besides maxmemory, there are two limits at which a node would crash: the limit of its cgroup, and the maximum size of a database. All
+// members have the same data, so they would crash at the same entry, and again after each restart. A group is at capacity when its leader
+// or any other voter is near such a limit. The leader then refuses writes as it does under noeviction. Being at capacity never causes
+// evictions.
 
-// calmAfter is for how long a group must not be at capacity before the log says so. Near a limit, that changes with each delete.
+// calmAfter is how long a group must stay below capacity before that is logged. Near a limit, every delete can change the state.
 const calmAfter = 30 * time.Second
 
 // Capacity says whether a group is at capacity. Any goroutine may call its methods, except Check.
 type Capacity struct {
 	copy    *Copy
-	voters  atomic.Pointer[voterLimit] // nil if there is none
-	reached time.Time                  // when the group was last at capacity; zero if the log has reported the end
+	voters  atomic.Pointer[voterLimit] // the smallest limit among the other voters; nil if there is none
+	reached time.Time                  // when the group was last at capacity; zero once the recovery has been logged
 }
 
 // voterLimit is the result of core.DataLimiter.DataLimit.
@@ -33,7 +34,7 @@ type voterLimit struct {
 
 func (l *voterLimit) exceededBy(used int64) bool { return l != nil && used > l.bytes }
 
-// Reached reports whether this node is near a limit other than maxmemory or, if it leads, another voter is.
+// Reached reports whether this node is near a limit other than maxmemory or, on the leader, whether another voter is.
 func (c *Capacity) Reached() bool {
 	g := c.copy
 	return g.Machine.Room() < 0 || c.voters.Load().exceededBy(g.Machine.Used()) || g.node.Memory.Short()
@@ -54,8 +55,8 @@ func (c *Capacity) Err() error {
 	return nil
 }
 
-// OOM returns the error for a write that is refused for lack of memory. It begins with Redis' text, which clients know. Nodes of earlier
-// versions recognize only that text.
+// OOM returns the error for a write that is refused for lack of memory. It starts with Redis' text, which clients know. Nodes that run
+// earlier versions recognize only that text.
 func (c *Capacity) OOM() string {
 	if err := c.Err(); err != nil && c.copy.Machine.HasLevel(fsm.LevelSizes) {
 		return errs.OOM + " Reason: " + err.Error()
@@ -63,8 +64,8 @@ func (c *Capacity) OOM() string {
 	return errs.OOM
 }
 
-// growthLimit returns how large a write that is admitted now may make the data, for fsm.Limited. That is a little beyond capacity, so that
-// ordinary scripts and transactions are refused as a whole or not at all.
+// growthLimit returns the size to which a write that is admitted now may grow the data, for fsm.Limited. The limit is slightly above
+// capacity, so that ordinary scripts and transactions are either refused as a whole or not at all.
 func (c *Capacity) growthLimit() int64 {
 	for g := c.copy; ; {
 		used := g.Machine.Used()
@@ -72,7 +73,7 @@ func (c *Capacity) growthLimit() int64 {
 		if voter := c.voters.Load(); voter != nil {
 			limit = min(limit, voter.bytes)
 		}
-		if used == g.Machine.Used() { // otherwise the room is that of another state
+		if used == g.Machine.Used() { // otherwise the room was measured for a different state
 			return max(limit, used)/32*33 + 1<<20
 		}
 	}
@@ -87,23 +88,23 @@ func (c *Capacity) Limit(item []byte) []byte {
 }
 
 // tokenLimit returns how many bytes the tokens of RAFT ONCE may take when a write that is admitted now is applied; 0 for no limit. They may
-// use the room below maxmemory, and a margin, because a cache that evicts keys never has room. The groups of a node divide both, since
-// they admit writes at the same time.
+// use the room below maxmemory, and a margin, because a cache that evicts keys never has room. The groups of a node share both, since they
+// admit writes at the same time.
 func (c *Capacity) tokenLimit() int64 {
 	g := c.copy
 	limit := g.Machine.MaxMemory()
 	if limit == 0 || !g.Machine.HasLevel(fsm.LevelProduction) {
 		return 0
 	}
-	tokens := fsm.TokenBytes(g.Machine) // before the room, so that tokens that are added meanwhile do not raise the limit
+	tokens := fsm.TokenBytes(g.Machine) // read before the room, so that tokens added in the meantime do not raise the limit
 	limit = min(limit, math.MaxInt64/2) // so that the sum cannot overflow
 	_, free := g.memoryLeft(limit)
 	groups := int64(max(1, len(g.set.dataCopies())))
 	return tokens + (max(0, free)+limit/16)/groups + 1<<20
 }
 
-// DataLimit returns how large this node's copy of a group may get, in bytes as Machine.Used counts them; 0 if that is unknown.
-// Unlike the room that is left, that does not depend on how far the copy lags.
+// DataLimit returns how large this node's copy of a group may get, in bytes as Machine.Used counts them; 0 if that is unknown. Unlike the
+// remaining room, this limit does not depend on how far the copy lags.
 func (s *Set) DataLimit(number int) (bytes int64) {
 	g := s.CopyOf(number)
 	if g == nil || !g.Machine.WithData(func() { bytes = max(1, g.Machine.Used()+min(g.Machine.Room(), s.node.Memory.Room())) }) {
@@ -122,8 +123,8 @@ func (s *Set) RefusesAtCapacity() bool {
 	return false
 }
 
-// Check takes over the limits that the voters have reported, and logs when the refusal of writes begins and ends. Only the server's
-// tick calls it.
+// Check picks up the limits that the voters have reported, and logs when the refusal of writes begins and ends. Only the server's tick
+// calls it.
 func (c *Capacity) Check(now time.Time) {
 	g := c.copy
 	var voters *voterLimit

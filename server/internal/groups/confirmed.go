@@ -7,11 +7,11 @@ import (
 )
 
 // A linearizable read must see every write that was acknowledged before the read arrived. Cluster.WaitLinearizable confirms that for all
-// reads that arrived before it began, whichever connections they came on. So one check of the lease, or one question to the leader, serves
+// reads that arrived before it began, whichever connections they came on. So one check of the lease, or one query to the leader, serves
 // many reads:
 //
 //  1. After a connection has been read, its commands get the present Moment (Set.Now).
-//  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that in the copy when it has succeeded.
+//  2. A confirmation takes a new Moment (Set.Next) before it begins, and records that Moment in the copy when it succeeds.
 //  3. A read needs no confirmation of its own if the recorded Moment is later than its own.
 //
 // A later Moment was taken after step 1, so its confirmation began after the read arrived. When it succeeded, the machine had every write
@@ -24,17 +24,17 @@ type Moment uint64
 // Now returns the present Moment.
 func (s *Set) Now() Moment { return Moment(s.moment.Load()) }
 
-// Next returns a Moment that is later than all that Now has returned.
+// Next returns a Moment that is later than any Moment that Now has returned.
 func (s *Set) Next() Moment { return Moment(s.moment.Add(1)) }
 
-// A Confirmer confirms that a copy is current. Any goroutine may use it.
+// A Confirmer confirms that a copy is up to date. Any goroutine may use it.
 type Confirmer struct {
 	copy *Copy
-	// The Moments of the last confirmations. If a slow one replaces a later Moment, reads only ask once more.
+	// The Moments of the last confirmations. If a slow confirmation overwrites a later Moment, reads merely have to ask again.
 	plain, strict atomic.Uint64
 
 	mu    sync.Mutex // guards query and its wakers
-	query *Query     // the last one, while it runs
+	query *Query     // the most recent query, while it is running
 }
 
 // Confirm calls Cluster.WaitLinearizable, and records its success for ConfirmedAfter.
@@ -58,22 +58,23 @@ func (c *Confirmer) ConfirmedAfter(m Moment, strict bool) bool {
 	return c.plain.Load() > uint64(m)
 }
 
-// A Query is a call of Confirm that is not strict, on a goroutine of its own. The reads of a follower share it.
+// A Query is a non-strict call of Confirm that runs on its own goroutine. The reads on a follower share it.
 type Query struct {
-	Done chan struct{} // closed at its end
-	Err  error         // set before that
+	Done chan struct{} // closed when the query ends
+	Err  error         // set before Done is closed
 
 	began  Moment
 	wakers []Waker
 }
 
-// A Waker is told of the end of a Query.
+// A Waker is notified when a Query ends.
 type Waker interface {
-	// Wake must not wait.
+	// Wake must not block.
 	Wake()
 }
 
-// Ask returns a Query that has begun after a Moment, and calls w when that ends. It starts one if none is running.
+// Ask returns a Query that began after the given Moment, and wakes w when the query ends. It starts a new query if no suitable query is
+// running.
 func (c *Confirmer) Ask(after Moment, w Waker) *Query {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,7 +97,7 @@ func (c *Confirmer) answerQuery(q *Query) {
 		c.query = nil
 	}
 	c.mu.Unlock()
-	for _, w := range q.wakers { // nobody adds one any more
+	for _, w := range q.wakers { // no more wakers are added now
 		w.Wake()
 	}
 }

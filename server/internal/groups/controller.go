@@ -37,7 +37,8 @@ func (s *Set) NewController(c core.Cluster, anyClusterMode func(context.Context)
 // AskUnready is a request for HandleAsk. The answer is not empty if the node does not serve clients.
 const AskUnready = 'U'
 
-// peerUnready implements controller.Config.PeerUnready. A node that does not answer in time, or does not know the request, counts as ready.
+// peerUnready implements controller.Config.PeerUnready. A node that does not answer in time, or does not understand the request, counts as
+// ready.
 func (s *Set) peerUnready(ctx context.Context, id string) bool {
 	ctx, cancel := context.WithTimeout(ctx, core.StateTimeout)
 	defer cancel()
@@ -73,9 +74,9 @@ func (s *Set) newCopy(number int) controller.Copy {
 }
 
 const (
-	// statusAge is how old a member's last status may be for it to count as up. The leader asks every second.
+	// statusAge is the maximum age of a member's last status for the member to count as up. The leader asks every second.
 	statusAge = 3 * time.Second
-	// voterLag is how many entries a member may be behind when it gets a vote.
+	// voterLag is how many entries a member may lag behind and still be promoted to voter.
 	voterLag = 256
 )
 

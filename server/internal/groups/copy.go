@@ -17,7 +17,7 @@ type Copy struct {
 	set     *Set
 	Number  int
 	Machine *fsm.Machine
-	Ctx     context.Context // ends when the node gives up its copy, or the server closes
+	Ctx     context.Context // ends when the node drops its copy, or the server closes
 	cancel  context.CancelFunc
 
 	Capacity      Capacity
@@ -25,13 +25,13 @@ type Copy struct {
 	Eviction      *maxmemory.Evictor
 	Acknowledged  Acknowledged
 	replicas      replicaCount
-	tallied       core.MachineCounters // what the tally has of the machine's counters
+	tallied       core.MachineCounters // the machine's counters, as far as the tally includes them
 	groupMessages                      // messages.go
 	Use           copyUse              // leaving.go
 	leader        leaderCache
 	Reads         Confirmer
 	Uploads       Uploads
-	KeptIn        atomic.Uint64 // the last term whose leader has said that it keeps the group
+	KeptIn        atomic.Uint64 // the last term whose leader said that it would keep the group
 
 	waiters  waiterState // waiters.go
 	Dropping atomic.Bool // dropWaiting, markSilentNodes or the closing server is proposing an item
@@ -54,10 +54,10 @@ func (g *Copy) ClockLag() int64 {
 	return 0
 }
 
-// leaderCache has results of Cluster.LeaderChanged.
+// leaderCache caches results of Cluster.LeaderChanged.
 type leaderCache struct {
-	change     atomic.Pointer[<-chan struct{}] // the last one
-	knownUntil atomic.Pointer[<-chan struct{}] // the last one after which a leader was known
+	change     atomic.Pointer[<-chan struct{}] // the latest result
+	knownUntil atomic.Pointer[<-chan struct{}] // the latest result after which a leader was known
 }
 
 // ForgetLeader empties the leaderCache. Tests call it when they replace the cluster.
@@ -66,7 +66,8 @@ func (g *Copy) ForgetLeader() {
 	g.leader.knownUntil.Store(nil)
 }
 
-// NextLeaderChange is core.Cluster.LeaderChanged for every request: it takes no lock while the leader stays the same.
+// NextLeaderChange is like core.Cluster.LeaderChanged, but cheap enough for every request: it takes no lock while the leader stays the
+// same.
 func (g *Copy) NextLeaderChange() <-chan struct{} {
 	if known := g.leader.change.Load(); known != nil && !core.IsClosed(*known) {
 		return *known
@@ -76,10 +77,10 @@ func (g *Copy) NextLeaderChange() <-chan struct{} {
 	return next
 }
 
-// IsGone reports whether this node has given up the copy, or is doing so.
+// IsGone reports whether this node has dropped the copy, or is doing so.
 func (g *Copy) IsGone() bool { return g.Use.Closed.Load() }
 
-// KnowsLeader reports whether this node knows a leader of the group. It takes no lock while that stays the same.
+// KnowsLeader reports whether this node knows a leader of the group. It takes no lock while the leader stays the same.
 func (g *Copy) KnowsLeader() bool {
 	if g.node.Cluster() == nil {
 		return false

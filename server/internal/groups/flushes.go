@@ -8,12 +8,13 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// This file names the client that has flushed in a script or with a token. The leader does that, because only it is sure to see what has run.
+// This file identifies the client behind a flush that ran in a script or with a token. The leader does this, because only the leader is
+// sure to see what has run.
 
 // AskClientAddr is the first byte of a request for server.Server.HandleAsk. The ID of a client follows, and the answer is its address.
 const AskClientAddr = 'A'
 
-// AnnounceFlushes tells all nodes of p.Out.Flushes.
+// AnnounceFlushes tells all nodes about p.Out.Flushes.
 func (p *Proposal) AnnounceFlushes(node *core.Node, client string) {
 	for _, f := range p.Out.Flushes {
 		sentence := fmt.Sprintf("%s from %s as user %.100s, in entry %d", f.Command, client, p.Frame.User, f.Index)

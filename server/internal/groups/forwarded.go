@@ -10,12 +10,12 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// forwardedMost is the largest size of the replies to a frame, in bytes. The connection between nodes takes no more.
+// forwardedMost is the maximum size of the replies to a frame, in bytes. The connection between nodes cannot carry more.
 const forwardedMost = 64 << 20
 
 func overForwardedMost(bytes int64) bool { return bytes > forwardedMost }
 
-// proposalForFrame returns an empty Proposal for a frame of another node.
+// proposalForFrame returns an empty Proposal for a frame from another node.
 func (s *Set) proposalForFrame() *Proposal {
 	p, ok := s.forwards.Get().(*Proposal)
 	if !ok {
@@ -25,14 +25,14 @@ func (s *Set) proposalForFrame() *Proposal {
 	return p
 }
 
-// HandleForward serves a frame that another node has sent because it believes that this node leads. It
-// proposes the items to the group number and returns the encoded answer. It never forwards them again. from is
-// the ID of the sending node, which the connection has authenticated. b belongs to the call, and if the
-// outcome is unknown, to the log entry. HandleForward returns nil if the outcome is unknown, or the replies are too long. From
-// fsm.LevelFailover on, the sender then gets the outcome and the replies from its own log.
+// HandleForward serves a frame that another node sent because it believes that this node is the leader. It proposes the items to the group
+// with the given number, and returns the encoded answer. It never forwards the items again. from is the ID of the sending node, as
+// authenticated by the connection. The call takes ownership of b, which passes to the log entry if the outcome is unknown. HandleForward
+// returns nil if the outcome is unknown or the replies are too long. From fsm.LevelFailover on, the sender then gets the outcome and the
+// replies from its own log.
 //
-// It also returns nil if a client's items may have changed the shared state of a sharded cluster. The sender must pass such a change on
-// to the data groups before it replies. Only its log tells it that a script has made a change, or that it has missed RAFT SPREAD.
+// It also returns nil if a client's items may have changed the shared state of a sharded cluster. The sender must pass such a change on to
+// the data groups before it replies. Only its own log can tell it that a script made a change, or that it missed RAFT SPREAD.
 func (s *Set) HandleForward(ctx context.Context, number int, from string, b []byte) []byte {
 	defer panics.Catch(s.node.Fatal, nil)
 	p := s.proposalForFrame()

@@ -12,21 +12,21 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// An IndexBuilder proposes the steps in which search indexes get the existing keys. A step needs memory, so it is admitted like a write. The
+// An IndexBuilder proposes the steps that add the existing keys to search indexes. A step needs memory, so it is admitted like a write. The
 // progress is replicated, and it does no harm if a step is lost or repeated.
 type IndexBuilder struct {
 	copy    *Copy
 	running atomic.Bool
 
 	// Only run uses the following fields.
-	paused    map[string]time.Time // by reason: when it last held up a build
-	stalls    []string             // the errors of recent steps; their indexes are left out
+	paused    map[string]time.Time // when each reason last held up a build
+	stalls    []string             // the errors of recent steps; their indexes are skipped
 	stalledAt time.Time            // when the last of them arrived
-	retryAt   time.Time            // no step begins before it
+	retryAt   time.Time            // no step starts before this time
 }
 
 const (
-	stalledFor = 5 * time.Second // how long an index is left out after a key did not fit; each attempt holds up the whole group
+	stalledFor = 5 * time.Second // how long an index is skipped after a key did not fit; each attempt holds up the whole group
 	idleFor    = time.Second     // the pause when no index can advance
 )
 
@@ -48,7 +48,7 @@ func (b *IndexBuilder) run() {
 	}
 }
 
-// step proposes one step, and reports whether the next may follow at once.
+// step proposes one step, and reports whether the next may follow immediately.
 func (b *IndexBuilder) step() bool {
 	g := b.copy
 	ctx, cancel := context.WithTimeout(g.node.Grace, g.node.Settings.RequestTimeout())
@@ -80,7 +80,7 @@ func (b *IndexBuilder) hasRoom() bool {
 	return false
 }
 
-// notePause logs the beginning of a pause, once for each reason.
+// notePause logs the start of a pause, once per reason.
 func (b *IndexBuilder) notePause(reason string) {
 	g := b.copy
 	if b.paused == nil {

@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/core"
 )
 
-// This file takes the sessions off this node's copy of a group that the node is to leave. After its removal the copy gets no entries. Reads
-// there would be stale, writes would have no known outcome, and a blocked client could be given an element that it never gets.
-// docs/internals/decisions/relays.md has the steps.
+// This file moves sessions off this node's copy of a group that the node is about to leave. Once the node has been removed, the copy gets
+// no more entries. Reads there would be stale, writes would have no known outcome, and a blocked client could be assigned an element that
+// it never receives. docs/internals/decisions/relays.md lists the steps.
 
 // copyUse says whether commands may begin in a copy, and counts those that run there.
 type copyUse struct {
@@ -33,14 +33,14 @@ func (g *Copy) Enter() *Copy {
 	return g
 }
 
-// Exit undoes Enter. g is the result of that, and may be nil.
+// Exit undoes Enter. g is the result of Enter, and may be nil.
 func (g *Copy) Exit() {
 	if g != nil && g.Number != core.RootGroup {
 		g.Use.running.Add(-1)
 	}
 }
 
-// Serving is Hosted, but it returns nil for a group that is being vacated.
+// Serving is like Hosted, but returns nil for a group that is being vacated.
 func (s *Set) Serving(number int) *Copy {
 	if g := s.Hosted(number); g != nil && !g.Use.Closed.Load() {
 		return g
@@ -48,8 +48,8 @@ func (s *Set) Serving(number int) *Copy {
 	return nil
 }
 
-// vacate implements controller.Copy.Vacate. Commands that wait get a refusal, so that their sessions repeat them at a member. For a command
-// such as BLPOP the refusal is an item of the log. So the command gets either an element or the refusal.
+// vacate implements controller.Copy.Vacate. Waiting commands are refused, so that their sessions retry them on a member of the group. For a
+// command such as BLPOP the refusal is a log item, so the command gets either an element or the refusal.
 func (g *Copy) vacate() (done bool) {
 	g.Use.Closed.Store(true)
 	g.Machine.RefuseTails()
@@ -76,7 +76,7 @@ func (g *Copy) resume() {
 }
 
 // A messageSource decides whether subscribers get the messages of an entry from this node's copy of a data group, or through group 0. A
-// node that leaves the group gets them both ways for a while. It changes over at the first entry that group 0 brings before the copy.
+// node that leaves the group gets them both ways for a while. It switches at the first entry that group 0 delivers before the copy does.
 type messageSource struct {
 	mu         sync.Mutex
 	lastOwn    uint64 // the index of the last entry whose messages came from the copy
@@ -94,7 +94,8 @@ func (m *messageSource) takesOwn(index uint64) bool {
 	return true
 }
 
-// takesPassed reports whether to deliver a message of the entry at index that comes through group 0, while the node leaves or has left.
+// takesPassed reports whether to deliver a message of the entry at index that comes through group 0, while the node is leaving the group or
+// after it has left.
 func (m *messageSource) takesPassed(index uint64) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

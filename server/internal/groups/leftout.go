@@ -8,12 +8,12 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// leftOutPause is the time for which a warning about rdb-version is not repeated. A tool may call DUMP for millions of keys.
+// leftOutPause is the minimum interval between warnings about rdb-version. A tool may call DUMP for millions of keys.
 const leftOutPause = time.Minute
 
 // warnLeftOut returns the function for fsm.Machine.OnLeftOut. It may be called from several goroutines.
 func warnLeftOut(log *slog.Logger) func(version int, what fsm.LeftOut) {
-	var deadlines, producers, functions atomic.Pointer[time.Time] // of the last warning
+	var deadlines, producers, functions atomic.Pointer[time.Time] // time of the last warning
 	due := func(last *atomic.Pointer[time.Time]) bool {
 		before, now := last.Load(), time.Now()
 		return (before == nil || now.Sub(*before) >= leftOutPause) && last.CompareAndSwap(before, &now)

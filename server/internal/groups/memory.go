@@ -10,10 +10,10 @@ import (
 	"github.com/redraftdb/redraft/server/maxmemory"
 )
 
-// Used memory is what maxmemory limits: what was in use when the server was created, the data as the machine counts them, and the
-// buffers of clients. It is counted, not measured, so garbage in the Go heap is not part of it.
+// Used memory is what maxmemory limits. It consists of the memory in use when the server was created, the data as the machine counts it,
+// and the clients' buffers. It is counted rather than measured, so it does not include garbage in the Go heap.
 
-// UsedMemory returns the number of bytes that maxmemory limits. Deleted data do not count, even if not freed yet.
+// UsedMemory returns the number of bytes that maxmemory limits. Deleted data does not count, even if it has not been freed yet.
 func (s *Set) UsedMemory() int64 {
 	return s.usedWithoutClients() + s.node.Stats.ClientMemory.Load()
 }
@@ -26,7 +26,7 @@ func (s *Set) usedWithoutClients() int64 {
 	return used
 }
 
-// GroupBytes returns the size of a group's data: that of this node's copy, or what the leader has reported. A copy that is still
+// GroupBytes returns the size of a group's data: the size of this node's copy, or the size that the leader reported. A copy that is still
 // catching up will grow to the reported size.
 func (s *Set) GroupBytes(mapped *clustermap.Group) int64 {
 	if g := s.Hosted(mapped.Number); g != nil {
@@ -38,8 +38,8 @@ func (s *Set) GroupBytes(mapped *clustermap.Group) int64 {
 	return mapped.Status.Bytes
 }
 
-// memoryLeft returns by how many bytes the group may grow, and how many its fullest member has free. Both may be negative. They differ only
-// in a spread cluster; see maxmemory.Share. Other nodes are taken to need as much as this one besides their data.
+// memoryLeft returns how many bytes the group may grow by, and how many bytes its fullest member has free. Both may be negative. They
+// differ only in a sharded cluster; see maxmemory.Share. Other nodes are assumed to have the same overhead as this one.
 func (g *Copy) memoryLeft(limit int64) (growth, free int64) {
 	if m := g.node.ClusterMap(); m.IsSpread() {
 		if mapped := m.Group(g.Number); mapped != nil {
@@ -51,8 +51,8 @@ func (g *Copy) memoryLeft(limit int64) (growth, free int64) {
 	return free, free
 }
 
-// OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. For maxmemory this node stands for all,
-// unless the cluster is spread.
+// OverMemory reports whether a member of the group exceeds maxmemory, or the group is at capacity. For maxmemory this node represents all
+// members, unless the cluster is spread.
 func (g *Copy) OverMemory() bool {
 	if g.Capacity.Reached() {
 		return true
@@ -65,14 +65,14 @@ func (g *Copy) OverMemory() bool {
 	return free < 0
 }
 
-// LacksRoomFor reports whether so many bytes exceed maxmemory beside the data, and keys may not be evicted. It leaves out the memory of
-// clients, which differs between nodes and is known only as of the last tick.
+// LacksRoomFor reports whether the data plus the given number of bytes exceeds maxmemory while keys may not be evicted. It ignores client
+// memory, which differs between nodes and is known only as of the last tick.
 func (s *Set) LacksRoomFor(bytes int64) bool {
 	limit := s.node.Machine.MaxMemory()
 	return limit > 0 && s.usedWithoutClients()+bytes > limit && s.node.Machine.EvictionPolicy() == eviction.NoEviction
 }
 
-// MakeRoom evicts keys while the group exceeds its share. It reports whether the group may take writes that need memory.
+// MakeRoom evicts keys while the group exceeds its share. It reports whether the group may accept writes that need memory.
 func (g *Copy) MakeRoom(ctx context.Context) bool {
 	if !g.Eviction.MakeRoom(ctx) || g.Capacity.Reached() {
 		return false
@@ -85,7 +85,7 @@ func (g *Copy) MakeRoom(ctx context.Context) bool {
 	return maxmemory.Admits(g.Machine.EvictionPolicy(), limit, free)
 }
 
-// newEvictor returns what keeps used memory within maxmemory while this node leads the group.
+// newEvictor returns the evictor that keeps used memory within maxmemory while this node leads the group.
 func (g *Copy) newEvictor() *maxmemory.Evictor {
 	return maxmemory.New(maxmemory.Config{
 		Machine: g.Machine,
@@ -100,9 +100,9 @@ func (g *Copy) newEvictor() *maxmemory.Evictor {
 	})
 }
 
-// Tidy frees memory of deleted values that later entries have not freed, and stops when the time until has come. It
-// reports whether there is more to free. An entry that waits for the machine's lock gets it before the next step: otherwise, entries
-// take eight times as long meanwhile.
+// Tidy frees the memory of deleted values that later entries have not freed, and stops at the time until. It reports whether there is more
+// to free. An entry that is waiting for the machine's lock gets the lock before the next step; otherwise entries would take eight times as
+// long while Tidy runs.
 func (g *Copy) Tidy(until time.Time) (more bool) {
 	for g.Machine.Tidy(TidyCells) {
 		if !time.Now().Before(until) {

@@ -16,15 +16,15 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// This file brings the messages of each group to the subscribers of this node.
+// This file delivers the messages of each group to the subscribers of this node.
 //
-// PUBLISH is an entry of group 0, which all nodes apply. A data group has messages too: those of SPUBLISH, of PUBLISH in a transaction or a
-// script, and keyspace events. Each member delivers them when it applies the entry. If other nodes have subscribers, the leader also passes
-// the messages on through group 0. It does so at most once, so those subscribers may miss messages when the leader fails.
+// PUBLISH is an entry of group 0, which all nodes apply. A data group has messages too: from SPUBLISH, from PUBLISH in a transaction or a
+// script, and from keyspace events. Each member delivers them when it applies the entry. If other nodes have subscribers, the leader also
+// passes the messages on through group 0. It does so at most once, so those subscribers may miss messages when the leader fails.
 
-// groupMessages is a group's part in delivering messages.
+// groupMessages is the state with which a copy delivers messages.
 type groupMessages struct {
-	Budget  *push.Budget // of messages to clients, for each entry
+	Budget  *push.Budget // limits the messages to clients per entry
 	tracker *tracking.Tracker
 	told    atomic.Uint64 // the messages of entries after this index are delivered
 	covered atomic.Uint64 // the value of Set.Delivered at the start of the last successful AwaitMessages
@@ -32,7 +32,7 @@ type groupMessages struct {
 	source  *messageSource
 }
 
-// connectMessages makes the machine report messages and changed keys. It delivers no message before TellAfter.
+// connectMessages makes the machine report messages and changed keys. It delivers no messages until TellAfter is called.
 func (g *Copy) connectMessages() {
 	g.Budget = push.NewBudget(g.Machine.Applying)
 	g.tracker = g.node.Tracking.Add(g.Machine, g.Budget)
@@ -49,7 +49,7 @@ func (g *Copy) disconnectMessages() {
 	g.tracker.Remove()
 }
 
-// TellAfter delivers the messages of the entries after an index from now on.
+// TellAfter starts delivering the messages of the entries after index.
 func (g *Copy) TellAfter(index uint64) {
 	g.Machine.TellAfter(index)
 	g.told.Store(index)
@@ -68,8 +68,8 @@ func (g *Copy) restored() {
 	hub.DisconnectAll()
 }
 
-// publish delivers a message of an entry. If the number of receivers is needed, it returns that of all nodes. The machine calls it under
-// its lock.
+// publish delivers a message of an entry. If the number of receivers is needed, it returns the total for all nodes. The machine calls it
+// under its lock.
 func (g *Copy) publish(p fsm.Publication) (receivers int) {
 	if to := g.audience(p); to != 0 {
 		receivers = g.node.Hub.PublishTo(to, p, g.Budget)
@@ -114,7 +114,7 @@ func (s *Set) leadsDataGroup() bool {
 	return false
 }
 
-// ApplyEvents sets this node's value of notify-keyspace-events, which is in force until the cluster has one.
+// ApplyEvents sets this node's value of notify-keyspace-events, which applies until the cluster has a value.
 func (s *Set) ApplyEvents(own string) error {
 	s.ownEvents.Store(&own)
 	s.Root.observeEvents()
@@ -131,15 +131,15 @@ func (g *Copy) observeEvents() {
 		if !ok {
 			value = *g.set.ownEvents.Load()
 		}
-		f, _ := fsm.ParseEvents(value) // both values have been checked
+		f, _ := fsm.ParseEvents(value) // both values have been validated
 		return pubsub.Observer(f, wanted, func(p fsm.Publication) { g.publish(p) })
 	})
 }
 
-// passBytes is how many bytes of messages of a group may wait to be passed on. Further ones are dropped.
+// passBytes is how many bytes of messages of a group may wait to be passed on. Further messages are dropped.
 const passBytes = 32 << 20
 
-// A passQueue has the items of messages that wait to be passed on.
+// A passQueue holds the items of messages that are waiting to be passed on.
 type passQueue struct {
 	wake chan struct{} // has a capacity of 1
 
@@ -149,9 +149,9 @@ type passQueue struct {
 	dropped int
 }
 
-// passOn queues a message for group 0, if a node that is not among stayingVoters has a subscriber for it. Subscribers in cluster mode
-// need no keyspace events of other nodes. The leader does not know the mode of a subscriber, so it assumes that all nodes have the same
-// cluster-enabled and plain-port as itself.
+// passOn queues a message for group 0, if a node that is not among stayingVoters has a subscriber for it. Subscribers in cluster mode do
+// not need keyspace events from other nodes. The leader does not know the mode of a subscriber, so it assumes that all nodes have the same
+// cluster-enabled and plain-port as it does.
 func (g *Copy) passOn(p fsm.Publication) {
 	mapped, mode := g.node.ClusterMap().Group(g.Number), g.node.ClusterMode
 	isLocalEvent := p.Event && mode != nil && !mode.PlainPort
@@ -161,7 +161,7 @@ func (g *Copy) passOn(p fsm.Publication) {
 	p.From = g.Number
 	p.Index = g.Machine.Applying()
 	if p.Index == 0 {
-		return // the event of a read, which belongs to this node
+		return // an event caused by a read, which concerns only this node
 	}
 	g.passing.add(fsm.PassOn(p))
 }
@@ -214,7 +214,7 @@ func (q *passQueue) take() (items [][]byte, dropped int) {
 func (g *Copy) proposeMessages(items [][]byte) (err error) {
 	ctx, cancel := context.WithTimeout(g.Ctx, g.node.Settings.RequestTimeout()+core.TimeFor(len(items[0])))
 	defer cancel()
-	if g.node.NeedsParts(len(items[0])) { // then it is the only one
+	if g.node.NeedsParts(len(items[0])) { // such an item is always alone
 		_, err = g.set.proposeInParts(ctx, core.RootGroup, items[0])
 	} else {
 		_, _, err = g.set.ProposeTo(ctx, core.RootGroup, items...)
@@ -222,7 +222,7 @@ func (g *Copy) proposeMessages(items [][]byte) (err error) {
 	return err
 }
 
-// passMessagesOn proposes the queued messages to group 0, in their order, until the node gives up the group.
+// passMessagesOn proposes the queued messages to group 0, in order, until the node drops the group.
 func (g *Copy) passMessagesOn() {
 	for failing := false; ; {
 		items, lost := g.passing.take()
@@ -248,8 +248,8 @@ func (g *Copy) passMessagesOn() {
 // CoversMessages reports whether AwaitMessages has nothing to wait for.
 func (g *Copy) CoversMessages() bool { return g.covered.Load() >= g.set.Delivered.Load() }
 
-// AwaitMessages waits until this node's copy has everything that was written before the messages that subscribers of this node have got.
-// A subscriber that is told of a write then finds it, although the message and the write are in different logs.
+// AwaitMessages waits until this node's copy has every write that preceded the messages that this node's subscribers have received. A
+// subscriber that is notified of a write can then read it, even though the message and the write are in different logs.
 func (g *Copy) AwaitMessages(ctx context.Context) error {
 	delivered := g.set.Delivered.Load()
 	if g.covered.Load() >= delivered {
@@ -258,7 +258,7 @@ func (g *Copy) AwaitMessages(ctx context.Context) error {
 	if err := g.node.Cluster().WaitLinearizable(ctx, g.Number, false); err != nil {
 		return err
 	}
-	g.covered.Store(delivered) // if this replaces a higher value, the next read only waits once more
+	g.covered.Store(delivered) // if this overwrites a higher value, the next read merely waits again
 	return nil
 }
 

@@ -15,28 +15,28 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// A Proposal brings the items of a frame into the log of a group, once: on this node if it leads, and otherwise through the leader. It has
-// one owner, who fills Frame and calls Admit, Start and Wait. After Clear it can be used again, unless the outcome was unknown: then it
-// belongs to the entry, with its items.
+// A Proposal makes a single attempt to get the items of a frame into a group's log: directly if this node is the leader, and otherwise
+// through the leader. It has one owner, which fills in Frame and calls Admit, Start and Wait. After Clear it can be reused, unless the
+// outcome was unknown: in that case the log entry owns the Proposal and its items.
 type Proposal struct {
-	Frame forward.Frame  // the owner sets Items, and for a client Request, Client, User and ACLIndex
-	Out   *output.Buffer // has the replies, refusals and execution times when the items are applied
+	Frame forward.Frame  // the owner sets Items and, for a client, also Request, Client, User and ACLIndex
+	Out   *output.Buffer // receives the replies, refusals and execution times when the items are applied
 
 	submission core.Submission
 	ready      atomic.Bool
 	sinks      []any
-	encoded    []byte // Frame, if it was forwarded
+	encoded    []byte // the encoded Frame, if it was forwarded
 	forwarded  bool
 	rejection  *forward.Answer // says why nothing is submitted, or is nil
-	admitted   [][]byte        // the items in the form for the log
+	admitted   [][]byte        // the items as they go into the log
 	leftOut    Refusals        // below fsm.LevelFailover: the items that are not in the entry
 }
 
-// keptBytes is the largest encoded frame that a Proposal keeps for the next one.
+// keptBytes is the largest encoded frame that a Proposal keeps for reuse.
 const keptBytes = 1 << 20
 
-// NewProposal returns a proposal of the node itself, which needs no ACL check. ready, if not nil, is called on any goroutine when IsReady
-// becomes true. It must not wait.
+// NewProposal returns a proposal on behalf of the node itself, which needs no ACL check. ready, if not nil, is called on any goroutine when
+// IsReady becomes true. It must not block.
 func (s *Set) NewProposal(out *output.Buffer, ready func()) *Proposal {
 	p := &Proposal{Frame: *s.ownFrame(0, nil), Out: out}
 	if ready == nil {
@@ -58,7 +58,8 @@ func (p *Proposal) Clear() {
 	}
 }
 
-// Admit decides where the items go, and on the leader whether they may. It waits only while keys are evicted to make room for them.
+// Admit decides where the items go and, on the leader, whether they are accepted. It blocks only while keys are evicted to make room for
+// them.
 func (p *Proposal) Admit(ctx context.Context, g *Copy) {
 	if g.Leads() {
 		p.admitHere(ctx, g)
@@ -99,7 +100,7 @@ func (p *Proposal) admitHere(ctx context.Context, g *Copy) {
 	}
 }
 
-// sizeOf returns the bytes of items.
+// sizeOf returns the total size of items in bytes.
 func sizeOf(items [][]byte) (size int) {
 	for _, item := range items {
 		size += len(item)
@@ -107,7 +108,7 @@ func sizeOf(items [][]byte) (size int) {
 	return size
 }
 
-// Start submits the items. It does not wait.
+// Start submits the items. It does not block.
 func (p *Proposal) Start() {
 	p.ready.Store(p.rejection != nil)
 	if p.forwarded {
@@ -128,10 +129,10 @@ func (p *Proposal) sinksFor(items [][]byte) []any {
 // IsReady reports whether Wait should be called now, because it has the outcome or has work to do.
 func (p *Proposal) IsReady() bool { return p.ready.Load() }
 
-// WasForwarded reports whether Start has sent the items to another node.
+// WasForwarded reports whether Start sent the items to another node.
 func (p *Proposal) WasForwarded() bool { return p.forwarded }
 
-// Wait returns the outcome, with the index that a forward.Answer has for it. After Applied, Out may have overflowed.
+// Wait returns the outcome, and the index that a forward.Answer would carry. After Applied, Out may have overflowed.
 func (p *Proposal) Wait(ctx context.Context) (_ forward.Outcome, index uint64) {
 	if p.rejection != nil {
 		p.Out.Decode(p.rejection.Replies)
@@ -157,7 +158,7 @@ func (p *Proposal) ErrorText(o forward.Outcome) string {
 	return errs.OutcomeText(o)
 }
 
-// decode takes the leader's answer. It replaces what this node has written to Out while it applied a part of the items.
+// decode processes the leader's answer. The answer replaces whatever this node wrote to Out while applying some of the items.
 func (p *Proposal) decode(answer []byte) (_ forward.Outcome, index uint64) {
 	p.Out.Reset()
 	a := forward.Answer{Times: p.Out.Times}
@@ -169,7 +170,8 @@ func (p *Proposal) decode(answer []byte) (_ forward.Outcome, index uint64) {
 	return a.Outcome, a.Index
 }
 
-// answer is Start and Wait, with the result in the form for another node. If the replies have overflowed, the outcome is unknown.
+// answer calls Start and Wait, and returns the result in the form in which it is sent to another node. If the replies overflowed, the
+// outcome is unknown.
 func (p *Proposal) answer(ctx context.Context) forward.Answer {
 	p.Start()
 	a := forward.Answer{Request: p.Frame.Request}

@@ -14,9 +14,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// This file proposes the items of the node itself.
+// This file proposes the node's own items.
 
-// submit proposes items once, here or on the leader.
+// submit makes a single attempt to propose items, here or through the leader.
 func (g *Copy) submit(ctx context.Context, items [][]byte) forward.Answer {
 	p := g.set.NewProposal(output.New(2, nil), nil)
 	p.Frame.Items = items
@@ -24,18 +24,18 @@ func (g *Copy) submit(ctx context.Context, items [][]byte) forward.Answer {
 	return p.answer(ctx)
 }
 
-// ownFrame returns a frame for items of the node itself, which need no ACL check.
+// ownFrame returns a frame for the node's own items, which need no ACL check.
 func (s *Set) ownFrame(number int, items [][]byte) *forward.Frame {
 	return &forward.Frame{Group: number, Node: s.node.ID, Incarnation: s.node.Incarnation, User: acl.Default, ACLIndex: math.MaxUint64,
 		Protocol: 2, Items: items}
 }
 
-// TryItem proposes an item of the node itself once, here or on the leader, and reports whether it was applied.
+// TryItem proposes one of the node's own items, here or through the leader, and reports whether it was applied. It does not retry.
 func (g *Copy) TryItem(item []byte) bool {
 	return g.TryItems(g.node.Settings.RequestTimeout(), item)
 }
 
-// TryItems is TryItem for several items, which are proposed together, and with a time-out.
+// TryItems proposes several items together and reports whether they were applied within the timeout. Like TryItem, it does not retry.
 func (g *Copy) TryItems(timeout time.Duration, items ...[]byte) bool {
 	ctx, cancel := context.WithTimeout(g.node.Grace, timeout)
 	defer cancel()
@@ -46,7 +46,7 @@ func (g *Copy) TryItems(timeout time.Duration, items ...[]byte) bool {
 	return g.submit(ctx, items).Outcome == forward.Applied
 }
 
-// A proposalError is the outcome of a proposal that was not applied, or is not known to be.
+// A proposalError is the outcome of a proposal that was not applied, or is not known to have been applied.
 type proposalError struct {
 	group   int
 	outcome forward.Outcome
@@ -59,14 +59,14 @@ func (e *proposalError) Error() string {
 // Unknown reports whether the items may have been applied.
 func (e *proposalError) Unknown() bool { return e.outcome == forward.Uncertain }
 
-// OutOfSpace reports whether the leader has refused the items because its memory or the disks are full.
+// OutOfSpace reports whether the leader refused the items because its memory or the disks are full.
 func (e *proposalError) OutOfSpace() bool {
 	return e.outcome == forward.RefusedMemory || e.outcome == forward.RefusedDisks
 }
 
-// ProposeTo proposes items of the node itself to any group, whether this node has a copy of it or not. It returns their replies in RESP2,
-// concatenated, and the index of the entry. While the items are certainly not applied because no leader takes them, it repeats the
-// proposal until ctx ends. An error is a *proposalError, or clustermap.ErrNoGroup.
+// ProposeTo proposes the node's own items to any group, whether or not this node has a copy of it. It returns their concatenated RESP2
+// replies, and the index of the entry. It retries until ctx ends, as long as the items have certainly not been applied because no leader
+// accepts them. The error is a *proposalError or clustermap.ErrNoGroup.
 func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (replies []byte, index uint64, err error) {
 	for attempt := 0; ; attempt++ {
 		changed := s.MapChanged()
@@ -82,7 +82,7 @@ func (s *Set) ProposeTo(ctx context.Context, number int, items ...[]byte) (repli
 	}
 }
 
-// tryProposeTo is one attempt of ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
+// tryProposeTo makes one attempt for ProposeTo. A node without a copy of the group first asks the leader that the map names, and then the
 // members in turn.
 func (s *Set) tryProposeTo(ctx context.Context, f *forward.Frame, attempt int) (a forward.Answer, err error) {
 	if g := s.Hosted(f.Group); g != nil && (!g.Use.Closed.Load() || g.Leads()) {
@@ -115,8 +115,8 @@ const (
 	longestRoutePause  = 50 * time.Millisecond
 )
 
-// AwaitRoute waits until it makes sense to repeat a request that a group has not taken: until changed, a result of MapChanged, is closed,
-// or for a time that grows with the number of attempts. It returns false if ctx ends first.
+// AwaitRoute waits until a request that a group did not accept is worth retrying: until changed, a result of MapChanged, is closed, or for
+// a time that grows with the number of attempts. It returns false if ctx ends first.
 func AwaitRoute(ctx context.Context, changed <-chan struct{}, attempts int) bool {
 	timer := time.NewTimer(min(shortestRoutePause<<min(attempts, 10), longestRoutePause))
 	defer timer.Stop()

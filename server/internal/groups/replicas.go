@@ -9,7 +9,7 @@ import (
 
 // This file counts the nodes that have the entries of a group, for WAIT, WAITAOF and min-replicas-to-write. It also checks for full disks.
 
-// DisksFull reports whether this node leads, and the disks have no space for writes that need some.
+// DisksFull reports whether this node leads, and the disks have no space for writes that need it.
 func (g *Copy) DisksFull() bool {
 	c := g.node.Cluster()
 	return c != nil && c.DisksFull(g.Number)
@@ -17,16 +17,16 @@ func (g *Copy) DisksFull() bool {
 
 // replicaCount caches how many followers count for min-replicas-to-write. They are counted again after replicaCountAge.
 //
-// A follower counts only after it has caught up once, like a replica of Redis after its first sync. It may then fall behind, as long as it
+// A follower counts only after it has caught up once, like a Redis replica after its first sync. It may then fall behind, as long as it
 // answers. If it loses its data, it has to catch up again.
 type replicaCount struct {
 	mu sync.Mutex
 	at time.Time
 	n  int
-	// applied has this node's applied index in each of the last three seconds, the oldest first. A follower has caught up when its log
+	// applied holds this node's applied index in each of the last three seconds, the oldest first. A follower has caught up when its log
 	// reaches applied[0]. The present index would be too strict, because a follower's status is up to a second old.
 	applied [3]uint64
-	// caughtUp has the followers that have caught up, by ID, with the highest committed index that each is known to have had.
+	// caughtUp holds the followers that have caught up, by ID, with the highest committed index that each is known to have had.
 	caughtUp map[string]uint64
 }
 
@@ -46,8 +46,8 @@ func (g *Copy) WatchReplicas() {
 	}
 }
 
-// addSecond records this node's applied index. counts says whether the node leads and min-replicas-to-write is set. If not, addSecond
-// forgets which followers have caught up.
+// addSecond records this node's applied index. counts is set if the node leads and min-replicas-to-write is set. If not, addSecond forgets
+// which followers have caught up.
 func (c *replicaCount) addSecond(applied uint64, counts bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,7 +58,7 @@ func (c *replicaCount) addSecond(applied uint64, counts bool) {
 	}
 }
 
-// GoodReplicas returns how many followers have caught up, and have answered this node, which leads, within so many seconds.
+// GoodReplicas returns how many followers have caught up and have answered this node, the leader, within the given number of seconds.
 func (g *Copy) GoodReplicas(seconds int64) int {
 	c := &g.replicas
 	c.mu.Lock()
@@ -98,7 +98,7 @@ func (g *Copy) LocalCopies(index uint64) int64 {
 	return 0
 }
 
-// AskReplicas asks the other nodes whether they have the entry at index, for a later ReplicasWith. It does not wait.
+// AskReplicas asks the other nodes whether they have the entry at index, for a later ReplicasWith. It does not block.
 func (g *Copy) AskReplicas(index uint64) {
 	if c, ok := g.node.Cluster().(core.EntryAsker); ok {
 		c.AskForEntry(g.Number, index)

@@ -9,7 +9,7 @@ import (
 
 // serveScripts makes the machine report the scripts in log entries, the commands that scripts call, and what they log.
 func (s *Set) serveScripts(g *Copy) {
-	var logged *running.Script // the one that runs as part of a log entry; the machine runs them one at a time
+	var logged *running.Script // the script that is running as part of a log entry; the machine runs one at a time
 	g.Machine.ServeScripts(fsm.ScriptHooks{
 		Log:   s.node.LogScript,
 		Began: func(function bool, args [][]byte) { logged = s.node.Scripts.Begin(function, true, args) },
@@ -34,7 +34,7 @@ func (g *Copy) calledByScript(spec *command.Spec, db int, args [][]byte) {
 	}
 	size := 0
 	for _, a := range args {
-		size += 4 * len(a) // as long as it may become in quotes
+		size += 4 * len(a) // its maximum length when quoted
 	}
 	if g.Budget.Allow(push.MonitorShare, monitorCallCost+push.SendCost(count, size)) {
 		m.Show(db, "lua", args)

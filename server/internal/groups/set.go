@@ -1,6 +1,6 @@
-// Package groups manages this node's copies of Raft groups. A Copy proposes items to its group, refuses those that need what the group is
-// short of, delivers its messages, and looks after its blocked commands. The Set has all copies, and opens and drops them as the
-// controller says. The package knows no session.
+// Package groups manages this node's copies of Raft groups. A Copy proposes items to its group, refuses items that need a resource the
+// group is short of, delivers the group's messages, and looks after its blocked commands. The Set holds all copies, and opens and drops
+// them as the controller directs. The package knows nothing about sessions.
 package groups
 
 import (
@@ -19,18 +19,19 @@ import (
 // Set holds the groups in which sessions may run commands.
 type Set struct {
 	node *core.Node
-	Root *Copy                   // of group 0
-	list atomic.Pointer[[]*Copy] // ordered by number; replaced and never changed
-	// copies has the data groups of list, and those that are still catching up. It is replaced under mu, and never changed.
+	Root *Copy                   // the copy of group 0
+	list atomic.Pointer[[]*Copy] // ordered by number; replaced, never modified
+	// copies holds the data groups in list, plus those that are still catching up. It is replaced under mu, and never modified.
 	copies atomic.Pointer[[]*Copy]
-	// formerSources has the *messageSource of each group that was removed, by number. Its messages may still be on their way.
+	// formerSources holds the *messageSource of each group that was removed, by number. Its messages may still be in flight.
 	formerSources sync.Map
 
 	mu          sync.Mutex     // held while list or copies is replaced; guards changed and relayedUpTo
 	changed     chan struct{}  // see MapChanged; nil while nobody waits
 	relayedUpTo map[int]uint64 // the highest index of NoteRelayed for each group
 
-	// OnCopy is called with each new copy of a data group, before it applies anything. Its result is called when the copy is withdrawn.
+	// OnCopy is called with each new copy of a data group, before it applies anything. The function that it returns is called when the copy
+	// is withdrawn.
 	OnCopy func(*Copy) (withdrawn func())
 
 	Controller    atomic.Pointer[controller.Controller] // set before core.Node.Attach
@@ -40,7 +41,7 @@ type Set struct {
 	tally         tally
 
 	ownEvents atomic.Pointer[string] // this node's value of notify-keyspace-events
-	// Delivered counts the messages that subscribers have got while the cluster is spread; see AwaitMessages.
+	// Delivered counts the messages that subscribers have received while the cluster is spread; see AwaitMessages.
 	Delivered atomic.Uint64
 	lastMap   atomic.Pointer[clustermap.Map] // see endMovedShardChannels
 }
@@ -144,7 +145,7 @@ func (s *Set) Hosted(number int) *Copy {
 	return nil
 }
 
-// dataCopies returns this node's copies of data groups, also those that were not added yet. The caller must not change the slice.
+// dataCopies returns this node's copies of data groups, including those that have not been added yet. The caller must not change the slice.
 func (s *Set) dataCopies() []*Copy {
 	if p := s.copies.Load(); p != nil {
 		return *p
@@ -152,7 +153,7 @@ func (s *Set) dataCopies() []*Copy {
 	return nil
 }
 
-// CopyOf is Hosted, but also finds a copy that was not added yet.
+// CopyOf is like Hosted, but also finds a copy that has not been added yet.
 func (s *Set) CopyOf(number int) *Copy {
 	if number == core.RootGroup {
 		return s.Root
@@ -165,8 +166,8 @@ func (s *Set) CopyOf(number int) *Copy {
 	return nil
 }
 
-// GroupOf returns the number of the group that has a slot, and 0 for command.NoSlot. It makes reads of this node's copy wait until that has
-// the slot's keys: the copy may still have keys from before the slot moved away and back.
+// GroupOf returns the number of the group that owns a slot, or 0 for command.NoSlot. It makes reads of this node's copy wait until the copy
+// has the slot's keys, because the copy may still hold keys from before the slot moved away and back.
 func (s *Set) GroupOf(m *clustermap.Map, slot int) int {
 	if slot < 0 {
 		return core.RootGroup
@@ -179,8 +180,8 @@ func (s *Set) GroupOf(m *clustermap.Map, slot int) int {
 	return owner.Number
 }
 
-// MapChanged returns a channel that is closed when the cluster map changes, or a group is added or removed. To miss no change, call it
-// before ClusterMap.
+// MapChanged returns a channel that is closed when the cluster map changes, or a group is added or removed. To avoid missing a change, call
+// it before ClusterMap.
 func (s *Set) MapChanged() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -199,7 +200,7 @@ func (s *Set) MapApplied(m *clustermap.Map) {
 	s.signalMapChanged()
 }
 
-// signalMapChanged wakes those who wait for MapChanged. The caller holds mu.
+// signalMapChanged wakes the goroutines that are waiting on MapChanged. The caller holds mu.
 func (s *Set) signalMapChanged() {
 	if s.changed != nil {
 		close(s.changed)

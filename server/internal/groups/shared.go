@@ -25,10 +25,10 @@ func (s *Set) Share() {
 		}
 	}
 	copies.Wait()
-	s.sharedVersion.Store(version) // an older version of a slower client only causes another copy
+	s.sharedVersion.Store(version) // if a slower client stores an older version, that only causes another copy
 }
 
-// copyShared proposes the item with a version of the shared state to a data group, until that has it or ctx ends.
+// copyShared proposes the item with a version of the shared state to a data group, until the group has that version or ctx ends.
 func (s *Set) copyShared(ctx context.Context, number int, item []byte, version uint64) {
 	for attempt := 0; ; attempt++ {
 		g := s.Hosted(number)
@@ -49,13 +49,13 @@ func (s *Set) copyShared(ctx context.Context, number int, item []byte, version u
 	}
 }
 
-// UsersChangedAt returns the index in group 0 of the last change of users that this node knows of. This node's copy of group 0 may be
-// behind, and then a data group knows of a later one.
+// UsersChangedAt returns the index in group 0 of the last change to the users that this node knows of. This node's copy of group 0 may be
+// lagging, in which case a data group may know of a later change.
 func (g *Copy) UsersChangedAt() uint64 {
 	return max(g.node.Machine.Access().Index, g.Machine.Access().Index)
 }
 
-// HasUsers reports whether this node's users are as new as those of the group.
+// HasUsers reports whether this node's users are as up to date as the group's.
 func (g *Copy) HasUsers() bool {
 	return g.Number == core.RootGroup || g.Machine.Access().Index <= g.node.Machine.Access().Index
 }

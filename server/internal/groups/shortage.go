@@ -18,14 +18,14 @@ func (g *Copy) ReplicasError() string {
 	return errs.NoReplicas
 }
 
-// TooFewReplicas reports whether this node, which leads, must refuse writes because of min-replicas-to-write.
+// TooFewReplicas reports whether this node, as the leader, must refuse writes because of min-replicas-to-write.
 func (g *Copy) TooFewReplicas() bool {
 	least, seconds := g.node.Machine.MinReplicas()
 	return least > 0 && g.GoodReplicas(seconds) < least
 }
 
-// Refusals has an element for each item of a proposal: the error text if the item is kept out of the log, otherwise an empty
-// string. It is nil if no item is refused.
+// Refusals has one element for each item of a proposal: the error text if the item is kept out of the log, otherwise an empty string. It is
+// nil if no item is refused.
 type Refusals []string
 
 // First returns the error of the first refused item, or an empty string.
@@ -38,8 +38,8 @@ func (r Refusals) First() string {
 	return ""
 }
 
-// admitItems returns the items that may go into the log, in the form for the log, and the errors of the others. It refuses items if
-// this node, which leads, is out of memory, or the disks are out of space. The result may exceed max-item-bytes; see core.LargestProposal.
+// admitItems returns the items that may go into the log, in their log form, and the errors for the others. It runs on the leader, and
+// refuses items if memory or disk space has run out. The result may exceed max-item-bytes; see core.LargestProposal.
 func (g *Copy) admitItems(ctx context.Context, items [][]byte) (taken [][]byte, refused Refusals) {
 	full, poor := g.DisksFull(), g.OverMemory() && !g.MakeRoom(ctx)
 	text := ""
@@ -90,8 +90,8 @@ func withRefusals(replies []byte, refused Refusals) []byte {
 	return all
 }
 
-// withRefusalItems inserts items that answer with an error in the places of refused ones. So the log has the replies to all items, and
-// the node that has forwarded them can get the replies from there.
+// withRefusalItems replaces each refused item with an item that replies with the error. The log then yields a reply for every item, so the
+// node that forwarded them can take the replies from there.
 func withRefusalItems(items [][]byte, refused Refusals) [][]byte {
 	all := make([][]byte, len(refused))
 	for i, text := range refused {

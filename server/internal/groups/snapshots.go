@@ -16,8 +16,8 @@ import (
 
 var errNotServed = errors.New("the node has no copy of the group that has caught up")
 
-// OpenGroupSnapshot opens a snapshot with everything that a group has acknowledged before the call, and returns its size in bytes. If this
-// node has no copy of the group, it reads that of a member. The reader may fail when ctx ends. The caller has to close it.
+// OpenGroupSnapshot opens a snapshot with everything that a group acknowledged before the call, and returns its size in bytes. If this node
+// has no copy of the group, it reads a member's snapshot. The reader may fail when ctx ends. The caller must close it.
 func (s *Set) OpenGroupSnapshot(ctx context.Context, number int) (io.ReadCloser, int64, error) {
 	g := s.node.ClusterMap().Group(number)
 	switch {

@@ -11,8 +11,8 @@ import (
 
 // This file adds up the figures of all groups of which this node has a copy.
 
-// A tally has the sums of the counters of data groups. It takes only what a copy counts while sessions use it. So the sums do not jump when
-// a copy is added, and do not fall when one is dropped.
+// A tally holds the sums of the data groups' counters. It includes only what a copy counts while sessions use it, so the sums neither jump
+// when a copy is added nor fall when a copy is dropped.
 type tally struct {
 	mu   sync.Mutex // also guards Copy.tallied
 	sums core.MachineCounters
@@ -43,7 +43,7 @@ func (g *Copy) stats() fsm.Stats {
 	return now
 }
 
-// MachineStats returns the figures of all copies together, and the number of keys of each group that sessions use. Of a copy that is still
+// MachineStats returns the figures of all copies together, and the number of keys of each group that sessions use. For a copy that is still
 // catching up, only the memory counts. The figures about scripts are those of group 0.
 func (s *Set) MachineStats() (total fsm.Stats, keys map[int]int) {
 	total = s.node.Machine.Stats()
@@ -98,7 +98,7 @@ func FirstDatabase(databases []fsm.DatabaseStats) fsm.DatabaseStats {
 	return databases[0]
 }
 
-// AddDatabase adds a group's share of database 0 to a list, which it changes.
+// AddDatabase adds a group's share of database 0 to list, modifying it in place.
 func AddDatabase(list []fsm.DatabaseStats, share fsm.DatabaseStats) []fsm.DatabaseStats {
 	switch {
 	case share.Keys == 0:
@@ -121,15 +121,15 @@ type Storage struct {
 	Disk                    core.DiskStatus
 	DisksFull               bool // a group that this node leads refuses writes
 
-	SnapshotBegan               time.Time     // of the oldest snapshot in progress; zero if there is none
-	SnapshotFailed              bool          // the last attempt of a group has failed
+	SnapshotBegan               time.Time     // start of the oldest snapshot in progress; zero if there is none
+	SnapshotFailed              bool          // the last attempt of some group failed
 	SnapshotTook                time.Duration // the longest of the groups' last attempts; negative if there was none
 	Snapshots, SnapshotFailures uint64
 }
 
-// Storage returns the Storage. root is the status of group 0.
+// Storage returns the combined storage state of all copies. root is the status of group 0.
 func (s *Set) Storage(c core.Cluster, root core.Status) Storage {
-	all := Storage{Disk: c.Disk(core.RootGroup), SnapshotTook: -1} // the reserve is already that of all groups
+	all := Storage{Disk: c.Disk(core.RootGroup), SnapshotTook: -1} // the reserve already covers all groups
 	all.add(c, core.RootGroup, root)
 	for _, g := range s.dataCopies() {
 		all.add(c, g.Number, c.Status(g.Number))

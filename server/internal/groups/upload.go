@@ -11,17 +11,17 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// maxUploaders is how many clients of a node send parts to a group at a time. A short write waits behind one part of each.
+// maxUploaders is how many of a node's clients may send parts to a group at a time. A short write waits behind one part from each of them.
 const maxUploaders = 8
 
 // Uploads lets the clients of a node take turns at sending parts to a group.
 type Uploads struct {
 	copy  *Copy
-	turns chan struct{} // has an element for each client that sends parts
+	turns chan struct{} // has one element for each client that is sending parts
 }
 
-// Begin waits until a client may send parts. If it returns true, the caller calls End afterwards. It gives up when the group
-// has no leader, or this node no copy.
+// Begin waits until a client may send parts. If it returns true, the caller must call End afterwards. It gives up when the group has no
+// leader, or this node has no copy.
 func (u Uploads) Begin() bool {
 	g := u.copy
 	check := time.NewTicker(g.node.Settings.RequestTimeout())
@@ -62,7 +62,7 @@ func (s *Set) proposeInParts(ctx context.Context, number int, item []byte) (inde
 	return index, err
 }
 
-// proposeEvictions proposes items of any size on this node, which leads. They pass although memory is short.
+// proposeEvictions proposes items of any size on this node, which must be the leader. They are accepted even though memory is short.
 func (g *Copy) proposeEvictions(ctx context.Context, items [][]byte) error {
 	node := g.node
 	propose := func(items ...[]byte) error {

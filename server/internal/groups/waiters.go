@@ -13,15 +13,15 @@ import (
 
 // This file looks after the commands that wait in the replicated state of a group, when their clients or nodes are gone.
 
-// waiterState is what a Copy knows of this node's commands that wait in the replicated state.
+// waiterState is what a Copy knows about this node's commands that wait in the replicated state.
 type waiterState struct {
 	blocked    blockedList
 	abandoned  abandonedCommands
 	returning  atomic.Bool // announceReturn is proposing an item
-	leaderless int         // for how many seconds this node has known no leader; only DropOrphanedWaiters uses it
+	leaderless int         // seconds since this node last knew a leader; only DropOrphanedWaiters uses it
 }
 
-// abandonedCommands are the blocked commands whose sessions no longer wait, until the log has ended them.
+// abandonedCommands holds the blocked commands whose sessions have stopped waiting, until the log has ended them.
 type abandonedCommands struct {
 	mu      sync.Mutex
 	origins map[logitem.Origin]bool
@@ -53,8 +53,8 @@ func (d *abandonedCommands) items() [][]byte {
 	return items
 }
 
-// EndInLog ends a blocked command that nobody waits for any more. It proposes that in the background until it has been applied, at least
-// once even if the server is closing.
+// EndInLog ends a blocked command that nobody is waiting for anymore. It keeps proposing that in the background until it is applied, and
+// makes at least one attempt even if the server is closing.
 func (g *Copy) EndInLog(o logitem.Origin) {
 	g.waiters.abandoned.add(o)
 	g.node.Go(func() {
@@ -84,15 +84,15 @@ const RetryPause = 200 * time.Millisecond
 // fsm.LevelFailover.
 const silentLimit = 5 * time.Second
 
-// LookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called with
-// each tick. It reports whether this node leads and other nodes have blocked clients. It must then notice a silent node quickly.
+// LookAfterWaiters makes sure that blocked commands are served if, and only if, their clients can get the reply. It is called on every
+// tick. It reports whether this node leads and other nodes have blocked clients. In that case the node must notice a silent node quickly.
 func (g *Copy) LookAfterWaiters() (hasRemoteWaiters bool) {
 	c := g.node.Cluster()
 	if c == nil || !g.node.Ready.Load() {
 		return false
 	}
 	if g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
-		g.announceReturn() // its last call had no effect if an earlier one was just ending
+		g.announceReturn() // the last call had no effect if an earlier call was just finishing
 	}
 	if !c.Leads(g.Number) || !g.Machine.HasLevel(fsm.LevelFailover) {
 		return false
@@ -105,13 +105,13 @@ func (g *Copy) LookAfterWaiters() (hasRemoteWaiters bool) {
 	return true
 }
 
-// markSilentNodes checks the nodes in served. It marks those as away that do not answer this leader, and drops the waiting commands of
-// those that are no longer members.
+// markSilentNodes checks the nodes in served. It marks nodes that do not answer this leader as away, and drops the waiting commands of
+// nodes that are no longer members.
 func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 	for _, id := range served {
 		i := slices.IndexFunc(members, func(m core.Member) bool { return m.ID == id })
 		switch {
-		case i < 0 && len(members) > 0: // it was removed, and has sent commands until it noticed that
+		case i < 0 && len(members) > 0: // the node was removed, and kept sending commands until it noticed
 			g.dropWaiting(id, 0)
 		case i >= 0 && members[i].Silent:
 			g.node.StartTask(&g.Dropping, func() {
@@ -123,9 +123,9 @@ func (g *Copy) markSilentNodes(served []string, members []core.Member) {
 	}
 }
 
-// announceReturn proposes fsm.NodeReturned in the background, until this node's waiting clients are served again. The machine calls
-// it under its lock when this node is marked as away. The same entry ends the commands of clients that have left meanwhile.
-// Otherwise they could be given something.
+// announceReturn proposes fsm.NodeReturned in the background, until this node's waiting clients are served again. The machine calls it
+// under its lock when this node is marked as away. The same entry ends the commands of clients that have left meanwhile. Otherwise those
+// clients could be assigned an element.
 func (g *Copy) announceReturn() {
 	g.node.StartTask(&g.waiters.returning, func() {
 		for g.Machine.NeedsReturn(g.node.ID, g.node.Incarnation) {
@@ -142,9 +142,9 @@ func (g *Copy) announceReturn() {
 
 const returnPause = 10 * time.Millisecond
 
-// DropOrphanedWaiters drops blocked commands whose clients can no longer get a reply: those from before this node's last start, and
-// at early feature levels, if this node leads, those of nodes that have been silent for long. It is called every second. If this
-// node has known no leader for longer than request-timeout, the waiting of its sessions ends.
+// DropOrphanedWaiters drops blocked commands whose clients can no longer get a reply. These are the commands from before this node's last
+// start and, on the leader at early feature levels, the commands of nodes that have long been silent. It is called every second. If this
+// node has been without a leader for longer than request-timeout, its sessions stop waiting.
 func (g *Copy) DropOrphanedWaiters() {
 	c := g.node.Cluster()
 	if c == nil || !g.node.Ready.Load() {
@@ -167,7 +167,7 @@ func (g *Copy) DropOrphanedWaiters() {
 	}
 }
 
-// dropWaiting proposes to end the waiting commands of a node's clients. If except is not 0, those of this incarnation stay.
+// dropWaiting proposes to end the waiting commands of a node's clients. If except is not 0, the commands of that incarnation are kept.
 func (g *Copy) dropWaiting(node string, except uint64) {
 	if !g.Machine.Waits(node, except) || g.Dropping.Load() {
 		return

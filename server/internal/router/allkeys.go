@@ -16,25 +16,25 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A read of all keys, such as DBSIZE, goes to several groups. The cluster map cannot tell which slots their replies cover: a source stops
-// counting keys at GIVE, the target begins at TAKE, and the map changes later still. So each group says which slots it has owned while it
-// made its reply. The node asks again until the replies cover each slot once.
+// A read of all keys, such as DBSIZE, goes to several groups. The cluster map cannot tell which slots their replies cover: the source of a
+// move stops counting keys at GIVE, the target starts at TAKE, and the map changes later still. So each group reports which slots it owned
+// while it computed its reply. The node asks again until the replies cover each slot exactly once.
 
-// A gathering is what a call on all keys has achieved in its rounds so far.
+// A gathering holds the progress that a call on all keys has made in its rounds so far.
 type gathering struct {
-	covered slots.Set    // by the replies to a read
-	found   []groupReply // these replies
+	covered slots.Set    // slots that the replies to a read cover
+	found   []groupReply // those replies
 
-	left        slots.Set // that a flush has not reached yet
-	others      bool      // it has not reached the other databases yet
-	keepIndexes bool      // it is meant for only some slots
-	applied     bool      // it has reached a group
-	reachedRoot bool      // it has reached group 0
+	left        slots.Set // slots that a flush has not reached yet
+	others      bool      // the flush has not reached the other databases yet
+	keepIndexes bool      // the flush covers only some slots
+	applied     bool      // the flush has reached at least one group
+	reachedRoot bool      // the flush has reached group 0
 }
 
 // A groupReply is the reply of one group to a read of all keys.
 type groupReply struct {
-	slots slots.Set // those that the reply covers, and no earlier one. It is not empty
+	slots slots.Set // slots that this reply covers and no earlier reply does; never empty
 	reply []byte
 }
 
@@ -43,7 +43,7 @@ func readsAllKeys(spec *command.Spec) bool {
 	return spec.Spread.Scope == command.ScopeAllKeys && !spec.IsWrite() && spec.Spread.Join != command.JoinByCursor
 }
 
-// Gather runs the Task of a command, which must be made by WithOwnership, in the groups of the client's scope. It returns replies that
+// Gather runs a command's Task in the groups of the client's scope. The Task must come from WithOwnership. Gather returns replies that
 // cover each slot exactly once, or an error text.
 func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, text string) {
 	call := taskCall(e, 0, command.NoSlot, args, c.router.tasks[e])
@@ -55,7 +55,7 @@ func (c *Client) Gather(e *commands.Info, args [][]byte) (replies [][]byte, text
 	return replies, text
 }
 
-// gather is one round of a read of all keys.
+// gather runs one round of a read of all keys.
 func (f fanOut) gather(out *output.Buffer) {
 	c, call := f.client, f.call
 	if call.gathering == nil {
@@ -72,7 +72,7 @@ func (f fanOut) gather(out *output.Buffer) {
 		call.failOrWait(text, out)
 	case !complete:
 		out.RefuseSlot()
-	case addsUp && c.isFormerMaster(false): // the node has lost its groups meanwhile
+	case addsUp && c.isFormerMaster(false): // the node lost its groups in the meantime
 		out.Error(errs.NoMaster)
 	case join == command.JoinSum:
 		joinSum(out, call.gathering.found)
@@ -85,9 +85,10 @@ func (f fanOut) gather(out *output.Buffer) {
 	}
 }
 
-// ask asks the groups whose slots are not covered yet. It reports whether the replies cover the scope now, or returns an error text.
+// ask queries the groups whose slots are not covered yet. It reports whether the replies now cover the scope, or returns an error text.
 //
-// Only keys can be divided by slots. For other replies, such as a count, one round must cover each slot exactly once.
+// Only replies that list keys can be filtered by slot. For other replies, such as a count, a single round must cover each slot exactly
+// once.
 func (g *gathering) ask(f fanOut) (complete bool, text string) {
 	join := f.call.Spec.Spread.Join
 	divisible := join == command.JoinKeys || join == command.JoinRandomKey
@@ -117,7 +118,7 @@ func (g *gathering) ask(f fanOut) (complete bool, text string) {
 	return scope.Minus(g.covered).IsEmpty() && (divisible || !overlap), ""
 }
 
-// askGroups sends a call once to each group that has some of the slots.
+// askGroups sends the call to each group that owns some of the wanted slots, without retrying.
 func (f fanOut) askGroups(wanted slots.Set) []Call {
 	c, call := f.client, f.call
 	r := Request{client: c, rules: rules{whole: true, noRetry: true}}
@@ -134,8 +135,8 @@ func (f fanOut) askGroups(wanted slots.Set) []Call {
 	return r.do()
 }
 
-// WithOwnership returns a Task that answers with an array of the slots that the group owns, as text, and the reply of read. It refuses the
-// call if the slots have changed meanwhile, or may have.
+// WithOwnership returns a Task that replies with a two-element array: the slots that the group owns, as text, and the reply of read. The
+// Task refuses the call if the slots may have changed while read ran.
 func WithOwnership(read Task) Task {
 	return func(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		answerWithOwnership(g, out, func() *ownership.State {
@@ -145,8 +146,8 @@ func WithOwnership(read Task) Task {
 	}
 }
 
-// readWithOwnership is WithOwnership for a read of the machine. Slots may move once that has its view. Otherwise a long read would never
-// succeed while the cluster is being balanced.
+// readWithOwnership is WithOwnership for a read of the machine. Slots are allowed to move once the read has taken its view. Otherwise a
+// long read would never succeed while the cluster is being rebalanced.
 func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	answerWithOwnership(g, out, func() (seen *ownership.State) {
 		in := rules{in: g, atRead: func() { seen = g.Machine.Ownership() }}
@@ -157,7 +158,7 @@ func readWithOwnership(c *Client, g *groups.Copy, call *Call, out *output.Buffer
 	})
 }
 
-// answerWithOwnership does the work of WithOwnership. read returns the ownership of the state that it has seen, or of a later one.
+// answerWithOwnership implements WithOwnership. read returns the slot ownership of the state that it saw, or of a later state.
 func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *ownership.State) {
 	before := g.Machine.Ownership()
 	out.Array(2)
@@ -171,7 +172,7 @@ func answerWithOwnership(g *groups.Copy, out *output.Buffer, read func() *owners
 	}
 }
 
-// parseGroupReply reads a reply of WithOwnership. It returns an error text if the answer or the reply in it is an error.
+// parseGroupReply parses the answer of a WithOwnership task. It returns an error text if the answer, or the reply inside it, is an error.
 func parseGroupReply(answer []byte) (f groupReply, text string) {
 	elements := output.ElementsOf(answer)
 	if len(elements) != 2 {
@@ -193,7 +194,7 @@ func joinSum(out *output.Buffer, found []groupReply) {
 	out.Int(sum)
 }
 
-// eachKey calls do with the encoded keys of the reply that are in its slots.
+// eachKey calls do for each encoded key in the reply that belongs to f.slots.
 func (f *groupReply) eachKey(do func(element []byte)) {
 	for element := range output.Elements(f.reply) {
 		if key, _ := output.BulkIn(element); f.slots.Has(int(command.Slot(key))) {
@@ -214,7 +215,7 @@ func joinKeys(out *output.Buffer, found []groupReply) {
 	}
 }
 
-// joinRandomKey chooses among the keys that the groups have drawn, by their numbers of slots.
+// joinRandomKey picks one of the keys that the groups drew, weighting each group by its number of slots.
 func joinRandomKey(out *output.Buffer, found []groupReply) {
 	var chosen []byte
 	total := 0
@@ -234,14 +235,14 @@ func joinRandomKey(out *output.Buffer, found []groupReply) {
 	out.Bulk(chosen)
 }
 
-// cursorSlotShift is the position of the slot in a cursor of SCAN.
+// cursorSlotShift is the bit position of the slot in a SCAN cursor.
 const cursorSlotShift = 32
 
-// scan sends SCAN to the owner of the cursor's slot. That stops at the first slot that it does not own, and returns a cursor for it.
+// scan sends SCAN to the owner of the cursor's slot. That group stops at the first slot that it does not own, and returns a cursor for it.
 // All groups order keys in the same way, so a cursor stays valid when its slot moves.
 //
-// A former master scans all slots, so that a client with an old list of masters misses no key. The client gets some keys twice, which
-// SCAN allows.
+// A former master scans all slots, so that a client with an outdated list of masters does not miss any key. The client gets some keys
+// twice, which SCAN allows.
 func (f fanOut) scan(out *output.Buffer) {
 	c, call := f.client, f.call
 	scope, settled := f.settledScope()
@@ -269,14 +270,14 @@ func (f fanOut) scan(out *output.Buffer) {
 	out.WriteRaw(elements[1])
 }
 
-// A Cursor is a cursor of SCAN, in its two pieces. The zero value is the beginning of a scan, and also its end.
+// A Cursor is a decoded SCAN cursor. The zero value marks both the start and the end of a scan.
 type Cursor struct {
 	Slot     int
 	Position uint32 // within the slot
 }
 
-// ScanFrom runs e, which is SCAN, with options at the owner of the cursor's slot, whatever the client's scope is. It returns the next
-// cursor and the keys, or an error text.
+// ScanFrom runs SCAN with the given options at the owner of the cursor's slot, regardless of the client's scope. e describes SCAN. ScanFrom
+// returns the next cursor and the keys, or an error text.
 func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next Cursor, keys [][]byte, text string) {
 	cursor := strconv.AppendUint(nil, uint64(from.Slot)<<cursorSlotShift|uint64(from.Position), 10)
 	page := c.NewCall(e, 0, append([][]byte{[]byte(e.Name), cursor}, options...), false)
@@ -295,7 +296,8 @@ func (c *Client) ScanFrom(e *commands.Info, from Cursor, options [][]byte) (next
 	return Cursor{int(n >> cursorSlotShift), uint32(n)}, keys, ""
 }
 
-// cursorIn returns the first cursor in a scope from a cursor on. If there is none, it is one behind all slots.
+// cursorIn returns the first cursor within scope that is at or after the cursor in text. If there is no such cursor, the result points past
+// the last slot.
 func cursorIn(scope *slots.Set, text []byte) (cursor []byte, slot int) {
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	from := int(min(n>>cursorSlotShift, slots.Count))

@@ -17,8 +17,8 @@ import (
 // PollInterval is the interval at which Wait checks a condition.
 const PollInterval = 5 * time.Millisecond
 
-// Wait sends the replies so far. Then it waits until done is closed, poll returns true, limit has passed, another goroutine ends b, or
-// the client disconnects. In the last case it closes the connection. done and poll may be nil.
+// Wait sends the pending replies, and then blocks. It returns when done is closed, poll returns true, limit has passed, another goroutine
+// ends b, or the client disconnects. In the last case it closes the connection. done and poll may be nil.
 func (c *Client) Wait(b *groups.Blocked, limit time.Duration, done <-chan struct{}, poll func() bool) groups.Ending {
 	c.conn.Flush()
 	c.Outbox.Release()
@@ -72,15 +72,16 @@ func awaitEnding(ctx context.Context, conn Conn, b *groups.Blocked, done <-chan 
 	}
 }
 
-// mayNotBlock reports whether a command that takes an element must not begin. A client that had to wait may have disconnected.
+// mayNotBlock reports whether a command that pops an element must not start. A client that was kept waiting may have disconnected.
 func (c *Client) mayNotBlock() bool {
 	return c.node.Stopping.Load() || c.Delays.Ever && c.conn.HasLeft()
 }
 
-// blockingWrite is the Task of a command that may wait in the replicated state, such as BLPOP. The machine of this node writes the reply,
-// whichever node leads: when it applies the command, or later, when there is an element, the timeout passes, or the command is unblocked.
+// blockingWrite is the Task of a command that may wait in the replicated state, such as BLPOP. This node's machine writes the reply, no
+// matter which node leads. It does so when it applies the command, or later, when an element arrives, the timeout expires, or the command
+// is unblocked.
 //
-// If the waiting ends without a reply, the connection is closed: client libraries connect again and go on, while an error would end many
+// If the wait ends without a reply, the connection is closed. Client libraries reconnect and carry on, whereas an error would crash many
 // applications.
 func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	if c.mayNotBlock() {
@@ -101,7 +102,7 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 	answered := m.Leave(w)
 	if early := time.Duration(w.TimedOut)*time.Millisecond - time.Since(began); early > 0 {
-		// The command has timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
+		// The command timed out early, because a new leader's clock is ahead. Wait for the rest of the timeout.
 		c.Wait(&groups.Blocked{End: make(chan groups.Ending, 1)}, early, nil, nil)
 	}
 	switch {
@@ -117,7 +118,7 @@ func blockingWrite(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	}
 }
 
-// WantsToWait reports whether XREAD has its option BLOCK.
+// WantsToWait reports whether an XREAD command has the BLOCK option.
 func WantsToWait(args [][]byte) bool {
 	for _, a := range args[1:] {
 		switch {
@@ -146,7 +147,7 @@ func blockingRead(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 		}
 		return
 	}
-	if g.IsGone() { // since the command began
+	if g.IsGone() { // the copy was dropped after the command started
 		m.RefuseTails()
 	}
 	limit := time.Duration(math.MaxInt64)

@@ -13,52 +13,53 @@ import (
 
 // A Call is a command in a Request, with its result.
 type Call struct {
-	*commands.Info // nil for a reply of AddReply, and for an internal item
+	*commands.Info // nil for a reply added by AddReply, and for an internal item
 	Args           [][]byte
 	DB             int
 	Queue          []Call // the commands of a transaction
 
 	Reply    []byte       // in RESP. A Receiver finds the reply in the client's output instead
 	Took     int64        // execution time in ns
-	Failure  errs.Failure // set if the reply is an error of the cluster, and not of the command
+	Failure  errs.Failure // set if the reply is a cluster error rather than the command's own error
 	Refused  bool         // the group does not serve the slot, and the request must not go elsewhere. There is no reply
 	Remember bool         // the keys that the command reads are tracked
 
 	kind   kind
 	state  state
 	traits traits
-	slot   int // by which the call is routed, or unknownSlot. For other negative values it runs in group
+	slot   int // routes the call; may be unknownSlot. With any other negative value, the call runs in group
 	group  int
-	size   int    // of its item, about
-	batch  *batch // of the present round; nil if the call has to wait for a later one
-	item   []byte // if it is not made from Args as they are
+	size   int    // approximate size of the call's item
+	batch  *batch // in the current round; nil if the call has to wait for a later round
+	item   []byte // set if the item is not simply built from Args
 	token  *token // nil without RAFT ONCE
-	task   Task   // of a taskKind
+	task   Task   // set for taskKind
 
-	gathering *gathering // of a call on all keys, once it has been split
+	gathering *gathering // set once a call on all keys has been split
 }
 
-// A Task runs a call in this node's copy of its group. It writes one reply to out, or calls out.RefuseSlot. If it sets call.Args before it
-// refuses, the call is repeated with these. If the client's node has no copy, a member runs the Task of the command.
+// A Task runs a call in this node's copy of the call's group. It writes one reply to out, or calls out.RefuseSlot. If it changes call.Args
+// before it refuses, the call is retried with the new arguments. If the client's node has no copy of the group, a member of the group runs
+// the command's Task.
 type Task func(c *Client, g *groups.Copy, call *Call, out *output.Buffer)
 
 type kind uint8
 
 const (
-	readKind        kind = iota // by Machine.Read, or as an item between writes
-	writeKind                   // as an item
-	scriptKind                  // as a read or as an item; see scripts.go
-	transactionKind             // as an item if it writes, and otherwise as a read
-	taskKind                    // by its Task
+	readKind        kind = iota // runs through Machine.Read, or as an item between writes
+	writeKind                   // runs as an item
+	scriptKind                  // runs as a read or as an item; see scripts.go
+	transactionKind             // runs as an item if it writes, and otherwise as a read
+	taskKind                    // runs through its Task
 )
 
 type state uint8
 
 const (
-	waiting  state = iota // it has not run
-	sent                  // it is at its target
-	retrying              // it has had no effect, and waits for the next round. Failure is set if that needs a pause
-	answered              // it has its result
+	waiting  state = iota // the call has not run
+	sent                  // the call has been sent to its target
+	retrying              // the call had no effect, and waits for the next round. Failure is set if that round needs a pause first
+	answered              // the call has its result
 )
 
 type traits uint8
@@ -66,32 +67,32 @@ type traits uint8
 const (
 	writes     traits = 1 << iota // it may change data
 	logged                        // it goes through the log
-	stays                         // it has been decided to run it as a read
+	stays                         // it runs as a read, and is not proposed
 	partial                       // see logitem.Header.Partial
 	watches                       // WATCH
 	overflowed                    // see Call.Overflowed
-	ambiguous                     // its Failure is known only by the text, which its script may have returned after a write
+	ambiguous                     // its Failure was inferred from the error text, which a script may have returned after a write
 )
 
-// unknownSlot is the slot of a call until a spread cluster needs it.
+// unknownSlot is the slot of a call until it is computed, which only a sharded cluster requires.
 const unknownSlot = min(command.NoSlot, command.SeveralSlots) - 1
 
 func (c *Call) has(t traits) bool { return c.traits&t != 0 }
 
-// is reports whether the call is a command with a flag.
+// is reports whether the call is a command that has the flag f.
 func (c *Call) is(f command.Flags) bool { return c.Info != nil && c.Spec.Is(f) }
 
 // Writes reports whether the call may change data.
 func (c *Call) Writes() bool { return c.has(writes) }
 
-// Waits reports whether the call may take long, for example because it waits for data. No command should be authorized behind it before it
-// is answered.
+// Waits reports whether the call may take a long time, for example because it waits for data. No later command should be authorized until
+// the call has been answered.
 func (c *Call) Waits() bool { return c.kind == taskKind || c.size > core.SmallItem }
 
 // Rejected reports whether the call has not run because the cluster is short of memory, disk space or replicas.
 func (c *Call) Rejected() bool { return c.Failure.IsShortage() }
 
-// NewCall returns the call for a command on data that has passed the checks of its connection.
+// NewCall returns the call for a data command that has passed its connection's checks.
 func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := c.plainCall(e, db, args, remember)
 	if call.usesDocuments() {
@@ -102,7 +103,7 @@ func (c *Client) NewCall(e *commands.Info, db int, args [][]byte, remember bool)
 	return call
 }
 
-// plainCall is NewCall for a call that gets the reply of one machine, even if it is about a search index.
+// plainCall is like NewCall, but the call gets the reply of a single machine, even if it uses a search index.
 func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember bool) Call {
 	call := Call{Info: e, Args: args, DB: db, Remember: remember, slot: unknownSlot, size: logitem.Size(args)}
 	switch e.RouteOf(c.node.Machine, args) {
@@ -125,8 +126,8 @@ func (c *Client) plainCall(e *commands.Info, db int, args [][]byte, remember boo
 	return call
 }
 
-// NewRelayedCall is NewCall for a command that another node has relayed. A command on all keys covers only one group. ok is false if
-// no node relays such a command.
+// NewRelayedCall is NewCall for a command that another node has relayed. A command on all keys covers only one group. ok is false for a
+// command that nodes never relay.
 func (c *Client) NewRelayedCall(e *commands.Info, db int, args [][]byte, remember bool) (call Call, ok bool) {
 	switch task := c.router.tasks[e]; {
 	case e.Route == commands.OnSession:
@@ -154,10 +155,10 @@ func itemCall(e *commands.Info, args [][]byte, item []byte) Call {
 	return Call{Info: e, Args: args, kind: writeKind, traits: writes | logged, slot: command.NoSlot, size: len(item), item: item}
 }
 
-// answer gives the call the reply of its command. That is never a failure, whatever its text is.
+// answer sets the command's own reply. Such a reply never counts as a failure, whatever its text.
 func (c *Call) answer(reply []byte) { c.Reply, c.Failure, c.state = reply, "", answered }
 
-// answerOrFail gives the call a reply that may report a failure. It must not come from a script.
+// answerOrFail sets a reply that may report a cluster failure. The reply must not come from a script.
 func (c *Call) answerOrFail(reply []byte) {
 	c.answer(reply)
 	if len(reply) == 0 || reply[0] != '-' {
@@ -168,8 +169,8 @@ func (c *Call) answerOrFail(reply []byte) {
 	}
 }
 
-// takeReply gives the call what a machine or a Task has written for it. An error counts as a script's own reply, so the caller
-// must use fail if the cluster could not run a script.
+// takeReply sets the reply that a machine or a Task wrote for the call. For a script, an error counts as the script's own reply, so the
+// caller must use fail if the cluster could not run the script.
 func (c *Call) takeReply(reply []byte) {
 	if c.kind == scriptKind {
 		c.answer(reply)
@@ -178,7 +179,7 @@ func (c *Call) takeReply(reply []byte) {
 	}
 }
 
-// fail answers the call with an error of the cluster.
+// fail answers the call with a cluster error.
 func (c *Call) fail(failure errs.Failure) {
 	c.Failure, c.state = failure, answered
 	text := string(failure)
@@ -197,8 +198,8 @@ func (c *Call) failOverLimit() {
 // Overflowed reports whether the call has failed because of the client's output limit, and not because of an outage.
 func (c *Call) Overflowed() bool { return c.has(overflowed) }
 
-// refuse leaves the call for the next round. failure is the error that it gets if it is refused for request-timeout. If it is empty,
-// the next round needs no pause.
+// refuse leaves the call for the next round. failure is the error that the call gets if it is still being refused after request-timeout. If
+// failure is empty, the next round starts without a pause.
 func (c *Call) refuse(failure errs.Failure) { c.Failure, c.state = failure, retrying }
 
 // writeTo passes the result of the call on to the buffer of a Task. Reply must not be used afterwards.
@@ -210,7 +211,7 @@ func (c *Call) writeTo(out *output.Buffer) {
 	out.MoveRaw(c.Reply)
 }
 
-// failWrites answers the writes among calls with an error, because they were not applied. The reads run by themselves.
+// failWrites answers the writes among calls with an error, because they were not applied. The reads are retried on their own.
 func failWrites(calls []*Call, failure errs.Failure) {
 	for _, c := range calls {
 		if c.has(writes) {
@@ -234,8 +235,8 @@ func refuseAll(calls []*Call, failure errs.Failure) {
 	}
 }
 
-// takeTimes sets the execution time of the call from the beginning of times, and returns the rest. With queued, the times of the commands
-// of a transaction come first.
+// takeTimes takes the call's execution time from the front of times, and returns the rest. If queued is set, the times of a transaction's
+// commands come first.
 func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	c.Took = 0
 	for i := 0; queued && i < len(c.Queue); i++ {
@@ -249,7 +250,7 @@ func (c *Call) takeTimes(times []int64, queued bool) []int64 {
 	return times[1:]
 }
 
-// reset makes a call wait for a place in a round, unless it has its result.
+// reset makes a call wait for a place in a later round, unless it already has its result.
 func (c *Call) reset() {
 	if c.state != answered {
 		c.state = waiting

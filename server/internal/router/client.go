@@ -18,41 +18,41 @@ import (
 	"github.com/redraftdb/redraft/server/tracking"
 )
 
-// Conn is the connection on which a client's commands arrive: its own, or the stream of a node that relays them. Only HandOff and Wake
-// may be called while the client's goroutine does something else.
+// Conn is the connection on which a client's commands arrive: either the client's own connection, or the stream of a node that relays them.
+// Only HandOff and Wake may be called concurrently with the client's goroutine.
 type Conn interface {
 	// HandOff is called before the client's goroutine waits.
 	HandOff()
-	// Wake is called when a request that Request.Start has left in flight may be ready. It must not wait.
+	// Wake is called when a request that Request.Start left in flight may be ready. It must not block.
 	Wake()
-	// Flush sends the replies so far.
+	// Flush sends the pending replies.
 	Flush()
-	// HangUp sends the replies so far, and closes the connection. Later replies are discarded.
+	// HangUp sends the pending replies, and closes the connection. Later replies are discarded.
 	HangUp()
 	// Closed reports whether this node has closed the connection.
 	Closed() bool
-	// Arrivals returns a channel that gets a value when HasLeft may have become true. It may be nil.
+	// Arrivals returns a channel that receives a value when HasLeft may have become true. It may be nil.
 	Arrivals() <-chan struct{}
 	// HasLeft reports whether the client has disconnected.
 	HasLeft() bool
-	// GivesUp reports whether the client no longer wants a write that has waited. overdue says that it has waited for longer than an
-	// election takes.
+	// GivesUp reports whether the client no longer wants a delayed write. overdue is set if the write has waited longer than an election
+	// takes.
 	GivesUp(overdue bool) bool
-	// SetWaiting is called when the client begins and ends to wait in Client.Wait.
+	// SetWaiting is called when the client starts or stops waiting in Client.Wait.
 	SetWaiting(waits bool)
 	// Denied records that the user may not run a command.
 	Denied(e *commands.Info, args [][]byte, v acl.Decision)
-	// Redirection returns the error that sends the client elsewhere with a blocking command whose slot has moved, or "".
+	// Redirection returns the error that redirects a blocking command whose slot has moved, or "".
 	Redirection(e *commands.Info, args [][]byte) string
 }
 
 // Options are a client's settings that change how its commands run. They may change only between requests.
 type Options struct {
 	Level     consistency.Level // RAFT CONSISTENCY
-	Led       bool              // this node has led since the connection was made; see ReadLevel
+	Led       bool              // this node has been the leader at some point since the client connected; see ReadLevel
 	NoTouch   bool              // CLIENT NO-TOUCH
 	Imports   bool              // CLIENT IMPORT-SOURCE
-	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client is not at plain-port
+	Clustered bool              // the client is in cluster mode: the node has cluster-enabled, and the client did not connect to plain-port
 	ReadOnly  bool              // READONLY, in cluster mode
 	Redirects bool              // CLIENT CAPA redirect
 
@@ -69,9 +69,9 @@ type Client struct {
 	Tracks   *tracking.Client  // nil unless CLIENT TRACKING is on
 	Out      *output.Buffer    // replies that have not been sent
 	Outbox   *push.Outbox      // messages that have not been sent
-	Deadline *deadline.Context // context of requests to the cluster
+	Deadline *deadline.Context // context for requests to the cluster
 	Delays   Delays
-	Waited   time.Duration                  // grows by all time that does not count as a command's execution time
+	Waited   time.Duration                  // total time that does not count as execution time of commands
 	Blocked  atomic.Pointer[groups.Blocked] // what the client waits for, or nil
 
 	router  *Router
@@ -79,9 +79,9 @@ type Client struct {
 	conn    Conn
 	serial  uint64                  // number of the last proposal, blocking command or upload
 	written []ownWrite              // one for each group to which the client has written
-	since   groups.Moment           // the present reads must see all that was acknowledged before it
+	since   groups.Moment           // the current reads must see everything that was acknowledged before this moment
 	refusal errs.Failure            // the error that later writes share; see repeats.go
-	gone    func(overdue bool) bool // isGone, allocated once
+	gone    func(overdue bool) bool // the method value of isGone, allocated once
 	pushes  pushState
 	watch   watchState
 	relays  relayState
@@ -89,7 +89,7 @@ type Client struct {
 	suspended atomic.Bool // a request is in flight, and no goroutine waits for it
 }
 
-// NewClient returns the Client of a new connection. Its owner calls Close at the end.
+// NewClient returns the Client of a new connection. Its owner must call Close when it is done.
 func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer, outbox *push.Outbox) *Client {
 	c := &Client{ID: id, Addr: addr, Out: out, Outbox: outbox, Deadline: deadline.New(conn.HandOff), router: r, node: r.node, conn: conn}
 	c.Delays.client = c
@@ -98,7 +98,7 @@ func (r *Router) NewClient(id uint64, addr string, conn Conn, out *output.Buffer
 	return c
 }
 
-// Close releases what the client holds in machines and at members.
+// Close releases everything that the client holds in local machines and on other nodes.
 func (c *Client) Close() {
 	c.Unwatch()
 	c.Untrack()
@@ -128,8 +128,8 @@ func (c *Client) nextSerial() uint64 {
 	return c.serial
 }
 
-// Propose proposes internal items to a copy that the caller has entered, whatever replica-writes says. It returns a call with the result of
-// each item.
+// Propose proposes internal items to a copy that the caller has entered, regardless of replica-writes. It returns one call per item, with
+// the item's result.
 func (c *Client) Propose(g *groups.Copy, items ...[]byte) []Call {
 	r := Request{client: c, rules: rules{in: g}}
 	for _, item := range items {
@@ -138,12 +138,13 @@ func (c *Client) Propose(g *groups.Copy, items ...[]byte) []Call {
 	return r.do()
 }
 
-// TryPropose is Propose for one item, without waiting for a leader. The call's Failure is set unless the item was applied.
+// TryPropose proposes one item like Propose, but does not wait for a leader and does not retry. The call's Failure is set unless the item
+// was applied.
 func (c *Client) TryPropose(g *groups.Copy, item []byte) *Call {
 	return c.do(rules{in: g, noRetry: true}, itemCall(nil, nil, item))
 }
 
-// RunTask runs the Task of a command in the group that has a slot of the database db, and returns the reply.
+// RunTask runs a command's Task in the group that owns the given slot of database db, and returns the reply.
 func (c *Client) RunTask(e *commands.Info, db, slot int, args [][]byte) []byte {
 	if db != 0 {
 		slot = command.NoSlot

@@ -11,12 +11,13 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A copyTarget runs a batch in this node's copy of the group. reads.go has its reads, and propose.go what goes through the log.
+// A copyTarget runs a batch in this node's copy of the group. reads.go handles reads, and propose.go handles the calls that go through the
+// log.
 type copyTarget struct {
 	batch  *batch
 	client *Client
 	copy   *groups.Copy
-	// readFailure is the error of reads that have waited for the copy in vain. The later reads of the round do not wait again.
+	// readFailure is the error of reads that gave up waiting for the copy. Later reads in the same round do not wait again.
 	readFailure errs.Failure
 	query       *groups.Query // for the reads of the round, or nil
 	proposing
@@ -67,7 +68,7 @@ func (t *copyTarget) readNeedsRoundTrip() bool {
 	return startsQuery || t.proposes()
 }
 
-// needsLeader reports whether the copy is that of a follower, and reads there have to hear from the leader first.
+// needsLeader reports whether the copy is a follower's, and must hear from the leader before it serves the client's reads.
 func (t *copyTarget) needsLeader() bool {
 	c, g := t.client, t.copy
 	if g.Leads() || t.readFailure != "" {
@@ -80,7 +81,7 @@ func (t *copyTarget) needsLeader() bool {
 // mayAsk reports whether the client's reads can share a groups.Query.
 func (t *copyTarget) mayAsk() bool { return t.client.ReadLevel(false).Kind == consistency.Linearizable }
 
-// proposes reports whether the next calls of the batch form a proposal. A read that travels in it saves the query.
+// proposes reports whether the next calls of the batch form a proposal. A read that travels in the proposal needs no query.
 func (t *copyTarget) proposes() bool { return t.batch.request.writes > 0 && len(t.nextProposal()) > 0 }
 
 func (t *copyTarget) send() {
@@ -109,7 +110,7 @@ func (t *copyTarget) runTask(call *Call, task Task) {
 	}
 }
 
-// measure gives a call the result that run writes to a buffer, and its execution time.
+// measure calls run with a buffer, and records the buffer's contents as the call's result, along with the execution time.
 func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	c := r.client
 	r.appendPushes()
@@ -124,7 +125,7 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	call.Took = int64(max(0, took-(c.Waited-waited)))
 	switch {
 	case call.state == answered: // run has called fail
-	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // it has tried to write, and is proposed next
+	case call.kind == scriptKind && call.has(logged) && len(out.Buf) == 0: // the script tried to write, and will be proposed next
 	case out.Overflowed:
 		c.Out.Overflowed = true
 		call.failOverLimit()
@@ -136,7 +137,8 @@ func (r *Request) measure(call *Call, run func(out *output.Buffer)) {
 	}
 }
 
-// failsWithCopy reports whether an error says only that this node has given up its copy meanwhile. The group or its successor may be well.
+// failsWithCopy reports whether an error means only that this node dropped its copy in the meantime. The group, or its successor, may be
+// healthy.
 func (t *copyTarget) failsWithCopy(failure errs.Failure) bool {
 	return (failure == errs.NoLeader || failure == errs.ReadWait) && t.copy.IsGone()
 }

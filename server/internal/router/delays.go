@@ -10,21 +10,23 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// Delays drops the writes of a client that has given up. Such a client closes its connection, and often sends the command again on
-// another one. If the first copy still waited for a leader, both would be applied.
+// Delays drops the writes of a client that has given up. Such a client closes its connection, and often sends the command again on another
+// connection. If the first attempt were still waiting for a leader, both would be applied.
 //
 //  1. Delays adds up how long the commands that arrived together wait: for a leader, for the node's start, or for a slot that moves. The
-//     time in which a leader works on them does not count.
-//  2. If that is longer than an election, the commands are overdue. So are those that have arrived behind them.
+//     time that a leader spends working on them does not count.
+//  2. If the total is longer than an election takes, the commands are overdue. So are any commands that arrived after them during the wait.
 //  3. Right before each attempt to propose, forward or relay a write, the router calls DropsWrite. If the write is overdue and the
-//     connection has ended, the write fails, and no further command runs.
+//     connection has ended, the write fails, and no further commands run.
 //
-// A client that has closed only its own side looks like one that has left. Step 2 lets it work through an ordinary election.
+// A client that has closed only its sending side looks the same as a client that has left. Step 2 lets such a client get through an
+// ordinary election.
 //
-// A member knows neither the client nor how long it has waited before. So if it has waited at all, it leaves step 3 to the origin.
+// A member that runs relayed commands knows neither the client nor how long it has already waited. So if the commands had to wait there at
+// all, the member leaves step 3 to the origin.
 type Delays struct {
-	Total   time.Duration // of the waits of the present commands; the owner resets it
-	Overdue bool          // the present commands have arrived during a long wait of earlier ones
+	Total   time.Duration // how long the current commands have waited; the owner resets it
+	Overdue bool          // the current commands arrived while earlier commands were in a long wait
 	Ever    bool          // the client has waited at least once
 
 	client   *Client
@@ -33,7 +35,7 @@ type Delays struct {
 	proposal *proposalContext // the last result of beginProposal
 }
 
-// Add records that the client has waited from since until now. Waits for several groups may overlap; that time counts once.
+// Add records that the client has waited from since until now. Waits for several groups may overlap; overlapping time is counted once.
 func (d *Delays) Add(since time.Time) {
 	if since.Before(d.until) {
 		since = d.until
@@ -43,19 +45,19 @@ func (d *Delays) Add(since time.Time) {
 	d.Total += d.until.Sub(since)
 }
 
-// addRequest counts the last request to the cluster as a wait if no leader has answered it, or the leader has changed meanwhile.
-// changed is what Copy.NextLeaderChange has returned before the request.
+// addRequest counts the last request to the cluster as a wait if no leader answered it, or if the leader changed in the meantime. changed
+// is the channel that Copy.NextLeaderChange returned before the request.
 func (d *Delays) addRequest(changed <-chan struct{}, o forward.Outcome) {
 	if errs.Repeatable(o) || o == forward.Uncertain || core.IsClosed(changed) {
 		d.Add(d.client.Deadline.Began())
 	}
 }
 
-// Abandoned reports whether no further command may run, because the connection is closed or a write was dropped.
+// Abandoned reports whether no further commands may run, because the connection is closed or a write was dropped.
 func (d *Delays) Abandoned() bool { return d.dropped || d.client.conn.Closed() }
 
-// DropsWrite reports whether a write must not be sent, because its client has given up. Then the caller answers it with errs.NoLeader,
-// for a client that still reads. Nothing may wait between the call and the sending of the write.
+// DropsWrite reports whether a write must not be sent because its client has given up. If so, the caller answers the write with
+// errs.NoLeader, in case the client is still reading. The caller must not block between this call and sending the write.
 func (d *Delays) DropsWrite() bool {
 	c := d.client
 	hasWaited := d.Total > 0 || d.Overdue
@@ -80,13 +82,13 @@ func (d *Delays) beginProposal(timeout time.Duration) context.Context {
 type proposalContext struct {
 	context.Context
 	delays *Delays
-	mu     sync.Mutex // the proposals to several groups may wait on goroutines of their own
+	mu     sync.Mutex // proposals to several groups may wait on separate goroutines
 }
 
 // Began returns when the request began.
 func (c *proposalContext) Began() time.Time { return c.delays.client.Deadline.Began() }
 
-// Withdrawn is DropsWrite for a frame that the cluster is about to send late, or again.
+// Withdrawn is DropsWrite for a frame that the cluster is about to send after a delay, or to resend.
 func (c *proposalContext) Withdrawn() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,29 +1,29 @@
 // Package router runs the commands of a client in the groups that have their keys.
 //
-// A Request is an ordered run of Calls, of any kinds. One loop (Request.run) works on it in rounds:
+// A Request is an ordered sequence of Calls of any kind. One loop (Request.run) processes it in rounds:
 //
-//  1. plan gives each group its calls as a batch, and chooses a target for each batch: this node's copy of the group, or a member behind
-//     a relay. A cluster with one group has one batch.
-//  2. advance runs the first calls of the request as far as they need no other node, such as reads on the leader.
-//  3. send starts all batches at once. A copy makes one proposal of its writes and of the reads between them.
+//  1. plan puts each group's calls into a batch, and chooses a target for each batch: this node's copy of the group, or a member of the
+//     group reached through a relay. A cluster with one group has one batch.
+//  2. advance runs the leading calls of the request that need no other node, such as reads on the leader.
+//  3. send starts all batches at the same time. A copy combines its writes, and the reads between them, into one proposal.
 //  4. receive waits for the outcomes.
-//  5. advance passes the replies on, in the order of the request. On its way it runs the reads that had no write behind them.
-//  6. If the next call was refused, because its slot moves or its group has no leader, pauseIfRefused waits for a change.
+//  5. advance passes the replies on in the order of the request. Along the way it runs the reads that no write followed.
+//  6. If the next call was refused, because its slot is moving or its group has no leader, pauseIfRefused waits for a change.
 //
-// Most requests take one round. A command for several groups, such as MGET or DBSIZE, has a round of its own, in which it makes a request
-// of its parts (fanout.go).
+// Most requests take one round. A command that spans several groups, such as MGET or DBSIZE, gets a round of its own, in which it is split
+// into pieces that run as a nested request (fanout.go).
 //
 // # Order
 //
-// The calls of one slot take effect in their order, and with one group all calls do. Three rules see to that:
+// Calls for the same slot take effect in order. If the cluster has only one group, all calls do. Three rules ensure this:
 //
-//   - A client has at most one proposal in flight for each group. An entry may end early, and the rest of a proposal is then applied
-//     after later entries (cluster/proposal). A second proposal could overtake it.
-//   - A call runs outside of the log only when all calls before it are answered, and no later write of its batch was sent.
+//   - A client has at most one proposal in flight per group. An entry may end early, and the rest of a proposal is then applied after later
+//     entries (cluster/proposal). A second proposal could overtake it.
+//   - A call runs outside the log only when all earlier calls have been answered, and no later write of its batch has been sent.
 //   - A refused call has had no effect, and nothing that must follow it overtakes it (ordering.go).
 //
 // # Pushed messages
 //
-// A client must not get the invalidation of a key before the reply that it caches. So a request whose replies are cached has either
-// only reads, which are answered as they run, or only writes, between whose replies no message is sent. See Client.Mixes.
+// A client must not receive the invalidation of a key before the reply that it caches. So a request whose replies are cached contains
+// either only reads, which are answered as they run, or only writes, with no messages sent between their replies. See Client.Mixes.
 package router

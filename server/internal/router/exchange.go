@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// relayCheck is the interval at which a client that waits for a member checks whether that still makes sense.
+// relayCheck is how often a client that is waiting for a member checks whether it should keep waiting.
 const relayCheck = 100 * time.Millisecond
 
 // readPatience is for how long a member may work on a read whose client has closed its side of the connection.
@@ -24,30 +24,31 @@ const readPatience = 10 * time.Second
 // errWriteDropped is the failure of a request that was not sent because of Delays.DropsWrite.
 var errWriteDropped = errors.New("the client has given up the write")
 
-// An exchange is a request to a member, with the answer so far.
+// An exchange is a request relayed to a member of a group, together with the answer received so far.
 type exchange struct {
 	client  *Client
 	group   int
-	leader  string        // of the group, when the request was sent
+	leader  string        // the group's leader when the request was sent
 	stream  *relay.Stream // nil if no member was reached
 	began   time.Time
 	sent    bool
-	wroteAt uint64 // of the client, before the request
+	wroteAt uint64 // index of the client's last write before the request
 
-	readsOnly bool            // the commands may be repeated although they have run
+	readsOnly bool            // the commands are safe to retry even if they have run
 	blocking  bool            // the command may wait for data
-	blocked   *groups.Blocked // not nil once it has begun to
-	leaving   bool            // the waiting is being ended because this node stops
+	blocked   *groups.Blocked // set once the command has started to wait
+	leaving   bool            // the wait is being ended because this node is stopping
 
-	replies  [][]byte // complete, and not taken yet
-	partial  []byte   // the beginning of the next one
-	buffered int      // bytes of both
+	replies  [][]byte // complete replies that have not been taken yet
+	partial  []byte   // the beginning of the next reply
+	buffered int      // total bytes in replies and partial
 	ended    bool     // no more replies will come
 	result   relay.Result
-	err      error // why the request has failed
+	err      error // why the request failed
 }
 
-// openExchange returns an exchange with a member of a group that is ready to be sent, or has failed. The caller closes it.
+// openExchange returns an exchange with a member of a group. The exchange is either ready to be sent or has already failed. The caller must
+// close it.
 func (c *Client) openExchange(group int) *exchange {
 	x := &exchange{client: c, group: group, began: time.Now()}
 	if c.node.Cluster() == nil { // the map is from a snapshot, and the node has no connections to other nodes yet
@@ -64,17 +65,17 @@ func (c *Client) openExchange(group int) *exchange {
 		x.ended = true
 		x.err = relay.ErrNotRun
 	}
-	if x.ended || time.Since(x.began) > relayCheck { // a member does not answer
+	if x.ended || time.Since(x.began) > relayCheck { // a member is not responding
 		c.Delays.Add(x.began)
 	}
 	return x
 }
 
-// relayHeader describes the client for a member of a group. Data groups have only database 0.
+// relayHeader describes the client to a member of a group. Data groups have only database 0.
 func (c *Client) relayHeader(group int) relay.Header {
 	h := relay.Header{Group: group, User: c.Rights.User, Generation: c.Rights.Generation, ACLIndex: c.Rights.index(), Addr: c.Addr,
 		Protocol: c.Out.Protocol(), Level: c.ReadLevel(false), WroteAt: c.WroteAt(group), NoTouch: c.Options.NoTouch, Imports: c.Options.Imports}
-	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen at other members
+	if h.Level.Kind == consistency.Session { // the member does not know what this node's clients have seen on other members
 		h.Level.Kind = consistency.Linearizable
 	}
 	if t := c.Tracks; t != nil {
@@ -94,7 +95,7 @@ func (x *exchange) isWatching() bool {
 // keepWatching keeps the stream for the client, because the member watches keys on it.
 func (x *exchange) keepWatching() { x.client.relays.streams.Watch(x.group, x.stream) }
 
-// send sends the request, unless it has failed.
+// send sends the request, unless the exchange has already failed.
 func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	if !x.readsOnly && x.client.Delays.DropsWrite() {
 		x.ended = true
@@ -110,7 +111,7 @@ func (x *exchange) send(h relay.Header, commands relay.Commands) {
 	}
 }
 
-// take returns the next reply, or nil if there is none. It reads on to the result of the request, unless the replies are large.
+// take returns the next reply, or nil if there is none. It reads ahead to the result of the request, unless the replies are large.
 func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 	for !x.ended {
 		hasEnough := len(x.replies) > 0 && x.buffered >= output.FlushBytes
@@ -136,7 +137,7 @@ func (x *exchange) take(isLast bool) (reply []byte, isRefusal bool) {
 	return reply, false
 }
 
-// add handles a part of the answer.
+// add handles the next relay.Part of the answer.
 func (x *exchange) add(p relay.Part) {
 	c := x.client
 	switch p.Kind {
@@ -170,13 +171,13 @@ func (x *exchange) add(p relay.Part) {
 		if errors.Is(p.Err, relay.ErrOverflow) {
 			c.Out.Overflowed = true
 			if !x.readsOnly {
-				c.conn.HangUp() // writes may not have run, and with CLIENT REPLY OFF the client would go on
+				c.conn.HangUp() // some writes may not have run, and with CLIENT REPLY OFF the client would not notice
 			}
 		}
 	}
 }
 
-// addReply adds a piece of a reply. It gives up the request if the reply exceeds the client's output limit.
+// addReply adds a piece of a reply. It abandons the request if the reply exceeds the client's output limit.
 func (x *exchange) addReply(p relay.Part) {
 	if size := len(x.partial) + len(p.Data); size > output.AlwaysAllowed && x.client.Out.OverLimit(int64(size)) {
 		x.add(relay.Part{Kind: relay.Failed, Err: relay.ErrOverflow})
@@ -194,7 +195,8 @@ func (x *exchange) addReply(p relay.Part) {
 	}
 }
 
-// awaitPart waits for the next part of the answer. The stream breaks if the member is silent, and the member has the usual time limits.
+// awaitPart waits for the next relay.Part of the answer. It needs no timeout: the stream breaks if the member goes silent, and the member
+// enforces the usual time limits.
 func (x *exchange) awaitPart() relay.Part {
 	for {
 		if p, ok := x.stream.Next(); ok {
@@ -216,9 +218,9 @@ func (x *exchange) awaitPart() relay.Part {
 	}
 }
 
-// shouldGiveUp reports whether to give up a request that takes long. A blocking command must not take an element for a client that has
-// left, and a read must not go on for ever (see isGone). Reads are better repeated if the group has another leader, because the member may
-// be cut off from it.
+// shouldGiveUp reports whether to abandon a slow request. A blocking command must not pop an element for a client that has left, and a read
+// must not run forever (see isGone). If the group has a new leader, it is better to retry a read, because the member may be cut off from
+// that leader.
 func (x *exchange) shouldGiveUp() bool {
 	overdue := x.readsOnly && time.Since(x.began) > x.client.node.Settings.RequestTimeout()+readPatience
 	if (x.blocking || overdue) && x.client.conn.HasLeft() {
@@ -229,7 +231,8 @@ func (x *exchange) shouldGiveUp() bool {
 	return x.readsOnly && g != nil && g.Status.Leader != x.leader && g.Status.Leader != x.stream.Member()
 }
 
-// awaitData waits like a blocked client until something arrives from the member. It passes on what ends the waiting here.
+// awaitData waits like a blocked client until something arrives from the member. If something ends the wait on this node, awaitData tells
+// the member.
 func (x *exchange) awaitData() {
 	switch why := x.client.Wait(x.blocked, math.MaxInt64, x.stream.Arrivals(), nil); {
 	case why == groups.EndGone:
@@ -242,7 +245,8 @@ func (x *exchange) awaitData() {
 	}
 }
 
-// close ends the exchange, and discards the replies that have not been taken. After writes it reads on to the result, which has their index.
+// close ends the exchange, and discards the replies that have not been taken. After writes it keeps reading until the result, which
+// contains their log index.
 func (x *exchange) close() {
 	if x.stream == nil {
 		return
@@ -250,7 +254,7 @@ func (x *exchange) close() {
 	for x.sent && !x.readsOnly && !x.ended {
 		x.take(false)
 	}
-	if !x.sent { // Acquire may have made it the stream on which the client tracks, and the member has not been told
+	if !x.sent { // Acquire may have made this the client's tracking stream, and the member has not been told
 		x.stream.Close()
 	}
 	x.client.relays.streams.Release(x.group, x.stream)

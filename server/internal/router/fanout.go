@@ -11,10 +11,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// This file splits the commands that do not fit into one slot of a spread cluster, as their command.Spread says. allkeys.go and flush.go
-// have the commands on all keys.
+// This file splits commands that span several slots of a sharded cluster, as their command.Spread specifies. allkeys.go and flush.go handle
+// the commands on all keys.
 
-// SpreadRefusal returns the error for a command in the database db that a spread cluster does not allow, or "". queued is set in a
+// SpreadRefusal returns the error for a command in database db that a sharded cluster does not allow, or "". queued is set inside a
 // transaction. m is the machine of group 0.
 func SpreadRefusal(m *fsm.Machine, spec *command.Spec, db int, args [][]byte, queued bool) string {
 	switch crosses := spec.Spread.CrossesDatabase0; {
@@ -50,8 +50,8 @@ type fanOut struct {
 	call   *Call
 }
 
-// split runs a call as a request of its pieces, or answers that it cannot be split. A call on all keys may end as refused. It then goes on
-// in the next round.
+// split runs a call as a nested request of its pieces, or replies that the call cannot be split. A call on all keys may end up refused, in
+// which case it continues in the next round.
 func (r *Request) split(call *Call) {
 	c := r.client
 	f := fanOut{client: c, call: call}
@@ -83,7 +83,7 @@ func (r *Request) split(call *Call) {
 	})
 }
 
-// splitBySlot runs a command as one command for each slot of its keys. A piece is repeated only if it was refused, so none is applied twice.
+// splitBySlot runs a command as one command per slot. A piece is retried only if it was refused, so no piece is applied twice.
 func (f fanOut) splitBySlot(out *output.Buffer) {
 	c, call := f.client, f.call
 	args, pieceOf, text := call.divide()
@@ -110,7 +110,8 @@ func (f fanOut) splitBySlot(out *output.Buffer) {
 	}
 }
 
-// divide returns the arguments of one command for each slot, and the index of that command for each key. Otherwise it returns an error.
+// divide returns the arguments of one command per slot, and for each key the index of its command. If the call cannot be divided, it
+// returns an error text.
 func (call *Call) divide() (args [][][]byte, pieceOf []int, text string) {
 	d, step := command.Division{Keys: call.Args[1:]}, call.Spec.Keys[0].Find.Step
 	if call.Spec.Spread.Divide != nil {
@@ -140,8 +141,8 @@ func (call *Call) divide() (args [][][]byte, pieceOf []int, text string) {
 	return args, pieceOf, ""
 }
 
-// RunEach runs the command e once for each list of arguments, whose keys must be in one slot. It returns the calls with their replies, or
-// the error of the whole.
+// RunEach runs the command e once for each list of arguments. The keys of each list must be in one slot. It returns the calls with their
+// replies, or their combined error.
 func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember bool) (pieces []Call, text string) {
 	r := Request{client: c, rules: rules{whole: true}, calls: make([]Call, 0, len(args))}
 	for _, a := range args {
@@ -151,8 +152,8 @@ func (c *Client) RunEach(e *commands.Info, db int, args [][][]byte, remember boo
 	return pieces, combinedError(pieces, false)
 }
 
-// combinedError returns the error of a command whose pieces have their results, or "". applied says whether earlier pieces have succeeded.
-// Every error but UNCERTAIN promises that nothing has changed, so a write that has succeeded in part must not return one.
+// combinedError returns the overall error of a command whose pieces have their results, or "". applied is set if earlier pieces succeeded.
+// Every error except UNCERTAIN promises that nothing has changed, so a write that partly succeeded must not return such an error.
 func combinedError(pieces []Call, applied bool) (text string) {
 	uncertain := false
 	for i := range pieces {
@@ -171,7 +172,7 @@ func combinedError(pieces []Call, applied bool) (text string) {
 	return text
 }
 
-// joinInKeyOrder merges the arrays of pieces. pieceOf has the index of the piece for each key.
+// joinInKeyOrder merges the array replies of the pieces. pieceOf maps each key to the index of its piece.
 func joinInKeyOrder(out *output.Buffer, pieces []Call, pieceOf []int) {
 	values, keys := make([][][]byte, len(pieces)), make([]int, len(pieces))
 	for _, i := range pieceOf {

@@ -13,18 +13,18 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// FlushSlots runs e, which is FLUSHDB, for those of some slots that are in the client's scope. It returns the reply.
+// FlushSlots runs FLUSHDB for the slots of set that are in the client's scope, and returns the reply. e describes FLUSHDB.
 func (c *Client) FlushSlots(e *commands.Info, set slots.Set) []byte {
 	call := c.NewCall(e, 0, [][]byte{[]byte(e.Name)}, false)
 	call.gathering = &gathering{left: set, keepIndexes: true}
 	return c.do(rules{}, call).Reply
 }
 
-// flush is one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope.
+// flush runs one round of FLUSHDB in database 0, of FLUSHALL, or of FT.DROPINDEX DD. It flushes the slots of the client's scope.
 //
-// Slots may move between groups that are flushed and groups that are not. Each slot must be flushed exactly once: a second flush would
-// delete what a client has written after it saw the first. So each group is told which slots to flush, no slot is named to two groups at a
-// time, and a group answers with the slots that it has flushed. The others are named again, to the groups of a later map.
+// Slots may move between groups that have been flushed and groups that have not. Each slot must be flushed exactly once: a second flush
+// would delete what a client wrote after it saw the first. So each group is told which slots to flush, no slot is assigned to two groups at
+// the same time, and each group replies with the slots that it flushed. The remaining slots are assigned again, according to a later map.
 func (r *Request) flush(call *Call, out *output.Buffer) {
 	c := r.client
 	f := fanOut{client: c, call: call}

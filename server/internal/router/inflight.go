@@ -11,8 +11,8 @@ import (
 
 // This file waits for the proposals and queries of a round, with or without a goroutine.
 
-// maySuspend reports whether the round waits for proposals and queries that need no goroutine. Then Conn.Wake is called
-// when that may have changed.
+// maySuspend reports whether the round is waiting only for proposals and queries that need no goroutine. If so, Conn.Wake is called when
+// that may have changed.
 func (r *Request) maySuspend() bool {
 	if r.ctx == nil {
 		return false
@@ -52,10 +52,10 @@ func (r *Request) awaitProposals() {
 		return
 	}
 	c := r.client
-	if r.ctx.Err() != nil { // so long a wait counts, whatever it was for
+	if r.ctx.Err() != nil { // a wait this long counts, whatever its cause
 		c.Delays.Add(c.Deadline.Began())
 	}
-	// A forwarded proposal is sent again only while somebody waits for it. So it must not be held up by a group without a leader.
+	// A forwarded proposal is resent only while a goroutine waits for it, so it must not be held up by a group without a leader.
 	ownGoroutine := func(i int) bool { return i > 0 && r.batches[i].local.proposal.WasForwarded() }
 	for i, b := range r.batches {
 		if b.local.sent != nil && ownGoroutine(i) {
@@ -83,7 +83,7 @@ func (r *Request) awaitProposals() {
 func (t *copyTarget) awaitQuery() {
 	c, q := t.client, t.query
 	if !core.IsClosed(q.Done) {
-		ctx := c.Deadline.Begin(math.MaxInt64) // the query has a time limit of its own
+		ctx := c.Deadline.Begin(math.MaxInt64) // the query has its own timeout
 		defer c.Deadline.End()
 		select {
 		case <-q.Done:

@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// This file makes reads wait until a copy is as new as the client's consistency level demands.
+// This file makes reads wait until a copy is as up to date as the client's consistency level requires.
 
 // An ownWrite is the last write of a client in a group.
 type ownWrite struct {
 	group    int
-	index    uint64        // of the entry; 0 if there was none
+	index    uint64        // index of the entry; 0 if the client has not written
 	behind   bool          // this node may not have applied the entry yet
-	proposed groups.Moment // a moment before it was proposed; 0 if another node has done that
+	proposed groups.Moment // a moment before it was proposed; 0 if another node proposed it
 }
 
 // lastWrite returns the client's last write in a group. The result is valid until the next call.
@@ -42,8 +42,8 @@ func (c *Client) SetWroteAt(group int, index uint64) {
 	*c.lastWrite(group) = ownWrite{group: group, index: index, behind: index != 0}
 }
 
-// ReadLevel returns the consistency of the client's reads: its own choice, or the default. On a leader the default is linearizable.
-// It stays at least that when the node no longer leads, since the client does not notice the change.
+// ReadLevel returns the consistency level of the client's reads: the level that it chose, or the default. On a leader the default is
+// linearizable. It stays at least linearizable after the node loses the leadership, because the client does not notice that change.
 func (c *Client) ReadLevel(leads bool) consistency.Level {
 	o := &c.Options
 	o.Led = o.Led || leads
@@ -56,7 +56,7 @@ func (c *Client) ReadLevel(leads bool) consistency.Level {
 	return consistency.Level{Kind: consistency.Linearizable}
 }
 
-// AwaitLevel waits until a copy is new enough for a read at a level that begins now. It returns an error text after the timeout.
+// AwaitLevel waits until a copy is recent enough for a read that starts now at level l. It returns an error text if the timeout expires.
 func (c *Client) AwaitLevel(g *groups.Copy, l consistency.Level, timeout time.Duration) string {
 	c.since = c.router.groups.Now()
 	return c.awaitLevel(g, l, timeout)
@@ -77,15 +77,15 @@ func (c *Client) awaitLevel(g *groups.Copy, l consistency.Level, timeout time.Du
 	return c.awaitKeys(g, timeout)
 }
 
-// awaitKeys returns LOADING if a copy has dropped its keys for the leader's snapshot. It waits a moment first, so that clients do not
-// notice a short load.
+// awaitKeys returns LOADING if a copy has dropped its keys in order to load the leader's snapshot. It waits a moment first, so that clients
+// do not notice a short load.
 func (c *Client) awaitKeys(g *groups.Copy, timeout time.Duration) string {
 	if !g.Machine.Unloaded() {
 		return ""
 	}
 	index, _ := g.Machine.Applied()
-	if cluster := c.node.Cluster(); cluster != nil && g.Machine.Unloaded() { // so index is that of the old state
-		_ = cluster.WaitApplied(c.Deadline.Begin(min(timeout, core.StateTimeout)), g.Number, index+1) // the machine has the outcome
+	if cluster := c.node.Cluster(); cluster != nil && g.Machine.Unloaded() { // checked again, so index belongs to the old state
+		_ = cluster.WaitApplied(c.Deadline.Begin(min(timeout, core.StateTimeout)), g.Number, index+1) // the check below tells whether the wait succeeded
 		c.Deadline.End()
 	}
 	if g.Machine.Unloaded() {
@@ -94,7 +94,7 @@ func (c *Client) awaitKeys(g *groups.Copy, timeout time.Duration) string {
 	return ""
 }
 
-// hasLevel reports whether a copy is known to be new enough for the reads of the present request.
+// hasLevel reports whether a copy is known to be recent enough for the reads of the present request.
 func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 	switch l.Kind {
 	case consistency.Stale:
@@ -107,8 +107,9 @@ func (c *Client) hasLevel(g *groups.Copy, l consistency.Level) bool {
 	return !c.lastWrite(g.Number).behind && c.isCovered(g, l) && g.HasUsers()
 }
 
-// isCovered reports whether linearizable reads of the present request only have to wait for the client's last write. That is so after a
-// confirmation, or if the write was proposed after they arrived: its entry is behind all that had been acknowledged by then.
+// isCovered reports whether the linearizable reads of the current request need to wait only for the client's last write. That is the case
+// after a confirmation, or if the write was proposed after the reads arrived: its entry then follows everything that had been acknowledged
+// by that time.
 func (c *Client) isCovered(g *groups.Copy, l consistency.Level) bool {
 	return g.Reads.ConfirmedAfter(c.since, l.Kind == consistency.LinearizableStrict) || c.lastWrite(g.Number).proposed > c.since
 }
@@ -166,8 +167,9 @@ func (c *Client) awaitApplied(g *groups.Copy, index uint64) error {
 	return err
 }
 
-// Copies returns whether this node has the client's writes on disk, as 0 or 1, and how many other nodes have. These are the least values
-// of all groups. For a group of which this node has no copy, a member counts in its place. Copies may be called during Wait.
+// Copies returns whether this node has the client's writes on disk, as 0 or 1, and how many other nodes have them. Each figure is the
+// minimum over all groups. If this node has no copy of a group, a member of that group counts in its place. Copies may be called during
+// Wait.
 func (c *Client) Copies() (local, replicas int64) {
 	local, replicas = math.MaxInt64, math.MaxInt64
 	for _, w := range c.written {
@@ -193,7 +195,7 @@ func (c *Client) AskForCopies() {
 	}
 }
 
-// copiesOf is Copies for one write. If no member answers, it counts what every committed entry has.
+// copiesOf is Copies for one write. If no member answers, it returns the number of copies that every committed entry is known to have.
 func (c *Client) copiesOf(w ownWrite) (local, replicas int64) {
 	if g := c.router.groups.Serving(w.group); g != nil {
 		return g.LocalCopies(w.index), g.ReplicasWith(w.index)

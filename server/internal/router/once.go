@@ -13,9 +13,10 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A call with a token is proposed like any other write, and the machine decides whether it is a repetition. But a repetition may be refused
-// before it gets there: memory is full now, the first attempt has changed a watched key, or the cluster was spread since. So before the
-// client gets such a refusal, its node reads whether the token was used, and if so answers with the first reply. That is a recall.
+// A call with a token is proposed like any other write, and the machine decides whether it is a retry. But a retry may be refused before it
+// reaches the machine: memory is now full, the first attempt changed a watched key, or the cluster has been sharded since. So before the
+// client gets such a refusal, its node looks up whether the token has been used, and if so returns the first reply instead. This lookup is
+// called a recall.
 
 // A token is the fsm.Token of a call.
 type token struct {
@@ -24,10 +25,10 @@ type token struct {
 	barred   bool           // a spread cluster does not allow the command
 }
 
-// tokenBytes is more than a token adds to an item.
+// tokenBytes is an upper bound on the bytes that a token adds to an item.
 const tokenBytes = 64
 
-// RelayedToken is the name of a relayed command whose argument is the fsm.Token of the next one. It gets no reply.
+// RelayedToken is the name of a relayed command whose argument is the fsm.Token of the next command. It gets no reply.
 const RelayedToken = "redraft-once"
 
 // TokenRefusal returns the error for a command that cannot have a token outside of a transaction, or "".
@@ -48,7 +49,7 @@ func DeletesDocuments(e *commands.Info, db int, args [][]byte) bool {
 	return e.Writes() && (&Call{Info: e, DB: db, Args: args}).usesDocuments()
 }
 
-// groupWantsToWait reports whether XREADGROUP has its option BLOCK.
+// groupWantsToWait reports whether an XREADGROUP command has the BLOCK option.
 func groupWantsToWait(args [][]byte) bool {
 	for i := 1; i < len(args) && !command.IsWord(args[i], "STREAMS"); i++ {
 		switch {
@@ -61,10 +62,10 @@ func groupWantsToWait(args [][]byte) bool {
 	return false
 }
 
-// HasToken reports whether the call has a token of RAFT ONCE.
+// HasToken reports whether the call has a RAFT ONCE token.
 func (c *Call) HasToken() bool { return c.token != nil }
 
-// spreadTokenRefusal is SpreadRefusal for a command with a token, which its session lets pass. It returns "" for other commands.
+// spreadTokenRefusal applies SpreadRefusal to a command with a token, which the session does not check. It returns "" for other commands.
 func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
 	if c.token == nil {
 		return ""
@@ -72,7 +73,7 @@ func (c *Call) spreadTokenRefusal(m *fsm.Machine) string {
 	return SpreadRefusal(m, c.Spec, c.DB, c.Args, false)
 }
 
-// UseToken makes a write or a transaction of a user apply at most once for a client's token. by is the command whose Task is Recall.
+// UseToken ensures that a user's write or transaction is applied at most once per token. by is the command whose Task is Recall.
 func (c *Call) UseToken(by *commands.Info, name []byte, of *Rights) {
 	t := fsm.NewTokenFor(name, of.User, of.identity())
 	for i := range c.Queue {
@@ -86,12 +87,12 @@ func (c *Call) UseToken(by *commands.Info, name []byte, of *Rights) {
 }
 
 // SetToken gives a call the token that another node has relayed. It ignores a call that has no write left to apply, because of invalid
-// arguments or a change of the user's rights.
+// arguments or a change in the user's permissions.
 func (c *Call) SetToken(t fsm.Token) {
 	if !c.has(writes) {
 		return
 	}
-	if c.kind == taskKind { // a blocking command without its option to wait
+	if c.kind == taskKind { // a blocking command without its BLOCK option
 		c.kind, c.task = writeKind, nil
 	}
 	c.token = &token{Token: t}
@@ -99,7 +100,7 @@ func (c *Call) SetToken(t fsm.Token) {
 	c.size += tokenBytes
 }
 
-// withToken returns the item of a call, given the one that it has without a token.
+// withToken adds the call's token, if it has one, to the call's item.
 func (c *Call) withToken(client *Client, item logitem.Draft) logitem.Draft {
 	if c.token == nil {
 		return item
@@ -112,7 +113,7 @@ func (c *Call) needsRecall() bool {
 	return c.token != nil && c.token.recallBy != nil && c.endedBeforeLog()
 }
 
-// endedBeforeLog reports whether a call has a refusal that would last if the client sent the call again.
+// endedBeforeLog reports whether the call was refused in a way that would recur if the client retried it.
 func (c *Call) endedBeforeLog() bool {
 	if c.state != answered {
 		return false
@@ -123,12 +124,12 @@ func (c *Call) endedBeforeLog() bool {
 	if c.kind == transactionKind {
 		return !output.IsArray(c.Reply) && !c.Failure.IsUncertain() && !c.Failure.InvitesRetry()
 	}
-	// The leader may have replaced a script by an item that answers with the refusal, so only the text tells. If the script has returned
-	// that text itself, the recall finds the same reply.
+	// The leader may have replaced a script with an item that replies with the refusal, so the text is the only indication. If the script
+	// itself returned that text, the recall finds the same reply.
 	return errs.Failure(output.ErrorText(c.Reply)).IsShortage() || c.token.barred
 }
 
-// recall replaces the refusal of a call if its token was used, or if that cannot be found out. No round of the client may be in progress.
+// recall replaces a call's refusal if its token has been used, or if the lookup fails. The client must not have a round in progress.
 func (c *Call) recall(client *Client) {
 	by, slot := c.token.recallBy, c.token.Slot()
 	c.token.recallBy = nil
@@ -145,7 +146,7 @@ func (c *Call) recall(client *Client) {
 	}
 }
 
-// recallRefused makes the recalls of a round.
+// recallRefused performs the recalls that a round needs.
 func (r *Request) recallRefused() {
 	for i := r.next; i < len(r.calls) && r.calls[i].state == answered; i++ {
 		if call := &r.calls[i]; call.needsRecall() {
@@ -154,7 +155,8 @@ func (r *Request) recallRefused() {
 	}
 }
 
-// Recall is the Task of RAFT ONCE. Its argument is an fsm.Token. It answers with an array, which has the reply for a token that was used.
+// Recall is the Task of RAFT ONCE. Its argument is an fsm.Token. It replies with an array, which contains the original reply if the token
+// has been used.
 func Recall(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	t, ok := fsm.ParseToken(call.Args[2])
 	if !ok {

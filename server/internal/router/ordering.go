@@ -7,18 +7,18 @@ import (
 )
 
 // An ordering makes sure that no call overtakes an earlier call that it must follow. Any call may be refused, and is then retried in a
-// later round. So a call shares a round with a call that it must follow only if the machine would refuse both. Machines promise that
-// for the calls of one slot and, from fsm.LevelProduction on, for all calls of a proposal to group 0.
+// later round. So a call shares a round with a call that it must follow only if the machine would refuse both. Machines guarantee this for
+// the calls of one slot and, from fsm.LevelProduction on, for all calls of a proposal to group 0.
 //
-// These calls wait for a later round. The first call of a round never does.
+// The following calls wait for a later round. The first call of a round never waits.
 //
 //  1. A message waits for the earlier writes to other slots, because it may announce them. So does any command without keys in database 0.
-//     Below fsm.LevelProduction this applies with one group too, since this node may have missed RAFT SPREAD.
+//     Below fsm.LevelProduction this also applies to a cluster with one group, since this node may have missed RAFT SPREAD.
 //  2. A call for a data group waits for an earlier script in group 0, which may change a search index; see shareChanges.
 //  3. A call waits for an earlier call of its slot that has a token, unless the group is known to accept tokens. A data group reaches
-//     fsm.LevelOnce after group 0. Until then it refuses the token, but runs the calls behind it.
+//     fsm.LevelOnce after group 0. Until then it refuses the token, but runs the calls that follow.
 //  4. A write waits if an earlier call is for another group that has no leader; see repeats.go.
-//  5. A call waits if an earlier call of its slot does. Calls without a slot count as those of one more slot.
+//  5. A call waits if an earlier call for the same slot is waiting. All calls without a slot are treated as sharing one extra slot.
 //
 // An ordering belongs to one round, and sees the calls in the order of the request.
 type ordering struct {
@@ -26,7 +26,7 @@ type ordering struct {
 	spread  bool // the calls have slots. Otherwise all of them go to one group, and keep their order
 	closed  bool // all further calls wait
 
-	write      *Call // the last one so far that is no message
+	write      *Call // the last write so far that is not a message
 	several    bool  // the writes so far are not all in one slot
 	rootScript bool  // rule 2 is in force
 	checked    int   // number of batches that rule 4 has looked at
@@ -46,7 +46,7 @@ func (o *ordering) add(call *Call) {
 	}
 }
 
-// holdBehind makes the later calls of a call's slot wait.
+// holdBehind makes later calls for the same slot wait.
 func (o *ordering) holdBehind(call *Call) {
 	if !o.spread {
 		o.closed = true
@@ -112,7 +112,7 @@ func (o *ordering) followsLeaderless(call *Call) bool {
 	return o.leaderless != nil && o.leaderless.number != call.group
 }
 
-// followsAllSlots reports whether rule 1 may apply to a call. It calculates no slot.
+// followsAllSlots reports whether rule 1 may apply to a call. It does not compute any slot.
 func (c *Call) followsAllSlots() bool { return c.hasMessage() || !c.anyCommand((*Call).hasKeys) }
 
 func (c *Call) hasMessage() bool {
@@ -121,7 +121,7 @@ func (c *Call) hasMessage() bool {
 
 // hasKeys reports whether the call is a command that names keys.
 func (c *Call) hasKeys() bool {
-	const numKeysAt = 2 // among the arguments of a script
+	const numKeysAt = 2 // position of numkeys among a script's arguments
 	if c.Info == nil || len(c.Spec.Keys) == 0 {
 		return false
 	}

@@ -16,7 +16,7 @@ import (
 
 // wait waits for the outcome of the proposal. It may run on any goroutine.
 func (t *copyTarget) wait() {
-	t.outcome = forward.Uncertain // stays after a panic
+	t.outcome = forward.Uncertain // remains the outcome if Wait panics
 	t.outcome, t.index = t.proposal.Wait(t.batch.request.ctx)
 }
 
@@ -51,7 +51,7 @@ func (t *copyTarget) receive() {
 	}
 }
 
-// takeReplies gives the calls of a proposal that was applied their results.
+// takeReplies distributes the replies of an applied proposal to its calls.
 func (t *copyTarget) takeReplies() {
 	out := t.proposal.Out
 	if out.Overflowed {
@@ -82,16 +82,16 @@ func (t *copyTarget) takeReplies() {
 			t.lent = call
 		}
 	}
-	// The machine refuses calls for a slot that moves, and those of an expensive pipeline, in the same way. The next attempt tells: it runs a
-	// read by itself, and a write first.
+	// The machine refuses calls for a moving slot in the same way as the calls of an expensive pipeline. The next attempt tells the two
+	// cases apart: it runs a read on its own, and puts a write first.
 	if firstRefused > 0 || firstRefused == 0 && t.sent[0].kind == readKind {
 		t.sent[firstRefused].traits |= stays
 		t.sent[firstRefused].refuse("")
 	}
 }
 
-// takeOverflow is takeReplies if the replies have passed the output limit, and cannot be told apart. A client with CLIENT REPLY OFF goes
-// on, so refused calls must still be repeated. The connection is closed unless they are known to be the last ones.
+// takeOverflow replaces takeReplies when the replies have exceeded the output limit and cannot be told apart. A client with CLIENT REPLY
+// OFF carries on, so refused calls must still be retried. The connection is closed unless the refused calls are known to be the last ones.
 func (t *copyTarget) takeOverflow() {
 	out := t.proposal.Out
 	t.client.Out.Overflowed = true
@@ -118,8 +118,9 @@ func (t *copyTarget) afterEntry() {
 	} else {
 		t.proposal.AnnounceFlushes(c.node, c.Addr)
 	}
-	// Monitors must see what a script calls before the client's next command. Invalidations precede a read that sees the change. And a
-	// later read must not see older data than one that has travelled, even if its level waits for nothing.
+	// Three things require this node to apply the entry first. Monitors must see the commands that a script calls before the client's next
+	// command. Invalidations must precede a read that sees the change. And a later read must not see older data than a read that travelled
+	// in the proposal, even if its consistency level does not wait.
 	readsMatter := c.Outbox.Active() || forwarded && c.ReadLevel(false).Kind < consistency.Session
 	hasRead := readsMatter && slices.ContainsFunc(t.sent, func(call *Call) bool { return call.kind == readKind })
 	monitored := c.node.Monitors.Count.Load() > 0

@@ -10,33 +10,33 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// A batch is the calls of one group in a round, in their order.
+// A batch holds one group's calls in a round, in order.
 type batch struct {
 	request *Request
-	number  int // of the group
+	number  int // group number
 	calls   []*Call
 	started int  // the calls before this index have run or were sent
-	closed  bool // it has a read that must run in this node's copy before a later write is proposed
+	closed  bool // the batch has a read that must run in this node's copy before a later write is proposed
 	target  target
 	local   copyTarget // keeps its buffers for later rounds and requests
 }
 
-// A target runs a batch. In a round, prepare, send and receive are called in this order or not at all. release ends the round.
+// A target runs a batch. In a round, prepare, send and receive are either called in this order, or not at all. release ends the round.
 type target interface {
 	// advance works on the first call of the request that has no result, and perhaps on later ones of the batch. It does nothing if the
 	// call must be sent first.
 	advance(call *Call) (mustSend bool)
 	// prepare decides what to send. It may wait.
 	prepare()
-	// send sends that, without waiting for the outcome.
+	// send sends what prepare chose, without waiting for the outcome.
 	send()
-	// receive gives their results to the writes that were sent.
+	// receive sets the results of the writes that were sent.
 	receive()
-	// release frees what the target holds. No call is in the state sent afterwards.
+	// release frees what the target holds. No call is left in the sent state.
 	release()
 }
 
-// unsent returns the calls of the batch from the first one that has not run.
+// unsent returns the calls of the batch starting with the first one that has not run.
 func (b *batch) unsent() []*Call {
 	for b.started < len(b.calls) && b.calls[b.started].state != waiting {
 		b.started++
@@ -44,18 +44,18 @@ func (b *batch) unsent() []*Call {
 	return b.calls[b.started:]
 }
 
-// plan begins a round. It puts the calls that may run into batches, up to one that must run alone.
+// plan starts a round. It puts the calls that may run into batches, and stops at the first call that must run alone.
 func (r *Request) plan() {
 	c := r.client
 	if m := c.node.ClusterMap(); m != r.by {
 		if r.by != nil {
-			c.since = c.router.groups.Now() // a slot may have come to a group since that was found to be current
+			c.since = c.router.groups.Now() // a slot may have moved to a group after that group was confirmed to be up to date
 		}
 		r.by = m
 	}
 	r.batches = r.batches[:0]
 	r.abandoned = c.Delays.Abandoned()
-	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split goes on after RAFT GATHER
+	spread := (r.by.IsSpread() || r.calls[r.next].gathering != nil) && r.rules.in == nil // a split call continues after RAFT GATHER
 	order := ordering{request: r, spread: spread}
 	planned := 0
 	for i := r.next; i < len(r.calls) && !order.closed; i++ {
@@ -70,7 +70,7 @@ func (r *Request) plan() {
 		if spread {
 			r.locate(call)
 		} else if call.slot >= 0 || call.kind == scriptKind {
-			call.group = core.RootGroup // an earlier round may have had another map
+			call.group = core.RootGroup // an earlier round may have used a different map
 		}
 		if r.runsAlone(call, spread) {
 			if i == r.next {
@@ -91,7 +91,7 @@ func (r *Request) runsAlone(call *Call, spread bool) bool {
 	return call.Waits() || spread && r.concernsOtherGroups(call)
 }
 
-// failIfBarred fails a call that has no result and must not run any more.
+// failIfBarred fails a call that has no result and is no longer allowed to run.
 func (r *Request) failIfBarred(call *Call) {
 	switch c := r.client; {
 	case call.state == answered:
@@ -102,8 +102,8 @@ func (r *Request) failIfBarred(call *Call) {
 	}
 }
 
-// endRound makes the calls that have no result wait for the next round. If there were such calls, although others have made progress, the
-// next round takes fewer. Otherwise a pipeline with many expensive reads would send its whole rest again for each of them.
+// endRound makes the calls that have no result wait for the next round. If some calls are left although others made progress, the next
+// round takes fewer calls. Otherwise a pipeline with many expensive reads would resend all its remaining calls for each of them.
 func (r *Request) endRound() {
 	planned, done := 0, 0
 	for _, b := range r.batches {
@@ -123,7 +123,7 @@ func (r *Request) endRound() {
 	}
 }
 
-// planAlone plans a round with one call. A call for several groups runs at once.
+// planAlone plans a round with one call. A call for several groups runs immediately.
 func (r *Request) planAlone(call *Call, spread bool) {
 	if spread && r.needsSplit(call) {
 		r.split(call)
@@ -161,7 +161,7 @@ func (r *Request) assign(call *Call) bool {
 	return true
 }
 
-// chooseTarget decides where a batch runs: in this node's copy of the group, unless it has none or is giving it up.
+// chooseTarget decides where a batch runs: in this node's copy of the group, unless the node has no copy or is dropping it.
 func (r *Request) chooseTarget(b *batch) target {
 	g := r.rules.in
 	if g == nil && !r.rules.atWatcher {
@@ -190,15 +190,15 @@ func (r *Request) locate(call *Call) {
 	case call.slot >= 0:
 		call.group = c.router.groups.GroupOf(r.by, call.slot)
 	case call.kind == scriptKind && c.Options.Clustered && call.token == nil:
-		call.group = c.router.ledGroup(r.by) // as in Redis Cluster, a script without keys may use those of the master that it was sent to
+		call.group = c.router.ledGroup(r.by) // as in Redis Cluster, a script without keys may use the keys of the master it was sent to
 	}
 }
 
-// otherDatabases stands in the place of a slot for the keys of all databases but 0. They are in group 0.
+// otherDatabases is the pseudo-slot for the keys of all databases except 0. Those keys are in group 0.
 const otherDatabases = command.Slots
 
-// slotOf returns the slot of a call, or otherDatabases, command.NoSlot or command.SeveralSlots. For a transaction, the watched keys
-// and the token count.
+// slotOf returns the slot of a call, or otherDatabases, command.NoSlot or command.SeveralSlots. For a transaction, the watched keys and the
+// token are included.
 func (c *Client) slotOf(call *Call) int {
 	switch {
 	case call.kind == transactionKind:
@@ -216,8 +216,9 @@ func (c *Client) slotOf(call *Call) int {
 	return SlotOf(call.Spec, call.Args)
 }
 
-// SlotOf is command.Spec.SlotOf, but also counts the keys of invalid arguments, such as the destination of ZUNIONSTORE with too few
-// sources. A machine checks these keys too, so only their group answers with the error. Any other one refuses the command.
+// SlotOf is like command.Spec.SlotOf, but also includes the keys of a command with invalid arguments, such as the destination of a
+// ZUNIONSTORE with too few sources. A machine checks those keys too, so only their group replies with the error. Any other group refuses
+// the command.
 func SlotOf(spec *command.Spec, args [][]byte) int {
 	slot := spec.SlotOf(args)
 	if slot == command.NoSlot {
@@ -226,7 +227,7 @@ func SlotOf(spec *command.Spec, args [][]byte) int {
 	return slot
 }
 
-// ledGroup returns the number of a group with slots that this node leads, or that of group 0.
+// ledGroup returns the number of a group that has slots and that this node leads, or 0 if there is no such group.
 func (r *Router) ledGroup(m *clustermap.Map) int {
 	for _, g := range r.groups.HostedGroups() {
 		if mapped := m.Group(g.Number); mapped != nil && !mapped.Slots.IsEmpty() && g.Leads() {
@@ -237,7 +238,7 @@ func (r *Router) ledGroup(m *clustermap.Map) int {
 }
 
 // concernsOtherGroups reports whether a call of a spread cluster must run alone, because it runs in several groups or changes what they
-// share. A new script does so too: EVALSHA may follow in another group.
+// share. A new script counts as such a change, because EVALSHA may follow in another group.
 func (r *Request) concernsOtherGroups(call *Call) bool {
 	if call.kind == readKind && call.slot >= 0 {
 		return false

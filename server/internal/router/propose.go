@@ -13,19 +13,20 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// proposalBytes limits the items of a proposal, unless it has only one. It is a little below the size at which the leader ends an entry.
+// proposalBytes limits the total size of a proposal's items, unless there is only one item. It is slightly below the size at which the
+// leader ends an entry.
 const proposalBytes = 448 << 10
 
 // proposing is the state of a copyTarget for calls that go through the log.
 type proposing struct {
-	proposal *groups.Proposal // nil until it is needed. After an unknown outcome it belongs to the entry, and so does items
+	proposal *groups.Proposal // nil until needed. After an unknown outcome, the log entry owns both proposal and items
 	items    []byte           // the items of the proposal that are made from arguments, concatenated
-	inner    []byte           // room for the item within one that has a token
+	inner    []byte           // buffer for the item nested inside a token's item
 	sent     []*Call          // the calls of the proposal
-	upload   *upload          // of the only call, if that is too large for an entry; otherwise nil
+	upload   *upload          // set if the only call is too large for an entry
 	lent     *Call            // the last call whose reply is in the proposal's output
 
-	moment  groups.Moment   // before the proposal
+	moment  groups.Moment   // taken before the proposal
 	shared  uint64          // the version of the shared state at that moment
 	started time.Time       // for LATENCY
 	changed <-chan struct{} // closed if the leader has changed since
@@ -35,7 +36,7 @@ type proposing struct {
 	entryIsLate bool // see awaitEntry
 }
 
-// clear is called at the end of a request. It frees what a large command has left.
+// clear is called at the end of a request. It frees the buffers that a large command left behind.
 func (p *proposing) clear() {
 	p.lent = nil
 	if p.proposal != nil {
@@ -46,8 +47,8 @@ func (p *proposing) clear() {
 	}
 }
 
-// place returns logged if a call must be proposed, and otherwise 0. For a script it decides that, once. behindWrite says that there is a
-// proposal anyway.
+// place returns logged if a call must be proposed, and 0 otherwise. For a script, it makes that decision on first use. behindWrite is set
+// if there will be a proposal anyway.
 func (t *copyTarget) place(call *Call, behindWrite bool) traits {
 	if call.kind == scriptKind && !call.has(logged|stays) {
 		call.traits |= t.placeScript(call, behindWrite)
@@ -63,7 +64,7 @@ func (t *copyTarget) nextProposal() []*Call {
 	end, size, shared := 0, 0, false
 	for i, call := range calls {
 		shared = shared || call.is(command.AllGroups)
-		if shared && call.kind == scriptKind && call.Spec.Script == command.ByFunction { // it may be another function by then
+		if shared && call.kind == scriptKind && call.Spec.Script == command.ByFunction { // an earlier call may replace the function
 			break
 		}
 		size += call.size
@@ -88,8 +89,8 @@ func (t *copyTarget) readsTravel() bool {
 
 func (c *Call) mayTravel() bool { return c.kind == readKind && !c.has(stays) && fsm.MayTravel(c.Spec) }
 
-// admittedAlike reports whether a shortage affects two calls in the same way. Only such calls share a proposal then, so that DEL makes
-// room for the SET behind it, and PUBLISH is not refused together with a write.
+// admittedAlike reports whether a shortage affects two calls in the same way. During a shortage only such calls share a proposal, so that
+// DEL makes room for the SET after it, and PUBLISH is not refused along with a write.
 func admittedAlike(a, b *Call) bool {
 	return a.is(command.DenyOOM) == b.is(command.DenyOOM) && a.is(command.Write) == b.is(command.Write) && (a.token == nil) == (b.token == nil)
 }
@@ -126,7 +127,7 @@ func (t *copyTarget) prepare() {
 	t.proposal.Admit(ctx, t.copy)
 }
 
-// redirect answers writes as replica-writes says. It reports false if it has left them alone.
+// redirect answers writes as replica-writes specifies. It returns false if it left them unchanged.
 func (t *copyTarget) redirect(calls []*Call) (done bool) {
 	for _, call := range calls {
 		write := call
@@ -149,8 +150,9 @@ func (t *copyTarget) redirect(calls []*Call) (done bool) {
 	return done
 }
 
-// encodeNested sets the items of scripts and transactions, and uploads a call that is too large for an entry. It returns the calls that
-// can still be proposed together, because these items may turn out larger than expected, and their calls may end without one.
+// encodeNested builds the items of scripts and transactions, and uploads a call that is too large for an entry. It returns the calls that
+// can still be proposed together. These may be fewer than before, because an item may turn out larger than expected, and a call may be
+// answered without an item.
 func (t *copyTarget) encodeNested(calls []*Call) []*Call {
 	node, end, size := t.client.node, 0, 0
 	for i, call := range calls {
@@ -191,13 +193,13 @@ func (t *copyTarget) draft(call *Call) logitem.Draft {
 		script := scriptCache{c, t.copy}.prepare(call, false)
 		return fsm.DraftScript(c.Rights.User, logitem.Draft{Header: c.itemHeader(script), Args: script.Args})
 	case call.item != nil:
-		h, args, _ := logitem.Read(call.item, nil) // this node has made it
+		h, args, _ := logitem.Read(call.item, nil) // cannot fail, because this node encoded the item
 		return logitem.Draft{Header: h, Args: args}
 	}
 	return logitem.Draft{Header: c.itemHeader(call), Args: call.Args}
 }
 
-// fillProposal makes the proposal of the calls in sent.
+// fillProposal builds the proposal from the calls in sent.
 func (t *copyTarget) fillProposal() {
 	c := t.client
 	if t.proposal == nil {
@@ -205,7 +207,7 @@ func (t *copyTarget) fillProposal() {
 	}
 	p := t.proposal
 	if t.lent != nil && t.lent.Reply != nil {
-		p.Out.Buf = nil // replies of an earlier round still wait there
+		p.Out.Buf = nil // the buffer still holds replies from an earlier round
 	}
 	p.Clear()
 	p.Out.SetProtocol(c.Out.Protocol())
@@ -215,7 +217,7 @@ func (t *copyTarget) fillProposal() {
 	p.Frame.ACLIndex = c.Rights.index()
 	t.items = t.items[:0]
 	counts := t.copy.Machine.HasLevel(fsm.LevelPipelines)
-	// Group 0 refuses the rest of a proposal only as far as it knows how many items follow.
+	// Group 0 can refuse the rest of a proposal only if it knows how many items follow.
 	countsAll := t.copy.Number == core.RootGroup && slices.ContainsFunc(t.sent[1:], (*Call).followsAllSlots)
 	for i, call := range t.sent {
 		following := 0
@@ -228,8 +230,8 @@ func (t *copyTarget) fillProposal() {
 	}
 }
 
-// countEvery is the distance between writes that say how many items follow. The first one does not suffice: if its entry ends early, the
-// rest goes on in another.
+// countEvery is the interval at which writes record how many items follow. Recording it in the first write is not enough: if that write's
+// entry ends early, the rest continues in another entry.
 const countEvery = 16
 
 // encode returns the item of a call.
@@ -265,7 +267,7 @@ func (c *Client) itemHeader(call *Call) logitem.Header {
 	return h
 }
 
-// propose starts the proposal that prepare has made.
+// propose starts the proposal that prepare built.
 func (t *copyTarget) propose() {
 	c := t.client
 	if c.Delays.DropsWrite() {

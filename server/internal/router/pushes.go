@@ -10,14 +10,14 @@ import (
 // This file puts pushed messages between the replies, and records which keys a client caches.
 
 type pushState struct {
-	held     bool // replies that the client caches have been made and not written yet, so messages must wait
-	inserted bool // the messages that precede the present reads are in front of their replies
+	held     bool // replies that the client will cache are ready but not yet written, so messages must wait
+	inserted bool // the messages that precede the current reads have been inserted before their replies
 }
 
-// Mixes reports whether a request may have both reads and writes. remember says that the keys which it reads are tracked.
+// Mixes reports whether a request may have both reads and writes. remember is set if the keys that it reads are tracked.
 //
-// A client that caches needs each invalidation at its exact place among the replies, and monitors need what a script calls right after
-// the script. Members below fsm.LevelPipelines do not keep reads and writes in order after a refusal.
+// A client that caches needs each invalidation at its exact place among the replies, and monitors need to see a script's commands right
+// after the script. Members below fsm.LevelPipelines do not keep reads and writes in order after a refusal.
 func (c *Client) Mixes(remember bool) bool {
 	return !c.caches(remember) && c.node.Monitors.Count.Load() == 0 && c.node.Machine.HasLevel(fsm.LevelPipelines)
 }
@@ -48,7 +48,7 @@ func (c *Client) afterRead(remember bool) func(*fsm.Call) {
 	}
 }
 
-// insert puts the messages so far in front of the replies to the present reads, unless that has happened.
+// insert puts the pending messages before the replies to the current reads, unless it has already done so.
 func (p *pushState) insert(out *output.Buffer, messages *push.Outbox) {
 	if !p.inserted {
 		p.inserted = true
@@ -56,8 +56,8 @@ func (p *pushState) insert(out *output.Buffer, messages *push.Outbox) {
 	}
 }
 
-// Author returns the client's identity for a log item, or nil if client-side caching does not depend on it. remembered says that the
-// keys which the item reads are tracked.
+// Author returns the client's identity for a log item, or nil if client-side caching does not depend on it. remembered is set if the keys
+// that the item reads are tracked.
 func (c *Client) Author(remembered bool) *logitem.Origin {
 	if c.Tracks != nil && (remembered || c.Tracks.NoLoop) {
 		return new(c.node.Origin(c.ID, 0))
@@ -65,7 +65,7 @@ func (c *Client) Author(remembered bool) *logitem.Origin {
 	return nil
 }
 
-// Untrack ends client-side caching, here and at all members.
+// Untrack ends client-side caching, on this node and on all others.
 func (c *Client) Untrack() {
 	if c.Tracks != nil {
 		c.relays.untrack()

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// readsPerLock is the number of reads in a call of Machine.Read.
+// readsPerLock is the maximum number of reads in one call of Machine.Read.
 const readsPerLock = 256
 
 // readBuffers are reused by the reads of a request.
@@ -26,11 +26,11 @@ type readBuffers struct {
 	enough func() bool
 }
 
-// read runs a read, and those of the batch that follow it directly.
+// read runs a read, and the reads of the batch that directly follow it.
 func (t *copyTarget) read(first *Call) {
 	r, c := t.batch.request, t.client
 	switch failure := t.awaitReads(); {
-	case t.failsWithCopy(failure), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was behind may know that only now
+	case t.failsWithCopy(failure), !r.by.IsSpread() && c.node.ClusterMap().IsSpread(): // a node that was lagging may only now have learned of it
 		first.refuse(errs.SlotMoving)
 		return
 	case failure != "":
@@ -54,7 +54,8 @@ func (t *copyTarget) read(first *Call) {
 		t.distribute(calls[:n], out)
 		return
 	}
-	// From output.FlushBytes on, the replies are sent first. So a client that asks for much and reads nothing costs about one reply.
+	// Once the replies reach output.FlushBytes, they are sent before any more reads run. So a client that requests a lot of data and never
+	// reads it costs about one reply's worth of memory.
 	if r.reading.enough == nil {
 		r.reading.enough = c.Out.IsLarge
 	}
@@ -69,7 +70,7 @@ func (t *copyTarget) awaitReads() errs.Failure {
 	c := t.client
 	g := t.copy
 	leads := t.copy.Leads()
-	if c.Tracks != nil && leads && g.OverMemory() { // the client is to get the invalidations of evicted keys first
+	if c.Tracks != nil && leads && g.OverMemory() { // the client must get the invalidations of evicted keys first
 		g.Eviction.WaitEvicted(c.Begin())
 		c.Deadline.End()
 	}
@@ -133,7 +134,7 @@ func (t *copyTarget) distribute(calls []Call, out *output.Buffer) {
 	}
 }
 
-// setRead makes a zero fsm.Call that of a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
+// setRead fills in a zero fsm.Call from a call. With CLIENT NO-TOUCH the command does not change access times, unless that is its purpose.
 func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	read.Spec = call.Spec
 	read.DB = call.DB
@@ -150,8 +151,8 @@ func (c *Client) setRead(read *fsm.Call, call *Call, out *output.Buffer) {
 	}
 }
 
-// isGone is fsm.Call.Gone. A client that has closed only its own side of the connection still wants the reply, and looks like one that
-// has left. So that ends only a read that is overdue.
+// isGone implements fsm.Call.Gone. A client that has closed only its sending side still wants the reply, but looks the same as a client
+// that has left. So a closed input ends only a read that is overdue.
 func (c *Client) isGone(overdue bool) bool {
 	if c.node.Ctx.Err() != nil || c.conn.Closed() {
 		return true
@@ -172,7 +173,7 @@ func (c *Client) proposeUnfinished(g *groups.Copy, item []byte) {
 	}
 }
 
-// proposesUnfinished reports whether reads may wait for the leader. Those at the level stale must not.
+// proposesUnfinished reports whether reads may wait for the leader. Stale reads must not.
 func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 	if !c.node.Ready.Load() {
 		return false
@@ -183,8 +184,8 @@ func (c *Client) proposesUnfinished(g *groups.Copy) bool {
 	return c.node.ReplicaWrites() == core.WritesForward && c.ReadLevel(false).Kind != consistency.Stale
 }
 
-// ReadSlot is for a Task that looks at a machine directly. It waits for a consistency level, and calls answer. It refuses the call unless
-// the copy owns the slot before and after that, and has its keys meanwhile. slot may be command.NoSlot.
+// ReadSlot serves a Task that reads a machine directly. It waits for the consistency level l, and calls answer. It refuses the call unless
+// the copy owns the slot both before and after answer, and has its keys loaded in between. slot may be command.NoSlot.
 func (c *Client) ReadSlot(g *groups.Copy, l consistency.Level, slot int, out *output.Buffer, answer func()) {
 	if text := c.awaitRead(g, l); text != "" {
 		out.Error(text)

@@ -19,10 +19,10 @@ type relayTarget struct {
 	batch    *batch
 	client   *Client
 	exchange *exchange      // nil until prepare
-	commands relay.Commands // from prepare until send
+	commands relay.Commands // set between prepare and send
 	sent     []*Call
 	taken    int // number of calls in sent that have their results
-	writes   int // index in sent behind the last write
+	writes   int // index in sent just after the last write
 	times    int // number of execution times that belong to the calls before taken
 }
 
@@ -70,7 +70,7 @@ func (t *relayTarget) send() {
 	t.commands = nil
 }
 
-// relayedCommands returns the commands that a member gets for calls.
+// relayedCommands returns the commands to send to a member for the given calls.
 func relayedCommands(calls []*Call) relay.Commands {
 	commands := make(relay.Commands, 0, len(calls))
 	for i, call := range calls {
@@ -89,7 +89,7 @@ func relayedCommands(calls []*Call) relay.Commands {
 	return commands
 }
 
-// BeginTransaction stands before the commands of a relayed transaction, unless that is the first call. It gets no reply.
+// BeginTransaction precedes the commands of a relayed transaction, unless the transaction is the first call. It gets no reply.
 const BeginTransaction = "*1\r\n$5\r\nMULTI\r\n"
 
 var beginTransaction = resp.DecodeCommand([]byte(BeginTransaction))
@@ -110,8 +110,8 @@ func (t *relayTarget) advance(call *Call) (mustSend bool) {
 	return false
 }
 
-// release discards the replies of the reads behind the last write. Invalidations that follow the replies reach the outbox now, so a reply
-// that the client caches must not wait for a later round.
+// release discards the replies to the reads after the last write. Invalidations that follow the replies reach the outbox now, so a reply
+// that the client caches must not be held until a later round.
 func (t *relayTarget) release() {
 	for size := 0; t.taken < t.writes; {
 		size += len(t.takeNext().Reply)
@@ -129,7 +129,7 @@ func (t *relayTarget) release() {
 func (t *relayTarget) takeNext() *Call {
 	x, call := t.exchange, t.sent[t.taken]
 	t.taken++
-	notQueued := "" // the first error in place of QUEUED. The client has got QUEUED from this node, so EXEC has to name it
+	notQueued := "" // the first error in place of QUEUED. This node already sent QUEUED to the client, so EXEC has to report it
 	for range call.Queue {
 		reply, _ := x.take(false)
 		notQueued = cmp.Or(notQueued, output.ErrorText(reply))
@@ -161,7 +161,7 @@ func (t *relayTarget) takeNext() *Call {
 	return call
 }
 
-// withoutReply gives a call its result after the member has failed. A read is repeated, unless it could then see a write behind it.
+// withoutReply sets the result of a call after the member has failed. A read is retried, unless it could then see a write that follows it.
 func (t *relayTarget) withoutReply(call *Call) {
 	switch err := t.exchange.err; {
 	case errors.Is(err, core.ErrNotReady):
@@ -177,7 +177,7 @@ func (t *relayTarget) withoutReply(call *Call) {
 	}
 }
 
-// endBlocking ends a blocking command. If its waiting has ended without a reply, it closes the connection, as blockingWrite does.
+// endBlocking ends a blocking command. If the wait ended without a reply, it closes the connection, as blockingWrite does.
 func (t *relayTarget) endBlocking(call *Call, lost bool) {
 	x := t.exchange
 	replyLost := lost && (x.blocked != nil || call.state != retrying)

@@ -5,19 +5,19 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// Client libraries such as go-redis repeat a whole pipeline if its first reply is CLUSTERDOWN or TRYAGAIN. A later write of the pipeline
-// that was applied would then be applied twice. So among the commands that have arrived together, no such error is followed by one:
+// Client libraries such as go-redis retry a whole pipeline if its first reply is CLUSTERDOWN or TRYAGAIN. If a later write in the pipeline
+// had been applied, it would then be applied twice. So among commands that arrive together, no applied write may follow such an error:
 //
 //  1. A write is not sent while an earlier call waits for a group that is known to have no leader (ordering).
 //  2. After such an error, the writes that have not been sent get the same error.
-//  3. If a later write may have been applied all the same, the error begins with NOTAPPLIED instead, which no library repeats.
+//  3. If a later write may have been applied anyway, the error begins with NOTAPPLIED instead, which no library retries.
 //
-// Clients in cluster mode repeat only the commands that have failed, so the rules do not apply to them.
+// Clients in cluster mode retry only the commands that failed, so the rules do not apply to them.
 
-// SharesRefusal reports whether rule 2 is in force.
+// SharesRefusal reports whether rule 2 is in effect.
 func (c *Client) SharesRefusal() bool { return c.refusal != "" }
 
-// EndPipeline ends rule 2. It is called behind the commands that had arrived when the error was sent.
+// EndPipeline ends rule 2. It is called after the last of the commands that had arrived when the error was sent.
 func (c *Client) EndPipeline() { c.refusal = "" }
 
 // NoteFailure applies rule 2 to a failure that the client gets outside of a request.
@@ -29,7 +29,7 @@ func (c *Client) NoteFailure(failure errs.Failure) {
 
 func (r *Request) guardsRepetition() bool { return r.receiver != nil && !r.client.Options.Clustered }
 
-// guardRepetition applies rules 2 and 3 to the call at an index, which has failed.
+// guardRepetition applies rules 2 and 3 to the failed call at index.
 func (r *Request) guardRepetition(index int) {
 	call := &r.calls[index]
 	if !r.guardsRepetition() || r.client.refusal != "" || !call.Failure.InvitesRetry() {

@@ -12,41 +12,41 @@ import (
 
 // A Receiver gets the results of a request.
 type Receiver interface {
-	// Answered is called for consecutive calls, in their order. Their replies are in the client's output from its Mark on, and its Errors
-	// is 0 if none of them is an error. A call that is Refused or has a Failure comes alone.
+	// Answered is called with consecutive calls, in order. Their replies are in the client's output, starting at its Mark. The output's
+	// Errors is 0 if none of them is an error. A call that is Refused or has a Failure is passed on its own.
 	Answered(calls []Call)
 }
 
-// A Request is an ordered run of a client's commands. After it has run it is empty, and can be used again without allocating.
+// A Request is an ordered sequence of a client's commands. After it has run it is empty, and can be reused without allocating.
 type Request struct {
 	client   *Client
-	receiver Receiver // nil for a request within a command, whose replies stay in its calls
+	receiver Receiver // nil for a request nested in a command, whose replies stay in its calls
 	rules    rules
 
 	calls  []Call
-	size   int // of all calls
+	size   int // total size of the calls
 	writes int // number of calls that may write
 	next   int // index of the first call that has not been passed on
-	window int // if not 0, a round takes at most so many calls; see endRound
-	small  int // number of requests in a row that have needed only a little of the buffers
+	window int // if not 0, a round takes at most this many calls; see endRound
+	small  int // number of consecutive requests that used only a small share of the buffers
 
-	by        *clustermap.Map // of the present round
-	batches   []*batch        // of the present round. Further ones are kept within the capacity
-	abandoned bool            // the result of Delays.Abandoned when it began
+	by        *clustermap.Map // the map that the current round uses
+	batches   []*batch        // for the current round. Spare batches are kept within the capacity
+	abandoned bool            // the result of Delays.Abandoned at the start of the round
 	inFlight  bool            // the round is between send and receive
-	ctx       context.Context // of its proposals and queries; nil if it has none
-	waiters   sync.WaitGroup  // goroutines that wait for them
+	ctx       context.Context // for the round's proposals and queries; nil if there are none
+	waiters   sync.WaitGroup  // goroutines that wait for the proposals
 	retries   retries
 	reading   readBuffers
 }
 
-// rules say where the calls of a request may run, and which are repeated.
+// rules say where the calls of a request may run, and which calls are retried.
 type rules struct {
 	in         *groups.Copy // if not nil, all calls run in this copy, which the caller has entered. They do not follow their slots
 	atWatcher  bool         // the calls run only at the member that watches the client's keys
 	noRetry    bool         // a call that would have to wait for a slot or a leader ends as Refused
-	whole      bool         // no call is split or runs alone, for example because all are parts of one command
-	idempotent bool         // a call is also repeated if its outcome is unknown
+	whole      bool         // no call is split or runs alone, for example because all of them are pieces of one command
+	idempotent bool         // a call is retried even if its outcome is unknown
 	atRead     func()       // if not nil, it is called while the machine has the state that a read sees; see fsm.Call.Then
 }
 
@@ -55,7 +55,7 @@ func (c *Client) NewRequest(receiver Receiver) *Request {
 	return &Request{client: c, receiver: receiver}
 }
 
-// Add adds a call. Its arguments must stay as they are until the request has run.
+// Add adds a call. Its arguments must not change until the request has run.
 func (r *Request) Add(call Call) {
 	r.calls = append(r.calls, call)
 	r.size += call.size
@@ -64,7 +64,7 @@ func (r *Request) Add(call Call) {
 	}
 }
 
-// AddReply adds a reply that is known already, such as QUEUED, so that it keeps its place.
+// AddReply adds a reply that is already known, such as QUEUED, so that it keeps its place.
 func (r *Request) AddReply(reply []byte) {
 	r.Add(Call{Reply: reply, state: answered, size: len(reply)})
 }
@@ -80,32 +80,34 @@ func (r *Request) Last() *Call {
 // Writes reports whether a call of the request may change data.
 func (r *Request) Writes() bool { return r.writes > 0 }
 
-// IsFull reports whether the request should run before more is added. Reads gain nothing from a long request.
+// IsFull reports whether the request should run before more calls are added. Reads gain nothing from a long request.
 func (r *Request) IsFull() bool {
 	return r.size >= proposalBytes || r.writes == 0 && len(r.calls) >= readsPerLock
 }
 
-// Run runs the request. Its reads see what was acknowledged before the moment since, by which all its commands must have arrived.
+// Run runs the request. All its commands must have arrived by the moment since. Its reads see everything that was acknowledged before that
+// moment.
 func (r *Request) Run(since groups.Moment) {
 	r.client.since = since
 	r.run(false)
 }
 
-// RunIn is Run in one copy, which the caller has entered. If that refuses a call, the call and all later ones that have not run are Refused.
+// RunIn is like Run, but uses a single copy, which the caller has entered. If the copy refuses a call, that call and all later calls that
+// have not run are Refused.
 func (r *Request) RunIn(g *groups.Copy) {
 	r.rules.in = g
 	r.Run(r.client.router.groups.Now())
 	r.rules.in = nil
 }
 
-// Start is Run, but it returns false instead of waiting for leaders. Then Conn.Wake is called later. Until Resume has returned true,
-// the owner must not use the client or the request in any other way.
+// Start is like Run, but returns false instead of waiting for leaders. In that case Conn.Wake is called later. Until Resume has returned
+// true, the owner must not use the client or the request in any other way.
 func (r *Request) Start(since groups.Moment) (done bool) {
 	r.client.since = since
 	return r.run(true)
 }
 
-// Resume goes on with a request that Start has left in flight, if the leaders have answered. It reports whether the request is done.
+// Resume continues a request that Start left in flight, if the leaders have answered. It reports whether the request is done.
 func (r *Request) Resume() (done bool) {
 	if r.maySuspend() {
 		return false
@@ -113,7 +115,7 @@ func (r *Request) Resume() (done bool) {
 	return r.run(true)
 }
 
-// do runs a request within a command, and returns its calls. Of its duration, only their execution counts for the command.
+// do runs a request nested in a command, and returns its calls. Only the execution time of the calls counts toward the command's time.
 func (r *Request) do() []Call {
 	c := r.client
 	started, waited := time.Now(), c.Waited
@@ -181,7 +183,7 @@ func (r *Request) receive() {
 	r.inFlight = false
 }
 
-// advance passes on results and runs calls, in the order of the request. It reports whether it has stopped at a call that must be sent.
+// advance passes on results and runs calls, in the order of the request. It reports whether it stopped at a call that must be sent.
 func (r *Request) advance() (mustSend bool) {
 	for refusal := r.client.refusal; r.next < len(r.calls); {
 		switch call := &r.calls[r.next]; {
@@ -200,7 +202,7 @@ func (r *Request) advance() (mustSend bool) {
 	return false
 }
 
-// passOn gives the next calls to the receiver, as far as they are answered.
+// passOn passes the next answered calls to the receiver.
 func (r *Request) passOn() {
 	if r.receiver == nil {
 		r.next++
@@ -235,14 +237,14 @@ func (r *Request) written(n int) {
 	r.receiver.Answered(r.calls[r.next-n : r.next])
 }
 
-// appendPushes writes the client's messages, unless the request is within a command.
+// appendPushes writes the client's messages, unless the request is nested in a command.
 func (r *Request) appendPushes() {
 	if r.receiver != nil {
 		r.client.AppendPushes()
 	}
 }
 
-// shrinkAfter is the number of small requests after which the buffers of a large one are freed.
+// shrinkAfter is the number of small requests after which the buffers of an earlier large request are freed.
 const shrinkAfter = 16
 
 // Clear empties a request that is not in flight.

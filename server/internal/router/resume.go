@@ -10,17 +10,18 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// All attempts of a large write with a token share one upload, at whichever nodes they arrive. If each began again, none would get a reply
-// while an upload takes longer than the client's timeout, or than the time between two outages.
+// All attempts of a large write with a token share one upload, whichever nodes they arrive at. If each attempt started over, the client
+// would never get a reply when an upload takes longer than the client's timeout, or longer than the time between two outages.
 //
 //  1. The ID of the upload is derived from the token and the bytes of the item.
-//  2. An attempt skips the parts that its node has applied already.
-//  3. An attempt that is interrupted leaves the upload for the next one. If none comes, the machine drops it after a minute.
-//  4. Once one attempt has used the token, the others end with fsm.UploadIncomplete, and a recall replaces that with the first reply.
+//  2. An attempt skips the parts that its node has already applied.
+//  3. An attempt that is interrupted leaves the upload for the next one. If no attempt follows, the machine drops the upload after a
+//     minute.
+//  4. Once one attempt has used the token, the others end with fsm.UploadIncomplete, and a recall replaces that error with the first reply.
 //
-// This needs fsm.LevelProduction, because earlier versions do not make that recall for a write that they have relayed.
+// This needs fsm.LevelProduction, because earlier versions do not perform that recall for a write that they relayed.
 
-// share makes u the upload of all attempts of its call, if the call has a token.
+// share makes all attempts of the call use the upload u, if the call has a token.
 func (u *upload) share(item logitem.Draft) {
 	if u.call.token == nil || !u.client.node.Machine.HasLevel(fsm.LevelProduction) {
 		return
@@ -38,7 +39,7 @@ func (u *upload) isObsolete() bool {
 	return u.shared && u.copy.Machine.Recall(&u.call.token.Token, reply.Discard)
 }
 
-// mayBeResumed reports whether the attempt has ended in a way after which another one continues the upload.
+// mayBeResumed reports whether the attempt ended in a way that lets another attempt continue the upload.
 func (u *upload) mayBeResumed() bool {
 	failure := u.call.Failure
 	interrupted := failure == errs.NoLeader || failure == errs.MovingOn || failure == fsm.UploadIncomplete

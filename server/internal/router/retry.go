@@ -15,13 +15,13 @@ import (
 // retries is the state of a request whose next call is refused.
 type retries struct {
 	call    *Call
-	group   int // that has refused it
+	group   int // the group that refused the call
 	count   int
 	until   time.Time
 	expired []int // groups for which a call has failed after request-timeout. Later calls do not wait for them again
 }
 
-// pauseIfRefused waits until it makes sense to repeat a call that was refused. If it must not be repeated, it gets a result.
+// pauseIfRefused waits until a refused call is worth retrying. If the call must not be retried, pauseIfRefused sets its result.
 func (r *Request) pauseIfRefused(call *Call) {
 	if call.state != retrying || call.Failure == "" {
 		return
@@ -40,7 +40,7 @@ func (r *Request) pauseIfRefused(call *Call) {
 	if !call.is(command.Blocking) || call.kind == readKind {
 		return
 	}
-	if call.has(writes) && c.conn.HasLeft() { // the command would take an element for nobody
+	if call.has(writes) && c.conn.HasLeft() { // the command would pop an element that nobody receives
 		c.conn.HangUp()
 	} else if in == nil {
 		if text := c.conn.Redirection(call.Info, call.Args); text != "" {
@@ -49,8 +49,8 @@ func (r *Request) pauseIfRefused(call *Call) {
 	}
 }
 
-// awaitChange waits for a new leader or a new map, or for a moment. It returns false if the call has been refused for request-timeout,
-// or the connection is closed.
+// awaitChange waits for a new leader or a new map, or just pauses briefly. It returns false if the call has been refused for longer than
+// request-timeout, or if the connection is closed.
 func (r *Request) awaitChange(call *Call) bool {
 	c := r.client
 	t := &r.retries
@@ -78,8 +78,8 @@ func (r *Request) awaitChange(call *Call) bool {
 // restart gives the next call a new time limit, because it has made progress or has waited for data.
 func (t *retries) restart() { t.call = nil }
 
-// giveUp fails the calls that a group refuses, or all parts of a command that are refused.
-// Reads that have only travelled with them get a try of their own if they need no leader.
+// giveUp fails the calls that a group keeps refusing, or all refused pieces of a command. Reads that only travelled with those calls get an
+// attempt of their own if they need no leader.
 func (r *Request) giveUp(group int) {
 	if !slices.Contains(r.retries.expired, group) {
 		r.retries.expired = append(r.retries.expired, group)
@@ -100,7 +100,7 @@ func (r *Request) giveUp(group int) {
 	}
 }
 
-// refuseRest ends the calls that have no result as Refused.
+// refuseRest marks all calls that have no result as Refused.
 func (r *Request) refuseRest() {
 	for i := r.next; i < len(r.calls); i++ {
 		if call := &r.calls[i]; call.state != answered {
@@ -111,7 +111,7 @@ func (r *Request) refuseRest() {
 	}
 }
 
-// restartAfterWait restarts the time limit of a blocking command that was refused after it had waited for long.
+// restartAfterWait restarts the time limit of a blocking command that was refused after a long wait.
 func (r *Request) restartAfterWait(call *Call, waited time.Duration) {
 	if call.kind == taskKind && call.is(command.Blocking) && waited > r.client.node.Settings.RequestTimeout()/2 {
 		r.retries.restart()

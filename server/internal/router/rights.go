@@ -8,16 +8,16 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// Rights are the user of a client, and the ACL state by which its last command was authorized.
+// Rights holds a client's user, and the ACL state that authorized its last command.
 type Rights struct {
 	User       string
-	Generation uint64      // of the user; a later user of the same name has another one
+	Generation uint64      // the user's generation; a later user with the same name has a different one
 	Access     *fsm.Access // nil until a command has been authorized
 	Rules      *acl.User   // the user in Access; nil if it was deleted
 	upTo       uint64      // index of the entry up to which the user is known to be unchanged
 }
 
-// Update sets the ACL state by which the next commands are authorized.
+// Update sets the ACL state that authorizes the next commands.
 func (r *Rights) Update(now *fsm.Access) { r.Access, r.Rules = now, r.userIn(now) }
 
 // userIn returns the client's user in an ACL state, or nil if it was deleted.
@@ -36,7 +36,7 @@ func (r *Rights) identity() uint64 {
 	return r.Rules.Identity()
 }
 
-// index returns the index of the entry up to which this node knew all changes of users when it authorized the last command.
+// index returns the index of the entry up to which this node knew of all changes to users when it authorized the last command.
 func (r *Rights) index() uint64 {
 	if r.Access == nil {
 		return 0
@@ -44,8 +44,8 @@ func (r *Rights) index() uint64 {
 	return max(r.Access.Index, r.upTo)
 }
 
-// renew makes what was authorized by earlier ACL users count as authorized by those of now, which include the change at index. It
-// returns false if the rights of the user are not the same any more.
+// renew carries an authorization over from an earlier ACL state to now, which includes the change at index. It returns false if the user's
+// permissions have changed.
 func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	u := r.userIn(now)
 	if r.Rules == nil || u == nil {
@@ -60,21 +60,21 @@ func (r *Rights) renew(now *fsm.Access, index uint64) bool {
 	return true
 }
 
-// recheckRights returns a failure if the user's rights have changed since the last command was authorized, as far as this node or
-// its copy g knows. They may have while the command waited.
+// recheckRights returns a failure if, as far as this node or its copy g knows, the user's permissions have changed since the last command
+// was authorized. That can happen while the command waits.
 func (c *Client) recheckRights(g *groups.Copy) errs.Failure {
 	switch now := c.node.Access(); {
 	case c.Rights.Access == nil:
 	case g.Number != core.RootGroup && g.UsersChangedAt() > c.Rights.index():
 		return c.reauthorizeAfter(g.UsersChangedAt())
-	case now != c.Rights.Access && !c.Rights.renew(now, now.Index): // this node has the change, and may have no cluster yet
+	case now != c.Rights.Access && !c.Rights.renew(now, now.Index): // this node has applied the change, and may not have a cluster yet
 		return errs.Rights
 	}
 	return ""
 }
 
-// reauthorizeAfter waits for the entry at index, which has changed ACL users. It returns a failure unless the user's rights are
-// still the same.
+// reauthorizeAfter waits for the entry at index, which changed the ACL users. It returns a failure unless the user's rights are still the
+// same.
 func (c *Client) reauthorizeAfter(index uint64) errs.Failure {
 	if c.awaitApplied(c.router.groups.Root, index) != nil || !c.Rights.renew(c.node.Access(), index) {
 		return errs.Rights
@@ -82,8 +82,8 @@ func (c *Client) reauthorizeAfter(index uint64) errs.Failure {
 	return ""
 }
 
-// allowedReads authorizes reads again if users have changed while they waited. It returns those before the first one that is denied now.
-// If that is the very first, it gets its error.
+// allowedReads reauthorizes reads if the users changed while the reads were waiting. It returns the reads that precede the first denied
+// read. If the very first read is denied, allowedReads answers it with the error.
 func (t *copyTarget) allowedReads(calls []Call) []Call {
 	c := t.client
 	now := c.node.Access()

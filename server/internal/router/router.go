@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/relay"
 )
 
-// Router has what all clients of a node share. Any goroutine may use it.
+// Router holds the state that all clients of a node share. Any goroutine may use it.
 type Router struct {
 	node    *core.Node
 	groups  *groups.Set
@@ -25,7 +25,7 @@ type Router struct {
 	cursors cursors.Store
 }
 
-// New returns the router of a node. tasks has the Task of each command that the server declares and that runs in the group of its keys.
+// New returns the router of a node. tasks holds the Task of each command that the server declares and that runs in the group of its keys.
 // patience is how long to wait for a silent member.
 func New(node *core.Node, set *groups.Set, view *leaders.View, tasks map[*commands.Info]Task, patience time.Duration) *Router {
 	r := &Router{node: node, groups: set, leaders: view, tasks: tasks}

@@ -11,11 +11,11 @@ import (
 	"github.com/redraftdb/redraft/server/internal/leaders"
 )
 
-// A client for Redis Cluster sends commands on all keys to each master in its list, and gets no MOVED if the list is old. This file and
-// server/controller/leadership.go see to it that such a client gets all keys or an error.
+// A Redis Cluster client sends commands on all keys to each master in its list, and gets no MOVED if that list is outdated. This file and
+// server/controller/leadership.go ensure that such a client gets either all keys or an error.
 
-// Scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, and
-// those of LeaderlessSlots. If it leads none, they are those of the master that clients see it replicate.
+// Scope returns the slots that commands on all keys cover. In cluster mode these are the slots of the groups that this node leads, plus
+// LeaderlessSlots. If the node leads no group, they are the slots of the master that it appears to replicate.
 func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 	if !c.Options.Clustered {
 		return slots.All()
@@ -34,7 +34,7 @@ func (c *Client) Scope(m *clustermap.Map) (scope slots.Set) {
 	return scope
 }
 
-// settledScope returns the client's Scope, if the groups have leaders that stay. A search index always covers all slots.
+// settledScope returns the client's Scope, and reports whether the groups have stable leaders. A search index always covers all slots.
 //
 // A group may be in an election, or a replica that has won one may be about to pass the group on to a master. Until then no master in a
 // client's list covers that group, and the client would miss its keys. So in cluster mode a master waits for all groups of which it has a
@@ -54,17 +54,17 @@ func (f fanOut) settledScope() (_ slots.Set, settled bool) {
 		return scope, true
 	}
 	changing := slices.ContainsFunc(m.Groups, func(g clustermap.Group) bool { return c.leaderMayChange(m, &g) })
-	return scope, !changing && scope == c.Scope(m) // a group may have been passed to this node meanwhile
+	return scope, !changing && scope == c.Scope(m) // a group may have been passed to this node in the meantime
 }
 
 // leaderMayChange reports whether a group is in an election, or its leader may still pass it on to a master. It returns false for group 0,
-// for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters go on without that.
+// for a group without slots or without a copy here, and for one that is lost or abandoned: the other masters carry on without such a group.
 //
-// It asks the leader. After a no, groups.Copy.KeptIn has the term, and the leader is not asked again in that term. A leader that does not
-// answer, or does not know the request, counts as one that keeps the group.
+// It asks the leader. If the answer is no, groups.Copy.KeptIn records the term, and the leader is not asked again in that term. A leader
+// that does not answer, or does not understand the request, is assumed to keep the group.
 func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bool {
 	number, id := mapped.Number, c.node.ID
-	g := c.router.groups.Hosted(number) // nil also after a start, until the copy has caught up
+	g := c.router.groups.Hosted(number) // also nil after a restart, until the copy has caught up
 	isVoter := slices.Contains(mapped.Members, id) && slices.Contains(mapped.Status.Voters, id)
 	hasCopy := g != nil || isVoter
 	if number == core.RootGroup || mapped.Slots.IsEmpty() || m.IsAbandoned(number) || !hasCopy {
@@ -90,8 +90,8 @@ func (c *Client) leaderMayChange(m *clustermap.Map, mapped *clustermap.Group) bo
 }
 
 // isFormerMaster reports whether this node is a replica that the client may still have in its list of masters. Such a node must not answer
-// a command on all keys for its present master. The client would count those keys twice, and could miss the node's former slots.
-// writes says whether the command writes.
+// a command on all keys on behalf of its current master. The client would count those keys twice, and could miss the node's former slots.
+// writes is set if the command writes.
 //
 // The result is false in two cases, in which a replica answers for its master as in Redis:
 //   - The node stays with one master: CLUSTER REPLICATE has formed its shard, or it is a read-only replica.

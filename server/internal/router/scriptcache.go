@@ -8,18 +8,18 @@ import (
 	"github.com/redraftdb/redraft/server/internal/groups"
 )
 
-// A scriptCache makes a spread cluster seem to have one script cache: that of group 0, which every node has. A data group caches only the
-// scripts that it has run.
+// A scriptCache makes a sharded cluster appear to have a single script cache: the cache of group 0, which is on every node. A data group
+// caches only the scripts that it has run.
 //
-//   - Before EVAL runs in a data group, its script is added to group 0, unless it is there already.
+//   - Before EVAL runs in a data group, its script is added to group 0, unless it is already there.
 //   - EVALSHA runs as EVAL, with the source from group 0, if the data group does not have the script.
 type scriptCache struct {
 	client *Client
-	copy   *groups.Copy // in which the script runs
+	copy   *groups.Copy // the copy in which the script runs
 }
 
-// prepare returns the call to run, which usually is the same. With certain, it has the source even if the group has the script now.
-// ACL rules and statistics apply to the client's command.
+// prepare returns the call to run, which is usually call itself. If certain is set, the result contains the source even if the group
+// currently has the script. ACL rules and statistics apply to the client's original command.
 func (s scriptCache) prepare(call *Call, certain bool) *Call {
 	c, g := s.client, s.copy
 	switch {
@@ -48,14 +48,14 @@ func (s scriptCache) sourceOf(digest []byte) (source string, ok bool) {
 	}
 	if (!root.Found || root.Flushes < own.Flushes) && c.router.groups.Root.KnowsLeader() {
 		c.since = c.router.groups.Now()                                                          // a member may have added the script for an earlier call of this request
-		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // the cache is the best that there is
+		_ = c.awaitRead(c.router.groups.Root, consistency.Level{Kind: consistency.Linearizable}) // on an error, the local cache is the best available
 		root = c.node.Machine.FindScript(digest)
 	}
 	return root.Source, root.Found && root.Flushes >= own.Flushes
 }
 
-// keepInRoot adds a script to the cache of group 0, unless that has it. It tries once, and ignores errors, so that data groups work while
-// group 0 has no leader.
+// keepInRoot adds a script to the cache of group 0, unless it is already there. It tries once, and ignores errors, so that data groups work
+// while group 0 has no leader.
 func (s scriptCache) keepInRoot(source []byte) {
 	c := s.client
 	if root := c.router.groups.Root; !root.Machine.FindScript(fsm.ScriptDigest(source)).Found {
@@ -64,7 +64,7 @@ func (s scriptCache) keepInRoot(source []byte) {
 	}
 }
 
-// replicate replicates the source of an EVAL that ran as a read, so that EVALSHA finds it on all nodes.
+// replicate replicates the source of an EVAL that ran as a read, so that EVALSHA finds the script on all nodes.
 func (s scriptCache) replicate(read *fsm.Call) {
 	c, g := s.client, s.copy
 	if read.Unfinished && !read.Abandoned && read.Spec.Script == command.BySource {

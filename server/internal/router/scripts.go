@@ -12,10 +12,11 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// On the leader, a script that may write runs as a read first: most scripts that find nothing to do end there, and need no entry. At its
-// first write the read is abandoned without any effect, and the script goes through the log. For followers, see followerTriesScripts.
+// On the leader, a script that may write is first run as a read. Most scripts that find nothing to do finish there, and need no log entry.
+// At the script's first write, the read is abandoned without any effect, and the script goes through the log. For followers, see
+// followerTriesScripts.
 
-// placeScript decides whether a script is proposed at once (logged), or tried as a read (stays).
+// placeScript decides whether a script is proposed immediately (logged), or tried as a read (stays).
 func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 	c, g := t.client, t.copy
 	if !call.has(writes) || !g.TakesWrites() {
@@ -41,22 +42,24 @@ func (t *copyTarget) placeScript(call *Call, behindWrite bool) traits {
 	return stays
 }
 
-// followerTriesScripts reports whether a follower may run a script as a read in place of the leader. It must have the data, and be able to
-// add the script to the cache. Only the leader knows whether there are enough replicas.
+// followerTriesScripts reports whether a follower may run a script as a read instead of the leader. The follower must have the data, and be
+// able to add the script to the cache. Only the leader knows whether there are enough replicas.
 func (t *copyTarget) followerTriesScripts() bool {
 	c, g := t.client, t.copy
 	replicas, _ := c.node.Machine.MinReplicas()
 	return c.node.Machine.Dialect().Scripts.FollowersAsMasters && replicas == 0 && !g.Machine.Unloaded() && c.proposesUnfinished(g)
 }
 
-// outdatesHints reports whether a follower must apply its proposal before the replies, because that may have replaced functions. Otherwise
-// placeScript could judge another client's next call by the old function, and propose one that FUNCTION KILL should be able to stop.
+// outdatesHints reports whether a follower must apply its proposal before it replies, because the proposal may have replaced functions.
+// Otherwise placeScript could judge another client's next call by the old function, and propose a call that FUNCTION KILL should be able to
+// stop.
 func (t *copyTarget) outdatesHints() bool {
 	changesFunctions := func(call *Call) bool { return call.is(command.AllGroups) && call.is(command.Write) }
 	return slices.ContainsFunc(t.sent, changesFunctions) && t.followerTriesScripts()
 }
 
-// readScript is the Task that runs a script as a read. If the script tries to write, it writes no reply and marks the call as logged.
+// readScript is the Task that runs a script as a read. If the script tries to write, readScript writes no reply, and marks the call as
+// logged.
 func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	script := scriptCache{c, g}.prepare(call, false)
 	hint, leads := c.node.Machine.HintScript(script.Spec, script.Args), g.Leads()
@@ -74,7 +77,7 @@ func readScript(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	g.Machine.Read(g.ClockLag(), rand.Uint64(), reads)
 	c.node.Scripts.End(running)
 	switch read := &reads[0]; {
-	case running.Killed() && (read.Abandoned || read.Refused): // it has not noticed that, and would run again
+	case running.Killed() && (read.Abandoned || read.Refused): // the script did not notice the kill, and would run again
 		out.Error(errs.ScriptKilled)
 	case read.Refused:
 		out.RefuseSlot()

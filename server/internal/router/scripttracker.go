@@ -2,23 +2,24 @@ package router
 
 import "github.com/redraftdb/redraft/fsm/command"
 
-// mostInvalidatedBytes limits the keys that a scriptTracker invalidates one by one.
+// mostInvalidatedBytes limits the total size of the keys that a scriptTracker invalidates one by one.
 const mostInvalidatedBytes = 16 << 10
 
 // A scriptTracker tracks the keys that a script reads outside the log, for a client that caches its reply.
 //
 // While the script holds the machine's lock, each key is remembered as it is read. When the script moves to a view, Client.afterRead
-// remembers its declared keys. Any other key that it reads there may have changed already, so that key is invalidated behind the reply.
+// remembers its declared keys. Any other key that it reads there may have changed already, so that key is invalidated right after the
+// reply.
 type scriptTracker struct {
 	client *Client
-	spec   *command.Spec // of the command that runs the script
+	spec   *command.Spec // the command that runs the script
 	args   [][]byte
 
 	covered     map[string]bool // the keys that are declared or invalidated; nil before the first read on a view
-	invalidated int             // bytes of keys. Beyond mostInvalidatedBytes the client was told that any key may have changed
+	invalidated int             // bytes of invalidated keys. Above mostInvalidatedBytes, the client has been told that any key may have changed
 }
 
-// read is fsm.Call.ScriptRead.
+// read implements fsm.Call.ScriptRead.
 func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	c := t.client
 	c.pushes.insert(c.Out, c.Outbox)
@@ -28,7 +29,7 @@ func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	}
 	if t.covered == nil {
 		t.covered = map[string]bool{}
-		declared, _ := t.spec.AppendKeys(nil, t.args) // the script runs, so they are valid
+		declared, _ := t.spec.AppendKeys(nil, t.args) // the script is running, so its arguments are valid
 		for _, key := range declared {
 			t.covered[string(key)] = true
 		}
@@ -39,7 +40,7 @@ func (t *scriptTracker) read(spec *command.Spec, args [][]byte, onView bool) {
 	}
 }
 
-// invalidate tells the client not to keep what depends on a key, unless that is covered.
+// invalidate tells the client to discard anything that depends on key, unless the key is already covered.
 func (t *scriptTracker) invalidate(key []byte) {
 	if t.invalidated > mostInvalidatedBytes || t.covered[string(key)] {
 		return

@@ -11,9 +11,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// A search index covers all keys of database 0, also for a client in cluster mode. With one group, onIndex runs a command on its documents.
+// A search index covers all keys of database 0, even for a client in cluster mode. With one group, onIndex runs a command on its documents.
 // In a spread cluster a query is gathered like DBSIZE, and FT.DROPINDEX DD proceeds like a flush. While the index is being built, these
-// commands wait as they would for a slot that moves.
+// commands wait as they would for a moving slot.
 
 // usesDocuments reports whether the call reads or deletes the documents of a search index.
 func (c *Call) usesDocuments() bool {
@@ -65,8 +65,8 @@ func (c *Client) answerFromIndex(call *Call, reply []byte, out *output.Buffer) {
 	out.MoveRaw(reply)
 }
 
-// stillPermitted returns a function that reports whether the client's user has kept the rights with which it ran a query. It does not look
-// at the index, whose name may stand for other keys by then.
+// stillPermitted returns a function that reports whether the client's user still has the permissions with which it ran a query. It does not
+// look at the index, whose name may stand for other keys by then.
 func (c *Client) stillPermitted(call *Call) func() bool {
 	node, rights, spec := c.node, c.Rights, call.Spec
 	args := [][]byte{[]byte(spec.Name), bytes.Clone(call.Args[1])} // a rule may name the first argument
@@ -77,7 +77,7 @@ func (c *Client) stillPermitted(call *Call) func() bool {
 	}
 }
 
-// failOrWait answers a call with an error. If that says that an index is not ready, it leaves the call for the next round instead.
+// failOrWait answers a call with an error. If the error says that an index is not ready, it leaves the call for the next round instead.
 func (call *Call) failOrWait(text string, out *output.Buffer) {
 	if !fsm.IsIndexBusy(text) {
 		out.Error(text)
@@ -87,13 +87,13 @@ func (call *Call) failOrWait(text string, out *output.Buffer) {
 	out.RefuseSlot()
 }
 
-// Cursors returns the cursors of the node, and who the client is to them.
+// Cursors returns the node's cursor store, and the client's identity as an owner of cursors.
 func (c *Client) Cursors() (*cursors.Store, cursors.Owner) {
 	return &c.router.cursors, cursors.Owner{User: c.Rights.User, Generation: c.Rights.Generation}
 }
 
-// dropIndexes ends a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them. It
-// returns an error text, or "".
+// dropIndexes completes a call that has deleted keys in all groups. It drops the index that the call names or, after a flush, all of them.
+// It returns an error text, or "".
 func (f fanOut) dropIndexes() string {
 	c, call := f.client, f.call
 	root := rules{in: c.router.groups.Root}
@@ -103,7 +103,7 @@ func (f fanOut) dropIndexes() string {
 		last = c.plainCall(call.Info, 0, call.Args[:len(call.Args)-1], false) // without DD
 	case !m.HasLevel(fsm.LevelModules):
 		return ""
-	case !m.HasIndexes(): // this node may be behind. But a flush of a cluster without indexes must not fail because of group 0
+	case !m.HasIndexes(): // this node may be lagging, but flushing a cluster without indexes must not fail because of group 0
 		c.TryPropose(root.in, last.item)
 		return ""
 	}

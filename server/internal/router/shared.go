@@ -8,14 +8,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// shareChanges completes a proposal that group 0 of a spread cluster has applied, if it has changed the shared state. ACL SETUSER and
-// FUNCTION LOAD do so, for example, and a script that calls FT.CREATE.
+// shareChanges completes a proposal that group 0 of a sharded cluster has applied, if the proposal changed the shared state. Examples are
+// ACL SETUSER, FUNCTION LOAD, and a script that calls FT.CREATE.
 //
 //  1. It waits until this node has applied the entry.
-//  2. It proposes the shared state to all data groups at once, and waits for at most request-timeout.
+//  2. It proposes the shared state to all data groups in parallel, and waits for at most request-timeout.
 //
 // So the client's next command finds the change in every group that has answered. The leader of each data group also copies the shared
-// state whenever its own is older. That repairs the groups that have not answered.
+// state whenever its own version is older. That repairs the groups that have not answered.
 func (t *copyTarget) shareChanges() {
 	if !slices.ContainsFunc(t.sent, t.changedShared) {
 		return
@@ -37,7 +37,7 @@ func (t *copyTarget) changedShared(call *Call) bool {
 	return call.state == answered && (call.changesShared(t.copy.Machine) || t.scriptChangedShared(call))
 }
 
-// acceptRepeated replaces the error of a change that a client in cluster mode has already made at another node.
+// acceptRepeated replaces the error for a change that a client in cluster mode has already made through another node.
 func (c *Client) acceptRepeated(call *Call) {
 	if c.Options.Clustered && bytes.HasPrefix(call.Reply, []byte("-ERR")) { // such clients send the command to every master
 		if out := c.newOutput(); c.node.Machine.AnswerRepeated(call.Spec, call.Args, out) {
@@ -48,7 +48,7 @@ func (c *Client) acceptRepeated(call *Call) {
 
 // scriptChangedShared reports whether a script in a call may have changed the shared state.
 //
-// From fsm.LevelProduction on, this node has applied an entry that makes such a change before it gets the replies; see
+// From fsm.LevelProduction on, this node applies an entry that makes such a change before it gets the replies; see
 // groups.Set.HandleForward. Below that level the leader may answer earlier, so scriptChangedShared waits for the entry.
 func (t *copyTarget) scriptChangedShared(call *Call) bool {
 	if !call.hasWritingScript() {

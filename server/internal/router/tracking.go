@@ -13,11 +13,11 @@ import (
 // broadcastCheck is the interval at which followBroadcast replaces streams that have broken.
 const broadcastCheck = 250 * time.Millisecond
 
-// relayState is what a client keeps at members.
+// relayState is the state that a client keeps on other nodes.
 type relayState struct {
 	streams       *relay.Client // nil until it is needed
 	tracks        bool          // streams passes on invalidations
-	stopBroadcast func()        // ends the goroutine of followBroadcast, and waits for it; nil if there is none
+	stopBroadcast func()        // stops the followBroadcast goroutine, and waits for it; nil if there is none
 }
 
 // streamsOf returns the streams of the client.
@@ -45,7 +45,7 @@ func (s *relayState) endBroadcast() {
 	}
 }
 
-// untrack ends tracking at all members.
+// untrack ends tracking on all other nodes.
 func (s *relayState) untrack() {
 	s.endBroadcast()
 	if s.tracks {
@@ -54,8 +54,8 @@ func (s *relayState) untrack() {
 	}
 }
 
-// RelayBroadcast is called after CLIENT TRACKING ON. With BCAST, it gives the client's prefixes to a member of each group of which this
-// node has no copy, and sees to it that there always is such a member.
+// RelayBroadcast is called after CLIENT TRACKING ON. With BCAST, it registers the client's prefixes with a member of each group of which
+// this node has no copy, and ensures that there is always such a member.
 func (c *Client) RelayBroadcast() {
 	if !c.Tracks.Bcast {
 		return
@@ -100,7 +100,7 @@ func (r *Router) followBroadcast(ctx context.Context, streams *relay.Client, h r
 	}
 }
 
-// foreignRoutes returns the routes to the groups that have slots or are to get some, and of which this node has no copy.
+// foreignRoutes returns the routes to the groups that have slots or are about to get some, and of which this node has no copy.
 func (r *Router) foreignRoutes() (routes []relay.Route) {
 	m := r.node.ClusterMap()
 	for i := range m.Groups {

@@ -14,8 +14,9 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// NewTransaction returns the call for EXEC, which is e with args. queue has its commands on data, each with Info, Args, DB and Remember.
-// The reply is an array of their replies, an error, or a null if a watched key has changed. A client that watches keys must use Execute.
+// NewTransaction returns the call for EXEC, which e and args describe. queue holds the transaction's data commands, each with Info, Args,
+// DB and Remember. The reply is an array of their replies, an error, or null if a watched key has changed. A client that watches keys must
+// use Execute.
 func NewTransaction(e *commands.Info, args [][]byte, queue []Call) Call {
 	call := Call{Info: e, Args: args, Queue: queue, kind: transactionKind, slot: unknownSlot, size: logitem.Size(args)}
 	for i := range queue {
@@ -65,7 +66,7 @@ func (c *Client) execute(transaction Call) *Call {
 }
 
 // transactionRefusal returns the error for a transaction that a spread cluster does not allow, or "". Its commands may have been queued
-// before this node knew that the cluster is spread.
+// before this node learned that the cluster is spread.
 func (c *Client) transactionRefusal(call *Call) string {
 	for i := range call.Queue {
 		if q := &call.Queue[i]; SpreadRefusal(c.node.Machine, q.Spec, q.DB, q.Args, true) != "" {
@@ -94,15 +95,15 @@ func (c *Call) anyCommand(f func(*Call) bool) bool {
 	return f(c)
 }
 
-// firstWrite returns the first write of a transaction that has one.
+// firstWrite returns the first write of a transaction that contains a write.
 func (c *Call) firstWrite() *Call {
 	return &c.Queue[slices.IndexFunc(c.Queue, func(q Call) bool { return q.Info.Writes() })]
 }
 
 // draftTransaction returns the item of a transaction that writes. If a watched key has changed, it answers the call instead.
 //
-// A client cannot repeat a part of a transaction. So in a data group the item contains the source of each script once, whatever the group
-// has cached.
+// A client cannot retry part of a transaction. So in a data group the item contains the source of each script once, regardless of what the
+// group has cached.
 func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 	c, g := t.client, t.copy
 	items, tracked := make([]logitem.Draft, len(call.Queue)), false
@@ -125,7 +126,7 @@ func (t *copyTarget) draftTransaction(call *Call) logitem.Draft {
 	return fsm.DraftTransaction(c.Author(tracked), watched, items)
 }
 
-// vouch returns the watched keys for the item of a transaction. If one of them has changed, it answers the call.
+// vouch returns the watched keys for the item of a transaction. If one of them has changed, vouch answers the call.
 func (t *copyTarget) vouch(call *Call) (watched []byte, same bool) {
 	watched, same = t.copy.Machine.Vouch(&t.client.watch.keys)
 	if !same {

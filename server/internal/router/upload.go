@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// An upload brings an item that is too large for an entry into the log, in parts (fsm.Upload). These are replicated state, so it does not
-// matter if the leader changes between them. Then the last item is proposed in the place of the call, like any other.
+// An upload puts an item that is too large for one entry into the log, in parts (fsm.Upload). The parts are replicated state, so the leader
+// may change between them. Finally, a last item is proposed in place of the call, like any other item.
 //
 // An upload belongs to one round. If the call is refused, the next round begins a new one, because the slot may have moved.
 type upload struct {
@@ -22,7 +22,7 @@ type upload struct {
 	call   *Call
 	items  *fsm.Upload
 	id     string
-	shared bool   // with other attempts; see resume.go
+	shared bool   // the upload is shared with other attempts; see resume.go
 	sent   int    // bytes of the parts that are known to be applied
 	last   []byte // nil until all parts are applied
 }
@@ -37,7 +37,7 @@ func (t *copyTarget) startUpload(call *Call, whole logitem.Draft) {
 	c.conn.HandOff()
 	u := &upload{client: c, copy: t.copy, call: call, id: fmt.Sprintf("%s-%x-%d-%d", c.node.ID, c.node.Incarnation, c.ID, c.nextSerial())}
 	t.upload = u
-	// The machine remembers changes only for a short time, which the parts may outlast. So the last item names the watched keys.
+	// The machine remembers changes only for a short time, and the upload may take longer, so the last item names the watched keys.
 	watchesLast := call.kind == transactionKind && len(whole.Args[1]) <= proposalBytes
 	if watchesLast {
 		whole = fsm.DraftTransaction(whole.Header.Author, nil, whole.Inner)
@@ -106,7 +106,7 @@ func (u *upload) end() {
 	switch {
 	case lastWasProposed && (failure == "" || failure == errs.Uncertain):
 	case u.mayBeResumed():
-	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not wait for that
+	case failure == errs.NoLeader || failure == errs.MovingOn: // the client should not have to wait for the drop
 		u.client.node.Go(func() { u.copy.Uploads.Drop(u.id) })
 	default:
 		u.client.conn.HandOff()

@@ -12,19 +12,19 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-// watchState says which keys a client watches, and where. In a spread cluster they must be in one slot of database 0, or all in other
-// databases, together with the keys of the transaction.
+// watchState says which keys a client watches, and where. In a sharded cluster, the watched keys and the keys of the transaction must all
+// be in one slot of database 0, or all be in other databases.
 type watchState struct {
 	active bool
-	slot   int                         // as Client.slotOf returns it
-	group  int                         // that had the slot at WATCH
-	copy   atomic.Pointer[groups.Copy] // that watches the keys; nil if a member does
+	slot   int                         // as returned by Client.slotOf
+	group  int                         // the group that owned the slot at the time of WATCH
+	copy   atomic.Pointer[groups.Copy] // the copy that watches the keys; nil if another node watches them
 	keys   watch.Watcher
 	named  atomic.Int64 // how many keys WATCH has named
-	missed bool         // some keys are not watched, so EXEC answers null
+	missed bool         // some keys are not watched, so EXEC returns null
 }
 
-// commonSlot is command.CommonSlot of a slot and that of the watched keys.
+// commonSlot returns the command.CommonSlot of slot and the slot of the watched keys.
 func (w *watchState) commonSlot(slot int) int {
 	if !w.active {
 		return slot
@@ -49,7 +49,7 @@ func (c *Client) WatchedKeys() int64 {
 	return c.watch.named.Load()
 }
 
-// Watch executes WATCH, which is e. It returns an error text, or "".
+// Watch executes WATCH, which e describes. It returns an error text, or "".
 func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	w, call := &c.watch, taskCall(e, db, unknownSlot, args, WatchKeys)
 	call.traits |= watches
@@ -75,7 +75,7 @@ func (c *Client) Watch(e *commands.Info, db int, args [][]byte) string {
 	return text
 }
 
-// atWatcher runs a call where the client's keys are watched. It is Refused if they no longer are, or their slot has moved.
+// atWatcher runs a call where the client's keys are watched. The call is Refused if they are no longer watched, or if their slot has moved.
 func (c *Client) atWatcher(call Call) *Call {
 	w, owner := &c.watch, core.RootGroup
 	if m := c.node.ClusterMap(); m.IsSpread() && w.slot != otherDatabases {
@@ -105,7 +105,7 @@ func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	g.Machine.Watch(&w.keys, call.DB, call.Args[1:])
 	w.active = true
 	w.copy.Store(g)
-	// A copy that does not own the slot would not notice changes of the keys, and may own it again at EXEC.
+	// A copy that does not own the slot would not notice changes to the keys, and might own the slot again by the time of EXEC.
 	if slot := c.slotOf(call); first && slot >= 0 && slot != otherDatabases && !g.Owns(slot) {
 		c.Unwatch()
 		out.RefuseSlot()
@@ -114,8 +114,8 @@ func WatchKeys(c *Client, g *groups.Copy, call *Call, out *output.Buffer) {
 	out.Status("OK")
 }
 
-// AwaitWatch waits until keys can be watched in a copy: for what a read would wait for, and at any level for the client's own writes.
-// These would otherwise count as changes by others. It returns an error text if that takes too long.
+// AwaitWatch waits until keys can be watched in a copy. It waits for whatever a read would wait for and, at every consistency level, for
+// the client's own writes, which would otherwise count as changes by other clients. It returns an error text if that takes too long.
 func (c *Client) AwaitWatch(g *groups.Copy) string {
 	if c.node.Cluster() == nil {
 		return ""

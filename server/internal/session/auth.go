@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// authentication says whether the client has proved that it is the user of router.Rights.
+// authentication tracks whether the client has proved that it is the user in router.Rights.
 type authentication struct {
 	node         *core.Node
 	conn         *clientconn.Conn
@@ -23,18 +23,19 @@ type authentication struct {
 	flushPending func() // runs the commands that have been authorized so far
 
 	authenticated bool
-	provisional   bool // authenticated was determined before Ready, so it is checked again; password is the one given, if any
+	provisional   bool // authenticated was determined before Ready, and must be checked again against password, if one was given
 	password      []byte
-	// forMeet is the last login, if the node was in cluster mode and alone then. Only such a node joins another cluster by CLUSTER MEET.
+	// forMeet is the last login, if at that time the node was in cluster mode and had no peers. Only such a node can join another cluster
+	// through CLUSTER MEET.
 	forMeet credentials.Login
 	// changesUsers is set while the session changes ACL users. If it deletes its own user, it still gets the reply.
 	changesUsers atomic.Bool
 }
 
-// forgetUser makes the session that of the default user, as before AUTH. It then counts as authenticated as long
-// as that user needs no password.
+// forgetUser switches the session back to the default user, as before AUTH. The session then counts as authenticated as long as that user
+// needs no password.
 func (a *authentication) forgetUser() {
-	early := !a.node.Ready.Load() // first, as in login
+	early := !a.node.Ready.Load() // read first, as in login
 	u := a.node.Access().Users.Named(acl.Default)
 	a.setUser(u, u.NeedsNoAuth())
 	a.provisional = early
@@ -55,11 +56,11 @@ func (a *authentication) setUser(u *acl.User, authenticated bool) {
 	a.conn.RESP.SetAuthenticated(authenticated)
 }
 
-// login authenticates the session if user and password are right, and reports whether they are.
+// login authenticates the session if user and password are correct, and reports whether they are.
 //
-// Until the node has caught up, its users may be old or missing. So login keeps the password until then, and isAuthenticated
-// checks it again with every command, up to the first one after Ready. Whether the node has caught up must be determined
-// before the password is checked.
+// Until the node has caught up, its users may be outdated or missing. So login keeps the password until then, and isAuthenticated checks it
+// again for every command, up to the first one after Ready. Whether the node has caught up must be determined before the password is
+// checked.
 func (a *authentication) login(user, password []byte) bool {
 	early := !a.node.Ready.Load()
 	u := a.node.Access().Users.Named(string(user))
@@ -104,8 +105,8 @@ func (a *authentication) isAuthenticated() bool {
 	return u != nil && (a.authenticated || u.NeedsNoAuth())
 }
 
-// adoptClusterUser replaces a user of the configuration by the cluster's user of the same name, once the node knows that one. The caller
-// checks the password again.
+// adoptClusterUser replaces a user from the configuration with the cluster's user of the same name, once the node knows the cluster's
+// users. The caller checks the password again.
 func (a *authentication) adoptClusterUser() {
 	now := a.node.Access()
 	if u := now.Users.Named(a.client.Rights.User); u != nil && now != a.node.Start.ConfiguredAccess &&
@@ -115,8 +116,8 @@ func (a *authentication) adoptClusterUser() {
 	}
 }
 
-// currentUser returns the session's user as this node knows it now, or nil if it was deleted. When users have changed, it first
-// executes the pending request, which was authorized by the old ones.
+// currentUser returns the session's user as this node knows it now, or nil if it was deleted. If the users have changed, it first executes
+// the pending request, which was authorized under the old rules.
 func (a *authentication) currentUser() *acl.User {
 	if now := a.node.Access(); now != a.client.Rights.Access {
 		a.flushPending()
@@ -125,15 +126,15 @@ func (a *authentication) currentUser() *acl.User {
 	return a.client.Rights.Rules
 }
 
-// awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called
-// before the client gets the error, since the user may just have got the right through another node.
+// awaitNewerAccess calls awaitState, and reports whether the ACL users have changed since the command was refused. It is called before the
+// client gets the error, since the user may have just been granted the permission through another node.
 func (a *authentication) awaitNewerAccess() bool {
 	a.waiter.awaitState()
 	return a.node.Access() != a.client.Rights.Access
 }
 
-// awaitUsers waits until the node knows whether a new connection needs a password, as far as that is possible within a short time. Then
-// it authenticates the connection if it needs none.
+// awaitUsers waits briefly until the node knows whether a new connection needs a password. If no password is needed, it authenticates the
+// connection.
 func (a *authentication) awaitUsers(startWait time.Duration) {
 	left := startWait - time.Since(a.node.Stats.Started)
 	if left > 0 && !a.node.Ready.Load() {
@@ -162,7 +163,7 @@ func (a *authentication) awaitPassword(user, password []byte) string {
 	}
 	u, c := a.node.Access().Users.Named(string(user)), a.node.Cluster()
 	switch {
-	case u != nil && u.CheckPassword(password) && !(u.NoPass() && u.Name() == acl.Default): // the default user begins without a password
+	case u != nil && u.CheckPassword(password) && !(u.NoPass() && u.Name() == acl.Default): // the default user starts out without a password
 		return ""
 	case c == nil:
 		return a.node.Start.Explain(errs.Loading)
@@ -173,7 +174,7 @@ func (a *authentication) awaitPassword(user, password []byte) string {
 }
 
 // awaitCluster is for handlers that may run before Ready, and are about to wait for the cluster. It waits for Ready, and checks the client
-// against the cluster's users. It returns an error text if the command must not go on.
+// against the cluster's users. It returns an error text if the command must not proceed.
 func (a *authentication) awaitCluster() string {
 	if a.node.Cluster() == nil {
 		return errs.NotJoined

@@ -23,7 +23,7 @@ func (c *caching) untrack() {
 	c.next = false
 }
 
-// remembers reports whether the keys that a command reads now are remembered, so that the client gets invalidations.
+// remembers reports whether the keys that the current command reads are remembered, so that the client gets invalidations.
 func (c *caching) remembers() bool {
 	return c.client.Tracks != nil && c.client.Tracks.Remembers(c.next)
 }
@@ -36,9 +36,9 @@ func (c *caching) endCommand(e *commands.Info) {
 	}
 }
 
-// remembered reports for each command of a transaction whether the keys that it reads are remembered. CLIENT CACHING applies to
-// the commands after it. So should CLIENT TRACKING, but it runs after all data have been read. Keys that are read by commands
-// after it are therefore not remembered, and invalidateUntracked invalidates them. Without tracking the result is nil.
+// remembered reports, for each command of a transaction, whether the keys that it reads are remembered. CLIENT CACHING applies to the
+// commands after it. CLIENT TRACKING should too, but it runs only after all the data has been read. So the keys that later commands read
+// are not remembered, and invalidateUntracked invalidates them instead. Without tracking the result is nil.
 func (c *caching) remembered(t *transaction) []bool {
 	if c.client.Tracks == nil {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/topology"
 )
 
-// A Caller is the client that has sent a command, as a Handler sees it. It is valid until the Handler returns, on that goroutine.
+// A Caller is the client that sent a command, as a Handler sees it. It is valid only on the Handler's goroutine, until the Handler returns.
 // Methods that wait return the error text for the client, or an empty string.
 type Caller struct{ s *session }
 
@@ -26,7 +26,7 @@ type Resource interface {
 // Client returns the caller's settings, rights and deadline. It also runs commands on data.
 func (c Caller) Client() *router.Client { return c.s.client }
 
-// Out returns the buffer behind the Handler's reply.Sink, which also takes encoded replies.
+// Out returns the buffer underlying the Handler's reply.Sink. The buffer also accepts encoded replies.
 func (c Caller) Out() *output.Buffer { return c.s.out }
 
 // Command returns the command that is running.
@@ -55,7 +55,8 @@ func (c Caller) Mode() string {
 // NoteInfo records that the caller has sent INFO without arguments; see LooksLikeCLI.
 func (c Caller) NoteInfo() { c.s.status.sentInfo = true }
 
-// LooksLikeCLI reports whether the caller behaves like redis-cli --cluster: it has sent INFO, and has set no names.
+// LooksLikeCLI reports whether the caller behaves like redis-cli --cluster: it has sent INFO, and has set neither a client name nor a
+// library name.
 func (c Caller) LooksLikeCLI() bool {
 	p := c.s.status.profile()
 	return c.s.status.sentInfo && p.name == "" && p.libName == ""
@@ -67,19 +68,19 @@ func (c Caller) NoteNodes() { c.s.status.listsNodes.Store(true) }
 // Resource returns what SetResource has set, or nil.
 func (c Caller) Resource() Resource { return c.s.life.resource }
 
-// SetResource releases the caller's Resource, and replaces it by r, which may be nil.
+// SetResource releases the caller's Resource, and replaces it with r, which may be nil.
 func (c Caller) SetResource(r Resource) { c.s.life.setResource(r) }
 
 // InputEnded reads ahead without waiting, and reports whether it has reached the end of the caller's input.
 func (c Caller) InputEnded() bool { return c.s.conn.RESP.ReadAhead() }
 
-// HangUp sends the replies so far and closes the connection at once. The command gets no reply.
+// HangUp sends the pending replies and closes the connection immediately. The command gets no reply.
 func (c Caller) HangUp() { c.s.hangUp() }
 
 // CloseSilently closes the connection after the command, which gets no reply.
 func (c Caller) CloseSilently() { c.s.replyMode.silent, c.s.life.closing = true, true }
 
-// HandOver ends the session after the command, and makes the Host keep connections for the next server. That one sends the reply.
+// HandOver ends the session after the command, and makes the Host keep connections for the next server. The next server sends the reply.
 func (c Caller) HandOver() {
 	c.s.host.keeper.wanted.Store(true)
 	c.s.life.meets = true
@@ -89,11 +90,11 @@ func (c Caller) HandOver() {
 // HandOff lets another worker serve the other clients. A Handler calls it before long work that does not use the Client's Deadline.
 func (c Caller) HandOff() { c.s.turnLock.handOff() }
 
-// AwaitCluster waits until the node is ready, and checks the caller against the cluster's users. A Handler that may run earlier calls it
-// before it waits for the cluster.
+// AwaitCluster waits until the node is ready, and checks the caller against the cluster's users. A Handler that may run before the node is
+// ready must call it before waiting for the cluster.
 func (c Caller) AwaitCluster() string { return c.s.auth.awaitCluster() }
 
-// AwaitState waits until the replicated state is as new as the caller's reads require. It gives up after core.StateTimeout.
+// AwaitState waits until the replicated state is as up to date as the caller's reads require. It gives up after core.StateTimeout.
 func (c Caller) AwaitState() { c.s.waiter.awaitState() }
 
 // AwaitLeader waits until this node leads a group or hears from its leader, for at most limit.
@@ -139,7 +140,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 	u := s.node.Machine.Access().Users.Named(s.client.Rights.User)
 	s.life.closing = s.life.closing || u == nil || u.Generation() != s.client.Rights.Generation
-	s.reviewSubscriptions() // AccessChanged has left this session out
+	s.reviewSubscriptions() // AccessChanged skipped this session
 	if text != "" {
 		out.Error(text)
 		return
@@ -150,7 +151,7 @@ func (c Caller) ChangeUsers(item []byte, out reply.Sink) {
 	}
 }
 
-// RunAtSlot runs the Task of the present command in the group that has a slot, and returns the reply.
+// RunAtSlot runs the Task of the present command in the group that owns slot, and returns the reply.
 func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	s := c.s
 	if s.node.Cluster() == nil && s.node.ClusterMap().IsSpread() {
@@ -162,7 +163,7 @@ func (c Caller) RunAtSlot(slot int, args [][]byte) []byte {
 	return s.client.RunTask(s.status.command.Load(), s.db, slot, args)
 }
 
-// ClusterLinks returns the connections to the other nodes in cluster mode. Otherwise there are none, as in Redis.
+// ClusterLinks returns the connections to the other nodes in cluster mode. Outside cluster mode there are none, as in Redis.
 func (c Caller) ClusterLinks() []topology.Link {
 	s := c.s
 	if cluster := s.node.Cluster(); cluster != nil && s.client.Options.Clustered {

@@ -156,7 +156,7 @@ func validName(name []byte) bool {
 	return true
 }
 
-// login authenticates the session, or adds the failure to ACL LOG. verb is the command that contained the password.
+// login authenticates the session, or adds the failure to ACL LOG. verb is the command that carried the password.
 func (s *session) login(user, password, verb []byte) bool {
 	ok := s.auth.login(user, password)
 	if !ok {

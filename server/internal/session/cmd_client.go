@@ -122,7 +122,7 @@ func clientSetinfo(s *session, args [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// clientCapa ignores capabilities that it does not know, so that clients can announce them to any server.
+// clientCapa ignores unknown capabilities, so that clients can announce them to any server.
 func clientCapa(s *session, args [][]byte, out reply.Sink) {
 	if slices.ContainsFunc(args[2:], func(a []byte) bool { return command.IsWord(a, "REDIRECT") }) {
 		s.status.show(func(p *profile) { p.redirects = true })
@@ -182,7 +182,7 @@ func clientList(s *session, args [][]byte, out reply.Sink) {
 	s.describeClients(args, f.sessions(), out)
 }
 
-// describeClients answers the command args of s with a line for each session in list.
+// describeClients replies to the command args with one line for each session in list.
 func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink) {
 	var b []byte
 	now := time.Now()
@@ -198,7 +198,7 @@ func (s *session) describeClients(args [][]byte, list []*session, out reply.Sink
 // clientKill closes connections. The old form, whose only argument is an address, has
 // different replies.
 func clientKill(s *session, args [][]byte, out reply.Sink) {
-	s.waiter.awaitState() // for the names of the users
+	s.waiter.awaitState() // so that the user names are up to date
 	f, text := parseClientKill(s, args[2:])
 	if text != "" {
 		out.Error(text)
@@ -211,7 +211,7 @@ func clientKill(s *session, args [][]byte, out reply.Sink) {
 		}
 		killed++
 		if other == s {
-			s.life.closing = true // once the reply is out
+			s.life.closing = true // after the reply has been sent
 		} else {
 			other.kill()
 		}
@@ -256,7 +256,7 @@ func clientUnblock(s *session, args [][]byte, out reply.Sink) {
 	}
 }
 
-// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the waiting by itself.
+// proposeUnblock proposes the item of CLIENT UNBLOCK, and writes the reply. A node that is leaving the group ends the wait on its own.
 func (s *session) proposeUnblock(g *groups.Copy, item []byte) {
 	if g.Enter() != nil {
 		defer g.Exit()

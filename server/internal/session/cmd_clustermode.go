@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// clusterRefusalOf returns commandRules.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other
-// than 0 or keys that they do not name, and scripts with the flag no-cluster.
+// clusterRefusalOf returns commandRules.clusterRefusal for a command, or nil. Cluster mode refuses commands that use a database other than
+// 0 or access undeclared keys, and scripts with the no-cluster flag.
 func clusterRefusalOf(spec *command.Spec) func(m *fsm.Machine, args [][]byte) string {
 	switch spec.FullName() {
 	case "move":
@@ -53,7 +53,7 @@ func refuseCopy(m *fsm.Machine, args [][]byte) (text string) {
 		case !ok || n < 0 || n >= int64(m.Databases()):
 			return ""
 		case n == 0:
-			text = "" // of several, the last one counts
+			text = "" // if DB is repeated, the last one counts
 		default:
 			text = errs.ClusterCopy
 		}

@@ -40,7 +40,7 @@ func multiCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// multiJoins answers MULTI behind the pending request, so that the transaction can join that.
+// multiJoins queues the reply to MULTI after the pending request, so that the transaction can join that request.
 func multiJoins(s *session, e *commands.Info, args [][]byte) bool {
 	if s.multi.open || s.batch.request.Last() == nil || !s.batch.mixed || !s.mixes(s.caching.remembers()) {
 		return false
@@ -90,7 +90,7 @@ func execCommand(s *session, args [][]byte, out reply.Sink) {
 		return
 	}
 	s.executeMulti(&t, args)
-	s.caching.next = false // also if a CLIENT CACHING in the transaction has set it
+	s.caching.next = false // even if a CLIENT CACHING in the transaction set it
 }
 
 func discardCommand(s *session, _ [][]byte, out reply.Sink) {
@@ -103,8 +103,8 @@ func discardCommand(s *session, _ [][]byte, out reply.Sink) {
 	out.Status("OK")
 }
 
-// watchCommand records the present state of the keys, so it waits for what a read would wait for. At any consistency level it
-// also waits for the connection's own writes, which would otherwise count as changes by other clients.
+// watchCommand records the present state of the keys, so it waits for whatever a read would wait for. At any consistency level it also
+// waits for the connection's own writes, which would otherwise count as changes by other clients.
 func watchCommand(s *session, args [][]byte, out reply.Sink) {
 	if s.multi.open {
 		out.Error(errs.WatchInside)

@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	tokenAt       = 2 // the index of the token among the arguments of RAFT ONCE
+	tokenAt       = 2 // position of the token among the arguments of RAFT ONCE
 	maxTokenBytes = 256
 )
 
-// OnceCommand declares the subcommand ONCE of RAFT. A session runs the command within it like any other, and gives its call a token. So
-// the handler runs only in a transaction.
+// OnceCommand declares RAFT ONCE. A session runs the wrapped command like any other, and attaches a token to its call. So the handler
+// itself runs only inside a transaction.
 func OnceCommand() *command.Spec {
 	return &command.Spec{Name: "once", Usage: "token [command [arg [arg ...]]]", Spread: command.Spread{Wraps: tokenAt + 1},
 		Summary:    "Apply a write, or the current transaction, at most once per token; a retry gets the first reply",
@@ -26,13 +26,13 @@ func OnceCommand() *command.Spec {
 		Handler: handler(func(_ *session, _ [][]byte, out reply.Sink) { out.Status("OK") }), Hooks: Hooks{InCopy: router.Recall}}
 }
 
-// A token is what RAFT ONCE adds to the command within it. The zero value is none.
+// A token is what RAFT ONCE adds to the command that it wraps. The zero value means no token.
 type token struct {
 	by   *commands.Info // RAFT ONCE
 	name []byte
 }
 
-// giveTo gives the token to a call of a session, if there is one.
+// giveTo attaches the token, if there is one, to a session's call.
 func (t token) giveTo(s *session, call *router.Call) {
 	if t.by != nil {
 		call.UseToken(t.by, t.name, &s.client.Rights)
@@ -47,7 +47,7 @@ func (t *transaction) token() token {
 	return token{t.queue[0].Info, t.queue[0].args[tokenAt]}
 }
 
-// tokenRefusal returns the error for EXEC if the transaction has a token that it must not have, or "".
+// tokenRefusal returns the error for EXEC if the transaction has a token but is not allowed to, or "".
 func (t *transaction) tokenRefusal() string {
 	if t.token().by != nil && !slices.ContainsFunc(t.queue, func(q queued) bool { return q.Writes() }) {
 		return errs.OnceOnlyReads
@@ -55,8 +55,8 @@ func (t *transaction) tokenRefusal() string {
 	return ""
 }
 
-// abortPartial answers EXEC with an error if the transaction has a token, and a command that may no longer run. The other commands must
-// not run without it, because a token stands for the same commands in every attempt.
+// abortPartial answers EXEC with an error if the transaction has a token and contains a command that is no longer allowed. The other
+// commands must not run without that command, because a token must stand for the same commands in every attempt.
 func (s *session) abortPartial(t *transaction) (aborted bool) {
 	if t.token().by == nil {
 		return false
@@ -84,7 +84,8 @@ func tokenGate(s *session, e *commands.Info, args [][]byte) string {
 	return ""
 }
 
-// admitOnce is admit for RAFT ONCE, which is by. It returns the command within it. In a transaction it returns RAFT ONCE itself.
+// admitOnce is the variant of admit for RAFT ONCE, which by describes. It returns the wrapped command. Inside a transaction it returns RAFT
+// ONCE itself.
 func (s *session) admitOnce(by *commands.Info, sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
 	text = s.checkOnce(by, sent)
 	if text != "" || s.multi.open {

@@ -123,8 +123,8 @@ func unsubscribeFrom(kind pubsub.Kind) handler {
 	}
 }
 
-// confirm confirms the start or end of a subscription; name is nil if there was none to end. The confirmation goes through the
-// outbox, which keeps it in order with messages. Within EXEC it is a reply among the others.
+// confirm confirms the start or end of a subscription; name is nil if there was no subscription to end. The confirmation goes through the
+// outbox, which keeps it in order with messages. Within EXEC it is an ordinary reply.
 func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 	w := &s.out.Writer
 	if !s.batch.inExec || s.replyMode.silent {
@@ -142,8 +142,8 @@ func (s *session) confirm(word string, name []byte, kind pubsub.Kind) {
 	w.Int(s.subs.subscriber.Total(kind))
 }
 
-// subscribedNames returns the names of a kind that have subscribers at any node. A name may be there several times.
-// A client in cluster mode adds up the answers of all nodes, so it gets only the names of this one.
+// subscribedNames returns the names of the given kind that have subscribers on any node. A name may appear several times. A client in
+// cluster mode adds up the answers of all nodes, so it gets only this node's names.
 func (s *session) subscribedNames(kind pubsub.Kind) []string {
 	names := s.node.Hub.Names(kind)
 	if s.client.Options.Clustered {

@@ -38,8 +38,8 @@ type trackingRequest struct {
 	prefixes []string
 }
 
-// parseTracking parses the arguments of CLIENT TRACKING. now is the present state of the client; nil if tracking is off. connected
-// reports whether there is a client with this ID. parseTracking returns an error text if the arguments are invalid.
+// parseTracking parses the arguments of CLIENT TRACKING. now is the client's current state, or nil if tracking is off. connected reports
+// whether there is a client with this ID. parseTracking returns an error text if the arguments are invalid.
 func parseTracking(args [][]byte, now *tracking.Client, connected func(id uint64) bool) (r trackingRequest, text string) {
 	for i := 1; i < len(args); i++ {
 		more := len(args) > i+1
@@ -112,7 +112,7 @@ func (r *trackingRequest) conflict(now *tracking.Client) string {
 	return r.overlap(prefixes)
 }
 
-// overlap returns the error for prefixes that overlap with each other or with the client's present ones, or "" if there is none.
+// overlap returns the error for prefixes that overlap with each other or with the client's existing prefixes, or "" if there is none.
 func (r *trackingRequest) overlap(old []string) string {
 	if p, other, existing, found := tracking.Overlap(old, r.prefixes); found {
 		return errs.PrefixOverlap(p, other, existing)

@@ -28,8 +28,8 @@ func WaitCommands() []*command.Spec {
 	}
 }
 
-// waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a
-// majority. For more replicas, the node relies on the progress that they report.
+// waitCommand returns the number of replicas that have the connection's last write on disk. An acknowledged write is already on a majority.
+// For any further replicas, the node relies on the progress that they report.
 func waitCommand(s *session, args [][]byte, out reply.Sink) {
 	want, ok := fsm.ParseInt(args[1])
 	if !ok {

@@ -14,12 +14,12 @@ import (
 )
 
 // A clientFilter selects sessions by the options of CLIENT LIST and CLIENT KILL. A session must meet the conditions of all options. If an
-// option is repeated, the last one counts, except that lists of IDs add up.
+// option is repeated, the last one counts, except that lists of IDs are combined.
 type clientFilter struct {
 	caller     *session
-	kills      bool                 // it is for CLIENT KILL
+	kills      bool                 // the filter is for CLIENT KILL
 	conditions map[string]condition // by option
-	ids        []int64              // ID, in the order of the arguments; nil for any
+	ids        []int64              // from the ID option, in argument order; nil matches any ID
 	notIDs     map[int64]bool       // NOT-ID
 }
 
@@ -27,7 +27,7 @@ func newClientFilter(caller *session, kills bool) *clientFilter {
 	return &clientFilter{caller: caller, kills: kills, conditions: map[string]condition{}, notIDs: map[int64]bool{}}
 }
 
-// sessions returns the selected sessions: in the order of the option ID, or else the oldest first.
+// sessions returns the selected sessions, in the order of the ID option if there is one, and otherwise oldest first.
 func (f *clientFilter) sessions() (list []*session) {
 	all := &f.caller.host.sessions
 	if f.ids == nil {
@@ -71,11 +71,11 @@ func isFilterOption(option string) bool {
 	return option == "id" || option == "not-id" || conditionParser(option) != nil
 }
 
-// parseIDs reads the numbers behind ID or NOT-ID, and returns the arguments that follow them.
+// parseIDs reads the numbers after ID or NOT-ID, and returns the arguments that follow them.
 func (f *clientFilter) parseIDs(negated bool, args [][]byte) (rest [][]byte, text string) {
 	ids, rest := leadingIntegers(args)
 	switch {
-	case !negated && !f.kills: // Redis accepts any number here, and has another error
+	case !negated && !f.kills: // Redis accepts any number here, and returns a different error
 		if len(ids) == 0 || len(rest) > 0 && !isFilterOption(strings.ToLower(string(rest[0]))) {
 			return nil, errs.ClientID
 		}
@@ -116,13 +116,13 @@ func parseClientKill(caller *session, args [][]byte) (f *clientFilter, text stri
 	return f, f.parse(args)
 }
 
-// A condition is an option of a clientFilter with its value. It reads only what any goroutine may read of a session.
+// A condition is an option of a clientFilter with its value. It reads only the session fields that any goroutine may read.
 type condition func(s *session) bool
 
 // A parseCondition returns the condition for the value of an option, or an error text. The option is in lower case.
 type parseCondition func(caller *session, option, value string) (condition, string)
 
-// filterFlags are the flags that the option FLAGS accepts. No session has some of them.
+// filterFlags are the flags that the FLAGS option accepts. Some of them never apply to any session.
 const filterFlags = "OSMPxbtRBdcuAUreTIiEN"
 
 // conditionParser returns the parser of an option that has one value, or nil.
@@ -193,7 +193,7 @@ func byText(attribute func(*session) string) parseCondition {
 	}
 }
 
-// byLetters selects the sessions whose attribute has all letters of the value. These must be among known.
+// byLetters selects the sessions whose attribute has all letters of the value. The letters must be among known.
 func byLetters(known string, attribute func(*session) string) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
 		if strings.Trim(value, known) != "" {
@@ -209,7 +209,7 @@ func byLetters(known string, attribute func(*session) string) parseCondition {
 	}
 }
 
-// bySeconds selects the sessions for which a time has reached the value.
+// bySeconds selects the sessions for which a duration, in seconds, is at least the value.
 func bySeconds(seconds func(*status, time.Time) int64) parseCondition {
 	return func(_ *session, option, value string) (condition, string) {
 		least, ok := fsm.ParseInt([]byte(value))

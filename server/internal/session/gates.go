@@ -17,8 +17,8 @@ import (
 // string if the command passes.
 type gate func(s *session, e *commands.Info, args [][]byte) string
 
-// gates returns all checks, in the order of Redis. The order decides which error a command gets
-// that fails several of them. clusterGates are the checks that only cluster mode has.
+// gates returns all checks, in the same order as Redis. The order decides which error a command gets if it fails several checks.
+// clusterGates are the checks that apply only in cluster mode.
 func gates(clusterGates ...gate) []gate {
 	return slices.Concat([]gate{
 		arityGate,
@@ -62,7 +62,7 @@ func arityGate(s *session, e *commands.Info, args [][]byte) string {
 	return errs.Arity(e.Name)
 }
 
-// debugGate refuses protected commands, such as DEBUG, to clients that enable-debug-command does not allow.
+// debugGate refuses protected commands, such as DEBUG, for clients that enable-debug-command does not allow.
 func debugGate(s *session, e *commands.Info, _ [][]byte) string {
 	if !e.Spec.Is(command.Protected) {
 		return ""
@@ -111,7 +111,8 @@ func subscriberGate(s *session, e *commands.Info, _ [][]byte) string {
 	return ""
 }
 
-// removedGate refuses commands on data, and subscriptions, on a node that was removed from the cluster: it gets no writes any more.
+// removedGate refuses commands on data, and subscriptions, on a node that was removed from the cluster: such a node no longer receives
+// writes.
 func removedGate(s *session, e *commands.Info, _ [][]byte) string {
 	if !s.node.Removed.Load() {
 		return ""
@@ -127,7 +128,7 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	switch {
 	case !s.node.ClusterMap().IsSpread():
 		return ""
-	case s.batch.inOnce || s.multi.token().by != nil: // the router refuses it, unless it was applied before the cluster was spread
+	case s.batch.inOnce || s.multi.token().by != nil: // the router refuses the command, unless it was applied before the cluster was sharded
 		return ""
 	case s.multi.open:
 		return router.SpreadRefusal(s.node.Machine, e.Spec, s.multi.db, args, true)
@@ -135,14 +136,14 @@ func spreadGate(s *session, e *commands.Info, args [][]byte) string {
 	return router.SpreadRefusal(s.node.Machine, e.Spec, s.db, args, false)
 }
 
-// queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. Without
-// memory that applies to every command, because the queue needs some too. The decision that counts is made when a write is proposed
-// (groups.Proposal). The nodes of a spread cluster leave it at that, and followers know only about memory.
+// queueGate refuses to queue commands in a transaction while the leader is short of memory, disk space or replicas, as Redis does. A memory
+// shortage affects every command, because the queue itself needs memory. The binding decision is made when a write is proposed
+// (groups.Proposal). Nodes of a sharded cluster rely on that decision alone, and followers check only memory.
 func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	if !s.multi.open || e.Spec.Is(command.RunInMulti) {
 		return ""
 	}
-	if s.multi.token().by != nil { // a repetition needs no room
+	if s.multi.token().by != nil { // a retry needs no extra room
 		return tokenGate(s, e, args)
 	}
 	node, root := s.node, s.host.groups.Root
@@ -153,7 +154,7 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 		return followerQueueGate(s)
 	}
 	if root.OverMemory() {
-		s.flushPending() // it may free some
+		s.flushPending() // the pending commands may free memory
 		defer s.client.Deadline.End()
 		if !root.MakeRoom(s.client.Begin()) {
 			return root.Capacity.OOM()
@@ -168,7 +169,8 @@ func queueGate(s *session, e *commands.Info, args [][]byte) string {
 	return ""
 }
 
-// followerQueueGate is queueGate at a follower. It catches up before it refuses, because the leader may have room again.
+// followerQueueGate is the variant of queueGate for a follower. It catches up before it refuses a command, because the leader may have room
+// again.
 func followerQueueGate(s *session) string {
 	root := s.host.groups.Root
 	if !s.node.Machine.Dialect().Scripts.FollowersAsMasters || !root.TakesWrites() || !s.host.groups.LacksRoomFor(0) {
@@ -187,10 +189,10 @@ func followerQueueGate(s *session) string {
 	return root.Capacity.OOM()
 }
 
-// sourceGate refuses writes while the cluster follows a source, and reads while it has only a part of the data. The machine refuses them
-// too. The gate keeps writes out of the log, and makes a transaction fail as a whole.
+// sourceGate refuses writes while the cluster follows a source, and reads while it has only some of the data. The machine refuses them too.
+// The gate keeps writes out of the log, and makes a transaction fail as a whole.
 //
-// A follower may not have applied the end of the migration yet. It catches up first, so that every node takes writes after a cut-over.
+// A follower may not have applied the end of the migration yet. It catches up first, so that every node accepts writes after a cut-over.
 func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
 	if source := s.node.Machine.Source(); !source.Following() || s.multi.refusedBy(source, e) == "" {
 		return ""
@@ -204,7 +206,7 @@ func sourceGate(s *session, e *commands.Info, _ [][]byte) string {
 	return s.multi.refusedBy(s.node.Machine.Source(), e)
 }
 
-// refusedBy returns the error for a command in a state of the migration, or an empty string.
+// refusedBy returns the error for a command in the given migration state, or an empty string.
 func (t *transaction) refusedBy(source *fsm.Source, e *commands.Info) string {
 	if source.Following() && e.Spec.Is(command.RunQueue) {
 		for _, q := range t.queue {
@@ -227,15 +229,15 @@ func monitorGate(s *session, e *commands.Info, _ [][]byte) string {
 	return ""
 }
 
-// startGate returns LOADING before core.Node.Attach, to commands that Redis refuses while it loads. From then until Ready, commands that
-// need more than the data of this node's disk have to wait.
+// startGate returns LOADING for commands that Redis refuses while loading, until core.Node.Attach has been called. From then until Ready,
+// commands that need more than the data on this node's disk have to wait.
 func startGate(s *session, e *commands.Info, args [][]byte) string {
 	ready := s.node.Ready.Load()
 	if ready && !s.auth.provisional {
 		return ""
 	}
 	switch c, outlasts := s.node.Cluster(), s.mayOutlastStart(e, args); {
-	case ready: // only since authGate has run
+	case ready: // the node became ready after authGate ran
 	case e.Spec.Is(command.Loading) && !e.Writes() && !outlasts:
 		return ""
 	case c == nil && e.Spec.Group == "connection": // liveness probes compare the whole reply to PING
@@ -257,8 +259,8 @@ func startGate(s *session, e *commands.Info, args [][]byte) string {
 	return aclGate(s, e, args)
 }
 
-// mayOutlastStart reports whether a command could go on after Ready, even if its client turned out to need a password: messages
-// follow it, it waits for data, or it runs queued commands of which one may wait.
+// mayOutlastStart reports whether a command could keep running after Ready, even if its client turned out to need a password. That is the
+// case if messages follow the command, if it waits for data, or if it runs queued commands that may wait.
 func (s *session) mayOutlastStart(e *commands.Info, args [][]byte) bool {
 	waitsForData := e.Route == commands.AsBlockingRead && router.WantsToWait(args)
 	hasHandler := func(q queued) bool { return q.Route == commands.OnSession }

@@ -17,17 +17,18 @@ import (
 
 // This file passes connections from one server of the process to the next. server/handover.go describes the steps.
 
-// KeptConn is a connection between two sessions.
+// KeptConn is a connection in transit from one session to the next.
 type KeptConn struct {
 	conn     net.Conn
 	plain    bool
 	profile  profile
-	login    credentials.Login // with which the client has authenticated, if that is known
-	password []byte            // that the client was entitled to know; nil for none
-	replies  []byte            // not sent yet. Only the session that has sent MEET has any
+	login    credentials.Login // the credentials that the client authenticated with, if known
+	password []byte            // the password that the client was entitled to know, or nil
+	replies  []byte            // replies not sent yet. Only the session that sent MEET has any
 }
 
-// Login returns what the caller has authenticated with. It is known only if the node was in cluster mode and alone then.
+// Login returns the credentials that the caller authenticated with. They are known only if the node was in cluster mode and had no peers at
+// the time.
 func (c Caller) Login() credentials.Login { return c.s.auth.forMeet }
 
 // SentMeet reports whether the client waits for the reply to CLUSTER MEET.
@@ -42,7 +43,7 @@ type keeper struct {
 
 	mu    sync.Mutex
 	kept  []KeptConn
-	taken bool // by Host.TakeKept, so nothing more is kept
+	taken bool // Host.TakeKept has run, so nothing more is kept
 }
 
 // TakeKept returns the connections for the next server. ok is false unless a session has called Caller.HandOver.
@@ -57,7 +58,7 @@ func (h *Host) TakeKept() (kept []KeptConn, ok bool) {
 	return k.kept, true
 }
 
-// Resume starts a session for a connection that the last server has kept, or closes it if that is not possible.
+// Resume starts a session for a connection that the previous server kept, or closes the connection if that is not possible.
 func (h *Host) Resume(k *KeptConn, options *resp.Options) {
 	if h.node.Stopping.Load() || k.conn.SetDeadline(time.Time{}) != nil {
 		k.Close()
@@ -68,8 +69,8 @@ func (h *Host) Resume(k *KeptConn, options *resp.Options) {
 	h.start(conn, k)
 }
 
-// keep passes the connection on, with the replies that have not been sent, and makes the session end. It reports false, and does
-// nothing, if that is not possible. The caller has the turn lock.
+// keep passes the connection on, with the replies that have not been sent, and makes the session end. It returns false, and does nothing,
+// if that is not possible. The caller must hold the turn lock.
 func (s *session) keep() bool {
 	used, _ := s.conn.RESP.QueryBuffer()
 	if used > 0 || s.replica.unsent() > 0 || s.life.killed.Load() || s.hasState() {
@@ -80,7 +81,7 @@ func (s *session) keep() bool {
 		c.replies = slices.Clone(s.out.Buf)
 	}
 	if u := s.node.Access().Users.Named(acl.Default); s.auth.authenticated && s.client.Rights.User == acl.Default && u.Unrestricted() {
-		password, _ := s.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have told it
+		password, _ := s.node.Machine.Setting(fsm.ParamRequirePass) // CONFIG GET would have revealed it
 		c.password = []byte(password)
 	}
 	k := &s.host.keeper
@@ -102,7 +103,7 @@ func (s *session) hasState() bool {
 		s.replyMode.skip > 0 || s.db != 0 || s.auth.provisional || s.client.Options.Level != consistency.Level{}
 }
 
-// keepIfIdle is keep for other goroutines. It does nothing while the session executes commands, or before its first turn.
+// keepIfIdle is like keep, but for other goroutines. It does nothing while the session is executing commands, or before its first turn.
 func (s *session) keepIfIdle() (kept bool) {
 	if s.turnLock.worker.Load() != nil {
 		s.turnLock.tryLocked(func() { kept = !s.life.closing && s.keep() })
@@ -113,8 +114,8 @@ func (s *session) keepIfIdle() (kept bool) {
 	return kept
 }
 
-// resume gives a session the state that its connection had at the last server, and sends the replies that were left. The client is
-// authenticated only if the new cluster has the same password, or none. resume reports whether the session may go on.
+// resume gives a session the state that its connection had on the previous server, and sends the replies that were left. The client is
+// authenticated only if the new cluster has the same password, or none. resume reports whether the session may continue.
 func (s *session) resume() bool {
 	k := s.life.resumed
 	if k == nil {

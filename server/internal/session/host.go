@@ -19,11 +19,11 @@ import (
 // handshakeTimeout is how long the whole TLS handshake of a client may take.
 const handshakeTimeout = 10 * time.Second
 
-// startWait is for how long after the start new connections wait for Ready. Most starts are shorter, so that clients notice only a delay.
-// After that time the node answers, so that operators can see why it is not ready.
+// startWait is how long after startup new connections wait for Ready. Most startups are shorter, so clients notice only a delay. After that
+// time the node answers, so that operators can see why it is not ready.
 const startWait = 3 * time.Second
 
-// A Host has the sessions of a node, and what they share. Any goroutine may call its methods, unless they say otherwise.
+// A Host holds the sessions of a node, and the state that they share. Any goroutine may call its methods, unless they say otherwise.
 type Host struct {
 	// HandshakeTimeout and StartWait are handshakeTimeout and startWait in ns. Only tests change them.
 	HandshakeTimeout, StartWait atomic.Int64
@@ -48,7 +48,7 @@ type Host struct {
 	keeper   keeper
 }
 
-// Config has the parts of the server that sessions use. All are required.
+// Config holds the components of the server that sessions use. All are required.
 type Config struct {
 	Node    *core.Node
 	Groups  *groups.Set
@@ -71,7 +71,7 @@ func NewHost(c Config) *Host {
 	return h
 }
 
-// Serve starts a session for a new connection. It returns at once.
+// Serve starts a session for a new connection. It returns immediately.
 func (h *Host) Serve(conn *clientconn.Conn) { h.start(conn, nil) }
 
 // start starts a session. resumed is nil unless the connection comes from an earlier server.
@@ -90,13 +90,13 @@ func (h *Host) Len() int { return h.sessions.count() }
 // Blocked returns the number of sessions that wait in a blocking command or a pause.
 func (h *Host) Blocked() int64 { return h.blocked.Load() }
 
-// NewID returns a client ID that no session gets.
+// NewID returns a client ID that no session will ever have.
 func (h *Host) NewID() uint64 { return h.sessions.newID() }
 
 // SetClock sets the coarse clock, which sessions read because the system's clock is slower.
 func (h *Host) SetClock(now time.Time) { h.now.Store(now.UnixMilli()) }
 
-// SetReplyIdle sets the idle time after which a client's reply buffer is made small; negative for never.
+// SetReplyIdle sets the idle time after which a client's reply buffer is shrunk. A negative value disables shrinking.
 func (h *Host) SetReplyIdle(ms int64) { h.replyIdle.Store(ms) }
 
 // ProtectedMode returns the error for a client that protected mode refuses, or "".
@@ -129,7 +129,7 @@ func (h *Host) Receiver(id uint64) tracking.Session {
 	return nil
 }
 
-// Deadlines returns how many sessions wait with a timeout on this node only.
+// Deadlines returns how many sessions are in a wait that has a timeout on this node.
 func (h *Host) Deadlines() int {
 	n := 0
 	for _, ss := range h.sessions.all() {

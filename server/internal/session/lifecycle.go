@@ -12,22 +12,22 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// lifecycle says whether a session is being ended, and by whom.
+// lifecycle records whether a session is being ended, and by whom.
 type lifecycle struct {
 	closing  bool        // close the connection after the replies have been sent; only the session uses it
 	drains   bool        // discard the remaining input before closing the connection; only the session uses it
 	meets    bool        // the node is to join another cluster because of this session, which ends; see handover.go
-	ended    atomic.Bool // execute no further command: the client that changed the user may have its reply already
+	ended    atomic.Bool // execute no further commands: the client that changed the user may already have its reply
 	killed   atomic.Bool // kill was called or will be; the session no longer counts as connected
 	killOnce sync.Once
-	answered atomic.Int64 // when the last batch since the server began to stop was answered, in ns since the server was created
+	answered atomic.Int64 // when the last batch was answered during shutdown, in ns since the server was created
 
 	kept     atomic.Bool // the connection goes to the next server, and must not be closed
-	resumed  *KeptConn   // what the last server has left; nil after session.resume
+	resumed  *KeptConn   // the state that the previous server left; nil after session.resume
 	resource Resource    // see Caller.SetResource; only the session uses it
 }
 
-// setResource releases the resource that the session has, and replaces it by r, which may be nil.
+// setResource releases the session's resource, and replaces it with r, which may be nil.
 func (l *lifecycle) setResource(r Resource) {
 	if l.resource != nil {
 		l.resource.Release()
@@ -35,7 +35,7 @@ func (l *lifecycle) setResource(r Resource) {
 	l.resource = r
 }
 
-// accept does the TLS handshake and applies protected mode. It reports whether the session may run commands.
+// accept performs the TLS handshake and applies protected mode. It reports whether the session may run commands.
 func (s *session) accept() bool {
 	if err := s.conn.Handshake(time.Duration(s.host.HandshakeTimeout.Load())); err != nil {
 		s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a client's TLS handshake failed", "addr", s.conn.Remote, "error", err)
@@ -64,8 +64,8 @@ func (s *session) kill() {
 	})
 }
 
-// hangUp sends the replies so far and ends the connection. The current command gets no reply, and no further one starts. Only the session
-// calls it.
+// hangUp sends the pending replies and closes the connection. The current command gets no reply, and no further commands start. Only the
+// session may call it.
 func (s *session) hangUp() {
 	s.flush()
 	s.life.closing = true
@@ -73,7 +73,7 @@ func (s *session) hangUp() {
 		s.kill()
 		return
 	}
-	// Closing a socket with unread input resets the connection, which discards replies on their way. So only the output ends here.
+	// Closing a socket with unread input resets the connection, which discards replies in flight. So only the write side is closed here.
 	s.life.drains = true
 	s.life.killed.Store(true)
 	s.node.Hub.UnsubscribeAll(s.subs.subscriber)
@@ -81,13 +81,14 @@ func (s *session) hangUp() {
 	s.conn.CloseWrite()
 }
 
-// killSoon is kill for callers that must not wait: ending millions of subscriptions takes seconds.
+// killSoon is like kill, but for callers that must not block: ending millions of subscriptions takes seconds.
 func (s *session) killSoon() {
 	s.life.killed.Store(true)
 	s.node.Go(s.kill)
 }
 
-// end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if there are none.
+// end ends the session, and releases what it holds in the server. It is called in the last turn, or by run if the session never gets a
+// turn.
 func (s *session) end() {
 	defer s.host.sessions.remove(s)
 	s.kill()
@@ -112,8 +113,8 @@ func (s *session) panicked(err error) {
 	s.end()
 }
 
-// endIfQuiet ends the session if its client waits for no reply, and has been quiet for long enough. began is when the shutdown began.
-// It reports whether the session has ended.
+// endIfQuiet ends the session if its client is not waiting for a reply and has been quiet for long enough. began is when the shutdown
+// began. It reports whether the session has ended.
 func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
 	if b := s.client.Blocked.Load(); b != nil && b.Relayed {
 		b.Finish(groups.EndLost)
@@ -133,8 +134,8 @@ func (s *session) endIfQuiet(began time.Time, quiet time.Duration) bool {
 		return false
 	}
 	idle := false
-	s.turnLock.tryLocked(func() { // unless it executes commands
-		used, _ := s.conn.RESP.QueryBuffer() // of a command that has not arrived completely
+	s.turnLock.tryLocked(func() { // skipped while the session is executing commands
+		used, _ := s.conn.RESP.QueryBuffer() // bytes of a command that has not fully arrived
 		idle = used == 0 && !s.conn.Received()
 		if idle {
 			s.life.ended.Store(true) // a command that arrives from now on is not executed
@@ -154,8 +155,8 @@ func (s *session) batchAnswered() {
 	}
 }
 
-// EndQuiet ends the sessions whose clients wait for no reply and have been silent for quiet. began is when the server began to stop.
-// It returns the number of the other sessions.
+// EndQuiet ends the sessions whose clients are not waiting for a reply and have been silent for the duration quiet. began is when the
+// server began to stop. It returns the number of sessions that remain.
 func (h *Host) EndQuiet(began time.Time, quiet time.Duration) (left int) {
 	for _, s := range h.sessions.all() {
 		if !s.endIfQuiet(began, quiet) {
@@ -168,7 +169,7 @@ func (h *Host) EndQuiet(began time.Time, quiet time.Duration) (left int) {
 // Hurry makes each session of a stopping server end as soon as it has sent its replies.
 func (h *Host) Hurry() { h.hurrying.Store(true) }
 
-// Disconnect ends all sessions at once.
+// Disconnect ends all sessions immediately.
 func (h *Host) Disconnect() {
 	for _, s := range h.sessions.all() {
 		s.kill()

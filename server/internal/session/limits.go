@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/stats"
 )
 
-// A client is disconnected if it is idle for too long (timeout), does not read its replies (client-output-buffer-limit), or belongs
-// to the largest while all clients use too much memory (maxmemory-clients). Clients beyond maxclients are refused.
+// A client is disconnected if it is idle for too long (timeout), does not read its replies (client-output-buffer-limit), or is among the
+// largest clients while all clients together use too much memory (maxmemory-clients). Clients beyond maxclients are rejected.
 
 // EnforceLimits ends the sessions of clients that are idle for too long, exceed their output limit, or use too much memory. It also
 // records the sizes of their buffers and the memory of all clients. clockAge is the longest time between calls of SetClock.
@@ -26,7 +26,7 @@ func (h *Host) EnforceLimits(now time.Time, clockAge time.Duration) {
 	var sizes []clientSize
 	for _, ss := range h.sessions.all() {
 		ss.trimBuffers(now)
-		if ss.replica.isReplica() { // package replicas has its limits, and its memory is shared
+		if ss.replica.isReplica() { // package replicas enforces the limits for replicas, whose memory is shared
 			continue
 		}
 		f := ss.figures()
@@ -59,8 +59,8 @@ type clientSize struct {
 	bytes   int64
 }
 
-// evictClients ends the largest sessions until excess bytes are freed, and returns how many bytes are. Sessions with CLIENT
-// NO-EVICT are exempt.
+// evictClients ends the largest sessions until excess bytes are freed, and returns the number of bytes freed. Sessions with CLIENT NO-EVICT
+// are exempt.
 func (h *Host) evictClients(sizes []clientSize, excess int64) (freed int64) {
 	slices.SortFunc(sizes, func(a, b clientSize) int { return cmp.Compare(b.bytes, a.bytes) })
 	for _, c := range sizes {
@@ -96,7 +96,7 @@ type outputLimit struct {
 	subscriber *pubsub.Subscriber
 	replica    *replicaState
 
-	softLimitSince time.Time // since when the waiting output has been at the soft limit
+	softLimitSince time.Time // when the pending output reached the soft limit
 }
 
 // overdue reports whether the waiting output exceeds the hard limit, or the soft limit for too long. Only Host.EnforceLimits calls it.
@@ -116,7 +116,7 @@ func (l *outputLimit) exceedsSoft(limit config.OutputLimit, waiting int64, now t
 	return !l.softLimitSince.IsZero() && now.Sub(l.softLimitSince) >= time.Duration(limit.Seconds)*time.Second
 }
 
-// waiting returns how many bytes of output wait for the client. Replies that the present batch collects do not count.
+// waiting returns how many bytes of output are pending for the client. Replies that the current batch is still collecting do not count.
 func (l *outputLimit) waiting() int64 { return l.conn.Waiting.Load() + l.outbox.Size() }
 
 // overLimit reports whether n bytes of waiting output reach the hard limit of the client.

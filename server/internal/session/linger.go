@@ -2,13 +2,14 @@ package session
 
 import "time"
 
-// linger is a short wait before a batch of a shared connection, so that more commands get into its proposal.
+// linger is a short wait before a shared connection's next batch, so that more commands make it into the batch's proposal.
 //
-// Without it, the callers that share a busy connection split into two groups: the commands of one are in flight while those of the other
-// wait, and each command takes two commits. Package proposal has such a delay for the same reason, across connections.
+// Without it, the callers that share a busy connection split into two cohorts: one cohort's commands are in flight while the other's wait,
+// so each command takes two commits. Package proposal has a similar delay across connections, for the same reason.
 //
 // The wait ends when as many commands have arrived as were outstanding at the last reply, and lasts at most half of the time that the last
-// proposal took. If they do not come, the next batches do not wait. A client that sends nothing while it waits for replies is never delayed.
+// proposal took. If the commands do not arrive, the next few batches do not wait. A client that sends nothing while it waits for replies is
+// never delayed.
 type linger struct {
 	shared   bool      // commands have arrived while others were in flight
 	expected int       // number of commands to wait for; 0 for no wait
@@ -16,16 +17,17 @@ type linger struct {
 	waiting  bool
 	timer    *time.Timer
 	skip     int // number of batches that do not wait
-	nextSkip int // what skip becomes after the next wait in vain
+	nextSkip int // the value of skip after the next fruitless wait
 }
 
 const (
-	lingerFrom  = 16 // outstanding commands; fewer say too little about the next ones
+	lingerFrom  = 16 // outstanding commands; a smaller number predicts the next batch poorly
 	maxLinger   = time.Millisecond
 	maxNextSkip = 1024
 )
 
-// answered records that some commands are answered after they were in flight since a time, and that others have arrived meanwhile.
+// answered records that a number of commands, in flight from the time since, have been answered, and how many others arrived in the
+// meantime.
 func (l *linger) answered(commands, arrived int, since time.Time) {
 	l.shared = l.shared || arrived > 0
 	if l.skip > 0 {
@@ -37,7 +39,7 @@ func (l *linger) answered(commands, arrived int, since time.Time) {
 	}
 }
 
-// waits reports whether to wait for more than the commands that have arrived. If so, resume is called when the time is over.
+// waits reports whether to wait for more commands than have arrived so far. If so, resume is called when the wait expires.
 func (l *linger) waits(arrived int, resume interface{ Resume() }) bool {
 	left := time.Until(l.until)
 	switch {

@@ -81,7 +81,7 @@ func (l *registry) list() []*session {
 	return list
 }
 
-// newID returns an ID that no session gets.
+// newID returns an ID that no session will ever have.
 func (l *registry) newID() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

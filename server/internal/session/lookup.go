@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/internal/errs"
 )
 
-// admit looks up a command as the client has sent it, and applies all checks to it. text is the error for the client, or empty. e is nil
-// if there is no such command. args has the real name, if rename-command has changed that.
+// admit looks up a command as the client sent it, and applies all checks to it. text is the error for the client, or empty. e is nil if
+// there is no such command. args contains the command's real name, even if rename-command has renamed it.
 func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token, text string) {
 	early := !s.node.Ready.Load()
 	renames := s.node.Renames()
@@ -25,7 +25,7 @@ func (s *session) admit(sent [][]byte) (e *commands.Info, args [][]byte, t token
 	default:
 		text = s.passGates(e, args)
 	}
-	if early && text == "" && s.node.Renames() != renames { // a gate has waited until the node had caught up
+	if early && text == "" && s.node.Renames() != renames { // a gate waited until the node had caught up
 		return s.admit(sent)
 	}
 	return e, args, t, text
@@ -40,8 +40,8 @@ type finder struct {
 	lastInfo *commands.Info
 }
 
-// find looks a command up. A command on the data is unknown until the cluster has the feature level that introduces it. For other
-// commands, only scripts look at the level.
+// find looks a command up. A data command is unknown until the cluster reaches the feature level that introduces it. For other commands,
+// only scripts look at the level.
 func (f *finder) find(args [][]byte) (*commands.Info, string) {
 	e, text := f.lookup(f.node.Commands, args)
 	if text == "" && e.Route != commands.OnSession && !f.node.Machine.Introduced(e.Spec) {
@@ -53,8 +53,7 @@ func (f *finder) find(args [][]byte) (*commands.Info, string) {
 	return e, text
 }
 
-// lookup looks a command up in the table. Clients often repeat the same command, so the session keeps the
-// result of the last lookup.
+// lookup looks a command up in the table. Clients often repeat the same command, so the finder caches the result of the last lookup.
 func (f *finder) lookup(c *commands.Table, args [][]byte) (*commands.Info, string) {
 	spec, found := c.Specs.Lookup(args)
 	if found != command.Found && c.Unlisted != nil && !f.listedOnly {

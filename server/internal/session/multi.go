@@ -23,10 +23,10 @@ type transaction struct {
 	db     int  // database of the next command, after each SELECT in the queue
 	queue  []queued
 	size   int    // approximate size of all arguments, in bytes
-	room   []byte // empty; its capacity is for the next arguments
+	room   []byte // an empty slice whose capacity is used for the next arguments
 }
 
-// longQueue is the number of commands beyond which other connections do not wait for work on the whole queue.
+// longQueue is the queue length above which work on the whole queue must not hold up other connections.
 const longQueue = 10_000
 
 // queued is a command in a transaction.
@@ -35,7 +35,7 @@ type queued struct {
 	db   int
 	args [][]byte
 
-	verdict acl.Decision // the ACL's, at EXEC
+	verdict acl.Decision // the ACL decision at EXEC
 	refused string       // the error reply if the user may no longer run the command
 }
 
@@ -54,14 +54,14 @@ func (s *session) endMulti() transaction {
 	return t
 }
 
-// enqueue adds a command to the transaction, or refuses it if it is too long or this node takes no writes.
+// enqueue adds a command to the transaction, or refuses it if it is too long or this node does not accept writes.
 func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	t := &s.multi
 	size := logitem.Size(args)
 	text := s.queueSizeError(t.size + size)
 	switch {
 	case text != "":
-	case e.Writes() && t.broken: // the wait for a leader may have taken too long already
+	case e.Writes() && t.broken: // the wait for a leader may already have taken too long
 		text = s.client.WriteRefusal(s.host.groups.Root, e, args)
 	case e.Writes():
 		text = s.client.RefusesWrite(e, args)
@@ -73,12 +73,12 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	}
 	if !t.broken {
 		if size > core.SmallItem || len(t.queue) == cap(t.queue) && len(t.queue) > longQueue {
-			s.turnLock.handOff() // the copy takes long
+			s.turnLock.handOff() // copying takes a long time
 		}
 		t.size += size
 		t.queue = append(t.queue, queued{Info: e, db: t.db, args: t.cloneArgs(args)})
 		s.status.queued.Store(int32(len(t.queue)))
-		s.status.multiBytes.Add(argBytes(args) + int64(len(args))*8) // and 8 for each argument
+		s.status.multiBytes.Add(argBytes(args) + int64(len(args))*8) // plus 8 bytes per argument
 		s.status.command.Store(e)
 		if s.host.rules[e.Index].hooks.selects != nil {
 			if n, ok := s.host.rules[e.Index].hooks.selects(s, args); ok {
@@ -91,8 +91,8 @@ func (s *session) enqueue(e *commands.Info, args [][]byte) {
 	}
 }
 
-// queueSizeError returns the error for a transaction of size bytes that is too long, or "". As in Redis, the queue counts as a part of
-// the query buffer.
+// queueSizeError returns the error for a transaction of size bytes that is too long, or "". As in Redis, the queue counts as part of the
+// query buffer.
 func (s *session) queueSizeError(size int) string {
 	if size <= s.node.Settings.MaxItem {
 		return ""
@@ -140,8 +140,8 @@ func (s *session) dataCall(t *transaction, e *commands.Info, args [][]byte) rout
 	return router.NewTransaction(e, args, calls)
 }
 
-// executeMulti executes a transaction and writes its reply. First the commands on data run together, and then the others, on the session.
-// The replies are in the order of the queue.
+// executeMulti executes a transaction and writes its reply. The data commands run first, together, and then the other commands run on the
+// session. The replies are in the order of the queue.
 func (s *session) executeMulti(t *transaction, args [][]byte) {
 	data := s.dataCall(t, s.status.command.Load(), args)
 	if s.abortPartial(t) {
@@ -177,7 +177,7 @@ func (s *session) answerMulti(t *transaction, calls []router.Call, replies []byt
 			s.runTimed(q.Info, q.args)
 		default:
 			n := resp.ReplyLen(replies)
-			s.out.MoveRaw(replies[:n]) // it copies, because the header of the array is there
+			s.out.MoveRaw(replies[:n]) // this copies, because out already holds the array header
 			s.recorder.monitored(q.Info, q.db, q.args)
 			s.recorder.countCall(q.Info, q.args, calls[0].Took)
 			s.recorder.countTraffic(q.Info, q.args, calls[0].Took, n)

@@ -26,14 +26,14 @@ const (
 // A pause makes the commands of this node's clients wait until its time has passed, or until it is ended. It does not affect the
 // clients of other nodes, or the entries of the log. The zero value means that there is no pause.
 type pause struct {
-	kind atomic.Int32 // a pauseKind; atomic because every command reads it
+	kind atomic.Int32 // holds a pauseKind; atomic because every command reads it
 
 	mu    sync.Mutex
 	until time.Time
 	ended chan struct{} // closed when it ends
 }
 
-// begin starts a pause. If there is one already, the stricter kind and the later end apply.
+// begin starts a pause. If a pause is already in effect, the stricter kind and the later end time apply.
 func (p *pause) begin(kind pauseKind, until time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -49,7 +49,7 @@ func (p *pause) begin(kind pauseKind, until time.Time) {
 	}
 }
 
-// end ends the pause before its time.
+// end ends the pause early.
 func (p *pause) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,8 +63,8 @@ func (p *pause) endLocked() {
 	}
 }
 
-// remaining returns for how long a command waits that pauses of the kind least, or stricter, apply to. ended is closed at the end of
-// the pause; it is nil if there is none. remains is the time until then, if the pause is not ended early or extended.
+// remaining returns how long a command must wait if it is subject to pauses of kind least or stricter. ended is closed when the pause ends,
+// and is nil if no such pause is in effect. remains is the time until then, unless the pause is ended early or extended.
 func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.Duration) {
 	if p.kind.Load() < int32(least) {
 		return nil, 0
@@ -81,8 +81,8 @@ func (p *pause) remaining(least pauseKind) (ended <-chan struct{}, remains time.
 	return p.ended, remains
 }
 
-// waitPause waits while a pause applies to the command, and reports whether it has waited. Then the command must be checked again,
-// because its conditions may have changed.
+// waitPause waits while a pause applies to the command, and reports whether it waited. If so, the command must be checked again, because
+// its conditions may have changed.
 func (s *session) waitPause(e *commands.Info, args [][]byte) bool {
 	noPause := s.host.paused.kind.Load() == int32(pauseNone) && s.host.asleep.kind.Load() == int32(pauseNone)
 	if noPause || s.subs.monitoring || s.replica.isReplica() {
@@ -138,7 +138,7 @@ func parseTimeout(arg []byte) (ms int64, text string) {
 	return ms, ""
 }
 
-// Paused returns which commands CLIENT PAUSE suspends, "all", "write" or "none", and for how much longer.
+// Paused returns which commands CLIENT PAUSE is suspending ("all", "write" or "none"), and for how much longer.
 func (h *Host) Paused() (actions string, remains time.Duration) {
 	_, remains = h.paused.remaining(pauseAll)
 	if remains > 0 {
@@ -151,7 +151,7 @@ func (h *Host) Paused() (actions string, remains time.Duration) {
 	return "none", 0
 }
 
-// Unpause ends CLIENT PAUSE before its time.
+// Unpause ends CLIENT PAUSE early.
 func (h *Host) Unpause() { h.paused.end() }
 
 // Sleep suspends all commands for d, or until wake is called. It is independent of CLIENT PAUSE.

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/internal/output"
 )
 
-const batchArgs = 4 << 10 // arguments for which argRoom allocates storage at most
+const batchArgs = 4 << 10 // the most arguments for which argRoom allocates storage
 
 // argRoom is the storage for the argument lists of all commands of a batch, so that a command does not
 // allocate a list of its own.
@@ -20,7 +20,7 @@ type argRoom struct{ list [][]byte }
 // free returns the unused storage as an empty slice.
 func (r *argRoom) free() [][]byte { return r.list[len(r.list):] }
 
-// take marks the storage of args as used. args was appended to the result of free, and may have been reallocated.
+// take marks the storage of args as used. args must have been built by appending to the result of free, and may have been reallocated.
 func (r *argRoom) take(args [][]byte) [][]byte {
 	if len(args) <= cap(r.list)-len(r.list) {
 		r.list = r.list[:len(r.list)+len(args)]
@@ -36,7 +36,7 @@ func (r *argRoom) clear() {
 	r.list = r.list[:0]
 }
 
-// execute adds a command to the request, or executes it after that.
+// execute adds a command to the pending request, or runs that request and then executes the command.
 func (s *session) execute(sent [][]byte) {
 	if len(sent) == 0 {
 		return
@@ -75,10 +75,10 @@ func (s *session) execute(sent [][]byte) {
 	}
 }
 
-// runHandler runs a command by its handler, on the session. The reply is discarded if the session is silent afterwards, or if
-// silently is set and the command is not CLIENT REPLY ON.
+// runHandler runs a command's handler, on the session. The reply is discarded if the session is silent afterwards, or if silently is set
+// and the command is not CLIENT REPLY ON.
 func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
-	if s.client.Delays.Abandoned() { // perhaps only since the request before it has run
+	if s.client.Delays.Abandoned() { // the preceding request may have just caused this
 		s.life.closing = true
 		return
 	}
@@ -95,7 +95,7 @@ func (s *session) runHandler(e *commands.Info, args [][]byte, silently bool) {
 	if s.replyMode.silent || silently && !s.replyMode.forceReply {
 		s.out.Truncate(s.out.Mark)
 	}
-	s.client.AppendPushes() // they may be the reply, as that of SUBSCRIBE is
+	s.client.AppendPushes() // they may be the reply, as with SUBSCRIBE
 	s.flushLarge()
 	s.batch.arrived = s.host.groups.Now()
 }
@@ -158,13 +158,13 @@ func (s *session) refuse(e *commands.Info, text string) {
 	}
 }
 
-// hangUpIfUnavailable applies unavailable-reply to a command that has failed, and whose error is behind the mark of the output. With the
-// value close, it sends only the earlier replies and closes the connection. No further command starts then. e may be nil.
+// hangUpIfUnavailable applies unavailable-reply to a failed command whose error follows the mark in the output. If the parameter is
+// "close", it sends only the earlier replies and closes the connection, and no further commands start. e may be nil.
 func (s *session) hangUpIfUnavailable(e *commands.Info, failure errs.Failure) {
 	if !failure.IsUnavailable() || isForOperators(e) || s.life.killed.Load() || s.node.Config.Get("unavailable-reply") != "close" {
 		return
 	}
-	if s.out.Overflowed { // perhaps by a part of the command. The output limit closes the connection, unless replies are off
+	if s.out.Overflowed { // possibly because of one piece of the command. The output limit closes the connection, unless replies are off
 		return
 	}
 	s.node.Log.Log(s.node.Ctx, slog.LevelInfo-1, "a connection was closed because of unavailable-reply", "addr", s.conn.Remote,
@@ -191,7 +191,7 @@ func (s *session) flush() {
 		s.status.replyPeak.Store(n)
 	}
 	switch {
-	case s.life.killed.Load(): // the client might take these replies for earlier ones that are missing
+	case s.life.killed.Load(): // the client might mistake these replies for earlier ones that are missing
 		s.life.closing = true
 	case s.replica.isReplica():
 		s.dropReplica()
@@ -222,8 +222,8 @@ type replyMode struct {
 	forceReply bool // the current command is CLIENT REPLY ON, which gets a reply even after SKIP
 }
 
-// answers reports whether the current command gets a reply. It is called once for a command that is queued or refused, because SKIP
-// counts commands.
+// answers reports whether the current command gets a reply. It must be called exactly once for each command that is queued or refused,
+// because SKIP counts commands.
 func (m *replyMode) answers() bool {
 	if m.skip > 0 {
 		m.skip--

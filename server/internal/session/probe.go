@@ -2,7 +2,7 @@ package session
 
 import "runtime"
 
-// A Probe shows the tests of package server what no command shows of a session. Any goroutine may use it.
+// A Probe gives the tests of package server access to session state that no command shows. Any goroutine may use it.
 type Probe struct{ s *session }
 
 // Probes returns a Probe for each session, the oldest first.
@@ -28,7 +28,7 @@ func (p Probe) HasBegunRequest() bool {
 	return !until.IsZero()
 }
 
-// ReplyPeak returns rbp of CLIENT LIST, even after the session has ended.
+// ReplyPeak returns the rbp field of CLIENT LIST, even after the session has ended.
 func (p Probe) ReplyPeak() int64 { return p.s.status.replyPeak.Load() }
 
 // OnFree calls f after the garbage collector has freed the session.

@@ -9,7 +9,7 @@ type receiver struct{ s *session }
 func (r receiver) Write(b []byte) (int, error) {
 	n, err := r.s.conn.Write(b)
 	if err != nil {
-		r.Disconnect() // resp.Conn closes the connection of a client that does not read, and then the event loop has no events for it
+		r.Disconnect() // resp.Conn closes the connection of a client that does not read, after which the event loop gets no events for it
 	}
 	return n, err
 }
@@ -51,8 +51,8 @@ func (r receiver) Invalidate(m *push.Message, redirected bool) {
 	}
 }
 
-// setProtocol changes the version of the protocol. Messages in the old version are sent first, except within EXEC, whose reply
-// they would interrupt: there they wait.
+// setProtocol changes the version of the protocol. Messages in the old version are sent first, except inside EXEC, where they wait because
+// they would interrupt its reply.
 func (s *session) setProtocol(version int) {
 	s.out.Writer.WriteRaw(s.outbox.SetProtocol(version, !s.batch.inExec))
 	if !s.batch.inExec && s.outbox.Active() {

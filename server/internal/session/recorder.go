@@ -20,8 +20,8 @@ import (
 
 // A recorder records the commands of a session: for INFO, LATENCY, the slow log, monitors and the log.
 //
-// The time of a command is its execution time. It does not include waiting: for the log and other nodes, for the consistency
-// level of a read, or for an element to pop. LATENCY has events of its own for what waits for the cluster.
+// The time of a command is its execution time. It does not include waiting: for the log and other nodes, for the consistency level of a
+// read, or for an element to pop. LATENCY has separate events for time spent waiting for the cluster.
 type recorder struct {
 	node   *core.Node
 	rules  Rules
@@ -53,8 +53,8 @@ func (r *recorder) countCall(e *commands.Info, args [][]byte, ns int64) {
 	}
 }
 
-// countCalls counts calls whose replies are behind the mark of the output. It updates the counters once for successive calls of the same
-// command.
+// countCalls counts calls whose replies follow the mark in the output. It updates the counters once per run of consecutive calls of the
+// same command.
 func (r *recorder) countCalls(calls []router.Call) {
 	figures := &r.node.Stats
 	threshold := figures.SlowThreshold()
@@ -124,7 +124,7 @@ func (r *recorder) countTraffic(e *commands.Info, args [][]byte, ns int64, reply
 	r.addToLog(&figures.LargeRequests, cost.In, e, args)
 	r.addToLog(&figures.LargeReplies, cost.Out, e, args)
 	if figures.HotKeys.On() {
-		keys, _ := e.Spec.AppendKeys(nil, args) // none after an error
+		keys, _ := e.Spec.AppendKeys(nil, args) // empty if the arguments are invalid
 		figures.HotKeys.Add(keys, cost)
 	}
 	if figures.Slots.On() && r.status.profile().db == 0 {
@@ -148,7 +148,7 @@ func requestBytes(args [][]byte) int64 {
 	return int64(size)
 }
 
-// countError counts the reply to a command if it is an error that reaches the client. failure is set if it is an error of the cluster.
+// countError counts the reply to a command if it is an error that reaches the client. failure is set if it is a cluster error.
 func (r *recorder) countError(e *commands.Info, reply []byte, failure errs.Failure) {
 	if len(reply) > 0 && reply[0] == '-' && e != nil && r.reachesClient(failure) {
 		e.Stats.Failed.Add(1)
@@ -156,8 +156,8 @@ func (r *recorder) countError(e *commands.Info, reply []byte, failure errs.Failu
 	}
 }
 
-// reachesClient reports whether the connection is still open for an error. It looks at the socket only if the cluster was unavailable,
-// because many clients leave during such a wait. As in Redis, CLIENT REPLY makes no difference.
+// reachesClient reports whether the connection is still open, so that an error can reach the client. It looks at the socket only if the
+// cluster was unavailable, because many clients leave during such a wait. As in Redis, CLIENT REPLY makes no difference.
 func (r *recorder) reachesClient(failure errs.Failure) bool {
 	if r.life.killed.Load() {
 		return false
@@ -167,7 +167,7 @@ func (r *recorder) reachesClient(failure errs.Failure) bool {
 
 // logWholeDatabaseWrites calls logWholeDatabaseWrite for a call that needs it, or for the commands in it.
 func (r *recorder) logWholeDatabaseWrites(call *router.Call) {
-	if call.HasToken() && call.Failure == "" { // it may be a repetition; see groups.Proposal.AnnounceFlushes
+	if call.HasToken() && call.Failure == "" { // it may be a retry; see groups.Proposal.AnnounceFlushes
 		return
 	}
 	if call.Spec.Is(command.WholeDatabase) {
@@ -196,7 +196,7 @@ func (r *recorder) logWholeDatabaseWrite(e *commands.Info, text string) {
 	r.node.AnnounceFlush(fmt.Sprintf("%s from %s as user %.100s, %s", strings.ToUpper(e.Spec.Name), client, user, where))
 }
 
-// recordSlow records a slow command for LATENCY and the slow log, each if its own threshold is reached.
+// recordSlow records a slow command for LATENCY and the slow log, each according to its own threshold.
 func (r *recorder) recordSlow(e *commands.Info, args [][]byte, ns int64) {
 	event := stats.EventCommand
 	if e.Fast() {
@@ -213,9 +213,9 @@ func (r *recorder) addToLog(l *stats.Slowlog, value int64, e *commands.Info, arg
 	}
 }
 
-// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data
-// are shown when they are accepted, so a script is shown before the commands that it calls. Redis needs the flag SkipMonitor for
-// that; here it has no effect.
+// monitored sends a command of this session to the monitors. Administrative commands are not shown, as in Redis. Commands on data are shown
+// when they are accepted, so a script is shown before the commands that it calls. Redis needs the SkipMonitor flag for that; here the flag
+// has no effect.
 func (r *recorder) monitored(e *commands.Info, db int, args [][]byte) {
 	if r.node.Monitors.Count.Load() > 0 && !e.Spec.Is(command.Admin) {
 		r.node.Monitors.Show(db, r.conn.Source(), r.rules.redacted(e, args))

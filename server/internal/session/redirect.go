@@ -21,7 +21,7 @@ import (
 // are not in cluster mode; see router.Options.Clustered.
 //
 // slotGate only decides whether this node accepts a command. An accepted command runs as it does without cluster mode. If the leadership
-// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map costs time,
+// changes meanwhile, a write is forwarded, a read asks the new leader, and a blocked client keeps waiting. So an outdated map adds latency,
 // but never causes a wrong answer.
 
 // slotGate refuses commands whose keys are in several slots, or belong to another node, and commands that cluster mode does not allow.
@@ -67,19 +67,19 @@ type redirector struct {
 	destinations destinations
 }
 
-// A destination says where the commands for a group belong.
+// A destination says where the commands for a group should go.
 type destination struct {
 	group   int
 	here    bool          // this node accepts the commands
-	leader  topology.Node // if not here
+	leader  topology.Node // set unless here is
 	refusal string        // the error for the client if there is no leader
 }
 
-// destinations are decided once for a whole batch, by one cluster map. Otherwise the first write of a pipeline could be redirected and the
-// second one executed. The client would then repeat the first one after the second.
+// destinations are decided once for a whole batch, using one cluster map. Otherwise the first write of a pipeline could be redirected and
+// the second one executed. The client would then retry the first one after the second.
 type destinations struct {
 	by      *clustermap.Map // nil before the first decision
-	checked bool            // the node has tried to update its map since it took by
+	checked bool            // the node has tried to refresh its map since by was set
 	decided []destination
 
 	// The node of the last redirection, how many batches were redirected there, and since when; see redirectsTooOften.
@@ -95,14 +95,14 @@ func (d *destinations) forget() {
 	d.decided = d.decided[:0]
 }
 
-// After maxRedirections batches with a redirection to the same node within redirectionPeriod, the commands of a connection are executed
-// instead, until the period ends. Some clients do not learn from MOVED, or keep a connection busy with it while they reload their map.
+// After maxRedirections batches have been redirected to the same node within redirectionPeriod, the connection's commands are executed
+// instead of redirected, until the period ends. Some clients do not learn from MOVED, or keep provoking it while they reload their map.
 const (
 	maxRedirections   = 100
 	redirectionPeriod = time.Second
 )
 
-// redirectsTooOften counts a batch that is to be redirected to a node, and reports whether there were too many.
+// redirectsTooOften counts a batch that is about to be redirected to a node, and reports whether there have been too many.
 func (d *destinations) redirectsTooOften(node string, now time.Time) bool {
 	if node != d.node || now.Sub(d.since) > redirectionPeriod {
 		d.node = node
@@ -136,7 +136,7 @@ func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) stri
 	}
 	switch d := &all.decided[i]; {
 	case d.here:
-		r.client.Options.Led = true // the client expects the reads of a master, whatever read-consistency says
+		r.client.Options.Led = true // the client expects the reads of a master, regardless of read-consistency
 		return ""
 	case d.refusal != "":
 		return d.refusal
@@ -145,8 +145,8 @@ func (r *redirector) redirection(slot int, e *commands.Info, args [][]byte) stri
 	}
 }
 
-// redirectionAfterMove is redirection for a blocking command that is about to be repeated, because its slot has moved. In cluster mode the
-// client waits at the new master.
+// redirectionAfterMove is the variant of redirection for a blocking command that is about to be retried because its slot has moved. In
+// cluster mode the client must wait on the new master.
 func (r *redirector) redirectionAfterMove(e *commands.Info, args [][]byte) string {
 	slot := e.Spec.SlotOf(args)
 	if !r.client.Options.Clustered || !e.Spec.Is(command.Blocking) || slot < 0 {
@@ -156,8 +156,9 @@ func (r *redirector) redirectionAfterMove(e *commands.Info, args [][]byte) strin
 	return r.redirection(slot, e, args)
 }
 
-// findDestination waits until a group of which this node has a copy has a leader that answers, for at most request-timeout. Without a copy,
-// the node refuses the commands of a lost group at once. If it does not know where clients reach the leader, it accepts the commands.
+// findDestination decides where the commands for a group go. If this node has a copy of the group, it waits up to request-timeout for a
+// leader that responds. If it has no copy, it immediately refuses commands for a lost group. If it does not know the leader's client
+// address, it accepts the commands itself.
 func (r *redirector) findDestination(number int) destination {
 	d := destination{group: number}
 	d.here = r.node.Cluster().Leads(number)
@@ -182,16 +183,17 @@ func (r *redirector) findDestination(number int) destination {
 	return d
 }
 
-// slotsHaveLeft updates this node's cluster map, and reports whether a group has given up slots that it has in the map of the batch.
+// slotsHaveLeft refreshes this node's cluster map, and reports whether a group has given up slots that it owns according to the batch's
+// map.
 //
-// Nodes learn of a move at different times. By an old map, the new master would send a client back to the old one, which has just sent it
-// here. Clients follow only a few redirections, and without a pause.
+// Nodes learn of a move at different times. With an outdated map, the new master would send a client back to the old one, which has just
+// sent it here. Clients follow only a few redirections, and do not pause between them.
 func (r *redirector) slotsHaveLeft(number int) bool {
 	all, c := &r.destinations, r.node.Cluster()
 	if !all.checked && c.Status(core.RootGroup).LeaderID != "" {
 		all.checked = true
 		r.client.Delays.Ever = true
-		// if that fails, the map is the best that the node has
+		// If this fails, the node uses the map that it has.
 		_ = c.WaitLinearizable(r.client.Deadline.Begin(core.StateTimeout), core.RootGroup, false)
 		r.client.Deadline.End()
 	}

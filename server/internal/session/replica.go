@@ -9,16 +9,16 @@ import (
 	"github.com/redraftdb/redraft/server/replicas"
 )
 
-// replicaState is what a session has for SYNC and PSYNC.
+// replicaState is a session's state for SYNC and PSYNC.
 type replicaState struct {
-	handshake replicas.Request                 // what the client has said with REPLCONF
-	stream    atomic.Pointer[replicas.Replica] // nil unless the client is one
+	handshake replicas.Request                 // the options that the client sent with REPLCONF
+	stream    atomic.Pointer[replicas.Replica] // nil unless the client is a replica
 }
 
-// isReplica reports whether the client has sent SYNC or PSYNC with success. Any goroutine may call it.
+// isReplica reports whether the client has successfully sent SYNC or PSYNC. Any goroutine may call it.
 func (r *replicaState) isReplica() bool { return r.stream.Load() != nil }
 
-// unsent returns how many bytes of the replication stream wait for the client. Any goroutine may call it.
+// unsent returns how many bytes of the replication stream are pending for the client. Any goroutine may call it.
 func (r *replicaState) unsent() int64 {
 	if replica := r.stream.Load(); replica != nil {
 		return replica.Pending()
@@ -26,7 +26,7 @@ func (r *replicaState) unsent() int64 {
 	return 0
 }
 
-// Handshake returns what the caller has said with REPLCONF. The Handler may change it.
+// Handshake returns the options that the caller sent with REPLCONF. The Handler may change them.
 func (c Caller) Handshake() *replicas.Request { return &c.s.replica.handshake }
 
 // Replica returns the caller as a replica, or nil before BecomeReplica.
@@ -35,9 +35,9 @@ func (c Caller) Replica() *replicas.Replica { return c.s.replica.stream.Load() }
 // IsReplicaOrMonitor reports whether the caller already gets a stream of commands.
 func (c Caller) IsReplicaOrMonitor() bool { return c.s.replica.isReplica() || c.s.subs.monitoring }
 
-// BecomeReplica sends the replies so far, and leaves the writing side of the connection to package replicas. The session goes on
-// executing the client's commands, but a reply or a message would damage the stream. So subscriptions and tracking end here, and a
-// command with a reply ends the session (dropReplica).
+// BecomeReplica sends the pending replies, and leaves the writing side of the connection to package replicas. The session keeps executing
+// the client's commands, but a reply or a message would corrupt the stream. So subscriptions and tracking end here, and a command with a
+// reply ends the session (dropReplica).
 func (c Caller) BecomeReplica(hub *replicas.Hub, q replicas.Request) {
 	s := c.s
 	s.node.Hub.UnsubscribeAll(s.subs.subscriber)

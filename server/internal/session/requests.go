@@ -9,18 +9,18 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// batchState is the state of the commands that have arrived together.
+// batchState is the state of the commands that arrived together.
 type batchState struct {
 	request    *router.Request // consecutive commands on data that have not run yet
 	mixed      bool            // request may have both reads and writes
-	arrived    groups.Moment   // by which the commands had arrived, or the last one before request had run
+	arrived    groups.Moment   // a moment after the commands arrived, and after the last command before request ran
 	argStorage argRoom         // storage for their arguments
 	inExec     bool            // EXEC is running the queued commands that have handlers
-	inOnce     bool            // the gates are checking the command within RAFT ONCE
+	inOnce     bool            // the gates are checking the command that RAFT ONCE wraps
 }
 
 // mixes reports whether a command may share a request with commands of other kinds. A subscriber needs each message at its place among the
-// replies. Without replies, a large read must not keep the writes behind it from running.
+// replies. With replies turned off, a large read must not keep the writes after it from running.
 func (s *session) mixes(remember bool) bool {
 	return s.client.Mixes(remember) && !s.subs.subscriber.Subscribed() && !s.replyMode.silent
 }
@@ -53,7 +53,7 @@ func (s *session) addCall(call *router.Call) {
 	}
 }
 
-// addReply writes a reply behind those of the request.
+// addReply adds a reply after the replies of the pending request.
 func (s *session) addReply(reply []byte) {
 	if s.batch.request.Last() != nil {
 		s.batch.request.AddReply(reply)
@@ -63,7 +63,7 @@ func (s *session) addReply(reply []byte) {
 	s.out.WriteRaw(reply)
 }
 
-// flushPending runs the request. Later reads also see what others write until it has run.
+// flushPending runs the pending request. Later reads also see whatever other clients wrote while it ran.
 func (s *session) flushPending() {
 	if s.hasRequest() {
 		s.batch.request.Run(s.batch.arrived)
@@ -71,7 +71,7 @@ func (s *session) flushPending() {
 	}
 }
 
-// hasRequest reports whether there is a request to run. It drops one that is behind a command that was not executed.
+// hasRequest reports whether there is a request to run. It drops a request that follows a command that was not executed.
 func (s *session) hasRequest() bool {
 	if s.client.Delays.Abandoned() {
 		s.life.closing = true

@@ -25,7 +25,7 @@ func authGate(s *session, e *commands.Info, _ [][]byte) string {
 	return errs.NoAuth
 }
 
-// aclGate refuses commands, keys, channels and databases that the rules of the user do not allow.
+// aclGate refuses commands, keys, channels and databases that the user's rules do not allow.
 func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	u := s.auth.currentUser()
 	if u == nil || u.Unrestricted() {
@@ -54,8 +54,8 @@ func aclGate(s *session, e *commands.Info, args [][]byte) string {
 	return s.node.Wording().Refusal(v.Reason, u.Name(), e.Name)
 }
 
-// authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict, and
-// refused if the user may not, or if cluster mode does not allow the command.
+// authorizeQueued checks at EXEC whether the user may run a queued command. It sets verdict. It also sets refused if the user may not run
+// the command, or if cluster mode does not allow the command.
 func (s *session) authorizeQueued(q *queued) {
 	q.verdict = acl.Decision{}
 	q.refused = ""
@@ -104,11 +104,11 @@ func (h *Host) AccessChanged(earlier, now *fsm.Access) {
 	}
 }
 
-// reviewLimit is how long subscriptions are compared with changed rules while a log entry waits: about two seconds.
+// reviewLimit limits the work of comparing subscriptions with changed rules while a log entry waits. It corresponds to about two seconds.
 const reviewLimit acl.Budget = 100_000_000
 
-// listensBeyond reports whether a client has subscribed to a channel that u does not allow, or whether
-// left was not enough to find out.
+// listensBeyond reports whether a client has subscribed to a channel that u does not allow, or whether the budget left ran out before that
+// was known.
 func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 	for kind := range pubsub.Kinds {
 		if s.Len(kind) == 0 {
@@ -122,7 +122,7 @@ func listensBeyond(s *pubsub.Subscriber, u *acl.User, left *acl.Budget) bool {
 	return false
 }
 
-// reviewSubscriptions closes the session if its user changed while it subscribed, and does not allow the subscriptions any more.
+// reviewSubscriptions closes the session if its user changed while it was subscribing, and no longer allows the subscriptions.
 // AccessChanged may have run before they existed.
 func (s *session) reviewSubscriptions() {
 	now := s.node.Access()
@@ -133,7 +133,7 @@ func (s *session) reviewSubscriptions() {
 	s.life.closing = s.life.closing || u == nil || listensBeyond(s.subs.subscriber, u, &left)
 }
 
-// denied adds a denial to ACL LOG. An empty context becomes that of the session.
+// denied adds a denial to ACL LOG. An empty context defaults to the session's context.
 func (s *session) denied(d stats.Denial) {
 	if d.Context == "" {
 		d.Context = "toplevel"

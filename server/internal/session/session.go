@@ -12,10 +12,10 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// A session is the connection of one client and its state. One goroutine at a time owns it: the worker that serves its turn. What others
-// read or change is atomic or has a lock of its own.
+// A session is the connection of one client and its state. One goroutine at a time owns it: the worker that serves its turn. Fields that
+// other goroutines use are atomic or have their own lock.
 //
-// The session itself takes commands from the connection to their replies. Each other concern has a type of its own.
+// The session itself carries commands from the connection to their replies. Every other concern has its own type.
 type session struct {
 	host     *Host
 	node     *core.Node
@@ -26,7 +26,7 @@ type session struct {
 	life     lifecycle
 	status   status
 
-	// The way of a command.
+	// The path of a command.
 	batch      batchState
 	finder     finder
 	auth       authentication
@@ -35,14 +35,14 @@ type session struct {
 	client     *router.Client // runs the commands on data
 	recorder   recorder
 
-	// What earlier commands have set.
+	// State that earlier commands have set.
 	db      int
 	multi   transaction
 	caching caching
 	subs    subscriptions
 	replica replicaState
 
-	// The way of a reply.
+	// The path of a reply.
 	replyMode replyMode
 	out       *output.Buffer // replies that have not been passed to the connection yet
 	outbox    *push.Outbox   // messages that the client gets without a request
@@ -99,7 +99,7 @@ func (s *session) reset() {
 	s.auth.forgetUser()
 }
 
-// quiet reports whether the client may be silent without being idle, because it subscribes or monitors.
+// quiet reports whether the client may stay silent without counting as idle, because it is a subscriber or a monitor.
 func (s *session) quiet() bool {
 	return s.subs.subscriber.Subscribed() || s.status.shown.Load().monitor
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp"
 )
 
-// status is what other goroutines may read of a session, for CLIENT LIST, INFO and the limits on clients.
+// status holds the session state that other goroutines may read, for CLIENT LIST, INFO and the client limits.
 type status struct {
 	created  time.Time
 	active   atomic.Int64                  // when the last batch began or ended, in ms since the epoch
@@ -31,15 +31,15 @@ type status struct {
 
 	// Only the session uses these.
 	sentInfo bool            // the client has sent INFO without arguments
-	options  *router.Options // show copies the settings that the router needs to there
+	options  *router.Options // show copies the settings that the router needs into options
 }
 
-// profile is what other goroutines may read of a session. A profile is never changed: show replaces it.
+// profile holds the session settings that other goroutines may read. A profile is immutable: show replaces it.
 type profile struct {
 	name, libName, libVersion string
 	user                      string
-	userGeneration            uint64 // generation of the user; a later user of the same name has another one
-	configuredUser            bool   // the user is that of the configuration, so changes of the cluster's users do not end the session
+	userGeneration            uint64 // the user's generation; a later user with the same name has a different one
+	configuredUser            bool   // the user comes from the configuration, so changes to the cluster's users do not end the session
 	db                        int
 	resp                      int
 	readOnly                  bool // READONLY was called; it has an effect only in cluster mode
@@ -58,13 +58,13 @@ func (p *profile) capabilities() string {
 	return ""
 }
 
-// age returns the seconds since the client has connected.
+// age returns the seconds since the client connected.
 func (c *status) age(now time.Time) int64 { return int64(now.Sub(c.created).Seconds()) }
 
 // idle returns the seconds since the client was last active.
 func (c *status) idle(now time.Time) int64 { return max(0, now.UnixMilli()-c.active.Load()) / 1000 }
 
-// profile returns what other goroutines may read of the session.
+// profile returns the session's current profile.
 func (c *status) profile() *profile {
 	if p := c.shown.Load(); p != nil {
 		return p
@@ -85,17 +85,17 @@ func (c *status) show(change func(p *profile)) {
 
 // clientFigures are the sizes of a session's buffers and state for CLIENT LIST and INFO, in bytes.
 type clientFigures struct {
-	queued, spare int64 // of the query buffer: received but not executed, and unused
+	queued, spare int64 // query buffer: bytes received but not executed, and unused bytes
 	args          int64 // arguments of the current command; only CLIENT LIST and CLIENT INFO set it
 	multi         int64 // commands of the transaction
-	room, peak    int64 // capacity of the reply buffer, and the most of it that was in use recently
+	room, peak    int64 // capacity of the reply buffer, and its recent peak usage
 	waiting       int64 // replies and pushed messages that have not been sent
 	written       int64 // output that has been sent, but is freed only with the rest of its buffer
-	pieces        int64 // number of buffers that these are in
+	pieces        int64 // number of buffers that hold the pending output
 	chosen        int64 // subscriptions, and the names that the client has set
 }
 
-// figures returns the current sizes. They are read one after the other, so they may not fit together exactly.
+// figures returns the current sizes. They are read one after the other, so they may be slightly inconsistent.
 func (s *session) figures() clientFigures {
 	f := clientFigures{
 		args: s.status.argBytes.Load(), multi: s.status.multiBytes.Load(),
@@ -121,7 +121,7 @@ func (f *clientFigures) total() int64 {
 		f.queued + f.spare + f.args + f.multi + f.room + f.waiting + f.written + f.chosen
 }
 
-// clientLines are lines of CLIENT LIST. The methods add a field to the last one.
+// clientLines are lines of CLIENT LIST. The methods add a field to the last line.
 type clientLines []byte
 
 func (l *clientLines) text(name, value string) {
@@ -142,7 +142,7 @@ func (l *clientLines) buffers(f clientFigures) {
 	l.number("multi-mem", f.multi)
 	l.number("rbs", f.room)
 	l.number("rbp", f.peak)
-	l.number("obl", 0) // replies go out at the end of a batch; what does not is omem
+	l.number("obl", 0) // replies are sent at the end of a batch; anything left over counts as omem
 	l.number("oll", f.pieces)
 	l.number("omem", f.waiting)
 	l.number("tot-mem", f.total())
@@ -199,7 +199,7 @@ func (s *session) appendLine(b []byte, now time.Time) []byte {
 	return l
 }
 
-// flags returns the flags of CLIENT LIST. tracking has those of CLIENT TRACKING.
+// flags returns the flags of CLIENT LIST. tracking holds the flags for CLIENT TRACKING.
 func (s *session) flags(p *profile, tracking string) string {
 	flags := tracking // t, R and B
 	for _, f := range [...]struct {

@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/server/pubsub"
 )
 
-// subscriptions is what a client listens to. It orders new subscriptions with the writes and the subscribers at other nodes.
+// subscriptions holds what a client listens to. It orders new subscriptions relative to writes, and to the subscriber counts on other
+// nodes.
 type subscriptions struct {
 	node   *core.Node
 	client *router.Client
@@ -21,8 +22,8 @@ type subscriptions struct {
 }
 
 const (
-	publishedTimeout = time.Second           // for which SUBSCRIBE waits for a leader; then it subscribes without one
-	publishedRetry   = 20 * time.Millisecond // after which it asks again
+	publishedTimeout = time.Second           // how long SUBSCRIBE waits for a leader before it subscribes anyway
+	publishedRetry   = 20 * time.Millisecond // the pause between attempts
 )
 
 // awaitPublished waits until this node has applied everything that was acknowledged before the current batch of commands, and the
@@ -45,11 +46,11 @@ func (sub *subscriptions) awaitPublished() {
 	}
 }
 
-// subscriptionsTimeout is how long a client waits at most until the other nodes know of its subscriptions.
+// subscriptionsTimeout is the longest that a client waits for the other nodes to learn of its subscriptions.
 const subscriptionsTimeout = time.Second
 
-// awaitPeers waits until the other nodes know which subscriptions of this session have begun and ended. It is called before
-// the client learns of that, and before the session executes commands whose replies may depend on it.
+// awaitPeers waits until the other nodes know which subscriptions of this session have begun and ended. It is called before the client gets
+// the confirmations, and before the session executes commands whose replies may depend on them.
 func (sub *subscriptions) awaitPeers() {
 	if sub.changed {
 		sub.changed = false

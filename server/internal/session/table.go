@@ -16,29 +16,30 @@ import (
 // command.Spec.Handler.
 type Handler func(caller Caller, args [][]byte, out reply.Sink)
 
-// run is h as a handler.
+// run adapts h to the handler type.
 func (h Handler) run(s *session, args [][]byte, out reply.Sink) { h(Caller{s}, args, out) }
 
-// A handler is the Handler of a command about the connection, which needs the whole session. CLIENT REPLY may write no reply.
+// A handler is like a Handler, but for a connection command, which needs the whole session. CLIENT REPLY may write no reply.
 type handler func(s *session, args [][]byte, out reply.Sink)
 
-// Rules says how sessions run each command, by commands.Info.Index. It does not change once clients are served.
+// Rules says how sessions run each command, by commands.Info.Index. It does not change once the server is serving clients.
 type Rules []commandRules
 
 // commandRules say how a session runs a command.
 type commandRules struct {
 	run   handler // nil for commands on data
-	hooks Hooks   // only of commands that the server declares
+	hooks Hooks   // set only for commands that the server declares
 	// clusterRefusal returns the error for arguments that cluster mode does not allow, or an empty string. It is nil for most commands.
 	clusterRefusal func(m *fsm.Machine, args [][]byte) string
 }
 
-// Hooks are functions that a command of the server has in addition to its handler (command.Spec.Hooks). Code that serves all
-// commands calls them. Most commands have none.
+// Hooks are functions that a server command has in addition to its handler (command.Spec.Hooks). The generic code that serves all commands
+// calls them. Most commands have none.
 type Hooks struct {
 	// joins runs the command without running the pending request first. If it returns false, the handler runs as usual.
 	joins func(s *session, e *commands.Info, args [][]byte) bool
-	// InCopy is the part of the command that runs in a copy of a group, on this node or at a member; see router.Client.RunTask.
+	// InCopy is the part of the command that runs in a copy of a group, on this node or on a member of that group; see
+	// router.Client.RunTask.
 	InCopy router.Task
 	// selects returns the database that the command selects, if it does. Commands that are queued after it use that database.
 	selects func(s *session, args [][]byte) (db int, ok bool)
@@ -49,15 +50,15 @@ type Hooks struct {
 	caches func(t *tracking.Client, args [][]byte) bool
 	// switchesTracking is set for the command that switches client-side caching on and off.
 	switchesTracking bool
-	// StartsMessages is set for commands after which the client gets messages without asking. They wait until the node is ready.
+	// StartsMessages is set for commands after which the client gets messages without asking. Such commands wait until the node is ready.
 	StartsMessages bool
 	// AbortsExec, if not empty, makes EXEC refuse a transaction that contains the command, with this error. Redis has no such rule.
 	AbortsExec string
-	// Refusal returns the error for the client, if a gate has refused the command with text.
+	// Refusal returns the error for the client when a gate refuses the command with text.
 	Refusal func(text string) string
 }
 
-// NewTable returns the table of all commands, and their rules. own are the commands that the server declares. byName has the handlers of
+// NewTable returns the table of all commands, and their rules. own are the commands that the server declares. byName holds the handlers of
 // commands that package fsm declares, but that each node answers itself.
 func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, Rules, error) {
 	handlerOf := func(s *command.Spec) handler {
@@ -87,7 +88,7 @@ func NewTable(own []*command.Spec, byName map[string]Handler) (*commands.Table, 
 	return table, rules, nil
 }
 
-// dataCommands returns fsm.Commands for a new table. Parsing their usage lines is most of what a server computes at its start, so all tables
+// dataCommands returns fsm.Commands for a new table. Parsing their usage lines accounts for most of a server's startup work, so all tables
 // share the commands without subcommands. Each table needs containers of its own, because it may add subcommands to them.
 func dataCommands() ([]*command.Spec, error) {
 	shared, err := sharedCommands()
@@ -137,7 +138,7 @@ func newRules(e *commands.Info, run handler) commandRules {
 // HasHandler reports whether a command has a handler.
 func (r Rules) HasHandler(e *commands.Info) bool { return r[e.Index].run != nil }
 
-// redacted returns what MONITOR and the slow log may show of a command's arguments: passwords and other secrets are left out
+// redacted returns a command's arguments as MONITOR and the slow log may show them: passwords and other secrets are left out
 // (Hooks.Secrets). Without secrets it returns args itself.
 func (r Rules) redacted(e *commands.Info, args [][]byte) [][]byte {
 	if r[e.Index].hooks.Secrets == nil {
@@ -154,7 +155,7 @@ func (r Rules) redacted(e *commands.Info, args [][]byte) [][]byte {
 	return shown
 }
 
-// SecretsFrom is the hook of a command whose arguments are secret from an index on.
+// SecretsFrom returns the hook for a command whose arguments are secret from index first onward.
 func SecretsFrom(first int) func([][]byte) []int {
 	return func(args [][]byte) (secrets []int) {
 		for i := first; i < len(args); i++ {
@@ -164,7 +165,7 @@ func SecretsFrom(first int) func([][]byte) []int {
 	}
 }
 
-// SecretsBehind appends the indexes of the n arguments behind each occurrence of a word.
+// SecretsBehind appends the indexes of the n arguments after each occurrence of a word.
 func SecretsBehind(secrets []int, args [][]byte, word string, n int) []int {
 	for i := 1; i < len(args); i++ {
 		if command.IsWord(args[i], word) {

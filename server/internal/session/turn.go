@@ -14,32 +14,32 @@ import (
 type driver struct {
 	session  *session
 	received bool // the connection has been read since it was last rearmed
-	more     bool // it must be read again without an event, for more bytes or for an error
+	more     bool // the connection must be read again without an event, to get more bytes or an error
 	linger   linger
 
-	commands int  // of the present batch
-	unparsed bool // some were left when the session began to close
+	commands int  // number of commands in the current batch
+	unparsed bool // some commands were left when the session began to close
 
-	overdueUntil int64 // commands that begin before this offset of the input have arrived during a long wait; see router.Delays
-	refusedUntil int64 // likewise, they have arrived behind a command whose refusal they share; 0 if there is none
+	overdueUntil int64 // commands that start before this input offset arrived during a long wait; see router.Delays
+	refusedUntil int64 // commands before this offset arrived after a command whose refusal they share; 0 if there is no such command
 }
 
-// A stage says where a session goes on when the event loop serves it next.
+// A stage says what a session does next when the event loop serves it again.
 type stage uint8
 
 const (
-	idle      stage = iota // with reading its connection
-	hasRead                // with the commands that it has read. The other connections of the round are read first
-	lingering              // the same, when more commands have arrived; see linger
-	inFlight               // with a request that waits for a leader
-	answering              // with sending its replies. The other commands of the round run first
+	idle      stage = iota // read the connection
+	hasRead                // run the commands that were read. The other connections of the round are read first
+	lingering              // likewise, once more commands have arrived; see linger
+	inFlight               // resume a request that is waiting for a leader
+	answering              // send the replies. The other commands of the round run first
 )
 
-// turn serves the connection until it has to wait: for the client, or as a stage says. It reads a limited amount, so that other clients
-// get their turns.
+// turn serves the connection until it has to wait, either for the client or for one of the stages. It reads a limited amount, so that other
+// clients get their turns.
 func (d *driver) turn(w *eventloop.Worker) {
 	s := d.session
-	if s.writer.isReadingAhead() { // the last turn still has the lock
+	if s.writer.isReadingAhead() { // the previous turn still holds the lock
 		w.HandOff()
 	}
 	s.turnLock.lock()
@@ -71,7 +71,8 @@ func (d *driver) turn(w *eventloop.Worker) {
 	d.serve()
 }
 
-// deferTo reports whether the turn ends, to go on at a stage when the other connections of the round have been served.
+// deferTo tries to end the turn, so that the session resumes at stage next after the other connections of the round have been served. It
+// reports whether the turn ends.
 func (d *driver) deferTo(next stage) bool {
 	s := d.session
 	if !s.events.Defer() {
@@ -105,7 +106,7 @@ func (d *driver) serve() {
 				return
 			}
 		case d.received:
-			s.status.active.Store(s.host.now.Load()) // a part of a command may have arrived
+			s.status.active.Store(s.host.now.Load()) // part of a command may have arrived
 			s.events.Rearm(d.more)
 			return
 		case d.receive():
@@ -118,7 +119,7 @@ func (d *driver) serve() {
 	s.end()
 }
 
-// lingers reports whether the commands that have arrived are to wait for more.
+// lingers reports whether the commands that have arrived should wait for more.
 func (d *driver) lingers() bool {
 	s := d.session
 	if d.more { // the query buffer is full, or the client has left
@@ -142,7 +143,7 @@ func (d *driver) receive() (deferred bool) {
 }
 
 // executeBatch executes a batch: complete commands that arrived together, in RESP. Consecutive commands on data form one request. The
-// replies are the same as if the commands ran one by one. Their arguments are slices of batch: code that keeps one for longer must copy it.
+// replies are the same as if the commands ran one by one. Their arguments are slices of batch: code that retains an argument must copy it.
 func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	s := d.session
 	s.status.active.Store(s.host.now.Load())
@@ -170,7 +171,8 @@ func (d *driver) executeBatch(batch []byte) (turnEnds bool) {
 	return d.suspendUnless(done)
 }
 
-// resumeBatch goes on with a batch whose request is in flight. hasInput says that the client has sent more, which is read meanwhile.
+// resumeBatch continues a batch whose request is in flight. hasInput is set if the client has sent more input, which is read in the
+// meantime.
 func (d *driver) resumeBatch(hasInput bool) (turnEnds bool) {
 	s := d.session
 	if hasInput {
@@ -200,15 +202,15 @@ func (d *driver) suspendUnless(done bool) (turnEnds bool) {
 	return d.answer()
 }
 
-// deferredBytes is the size up to which replies wait for the end of the round. Sending those of all connections in a row wakes their
-// clients less often.
+// deferredBytes is the size up to which replies wait for the end of the round. Sending the replies of all connections back to back wakes
+// their clients less often.
 const deferredBytes = 4 << 10
 
 // answer sends the replies of a batch that has run, and ends the turn if nothing else has been read.
 func (d *driver) answer() (turnEnds bool) {
 	s := d.session
 	turnEnds = d.received && !s.life.closing && s.conn.RESP.Release()
-	if turnEnds { // before the replies are sent: the client's next command is queued now, and not after those that come later
+	if turnEnds { // before the replies are sent, so that the client's next command is queued ahead of commands that arrive later
 		s.events.Rearm(d.more)
 	}
 	s.answerBatch()
@@ -234,7 +236,7 @@ func (d *driver) endBatch() {
 	}
 }
 
-// carryOver extends a long wait or a refusal of a batch to the commands that have arrived behind it. A pipeline may take several batches.
+// carryOver extends a long wait or a refusal of a batch to the commands that arrived after it, because a pipeline may span several batches.
 func (d *driver) carryOver() {
 	s := d.session
 	delays, refused := &s.client.Delays, s.client.SharesRefusal()
@@ -259,18 +261,18 @@ func (d *driver) carryOver() {
 // endOfInput returns the offset up to which the client's input has arrived.
 func (d *driver) endOfInput() int64 {
 	s := d.session
-	s.conn.HasLeft() // it reads ahead
+	s.conn.HasLeft() // called for its side effect: it reads ahead
 	_, end := s.conn.RESP.Offsets()
 	return end
 }
 
-// turnLock is a lock on the fields of a session that only one goroutine may use: the worker that serves its turn, or the Host
-// in between.
+// turnLock guards the session fields that only one goroutine may use at a time: the worker that serves the session's turn, or the Host
+// between turns.
 type turnLock struct {
 	mu     waitlock.Mutex
-	served atomic.Bool                      // a worker has the lock, or stage is not idle
-	stage  stage                            // unless it is idle, only workers may have the lock
-	worker atomic.Pointer[eventloop.Worker] // serves the present turn, or has served the last one
+	served atomic.Bool                      // a worker holds the lock, or stage is not idle
+	stage  stage                            // unless the stage is idle, only workers may take the lock
+	worker atomic.Pointer[eventloop.Worker] // the worker of the current or most recent turn
 }
 
 // handOff lets another worker serve the other connections, because this turn is about to wait.
@@ -286,7 +288,7 @@ func (l *turnLock) unlock() {
 	l.mu.Unlock()
 }
 
-// tryLocked calls do for the Host, unless a worker has the lock.
+// tryLocked calls do for the Host, unless a worker holds the lock.
 func (l *turnLock) tryLocked(do func()) {
 	if l.mu.TryLock() {
 		defer l.mu.Unlock()
@@ -296,5 +298,5 @@ func (l *turnLock) tryLocked(do func()) {
 	}
 }
 
-// busy reports whether a worker has the lock.
+// busy reports whether a worker holds the lock.
 func (l *turnLock) busy() bool { return l.served.Load() }

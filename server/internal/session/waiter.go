@@ -11,15 +11,15 @@ import (
 	"github.com/redraftdb/redraft/server/internal/router"
 )
 
-// A waiter makes a client wait for the cluster: for the end of the start, for recent state, or for a leader.
+// A waiter makes a client wait for the cluster: for startup to finish, for recent state, or for a leader.
 type waiter struct {
 	node   *core.Node
 	groups *groups.Set
 	client *router.Client
 }
 
-// awaitState waits until the state of this node is as new as the session's reads require. It is for commands about the node or the
-// connection whose replies depend on replicated state, such as CONFIG GET and AUTH. They also work without a leader, so after
+// awaitState waits until the state of this node is as up to date as the session's reads require. It is for commands about the node or the
+// connection whose replies depend on replicated state, such as CONFIG GET and AUTH. Such commands also work without a leader, so after
 // core.StateTimeout they use the state that the node has.
 func (w *waiter) awaitState() {
 	c := w.node.Cluster()
@@ -61,7 +61,7 @@ func (w *waiter) awaitStart() string {
 
 // awaitLeader waits until this node leads a group, or hears from its leader. It returns an error text if that takes longer than limit.
 //
-// A follower notices the death of its leader only after heartbeat-timeout. So it asks the leader before it sends a client there.
+// A follower notices that its leader has died only after heartbeat-timeout. So it asks the leader before it sends a client there.
 func (w *waiter) awaitLeader(number int, limit time.Duration) string {
 	c, until := w.node.Cluster(), time.Now().Add(limit)
 	for attempts := 0; !c.Leads(number); attempts++ {
@@ -87,7 +87,7 @@ func (w *waiter) awaitLeader(number int, limit time.Duration) string {
 		if heard {
 			break
 		}
-		if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the session or the node ends
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) { // the session or the node is shutting down
 			return errs.NoLeader
 		}
 	}

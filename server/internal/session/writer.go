@@ -14,10 +14,10 @@ import (
 	"github.com/redraftdb/redraft/server/push"
 )
 
-// A replyWriter sends replies, also to a client that does not read them as fast as they are made.
+// A replyWriter sends replies, even to a client that reads them more slowly than they are produced.
 //
-// Many client libraries send a whole pipeline before they read. If the session only waited for such a client, both would wait for ever
-// once the buffers of the sockets are full. So a goroutine reads the client's commands into the query buffer meanwhile.
+// Many client libraries send a whole pipeline before they read. If the session simply waited for such a client, the two would deadlock once
+// the socket buffers were full. So a goroutine reads the client's commands into the query buffer meanwhile.
 type replyWriter struct {
 	node     *core.Node
 	conn     *clientconn.Conn
@@ -25,11 +25,11 @@ type replyWriter struct {
 	outbox   *push.Outbox
 	events   *eventloop.Conn
 	turnLock *turnLock
-	refused  atomic.Int64 // the size of the last output that has reached the output limit
+	refused  atomic.Int64 // size of the last output that reached the output limit
 
 	mu      sync.Mutex
 	writing bool          // the session is in writeReplies, and does not use the query buffer
-	stop    chan struct{} // ends the goroutine, and waits until it no longer reads; nil if there is none
+	stop    chan struct{} // a send stops the goroutine, and blocks until it has stopped reading; nil if there is no goroutine
 }
 
 // writeReplies sends the replies, and waits until the socket has accepted all of them.
@@ -43,7 +43,7 @@ func (w *replyWriter) writeReplies() error {
 	return err
 }
 
-// setWriting sets writing. If a goroutine reads, it returns the channel with which the caller has to stop it.
+// setWriting sets writing. If a goroutine is reading ahead, it returns the channel that the caller must use to stop it.
 func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -53,7 +53,7 @@ func (w *replyWriter) setWriting(writing bool) (stop chan struct{}) {
 	return stop
 }
 
-// isReadingAhead reports whether the session waits for the client to read.
+// isReadingAhead reports whether the session is waiting for the client to read.
 func (w *replyWriter) isReadingAhead() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -73,12 +73,13 @@ func (w *replyWriter) beforeWriteWait() {
 }
 
 const (
-	stallCheck = 100 * time.Millisecond // a client that has read nothing for so long is taken to be sending
-	fullWait   = 5 * time.Second        // for such a client to read after all, when its query buffer is full
+	stallCheck = 100 * time.Millisecond // a client that has read nothing for this long is assumed to be sending
+	fullWait   = 5 * time.Second        // how long such a client has to start reading once its query buffer is full
 )
 
-// readAheadUntil reads what the client sends until stop gets a value. A client that reads slowly soon has to wait with further commands.
-// One that does not read may fill its query buffer. One that has only closed its side of the connection still gets its replies.
+// readAheadUntil reads the client's input until stop receives a value. A client that reads slowly is soon blocked from sending more
+// commands. A client that does not read at all may fill its query buffer. A client that has closed only its sending side still gets its
+// replies.
 func (w *replyWriter) readAheadUntil(stop <-chan struct{}) {
 	waiting, stalled := w.conn.Waiting.Load(), false
 	var fullSince time.Time
@@ -119,7 +120,8 @@ func (s *session) repliesOverLimit(n int64) bool {
 	return over
 }
 
-// reportedFrom is the default hard limit of normal clients, which Redis does not have. At a lower limit there is no error, as in Redis.
+// reportedFrom is the default hard limit of normal clients, which Redis does not have. With a lower limit the client gets no error, as in
+// Redis.
 const reportedFrom = 1 << 30
 
 // reportOverflow sends an error in place of replies that exceed the output limit. The caller ends the session.
@@ -136,11 +138,11 @@ func (s *session) reportOverflow() {
 }
 
 const (
-	drainQuiet = time.Second // of silence, after which a client is taken to have sent everything
+	drainQuiet = time.Second // silence after which a client is assumed to have sent everything
 	drainMost  = time.Minute
 )
 
-// drainInput drops what the client still sends after its last reply, so that it gets to read that reply.
+// drainInput discards whatever the client sends after its last reply, so that the client gets to read that reply.
 func (s *session) drainInput() {
 	arrivals, quiet := s.events.Arrivals(), false
 	for began := time.Now(); !s.conn.RESP.Discard() && !quiet && time.Since(began) < drainMost && !s.node.Stopping.Load(); {
@@ -154,9 +156,9 @@ func (s *session) drainInput() {
 }
 
 const (
-	queryIdle        = 1000    // ms after which an idle client has no query buffer
+	queryIdle        = 1000    // idle time in ms after which a client's query buffer is freed
 	minReplyBuffer   = 1 << 10 // bytes
-	DefaultReplyIdle = 5000    // ms after which an idle client gets a reply buffer of that size
+	DefaultReplyIdle = 5000    // idle time in ms after which a client's reply buffer shrinks to minReplyBuffer
 )
 
 // fitReplies records the size of the reply buffer at the end of a batch.
@@ -171,7 +173,7 @@ func (s *session) fitReplies() {
 	}
 }
 
-// trimBuffers frees the query buffer of an idle session, and makes its reply buffer small.
+// trimBuffers frees the query buffer of an idle session, and shrinks its reply buffer.
 func (s *session) trimBuffers(now time.Time) {
 	idle := now.UnixMilli() - s.status.active.Load()
 	replyIdle := s.host.replyIdle.Load()
