@@ -42,7 +42,7 @@ func cliReference() string {
 		_, shared := c.FlagSections()
 		page += section("redraft "+c.Name, strings.TrimSuffix(c.Help(), shared.String()))
 		if title := strings.ToLower(shared.Title); title != "" {
-			page += "\nIt takes the [" + title + "](#" + strings.ReplaceAll(title, " ", "-") + ").\n"
+			page += "\nIt also accepts the [" + title + "](#" + strings.ReplaceAll(title, " ", "-") + ").\n"
 		}
 	}
 	return page

@@ -43,7 +43,7 @@ type child struct {
 func devCommand() cli.Command {
 	return cli.Command{
 		Name: "dev", Usage: "[--nodes 3] [--port 7001] [--dir DIR] [--restore PATH] [-- node flags]", MaxArgs: cli.AnyArgs,
-		Summary: "run a cluster on this machine in the foreground; Ctrl-C stops it",
+		Summary: "run a local cluster in the foreground until you press Ctrl-C",
 		Define:  new(devCluster).define,
 	}
 }
@@ -58,14 +58,15 @@ type devCluster struct {
 
 func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
 	flags.IntVar(&d.nodes, "nodes", 3, "`number` of nodes")
-	flags.IntVar(&d.port, "port", 7001, "client `port` of the first node; the others have the next ones")
-	flags.IntVar(&d.tlsPort, "tls-port", 0, "TLS `port` of the first node; the others have the next ones; 0 for none")
-	flags.IntVar(&d.sentinelPort, "sentinel-port", 0, "Sentinel `port` of the first node; the others have the next ones; 0 for none")
+	flags.IntVar(&d.port, "port", 7001, "client `port` of the first node; the other nodes use the following ports")
+	flags.IntVar(&d.tlsPort, "tls-port", 0, "TLS `port` of the first node; the other nodes use the following ports; 0 disables it")
+	flags.IntVar(&d.sentinelPort, "sentinel-port", 0,
+		"Sentinel `port` of the first node; the other nodes use the following ports; 0 disables it")
 	flags.IntVar(&d.httpPort, "http-port", 8001,
-		"HTTP `port` of the first node; the others have the next ones; 0, or --port without it, for none")
-	flags.StringVar(&d.dir, "dir", "redraft-dev", "`directory` for the data directories of the nodes")
+		"HTTP `port` of the first node; the other nodes use the following ports; 0 disables it, and so does giving --port without this flag")
+	flags.StringVar(&d.dir, "dir", "redraft-dev", "parent `directory` of the nodes' data directories")
 	flags.StringVar(&d.restore, "restore", "", "create the cluster from this RDB `file` or AOF")
-	flags.BoolVar(&d.spread, "spread", false, "spread the slots over one group for each node, as RAFT SPREAD does")
+	flags.BoolVar(&d.spread, "spread", false, "shard the cluster into one group per node, as RAFT SPREAD does")
 	return func(args []string) error {
 		if len(args) > 0 && flags.ArgsLenAtDash() != 0 {
 			return fmt.Errorf("unexpected argument %q; flags for every node come after --", args[0])

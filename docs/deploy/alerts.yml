@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. docs/alerts.md says what to do for each alert, and alerts_test.yml has the tests.
-# Each cluster needs a job of its own, whose name begins with "redraft".
+# Each cluster needs its own job, with a name that begins with "redraft".
 groups:
   - name: redraft
     rules:
@@ -24,7 +24,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.job }} has no leader, and takes no writes."
+          summary: "Cluster {{ $labels.job }} has no leader and cannot accept writes."
           description: Start the nodes that are down, and check the network between the nodes.
 
       - alert: RedraftNoMajorityMargin
@@ -34,7 +34,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.job }} stops if one more voter fails."
+          summary: "Cluster {{ $labels.job }} will stop if one more voter fails."
           description: Start or replace the voters that are down. Do not restart any other node until then.
 
       - alert: RedraftNodeDown
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: >-
             {{ with $labels.group }}Group {{ . }} of cluster{{ else }}Cluster{{ end }} {{ $labels.job }} has only two voters,
-            and stops if either one fails.
+            and will stop if either one fails.
           description: Add a third voter. A data group needs three nodes that are neither drained nor replicas.
 
       - alert: RedraftCertificateExpiring
@@ -103,8 +103,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but cannot serve clients."
-          description: Ask /readyz of the node for the reason.
+          summary: "{{ $labels.instance }} is running but cannot serve clients."
+          description: The node's /readyz endpoint gives the reason.
 
       - alert: RedraftFollowerLag
         expr: redraft_raft_follower_lag_entries > 1000 and redraft_raft_follower_up == 1
@@ -112,29 +112,29 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.follower }} is {{ $value }} entries behind the leader."
-          description: Check the follower's disk, processors and network.
+          description: Check the follower's disk, CPU and network.
 
       - alert: RedraftFrequentElections
         expr: max by (job) (increase(redraft_raft_leader_changes_total[15m])) > 5
         labels: {severity: warning}
         annotations:
           summary: "Cluster {{ $labels.job }} has had more than five elections in 15 minutes."
-          description: Look for a slow disk, an overloaded machine or lost packets. If the network is slow, raise heartbeat-timeout.
+          description: Look for a slow disk, an overloaded machine or packet loss. If the network is slow, raise heartbeat-timeout.
 
       - alert: RedraftSlowFsync
         expr: histogram_quantile(0.99, rate(redraft_raft_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} or more for one sync in a hundred."
-          description: Move other work off the disk, or give the node a faster one.
+          summary: "The 99th percentile of fsync latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}."
+          description: Move other work off the disk, or give the node a faster disk.
 
       - alert: RedraftDiskShort
         expr: redraft_disk_free_bytes - redraft_disk_reserved_bytes < 0.1 * redraft_disk_size_bytes
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Less than a tenth of the disk of {{ $labels.instance }} is left for writes."
+          summary: "Less than 10% of the disk on {{ $labels.instance }} is left for writes."
           description: Enlarge the disk, remove other files from it, or delete keys. Do not delete files in the data directory.
 
       - alert: RedraftWritesRefused
@@ -142,7 +142,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.job }} refuses writes, because its disks are nearly full."
+          summary: "Cluster {{ $labels.job }} is rejecting writes because its disks are nearly full."
           description: Enlarge the disks, remove other files from them, or delete keys.
 
       - alert: RedraftMemoryNearLimit
@@ -152,7 +152,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory, and evicts no keys."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of maxmemory and is not evicting keys."
           description: Raise maxmemory, delete keys, or choose a maxmemory-policy that evicts.
 
       - alert: RedraftMachineMemoryShort
@@ -167,7 +167,7 @@ groups:
         expr: max_over_time(redraft_memory_writes_refused[5m]) == 1
         labels: {severity: critical}
         annotations:
-          summary: "Cluster {{ $labels.job }} refuses writes, because a container or a database is nearly full."
+          summary: "Cluster {{ $labels.job }} is rejecting writes because a container or a database is nearly full."
           description: Delete keys, or give the nodes more memory. The leader's log names the limit.
 
       - alert: RedraftSnapshotFailing
@@ -175,7 +175,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot take a snapshot, so its log grows."
+          summary: "{{ $labels.instance }} cannot take a snapshot, so its Raft log keeps growing."
           description: Read the error in the node's log. Then send RAFT SNAPSHOT to the node.
 
       - alert: RedraftBackupFailing
@@ -201,7 +201,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Group {{ $labels.group }} has no leader, so its slots are not available."
+          summary: "Group {{ $labels.group }} has no leader, so its slots are unavailable."
           description: redraft status lists its members. Start those that are down, and check the network between them.
 
       - alert: RedraftMoveStuck
@@ -211,23 +211,23 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} slots are to move, and none has moved for 15 minutes."
-          description: redraft status says what the moves wait for.
+          summary: "{{ $value }} slots are waiting to move, and no slot has moved for 15 minutes."
+          description: redraft status shows what the moves are waiting for.
 
       - alert: RedraftClockWrong
         expr: abs(redraft_clock_offset_seconds) > 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value }} seconds from those of the other nodes."
-          description: Check the synchronisation of time on that host.
+          summary: "The clock of {{ $labels.instance }} differs from the other nodes' clocks by {{ $value }} seconds."
+          description: Check time synchronisation (NTP) on that host.
 
       - alert: RedraftLogTimeWrong
         expr: abs(redraft_log_clock_offset_seconds) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The time in the log at {{ $labels.instance }} is {{ $value }} seconds from the nodes' clocks."
+          summary: "The time in the log on {{ $labels.instance }} differs from the nodes' clocks by {{ $value }} seconds."
           description: Keys may expire at the wrong time. Check the clocks of all hosts.
 
       - alert: RedraftMigrationRunning
@@ -235,7 +235,7 @@ groups:
         for: 1m
         labels: {severity: info}
         annotations:
-          summary: The cluster follows a Redis server, and refuses the writes of its own clients.
+          summary: The cluster is replicating from a Redis server and rejects writes from its own clients.
           description: Cut over when it has caught up. If nobody meant to migrate, send REPLICAOF NO ONE.
 
       - alert: RedraftMigrationLinkDown
@@ -246,15 +246,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The migration has no link to the old server.
-          description: redraft status has the error. Check that server, the network and masterauth.
+          description: redraft status shows the error. Check that server, the network and masterauth.
 
       - alert: RedraftMigrationStopped
         expr: max by (job) (redraft_migration_stage{stage="stopped"}) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: The migration has stopped, and the cluster still refuses writes.
-          description: redraft status has the cause. Remove it, and send REPLICAOF again.
+          summary: The migration has stopped, and the cluster still rejects writes.
+          description: redraft status shows the cause. Fix it, and send REPLICAOF again.
 
       - alert: RedraftMigrationLag
         expr: |
@@ -264,4 +264,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The migration has been behind the old server for {{ $value | humanizeDuration }}."
-          description: Do not cut over. Check the nodes' disks, or lower the rate of writes at the old server.
+          description: Do not cut over. Check the nodes' disks, or reduce the write rate on the old server.

@@ -32,16 +32,16 @@ func failureOf(err error) failure {
 	case observe.Refused(err, "ERR") && !strings.Contains(err.Error(), "max number of clients"):
 		return failure{http.StatusBadRequest, err.Error()}
 	case observe.NeedsLogin(err):
-		return failure{http.StatusUnauthorized, "Log in with the user and the password that clients use. For requirepass, the user is default."}
+		return failure{http.StatusUnauthorized, "Log in with the same user and password as a client. For requirepass, the user is default."}
 	case observe.Refused(err, "DENIED"):
-		return failure{http.StatusForbidden, "The node is in protected mode: it has no password, so only its own machine may look. " +
-			"Set requirepass."}
+		return failure{http.StatusForbidden, "The node is in protected mode: it has no password, so it only accepts local connections. Set " +
+			"requirepass."}
 	case observe.Refused(err, "NOPERM"):
 		return failure{http.StatusForbidden, err.Error()}
 	case errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed):
-		return failure{http.StatusServiceUnavailable, "The node has closed the connection."}
+		return failure{http.StatusServiceUnavailable, "The node closed the connection."}
 	}
-	return failure{http.StatusServiceUnavailable, "The node cannot answer now: " + err.Error()}
+	return failure{http.StatusServiceUnavailable, "The node cannot answer right now: " + err.Error()}
 }
 
 func loginOf(r *http.Request) observe.Login {
@@ -66,18 +66,18 @@ func (c *console) admit(r *http.Request) error {
 	refuse := func(text string) error { return failure{http.StatusForbidden, text} }
 	switch {
 	case mode == "no":
-		return refuse("The console is off. CONFIG SET http-console auto switches it on for the node's machine.")
+		return refuse("The console is off. CONFIG SET http-console auto enables it for local connections.")
 	case mode != "yes" && !server.IP.IsLoopback():
 		return refuse("The console is off at this address. Use a loopback address, or set http-console yes.")
 	case c.origins.Check(r) != nil || isFromOtherSite(r):
-		return refuse("Pages of other sites may only link to the console.")
+		return refuse("Other sites may only link to the console.")
 	case !c.HasNoPassword(loginOf(r).Name()):
 		return nil
 	case !isFixedHost(r.Host):
-		return refuse("Without a password, the console answers only to localhost or an IP address. Use one of these, or set requirepass.")
+		return refuse("Without a password, the URL must use localhost or an IP address. Change the URL, or set requirepass.")
 	case mode != "yes" && !c.HasPlainPort():
-		return refuse("Clients of this node need TLS or its Unix socket, but the console would admit everybody on this machine. " +
-			"Log in as a user with a password, or set http-console yes.")
+		return refuse("This node only accepts clients over TLS or its Unix socket, but the console would let in anyone on this machine. Log " +
+			"in as a user with a password, or set http-console yes.")
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-const writesAreOff = "Changes are off in this console. An operator can allow them with CONFIG SET http-console-writes yes."
+const writesAreOff = "This console is read-only. An operator can allow changes with CONFIG SET http-console-writes yes."
 
 // A change is the form for an edit or a deletion. The URL names the target, since fields of a form do not keep all bytes.
 type change struct {
@@ -43,7 +43,7 @@ func beginChange(r *http.Request, p *page, conn *observe.Conn, step string) (err
 	if !p.Writes {
 		return failure{http.StatusForbidden, writesAreOff}
 	} else if !p.Query.HasKey {
-		return failure{http.StatusBadRequest, "The address names no key."}
+		return failure{http.StatusBadRequest, "The URL does not specify a key."}
 	}
 	p.Change = &change{Step: step, Target: edit.Target{Key: p.Query.Key}}
 	if r.Form.Has("element") {

@@ -62,7 +62,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 	spec := c.Catalog.Find(args)
 	switch {
 	case !ok:
-		return refuse("A quote is not closed, or no space follows it.")
+		return refuse("A closing quote is missing, or is not followed by a space.")
 	case len(args) == 0:
 		return &exchange{Answer: help("")}
 	case command.IsWord(args[0], "HELP"):
@@ -70,9 +70,9 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 	case spec == nil:
 		return refuse("There is no such command. " + help(""))
 	case prompt.EffectOf(spec) == prompt.NeedsConnection:
-		return refuse(prompt.Name(spec) + " needs a connection that lasts, or one in cluster mode. The prompt has neither; use redis-cli.")
+		return refuse(prompt.Name(spec) + " needs a persistent connection or cluster mode. The prompt has neither; use redis-cli.")
 	case !spec.Accepts(len(args)) || spec.Container() && len(args) > 1:
-		return refuse("The arguments do not fit.\n" + help(prompt.Name(spec)))
+		return refuse("The arguments are not valid for this command.\n" + help(prompt.Name(spec)))
 	case prompt.EffectOf(spec) == prompt.Looks:
 	case !p.Writes:
 		return refuse(prompt.Name(spec) + " may change data or the server. " + writesAreOff)
@@ -109,14 +109,14 @@ func (c *console) run(r *http.Request, db int, args [][]byte) (observe.Reply, er
 
 // explain returns the text for an error of a command.
 func explain(err error, effect prompt.Effect) string {
-	text := "There is no reply: " + observe.Printable(err.Error()) + "."
+	text := "No reply: " + observe.Printable(err.Error()) + "."
 	switch {
 	case observe.Refused(err):
 		return "(error) " + err.Error()
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		text = "There was no reply within five seconds, so the console has closed the connection."
+		text = "There was no reply within five seconds, so the console closed the connection."
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
-		text = "The node has closed the connection. It does so when it stops, or if a reply is too large for the console."
+		text = "The node closed the connection. This happens when it stops, or when a reply is too large for the console."
 	}
 	if effect == prompt.Changes {
 		text += " The change may have been made."

@@ -24,7 +24,7 @@ func (c *console) serveStream(w http.ResponseWriter, r *http.Request, p *page) e
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
-	err = c.streams.enter("Too many pages of this console are open. This one goes on when another is closed.")
+	err = c.streams.enter("Too many console pages are open. This page will resume when you close another one.")
 	if err == nil {
 		defer c.streams.leave()
 	}

@@ -21,11 +21,11 @@ func table(o *observed) []section {
 		{"Clients", nil, clientMetrics()},
 		{"Keys and memory, once the node has loaded its data", attached, dataMetrics()},
 		{"Snapshots and disk, once the node has loaded its data", attached, diskMetrics()},
-		{"Data groups, in a spread cluster", (*sample).isSpread, groupMetrics()},
-		{"Moves and relays, in a spread cluster", (*sample).isSpread, moveMetrics()},
+		{"Data groups, in a sharded cluster", (*sample).isSpread, groupMetrics()},
+		{"Moves and relays, in a sharded cluster", (*sample).isSpread, moveMetrics()},
 		{"Live migration, once the node has loaded its data", attached, migrationStateMetrics()},
-		{"The progress of a live migration, while one runs", (*sample).migrates, migrationProgressMetrics()},
-		{"The link of a live migration, on the leader only", func(s *sample) bool { return s.migrates() && s.leads() }, migrationLinkMetrics()},
+		{"Live migration progress, while a migration is running", (*sample).migrates, migrationProgressMetrics()},
+		{"Live migration link, on the leader only", func(s *sample) bool { return s.migrates() && s.leads() }, migrationLinkMetrics()},
 		{"Backups, with backup-dir and backup-schedule", func(s *sample) bool { return s.attached && s.BackupsOn }, backupMetrics()},
 		{"The archive, with archive-dir", func(s *sample) bool { return s.attached && s.ArchiveOn }, archiveMetrics()},
 		{"Certificates, with TLS", func(s *sample) bool { return len(s.certificates) > 0 }, certificateMetrics()},
@@ -36,7 +36,8 @@ func (s *sample) leads() bool { return s.raft.Role == "leader" }
 
 func nodeMetrics() []metric {
 	return []metric{
-		{gauge, "build_info", "Always 1. The labels have the versions of redraft, of Go, and of Redis that the node is compatible with.",
+		{gauge, "build_info",
+			"Always 1. The labels give the redraft version, the Go version, and the Redis version that the node is compatible with.",
 			[]string{"version", "goversion", "redis_version"}, buildInfo},
 		boolean("ready", "1 if /readyz succeeds.",
 			func(s *sample) bool { return s.ready }),
@@ -44,36 +45,37 @@ func nodeMetrics() []metric {
 			func(s *sample) bool { return s.safe }),
 		boolean("raft_leader", "1 if this node is the leader.",
 			(*sample).leads),
-		boolean("raft_has_leader", "1 if this node knows a leader.",
+		boolean("raft_has_leader", "1 if this node knows of a leader.",
 			func(s *sample) bool { return s.raft.LeaderID != "" }),
-		number(counter, "raft_leader_changes_total", "Elections whose winner this node has known, including the first after its start.",
+		number(counter, "raft_leader_changes_total", "Leader elections that this node has seen, including the first one after it started.",
 			func(s *sample) uint64 { return s.raft.LeaderChanges }),
-		number(gauge, "clock_offset_seconds", "By how much this node's wall clock is ahead of the median of the other nodes' clocks.",
+		number(gauge, "clock_offset_seconds", "How far this node's wall clock is ahead of the median of the other nodes' clocks.",
 			func(s *sample) float64 { return s.raft.Clocks.Offset.Seconds() }),
-		number(gauge, "log_clock_offset_seconds", "By how much the time in the log is ahead of the nodes' clocks, in the groups that this node leads.",
+		number(gauge, "log_clock_offset_seconds",
+			"How far the time in the log is ahead of the nodes' clocks, in the groups that this node leads.",
 			func(s *sample) float64 { return s.raft.Clocks.LogOffset.Seconds() }),
 	}
 }
 
 func raftMetrics() []metric {
 	return []metric{
-		number(gauge, "raft_term", "The current term. It grows with each election.",
+		number(gauge, "raft_term", "The current term. It increases with each election.",
 			func(s *sample) uint64 { return s.raft.Term }),
-		boolean("raft_voter", "1 if this node has a vote.",
+		boolean("raft_voter", "1 if this node is a voter.",
 			func(s *sample) bool { return s.raft.Voter }),
-		number(gauge, "raft_voters", "Members that have a vote.",
+		number(gauge, "raft_voters", "Number of voters.",
 			func(s *sample) int { all, _ := s.voters(); return all }),
-		number(gauge, "raft_first_index", "The first entry that is still in this node's log.",
+		number(gauge, "raft_first_index", "Index of the first entry that is still in this node's log.",
 			func(s *sample) uint64 { return s.raft.First }),
-		number(gauge, "raft_last_index", "The last entry in this node's log.",
+		number(gauge, "raft_last_index", "Index of the last entry in this node's log.",
 			func(s *sample) uint64 { return s.raft.Last }),
-		number(gauge, "raft_commit_index", "The last entry that this node knows to be committed.",
+		number(gauge, "raft_commit_index", "Index of the last entry that this node knows to be committed.",
 			func(s *sample) uint64 { return s.raft.Commit }),
-		number(gauge, "raft_applied_index", "The last entry that this node has applied to its data.",
+		number(gauge, "raft_applied_index", "Index of the last entry that this node has applied to its data.",
 			func(s *sample) uint64 { return s.raft.Applied }),
-		number(gauge, "raft_queue_bytes", "Size of the writes that wait to enter the log. The parameter queue-bytes limits it.",
+		number(gauge, "raft_queue_bytes", "Size of the writes that are waiting to enter the log. It is limited by queue-bytes.",
 			func(s *sample) int { return s.raft.QueueBytes }),
-		number(gauge, "feature_level", "The feature level that is in force.",
+		number(gauge, "feature_level", "The active feature level.",
 			func(s *sample) uint64 { return s.FeatureLevel }),
 	}
 }
@@ -84,9 +86,10 @@ func followerMetrics() []metric {
 			func(s *sample) int { _, reachable := s.voters(); return reachable }),
 		perFollower("raft_follower_up", "1 if the follower has answered the leader within heartbeat-timeout.",
 			func(p cluster.Peer) (float64, bool) { return oneIf(!p.Down), true }),
-		perFollower("raft_follower_lag_entries", "Entries that the leader has applied and the follower has not, as of its last report.",
+		perFollower("raft_follower_lag_entries",
+			"Replica lag: entries that the leader has applied and the follower has not, as of the follower's last report.",
 			func(p cluster.Peer) (float64, bool) { return float64(max(0, -p.Ahead)), p.Known }),
-		perFollower("raft_follower_report_age_seconds", "Age of the follower's last report. The leader asks for one every second.",
+		perFollower("raft_follower_report_age_seconds", "Age of the follower's last report. The leader asks for a report every second.",
 			func(p cluster.Peer) (float64, bool) { return p.Age.Seconds(), p.Known }),
 	}
 }
@@ -97,44 +100,45 @@ func writeMetrics(o *observed) []metric {
 		observedHistogram(&o.fsync, "raft_fsync_duration_seconds",
 			"Time to write entries to this node's log and sync them.", seconds),
 		observedHistogram(&o.commit, "raft_commit_duration_seconds",
-			"Time from the first write of an entry until the leader has committed and applied the entry. Only leaders add to it.", seconds),
+			"Time from the arrival of an entry's first write until the leader has committed and applied the entry. Only leaders record it.", seconds),
 		observedHistogram(&o.items, "raft_batch_size_commands",
-			"Write commands in an entry; a transaction counts as one. Only leaders add to it.", prometheus.ExponentialBuckets(1, 2, 14)),
+			"Write commands per entry; a transaction counts as one command. Only leaders record it.", prometheus.ExponentialBuckets(1, 2, 14)),
 		observedHistogram(&o.bytes, "raft_batch_size_bytes",
-			"Size of an entry. Only leaders add to it.", prometheus.ExponentialBuckets(64, 4, 11)),
+			"Size of an entry. Only leaders record it.", prometheus.ExponentialBuckets(64, 4, 11)),
 	}
 }
 
 func commandMetrics() []metric {
 	return []metric{
-		perCommand("commands_total", "Commands that were executed for this node's clients, including those in scripts.",
+		perCommand("commands_total", "Commands executed for this node's clients, including commands in scripts.",
 			func(c server.CommandFigures) uint64 { return c.Calls }),
 		perCommand("commands_failed_total", "Commands that were executed and returned an error.",
 			func(c server.CommandFigures) uint64 { return c.Failed }),
-		perCommand("commands_rejected_total", "Commands that were refused before their execution.",
+		perCommand("commands_rejected_total", "Commands that were rejected without being executed.",
 			func(c server.CommandFigures) uint64 { return c.Rejected }),
-		{histogram, "command_duration_seconds", "Execution time of commands, without waiting for the cluster. It needs latency-tracking.",
+		{histogram, "command_duration_seconds",
+			"Execution time of commands, excluding time spent waiting for the cluster. Requires latency-tracking.",
 			[]string{"command"}, commandDurations},
-		{counter, "error_replies_total", "Error replies by their first word. Errors that do not concern operators count as other.",
+		{counter, "error_replies_total", "Error replies, by their first word. Errors that are not relevant to operators are counted as other.",
 			[]string{"error"}, errorReplies},
 	}
 }
 
 func clientMetrics() []metric {
 	return []metric{
-		number(gauge, "clients_connected", "Open connections of clients, including Redis servers that are replicas.",
+		number(gauge, "clients_connected", "Open client connections, including Redis servers that replicate from this node.",
 			func(s *sample) int64 { return s.Clients }),
-		number(gauge, "clients_blocked", "Clients that wait in a command such as BLPOP.",
+		number(gauge, "clients_blocked", "Clients that are blocked in a command such as BLPOP.",
 			func(s *sample) int64 { return s.BlockedClients }),
-		number(gauge, "clients_max", "The parameter maxclients.",
+		number(gauge, "clients_max", "The value of maxclients.",
 			func(s *sample) int64 { return s.MaxClients }),
 		number(counter, "connections_received_total", "Connections that clients have opened.",
 			func(s *sample) uint64 { return s.Accepted }),
-		number(counter, "connections_rejected_total", "Connections that were refused because of maxclients or protected mode.",
+		number(counter, "connections_rejected_total", "Connections rejected because of maxclients or protected mode.",
 			func(s *sample) uint64 { return s.Rejected }),
-		number(counter, "network_received_bytes_total", "Bytes that clients have sent.",
+		number(counter, "network_received_bytes_total", "Bytes received from clients.",
 			func(s *sample) int64 { return s.Received }),
-		number(counter, "network_sent_bytes_total", "Bytes that were sent to clients.",
+		number(counter, "network_sent_bytes_total", "Bytes sent to clients.",
 			func(s *sample) int64 { return s.Sent }),
 	}
 }
@@ -143,31 +147,33 @@ func dataMetrics() []metric {
 	return []metric{
 		perDatabase("keys", "Keys in a database.",
 			func(keys, _ int) int { return keys }),
-		perDatabase("keys_expiring", "Keys in a database that have a time to live.",
+		perDatabase("keys_expiring", "Keys in a database that have a TTL.",
 			func(_, expiring int) int { return expiring }),
-		number(counter, "keys_expired_total", "Keys that were deleted because they had expired. Every node counts each of them.",
+		number(counter, "keys_expired_total", "Keys deleted because they expired. Each key is counted on every node.",
 			func(s *sample) uint64 { return s.Expired }),
-		number(counter, "keys_evicted_total", "Keys that were evicted because of maxmemory. Every node counts each of them.",
+		number(counter, "keys_evicted_total", "Keys evicted because of maxmemory. Each key is counted on every node.",
 			func(s *sample) uint64 { return s.Evicted }),
-		number(counter, "keyspace_hits_total", "Lookups of reading commands that found their key.",
+		number(counter, "keyspace_hits_total", "Lookups by read commands that found the key.",
 			func(s *sample) uint64 { return s.Hits }),
-		number(counter, "keyspace_misses_total", "Lookups of reading commands that did not find their key.",
+		number(counter, "keyspace_misses_total", "Lookups by read commands that did not find the key.",
 			func(s *sample) uint64 { return s.Misses }),
-		boolean("keyspace_locked", "1 if the data were locked for a second during this scrape. Then keys and memory have earlier values.",
+		boolean("keyspace_locked",
+			"1 if the data stayed locked for a second during this scrape. The key and memory metrics then repeat earlier values.",
 			func(s *sample) bool { return s.stale }),
-		number(gauge, "memory_used_bytes", "The memory that maxmemory limits: used_memory in INFO.",
+		number(gauge, "memory_used_bytes", "Memory that counts towards maxmemory (used_memory in INFO).",
 			func(s *sample) int64 { return s.UsedMemory }),
-		number(gauge, "memory_dataset_bytes", "The part of the used memory that has keys and values.",
+		number(gauge, "memory_dataset_bytes", "The share of used memory that holds keys and values.",
 			func(s *sample) int64 { return s.DataMemory }),
-		number(gauge, "memory_max_bytes", "The parameter maxmemory; 0 for no limit.",
+		number(gauge, "memory_max_bytes", "The value of maxmemory; 0 means no limit.",
 			func(s *sample) int64 { return s.MaxMemory }),
-		number(gauge, "memory_system_bytes", "The memory of the machine, or the limit of the cgroup if that is less.",
+		number(gauge, "memory_system_bytes", "The machine's memory, or the cgroup limit if that is lower.",
 			func(s *sample) int64 { return s.SystemMemory }),
-		number(gauge, "memory_cgroup_limit_bytes", "The memory limit of the node's cgroup or container; 0 for none.",
+		number(gauge, "memory_cgroup_limit_bytes", "The memory limit of the node's cgroup or container; 0 means no limit.",
 			func(s *sample) int64 { return s.Capacity.CgroupLimit }),
-		number(gauge, "memory_cgroup_used_bytes", "What counts towards that limit, without the page cache and garbage.",
+		number(gauge, "memory_cgroup_used_bytes", "Memory that counts towards the cgroup limit, excluding the page cache and garbage.",
 			func(s *sample) int64 { return s.Capacity.CgroupUsed }),
-		boolean("memory_writes_refused", "1 while this node leads, and refuses writes because a voter's cgroup or a database is nearly full.",
+		boolean("memory_writes_refused",
+			"1 while this node is a leader that rejects writes because a voter's cgroup or a database is nearly full.",
 			func(s *sample) bool { return s.Capacity.WritesRefused }),
 	}
 }
@@ -176,47 +182,47 @@ func diskMetrics() []metric {
 	return []metric{
 		number(counter, "snapshots_total", "Snapshots that this node has taken.",
 			func(s *sample) uint64 { return s.Storage.Snapshots }),
-		boolean("snapshot_in_progress", "1 while this node takes a snapshot.",
+		boolean("snapshot_in_progress", "1 while this node is taking a snapshot.",
 			func(s *sample) bool { return !s.Storage.SnapshotBegan.IsZero() }),
-		boolean("snapshot_failing", "1 if the last attempt to take a snapshot has failed.",
+		boolean("snapshot_failing", "1 if the last attempt to take a snapshot failed.",
 			func(s *sample) bool { return s.Storage.SnapshotFailed }),
-		number(gauge, "snapshot_last_duration_seconds", "Duration of the last attempt to take a snapshot; 0 if there was none.",
+		number(gauge, "snapshot_last_duration_seconds", "Duration of the last attempt to take a snapshot; 0 before the first attempt.",
 			func(s *sample) float64 { return max(0, s.Storage.SnapshotTook).Seconds() }),
-		timestamp("snapshot_last_timestamp_seconds", "When the newest snapshot was complete; 0 if there is none.",
+		timestamp("snapshot_last_timestamp_seconds", "When the newest snapshot was completed; 0 if there is no snapshot.",
 			func(s *sample) time.Time { return s.raft.SnapshotAt }),
-		number(gauge, "snapshot_index", "The last entry that the newest snapshot contains.",
+		number(gauge, "snapshot_index", "Index of the last entry in the newest snapshot.",
 			func(s *sample) uint64 { return s.raft.Snapshot }),
 		number(gauge, "snapshot_size_bytes", "Size of the newest snapshot.",
 			func(s *sample) int64 { return s.Storage.SnapshotBytes }),
-		number(gauge, "raft_log_size_bytes", "Size of the files of the log.",
+		number(gauge, "raft_log_size_bytes", "Size of the log files.",
 			func(s *sample) int64 { return s.Storage.LogBytes }),
-		number(gauge, "disk_size_bytes", "Size of the file system of the data directory; 0 if it is unknown.",
+		number(gauge, "disk_size_bytes", "Size of the file system that holds the data directory; 0 if unknown.",
 			func(s *sample) int64 { return s.disk.Total }),
-		number(gauge, "disk_free_bytes", "Free space in the file system of the data directory.",
+		number(gauge, "disk_free_bytes", "Free space on the file system that holds the data directory.",
 			func(s *sample) int64 { return s.disk.Free }),
-		number(gauge, "disk_reserved_bytes", "The part of the free space that is reserved for the next snapshot and the log.",
+		number(gauge, "disk_reserved_bytes", "Free space that is reserved for the next snapshot and the log.",
 			func(s *sample) int64 { return s.disk.Reserved }),
-		boolean("disk_writes_refused", "1 while this node leads, and refuses writes because the disks are nearly full.",
+		boolean("disk_writes_refused", "1 while this node is a leader that rejects writes because the disks are nearly full.",
 			func(s *sample) bool { return s.Storage.DisksFull }),
 	}
 }
 
 func backupMetrics() []metric {
 	return []metric{
-		boolean("backup_in_progress", "1 while this node writes a backup.",
+		boolean("backup_in_progress", "1 while this node is writing a backup.",
 			func(s *sample) bool { return s.Backups.BackupRunning }),
-		boolean("backup_failing", "1 if the last attempt to write a backup has failed.",
+		boolean("backup_failing", "1 if the last attempt to write a backup failed.",
 			func(s *sample) bool { return s.Backups.BackupErr != nil }),
-		timestamp("backup_last_timestamp_seconds", "When this node's newest backup was begun; 0 if it has none.",
+		timestamp("backup_last_timestamp_seconds", "When this node's newest backup was started; 0 if it has no backup.",
 			func(s *sample) time.Time { return s.Backups.LastBackup }),
 	}
 }
 
 func archiveMetrics() []metric {
 	return []metric{
-		boolean("archive_failing", "1 if the last attempt to write to the archive has failed.",
+		boolean("archive_failing", "1 if the last attempt to write to the archive failed.",
 			func(s *sample) bool { return s.Backups.ArchiveErr != nil }),
-		number(gauge, "archive_last_index", "The last entry that is in the archive.",
+		number(gauge, "archive_last_index", "Index of the last entry in the archive.",
 			func(s *sample) uint64 { return s.Backups.Archived }),
 		number(counter, "archive_gaps_total", "Gaps that have appeared in the archive.",
 			func(s *sample) uint64 { return s.Backups.ArchiveGaps }),
@@ -225,15 +231,15 @@ func archiveMetrics() []metric {
 
 func certificateMetrics() []metric {
 	return []metric{
-		{gauge, "tls_certificate_expiry_timestamp_seconds", "When the loaded certificates of a parameter expire, as a Unix time.",
+		{gauge, "tls_certificate_expiry_timestamp_seconds", "When the certificates loaded from a parameter expire, as a Unix time.",
 			[]string{"parameter"}, func(s *sample, out series) {
 				for parameter, at := range s.certificates {
 					out.add(float64(at.Unix()), parameter)
 				}
 			}},
-		boolean("tls_certificate_invalid", "1 if peers would reject a loaded certificate that has not expired.",
+		boolean("tls_certificate_invalid", "1 if peers would reject a loaded certificate for a reason other than expiry.",
 			func(s *sample) bool { return s.certificateInvalid }),
-		boolean("tls_reload_failing", "1 while tls-auto-reload-interval finds files that cannot be read, or are invalid.",
+		boolean("tls_reload_failing", "1 while automatic reloading (tls-auto-reload-interval) finds unreadable or invalid files.",
 			func(s *sample) bool { return s.reloadFailing }),
 	}
 }

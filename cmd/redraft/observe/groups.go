@@ -48,9 +48,9 @@ func (s *Sample) members(g overview.Group) Cell {
 	for _, m := range g.Members {
 		name := Printable(s.cluster.Name(m.ID))
 		if m.Leaving {
-			name += " (leaves)"
+			name += " (leaving)"
 		} else if !m.Voter {
-			name += " (no vote)"
+			name += " (non-voter)"
 		}
 		names = append(names, name)
 	}

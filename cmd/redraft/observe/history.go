@@ -40,14 +40,14 @@ func (h *History) ChartsOfLast(span time.Duration) []Chart {
 		return curves
 	}
 	return []Chart{
-		t.chart("Operations a second", formatRounded, decimal, namedCurve{"reads", p.rate("reads")}, namedCurve{"writes", p.rate("writes")}),
+		t.chart("Operations per second", formatRounded, decimal, namedCurve{"reads", p.rate("reads")}, namedCurve{"writes", p.rate("writes")}),
 		t.chart("Write latency, log scale", formatMicros, logarithmic(100), namedCurve{"mean", p.sum("commit_usec").per(commits)},
 			namedCurve{"slowest", p.combine(math.Max, "commit_max_usec").where(commits)}),
 		t.chart("Replication lag in entries", formatRounded, decimal, namedCurve{"slowest follower", p.combine(math.Max, "lag")}),
 		t.chart("Memory", formatBytes, linear(1<<20, 2, 1, 1.5),
-			append(ofEachNode("memory"), namedCurve{"most resident", p.combine(math.Max, "resident")})...),
+			append(ofEachNode("memory"), namedCurve{"highest RSS", p.combine(math.Max, "resident")})...),
 		t.chart("Clients", formatRounded, decimal, ofEachNode("clients")...),
-		t.chart("Execution time", formatMicros, decimal, namedCurve{"mean of a command", p.sum("execution_usec").per(p.sum("reads", "writes"))}),
+		t.chart("Execution time", formatMicros, decimal, namedCurve{"mean per command", p.sum("execution_usec").per(p.sum("reads", "writes"))}),
 	}
 }
 
@@ -55,7 +55,7 @@ func (h *History) ChartsOfLast(span time.Duration) []Chart {
 func (h *History) Note() string {
 	p := h.newest()
 	if p.step <= 0 {
-		return "This node keeps no history: it runs an earlier version."
+		return "This node has no history because it runs an older version."
 	}
 	var missing []string
 	for _, n := range p.nodes {
@@ -66,5 +66,5 @@ func (h *History) Note() string {
 	if len(missing) == 0 {
 		return ""
 	}
-	return "The charts have no figures of " + strings.Join(missing, ", ") + "."
+	return "The charts have no data for " + strings.Join(missing, ", ") + "."
 }

@@ -31,13 +31,13 @@ func TestHistory(t *testing.T) {
 		}
 	}
 	if want := []string{"reads 10 in 1", "writes – in 0", "mean 2 ms in 2", "slowest 5 ms in 2", "slowest follower 3 in 2",
-		"a – in 1", "b 1 KiB in 1", "c – in 0", "most resident 2 KiB in 1"}; !slices.Equal(got, want) {
+		"a – in 1", "b 1 KiB in 1", "c – in 0", "highest RSS 2 KiB in 1"}; !slices.Equal(got, want) {
 		t.Errorf("got the series %q, want %q", got, want)
 	}
 	if got := fmt.Sprintf("%.2f", h.Charts()[0].Series[0].Lines); got != "[[{0.88 0.20} {0.92 1.00} {0.96 0.50} {1.00 1.00}]]" {
 		t.Errorf("got the reads %s", got)
 	}
-	if got := h.Note(); !strings.HasSuffix(got, " of c.") {
+	if got := h.Note(); !strings.HasSuffix(got, " for c.") {
 		t.Errorf("got the note %q", got)
 	}
 }

@@ -82,7 +82,7 @@ func (k keyInfo) figures() (length, memory, ttl string) {
 
 // listKeys fills t with a row for each key.
 func (c *Conn) listKeys(t *Table, db int, names []value) error {
-	t.Columns = []Column{{"Key", Data}, {"Type", Label}, {"Length", Figure}, {"Memory", Figure}, {"Expires in", Figure}}
+	t.Columns = []Column{{"Key", Data}, {"Type", Label}, {"Length", Figure}, {"Memory", Figure}, {"TTL", Figure}}
 	keys, err := c.describe(names)
 	if err != nil {
 		return err
@@ -168,7 +168,7 @@ func browse(c *Conn, q Query) (t Table, err error) {
 	if q.HasKey {
 		return readKey(c, q)
 	}
-	t.Title = fmt.Sprintf("Keys of database %d", q.DB)
+	t.Title = fmt.Sprintf("Keys in database %d", q.DB)
 	count := scanCount
 	if q.Pattern == "" {
 		count = pageRows
@@ -184,9 +184,9 @@ func browse(c *Conn, q Query) (t Table, err error) {
 	slices.SortFunc(found, func(a, b value) int { return cmp.Compare(a.text, b.text) })
 	err = c.listKeys(&t, q.DB, found)
 	if len(t.Rows) == 0 && t.Next != nil {
-		t.Note = "No key was found so far. The next page goes on with the search."
+		t.Note = "No keys found so far. The next page continues the search."
 	} else if len(t.Rows) == 0 {
-		t.Note = "No key was found."
+		t.Note = "No keys found."
 	}
 	return t, err
 }
@@ -196,7 +196,7 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	if q.HasKey {
 		return readKey(c, q)
 	}
-	t.Title = fmt.Sprintf("Big keys of database %d", q.DB)
+	t.Title = fmt.Sprintf("Big keys in database %d", q.DB)
 	var biggest []keyInfo
 	var seen, total int64
 	t.Next, err = c.scan(q, scanCount, bigKeysTime, func(names []value) (bool, error) {
@@ -217,9 +217,9 @@ func bigKeys(c *Conn, q Query) (t Table, err error) {
 	for _, k := range biggest {
 		names = append(names, k.name)
 	}
-	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(seen), formatBytes(float64(total)))
+	t.Note = fmt.Sprintf("Keys measured: %s, using %s in total.", formatCount(seen), formatBytes(float64(total)))
 	if t.Next != nil {
-		t.Note += " The time was over before the last key. The next page measures the following ones."
+		t.Note += " The scan ran out of time. The next page measures the remaining keys."
 	}
 	err = c.listKeys(&t, q.DB, names)
 	return t, err

@@ -45,7 +45,7 @@ func (s *Sample) Problems() Table {
 
 // Work returns what is running, such as a migration or a move of slots. Usually it has no rows.
 func (s *Sample) Work() Table {
-	t := Table{Title: "Running", Columns: []Column{{"Kind", Label}, {"Work", Prose}, {"Progress", Figure}}}
+	t := Table{Title: "In progress", Columns: []Column{{"Kind", Label}, {"Work", Prose}, {"Progress", Figure}}}
 	for _, w := range s.cluster.Work {
 		text := plain(Printable(w.Text))
 		if w.Waiting != "" {

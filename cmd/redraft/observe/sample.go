@@ -63,7 +63,7 @@ func (c *Conn) earlierOverview() (overview.Cluster, error) {
 	if refusal, ok := errors.AsType[client.Error](err); ok {
 		return cluster, Refusal(refusal)
 	} else if errors.Is(err, overview.ErrNotRedraft) { // the views of keys and clients work all the same
-		return overview.Cluster{Headline: "This server is not a node of redraft", Severity: overview.Warning}, nil
+		return overview.Cluster{Headline: "This server is not a redraft node", Severity: overview.Warning}, nil
 	} else if err != nil {
 		c.Close()
 	}

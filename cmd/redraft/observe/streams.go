@@ -27,9 +27,9 @@ func consumerGroups(c *Conn, key string) []Table {
 	case err != nil:
 		return []Table{{Title: t.Title, Note: err.Error()}}
 	case len(groups) == 0:
-		return []Table{{Title: t.Title, Note: "The stream has none."}}
+		return []Table{{Title: t.Title, Note: "The stream has no consumer groups."}}
 	case len(groups) < len(reply.list):
-		t.Note = fmt.Sprintf("These are the first %d of %d.", len(groups), len(reply.list))
+		t.Note = fmt.Sprintf("Showing the first %d of %d.", len(groups), len(reply.list))
 	}
 	for _, g := range groups {
 		t.add(plain(g.field("name").shown()), g.field("consumers").count(), g.field("pending").count(), g.field("lag").count(),
@@ -47,7 +47,7 @@ func consumers(c *Conn, key string, groups []value) Table {
 		}
 		for _, one := range reply.list {
 			if len(t.Rows) == listRows {
-				t.Note = fmt.Sprintf("These are the first %d.", listRows)
+				t.Note = fmt.Sprintf("Showing the first %d.", listRows)
 				return t
 			}
 			t.add(plain(g.field("name").shown()), plain(one.field("name").shown()), one.field("pending").count(),
@@ -55,7 +55,7 @@ func consumers(c *Conn, key string, groups []value) Table {
 		}
 	}
 	if len(t.Rows) == 0 {
-		t.Note = cmp.Or(t.Note, "The groups have none.")
+		t.Note = cmp.Or(t.Note, "The groups have no consumers.")
 	}
 	return t
 }

@@ -36,9 +36,9 @@ func keyTree(c *Conn, q Query) (Table, error) {
 	tr.total = root.bytes
 	t.Rows = tr.rows(root, pageRows, treeLevels)
 	t.Partial = counted.partial
-	t.Note = fmt.Sprintf("Keys measured: %s, with %s in all.", formatCount(int64(len(root.names))), formatBytes(float64(root.bytes)))
+	t.Note = fmt.Sprintf("Keys measured: %s, using %s in total.", formatCount(int64(len(root.names))), formatBytes(float64(root.bytes)))
 	if t.Partial {
-		t.Note += " This is only a sample, taken across the slots: the real figures are larger, and rare prefixes may be missing."
+		t.Note += " This is only a sample from across the slots: the real totals are larger, and rare prefixes may be missing."
 		if size, err := c.do(itemBytes, "DBSIZE"); err == nil && q.Prefix == "" {
 			t.Note += fmt.Sprintf(" The database has %s keys, %.1f times as many.", formatCount(size.number()),
 				float64(size.number())/float64(max(1, len(root.names))))

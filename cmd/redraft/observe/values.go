@@ -42,13 +42,13 @@ func readKey(c *Conn, q Query) (Table, error) {
 	}
 	keys, err := c.describe([]value{name})
 	if err != nil || len(keys) == 0 {
-		t.Note = "There is no such key, or you may not read it."
+		t.Note = "The key does not exist, or you don't have permission to read it."
 		return t, err
 	}
 	k := keys[0]
 	kind, known := dataTypes()[k.kind.text]
 	if !known || k.length.err != nil {
-		t.Note = "Values of the type " + k.kind.shown() + " cannot be shown."
+		t.Note = "Values of type " + k.kind.shown() + " cannot be shown."
 		return t, k.length.err
 	}
 	length, memory, ttl := k.figures()
@@ -58,7 +58,7 @@ func readKey(c *Conn, q Query) (Table, error) {
 		t.Note = fmt.Sprintf("Type: %s. Memory: %s.", k.kind.text, memory)
 	}
 	if ttl != unknown {
-		t.Note += " It expires in " + ttl + "."
+		t.Note += " TTL: " + ttl + "."
 	}
 	average := k.memory.number() / max(1, k.length.number())
 	count := min(max(1, pageBytes/max(1, average)), pageRows)
@@ -101,7 +101,7 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 // readDocument returns a JSON document. It does not ask for a large one, because the node would have to print all of it.
 func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
 	if memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key); memory.number() > 4*jsonBytes { // after an error, the reply is cut instead
-		return []Row{{Cells: []Cell{{"The document is too large to be shown. JSON.GET reads a part of it.", Faint}}}}, "", nil
+		return []Row{{Cells: []Cell{{"The document is too large to show. Use JSON.GET to read part of it.", Faint}}}}, "", nil
 	}
 	text, err := c.do(jsonBytes, "JSON.GET", key)
 	if err != nil {

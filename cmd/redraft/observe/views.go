@@ -140,7 +140,7 @@ func timeline(c *Conn, _ Query) (Table, error) {
 		}
 	}
 	if len(t.Rows) == 0 {
-		t.Note = "This node has seen no event since its start."
+		t.Note = "This node has seen no events since it started."
 	}
 	return t, nil
 }
@@ -157,7 +157,7 @@ func slowLog(c *Conn, _ Query) (Table, error) {
 			plain(client), plain(joined(e.at(3).list)))
 	}
 	if len(t.Rows) == 0 {
-		t.Note = "No command at this node has taken longer than slowlog-log-slower-than."
+		t.Note = "No command on this node has taken longer than slowlog-log-slower-than."
 	}
 	return t, nil
 }

@@ -137,7 +137,7 @@ func (m *model) drawHelp() string {
 	}
 	keys := []string{"q quit", fmt.Sprintf("1-%d view", len(observe.Views())), "n next node"}
 	if !m.view().Live {
-		keys = []string{"q quit", "enter open", "/ " + strings.ToLower(filter) + " " + observe.Printable(text), "+/- database", "r read"}
+		keys = []string{"q quit", "enter open", "/ " + strings.ToLower(filter) + " " + observe.Printable(text), "+/- database", "r reload"}
 	} else if m.current != 0 {
 		keys = append(keys, "↑↓ scroll")
 	}

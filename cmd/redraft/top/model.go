@@ -221,7 +221,7 @@ func (m *model) start(q observe.Query) tea.Cmd {
 	m.earlier = nil
 	m.goTo(place{query: q})
 	if m.view().OnRequest {
-		m.table = observe.Table{Title: fmt.Sprintf("%s of database %d", m.view().Title, q.DB),
+		m.table = observe.Table{Title: fmt.Sprintf("%s in database %d", m.view().Title, q.DB),
 			Note: "Press r to measure keys for up to ten seconds."}
 		return nil
 	}

@@ -55,9 +55,9 @@ func TestKeys(t *testing.T) {
 		key  rune
 		want string
 	}{
-		{'4', "redraft-top"}, {tea.KeyTab, `a\x1b[2J日本`}, {tea.KeyEnter, "vEND"}, {tea.KeyEscape, "Keys of database 0"},
+		{'4', "redraft-top"}, {tea.KeyTab, `a\x1b[2J日本`}, {tea.KeyEnter, "vEND"}, {tea.KeyEscape, "Keys in database 0"},
 		{tea.KeyDown, ""}, {tea.KeyEnter, "Length in elements: 70"}, {tea.KeyEnd, " 49   element"}, {tea.KeySpace, " 50   element"},
-		{'/', "Pattern:"}, {'q', "Pattern: q"}, {tea.KeyEnter, "No key was found"}, {'+', "Keys of database 1"}, {'-', "Keys of database 0"},
+		{'/', "Pattern:"}, {'q', "Pattern: q"}, {tea.KeyEnter, "No keys found"}, {'+', "Keys in database 1"}, {'-', "Keys in database 0"},
 		{'6', "Press r"}, {'r', "Keys measured: 2"}, {tea.KeyEnter, "Type: "},
 		{'7', "Memory by prefix"}, {'/', "Prefix:"}, {'l', ""}, {tea.KeyEnter, "100.0 %"}, {tea.KeyEnter, "Type: list"},
 	} {

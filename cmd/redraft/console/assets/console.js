@@ -2,17 +2,17 @@
 "use strict";
 const address = document.currentScript.dataset.stream;
 const main = document.querySelector("main"), notice = document.getElementById("notice");
-const silence = "The node does not answer. This page shows its last state, and goes on when the node is back.";
+const silence = "The node is not answering. This page shows its last known state, and will resume when the node is back.";
 let source, timer, pressing;
 
-// tell shows why the content is old. An empty text says that it is new.
+// tell shows why the content is stale. An empty text means that it is current.
 function tell(text) {
   notice.textContent = text;
   notice.hidden = !text;
   main.classList.toggle("old", !!text);
 }
 
-// retry opens a new stream after a time, unless an event comes first.
+// retry opens a new stream after a delay, unless an event comes first.
 function retry(seconds, text) {
   clearTimeout(timer);
   timer = setTimeout(() => { tell(text); connect(); }, 1000 * seconds);
@@ -25,7 +25,7 @@ function pause(text) {
   retry(2, text);
 }
 
-// connect opens the stream. A page that nobody sees has none.
+// connect opens the stream. A hidden page has no stream.
 function connect() {
   source?.close();
   clearTimeout(timer);
@@ -33,13 +33,13 @@ function connect() {
   source = new EventSource(address);
   retry(8, silence);
   source.onmessage = event => {
-    const selecting = !getSelection().isCollapsed; // new content would end the selection
+    const selecting = !getSelection().isCollapsed; // new content would clear the selection
     if (!selecting && !pressing) main.innerHTML = event.data;
     tell("");
     main.classList.toggle("old", selecting);
     retry(8, silence);
   };
-  source.onerror = () => pause(source.readyState === EventSource.CLOSED ? "The node refuses this page. Reload it to see why." : silence);
+  source.onerror = () => pause(source.readyState === EventSource.CLOSED ? "The node rejected this page. Reload it to see why." : silence);
   source.addEventListener("paused", event => pause(event.data));
   source.addEventListener("refused", () => { source.close(); clearTimeout(timer); main.replaceChildren(); location.reload(); });
 }

@@ -7,7 +7,7 @@ const earlier = [];
 let recalled = 0; // index into earlier
 let running = Promise.resolve(); // lines run in the order in which they were entered
 
-// note returns an entry of the transcript that has only a text.
+// note returns a transcript entry that contains only text.
 function note(text, tone) {
   return Object.assign(document.createElement("pre"), {className: "exchange " + tone, textContent: text});
 }
@@ -20,11 +20,11 @@ async function send(body) {
     const answer = new DOMParser().parseFromString(await response.text(), "text/html");
     return answer.querySelector(".exchange") ?? note(answer.querySelector(".failure").textContent, "bad");
   } catch {
-    return note("The node does not answer. The command may have run.", "bad");
+    return note("The node did not answer. The command may have run.", "bad");
   }
 }
 
-// matches returns the commands that the line names, or begins to name.
+// matches returns the commands that match what has been typed so far.
 function matches() {
   const typed = line.value.trimStart().replace(/\s+/g, " ").toUpperCase();
   return topics.filter(({dataset: {name}}) => typed && (name.startsWith(typed) || typed.startsWith(name + " ")));
@@ -43,7 +43,7 @@ document.addEventListener("submit", event => {
     line.value = "";
     showHints();
   }
-  event.target.closest(".exchange")?.remove(); // a question is answered once
+  event.target.closest(".exchange")?.remove(); // a confirmation can be used only once
   transcript.append(waiting);
   if (transcript.children.length > maxExchanges) transcript.firstElementChild.remove();
   line.focus();

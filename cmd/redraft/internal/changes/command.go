@@ -44,14 +44,14 @@ type options struct {
 func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 	return cli.Command{
 		Name: "changes", Usage: "[-h HOST] [-p PORT] [--cursor-file FILE] [--copy | --cursor CURSOR] [--match PATTERN] [--db N]",
-		Summary: "print each change of the data as a line of JSON, through failovers",
-		Details: "The cluster needs the parameter changes-keep-bytes. Without a cursor or --copy, the output begins now. " +
-			`A line has id, time, db, key, kind and commands. Bytes that are not UTF-8 are written as {"base64":"..."}. ` +
-			"The last line of each batch also has cursor and status. To see each change exactly once, even after a crash, " +
-			"store that cursor with the results of the batch, and give it to --cursor. " +
-			"--cursor-file records what was printed, not what a program behind a pipe has processed. " +
-			"After SIGINT or SIGTERM the command completes the batch that it is printing, and exits with status 0. " +
-			"The status is 2 if the feed cannot continue at the cursor, and 1 after other errors.",
+		Summary: "print each change to the data as a line of JSON, continuing across failovers",
+		Details: "The cluster must have changes-keep-bytes set. Without a cursor or --copy, the output starts with the next change. " +
+			`Each line has the fields id, time, db, key, kind and commands. ` +
+			`Bytes that are not UTF-8 are written as {"base64":"..."}. ` +
+			"The last line of each batch also has cursor and status. To process each change exactly once, even after a crash, store that " +
+			"cursor together with the results of the batch, and pass it to --cursor. --cursor-file records what was printed, not what " +
+			"the program reading the pipe has processed. On SIGINT or SIGTERM, the command finishes printing the current batch and exits " +
+			"with status 0. The exit status is 2 if the feed cannot resume from the cursor, and 1 for other errors.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			parsed := defineFlags(env, flags)
 			return func([]string) error {
@@ -78,14 +78,14 @@ const exitLost = 2
 // defineFlags declares the flags. The function that it returns checks them when they are parsed.
 func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	var o options
-	flags.StringVar(&o.cursorFile, "cursor-file", "", "keep the cursor in this `file`, and continue there if it exists")
-	flags.BoolVar(&o.copy, "copy", false, "begin with a copy of the keys, unless the cursor file exists")
-	flags.StringVar(&o.cursor, "cursor", "", "continue at this `cursor`, taken from an earlier output")
-	patterns := flags.StringArray("match", nil, "only the keys that match this `pattern`")
-	databases := flags.StringArray("db", nil, "only the database with this `number`")
-	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit when no more changes wait")
-	flags.BoolVar(&o.progress, "progress", false, "also print cursor and status for a batch without changes, if they are new")
-	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "ask another node if one is silent for this long")
+	flags.StringVar(&o.cursorFile, "cursor-file", "", "save the cursor in this `file`, and resume from it if the file exists")
+	flags.BoolVar(&o.copy, "copy", false, "start with a copy of the existing keys, unless the cursor file exists")
+	flags.StringVar(&o.cursor, "cursor", "", "resume from this `cursor`, taken from earlier output")
+	patterns := flags.StringArray("match", nil, "print only changes to keys that match this `pattern`")
+	databases := flags.StringArray("db", nil, "print only changes in the database with this `number`")
+	flags.BoolVar(&o.untilCurrent, "until-current", false, "exit after catching up with the feed")
+	flags.BoolVar(&o.progress, "progress", false, "also print the cursor and status of an empty batch, if they have changed")
+	flags.DurationVar(&o.timeout, "timeout", 10*time.Second, "switch to another node if the current node is silent for this long")
 	where := remote.AddFlags(env, flags)
 	return func() (_ options, err error) {
 		for _, name := range []string{"cursor-file", "cursor"} {

@@ -49,7 +49,7 @@ func (m *ManPage) Commands(commands []Command) {
 		m.b.WriteString(".PP\n")
 		m.text(c.Description())
 		if shared.Title != "" {
-			m.text("It takes the " + strings.ToUpper(shared.Title) + ".")
+			m.text("It also accepts the " + strings.ToUpper(shared.Title) + ".")
 		}
 		m.items(own.Items)
 	}

@@ -63,13 +63,13 @@ func newFlags(l *Line) *pflag.FlagSet {
 	flags.BoolVarP(&l.Help, "help", "h", false, "print help and exit")
 	flags.BoolVarP(&l.Version, "version", "v", false, "print the version and exit")
 	flags.BoolVar(&l.Check, "check-config", false,
-		"say of each line of the file and each flag whether it is in force, has no effect or is refused, and exit")
+		"report whether each line of the file and each flag takes effect, is ignored or is rejected, then exit")
 	flags.StringSliceVar(&l.Node.SkipEntries, "skip-entry", nil,
-		"skip an `entry` of the log that stops every node, if a majority of the nodes has this flag; the log message names the entry")
+		"skip a log `entry` that makes every node stop; a majority of the nodes must have this flag; the node's log names the entry")
 	flags.StringVar(&l.Node.Restore, "restore", "", "create a new cluster from the data at this `path`: an RDB file, the AOF "+
-		"directory of Redis 7 or later, or a single AOF; only for the first node, and never beside existing data")
+		"directory of Redis 7 or later, or a single AOF; only for the first node, which must not have any data yet")
 	flags.BoolVar(&l.Node.RestoreSkipUnsupported, "restore-skip-unsupported", false,
-		"when a cluster is created from a file, leave out and count what cannot be loaded: unknown types, and commands of an AOF that fail")
+		"when creating a cluster from a file, skip and count whatever cannot be loaded: unknown types, and AOF commands that fail")
 	for _, p := range l.Node.Config.Parameters() {
 		for _, name := range p.Names() {
 			flags.Var(&parameterFlag{p, name, &l.flags}, name, strings.ReplaceAll(p.Help, "`", "")) // pflag gives backquotes a meaning

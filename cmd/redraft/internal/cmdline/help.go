@@ -34,7 +34,7 @@ func Describe(name string) (cli.Item, bool) {
 
 // FlagHelp describes the flags of a node that are not parameters.
 func FlagHelp() cli.Section {
-	s := cli.Section{Title: "Flags of a node that are not parameters"}
+	s := cli.Section{Title: "Node flags that are not parameters"}
 	Flags().VisitAll(func(f *pflag.Flag) {
 		if _, ok := f.Value.(*parameterFlag); !ok {
 			s.Items = append(s.Items, cli.FlagItem(f))

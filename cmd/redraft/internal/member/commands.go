@@ -15,51 +15,56 @@ import (
 
 // Sentences that several commands have in their help.
 const (
-	aboutNames = " A node is named by its address, its host, its id, or at least four characters with which only its id begins."
-	aboutWaits = " The command waits until the work is done. After Ctrl-C or a timeout, run it again."
+	aboutNames = " Identify a node by its address, its host, its id, or a unique prefix of its id that has at least four characters."
+	aboutWaits = " The command waits until the work is done. If Ctrl-C or a timeout interrupts it, run it again."
 )
 
 // Command returns `redraft member`.
 func Command(env *cli.Env) cli.Command {
-	return cli.Command{Name: "member", Usage: "SUBCOMMAND [flags]", Summary: "list, remove and replace nodes, and change votes or the leader",
+	return cli.Command{Name: "member", Usage: "SUBCOMMAND [flags]",
+		Summary: "list, remove, replace, promote or demote nodes, or change the leader",
 		Sub: []cli.Command{
 			{Name: "list", Usage: "[flags]", Summary: "list the nodes with their ids, roles and groups",
 				Define: func(flags *pflag.FlagSet) cli.Run { return defineList(env, flags) }},
-			{Name: "remove", Usage: "[flags] NODE...", Summary: "remove nodes for good", MaxArgs: cli.AnyArgs,
-				Details: "A node that runs hands over its slots, groups and leadership first. Stop it afterwards." + aboutNames + aboutWaits,
+			{Name: "remove", Usage: "[flags] NODE...", Summary: "remove nodes permanently", MaxArgs: cli.AnyArgs,
+				Details: "A running node first hands over its slots, groups and leadership. Stop it afterwards." + aboutNames + aboutWaits,
 				Define:  change(env, 1, func(ctx context.Context, o *Operator, args []string) (string, error) { return o.Remove(ctx, args...) })},
-			{Name: "replace", Usage: "[flags] OLD [NEW]", Summary: "let a new node take the place of a running or dead one", MaxArgs: 2,
-				Details: "Start NEW with an empty directory and --join, before or after this command. Without NEW, the new node has the " +
-					"address of OLD: start it when the command says so." + aboutNames + aboutWaits,
+			{Name: "replace", Usage: "[flags] OLD [NEW]", Summary: "replace a running or dead node with a new one", MaxArgs: 2,
+				Details: "Start NEW with an empty directory and --join, either before or after you run this command. If you omit NEW, the " +
+					"new node reuses the address of OLD; start it when the command tells you to." + aboutNames + aboutWaits,
 				Define: change(env, 1, func(ctx context.Context, o *Operator, args []string) (string, error) {
 					return o.Replace(ctx, args[0], optional(args, 1))
 				})},
-			{Name: "promote", Usage: "[flags] NODE", Summary: "give a node a vote", MaxArgs: 1,
+			{Name: "promote", Usage: "[flags] NODE", Summary: "make a node a voter", MaxArgs: 1,
 				Details: "The node has to catch up first." + aboutNames, Define: change(env, 1, withNode((*Operator).Promote))},
-			{Name: "demote", Usage: "[flags] NODE", Summary: "take a node's vote away", MaxArgs: 1,
-				Details: "The node keeps its data, and serves clients." + aboutNames, Define: change(env, 1, withNode((*Operator).Demote))},
-			{Name: "transfer", Usage: "[flags] [NODE]", Summary: "make a node the leader, or any other voter", MaxArgs: 1,
-				Details: "In a spread cluster this concerns group 0." + aboutNames, Define: change(env, 0, withNode((*Operator).Transfer))},
+			{Name: "demote", Usage: "[flags] NODE", Summary: "make a node a non-voter", MaxArgs: 1,
+				Details: "The node keeps its data and continues to serve clients." + aboutNames,
+				Define:  change(env, 1, withNode((*Operator).Demote))},
+			{Name: "transfer", Usage: "[flags] [NODE]", Summary: "transfer leadership to the given node, or to any other voter", MaxArgs: 1,
+				Details: "In a sharded cluster, this changes the leader of group 0." + aboutNames,
+				Define:  change(env, 0, withNode((*Operator).Transfer))},
 		}}
 }
 
 // SpreadCommand returns `redraft spread`.
 func SpreadCommand(env *cli.Env) cli.Command {
-	return cli.Command{Name: "spread", Usage: "[flags]", Summary: "shard the cluster, or balance its slots again",
-		Details: "Each node gets a group with an equal share of the slots. Most commands then need all their keys in one slot." + aboutWaits,
-		Define:  change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
+	return cli.Command{Name: "spread", Usage: "[flags]", Summary: "shard the cluster, or rebalance its slots",
+		Details: "Each node gets a group with an equal share of the slots. After that, most commands require all their keys to be in the " +
+			"same slot." + aboutWaits,
+		Define: change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Spread(ctx) })}
 }
 
 // DrainCommand returns `redraft drain`.
 func DrainCommand(env *cli.Env) cli.Command {
 	return cli.Command{Name: "drain", Usage: "[flags] NODE", Summary: "move a node's slots and groups to the other nodes", MaxArgs: 1,
-		Details: "The node stays a member, and serves clients." + aboutNames + aboutWaits, Define: change(env, 1, withNode((*Operator).Drain))}
+		Details: "The node remains a member and continues to serve clients." + aboutNames + aboutWaits,
+		Define:  change(env, 1, withNode((*Operator).Drain))}
 }
 
 // GatherCommand returns `redraft gather`.
 func GatherCommand(env *cli.Env) cli.Command {
 	return cli.Command{Name: "gather", Usage: "[flags]", Summary: "move all slots back into one group",
-		Details: "Every node needs the memory for all keys." + aboutWaits,
+		Details: "Every node needs enough memory for all the keys." + aboutWaits,
 		Define:  change(env, 0, func(ctx context.Context, o *Operator, _ []string) (string, error) { return o.Gather(ctx) })}
 }
 
@@ -94,7 +99,7 @@ func change(env *cli.Env, minArgs int, act action) func(*pflag.FlagSet) cli.Run 
 
 // define declares the flags that all commands have.
 func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs int, act action) cli.Run {
-	flags.DurationVar(&timeout, "timeout", timeout, "stop waiting after this `duration`; 0 for no limit")
+	flags.DurationVar(&timeout, "timeout", timeout, "stop waiting after this `duration`; 0 means no limit")
 	target := remote.AddFlags(env, flags)
 	return func(args []string) error {
 		server, err := target.Server()

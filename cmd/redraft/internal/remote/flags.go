@@ -36,11 +36,12 @@ func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
 	f := &Flags{env: env, set: flags, host: "127.0.0.1"}
 	shared := pflag.NewFlagSet("Connection flags", pflag.ContinueOnError)
 	shared.VarP(&f.host, "host", "h", "`host` of a node")
-	shared.IntVarP(&f.port, "port", "p", 6379, "its `port` for clients")
-	shared.StringVarP(&f.socket, "socket", "s", "", "`path` of its Unix socket, instead of host and port")
-	shared.StringVarP(&f.uri, "uri", "u", "", "its `URL`, instead of host and port: redis://user:password@host:port, or rediss:// for TLS")
+	shared.IntVarP(&f.port, "port", "p", 6379, "client `port` of the node")
+	shared.StringVarP(&f.socket, "socket", "s", "", "`path` of the node's Unix socket, instead of a host and port")
+	shared.StringVarP(&f.uri, "uri", "u", "",
+		"`URL` of the node, instead of a host and port: redis://user:password@host:port, or rediss:// for TLS")
 	shared.StringVar(&f.user, "user", defaultUser, "`name` of an ACL user")
-	shared.StringVarP(&f.password, "pass", "a", "", "`password` of the user; without it, "+PasswordVariable+" is read")
+	shared.StringVarP(&f.password, "pass", "a", "", "`password` of the user; defaults to the value of "+PasswordVariable)
 	f.tls.define(shared)
 	cli.AddShared(flags, shared)
 	return f

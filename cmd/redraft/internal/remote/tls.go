@@ -17,13 +17,13 @@ type tlsFlags struct {
 }
 
 func (s *tlsFlags) define(flags *pflag.FlagSet) {
-	flags.BoolVar(&s.on, "tls", false, "use TLS; the port is then the node's tls-port")
-	flags.StringVar(&s.caFile, "cacert", "", "`file` with the certificates of trusted authorities; without it and --cacertdir, those of the system")
-	flags.StringVar(&s.caDir, "cacertdir", "", "`directory` of such files")
-	flags.StringVar(&s.cert, "cert", "", "`file` with the certificate of the client")
-	flags.StringVar(&s.key, "key", "", "`file` with its private key")
+	flags.BoolVar(&s.on, "tls", false, "use TLS; the port must be the node's tls-port")
+	flags.StringVar(&s.caFile, "cacert", "", "`file` with trusted CA certificates; without this flag or --cacertdir, the system's CAs are used")
+	flags.StringVar(&s.caDir, "cacertdir", "", "`directory` with trusted CA certificates")
+	flags.StringVar(&s.cert, "cert", "", "`file` with the client certificate")
+	flags.StringVar(&s.key, "key", "", "`file` with the client's private key")
 	flags.StringVar(&s.serverName, "sni", "", "`name` of the server, if it differs from the host")
-	flags.BoolVar(&s.insecure, "insecure", false, "accept any certificate")
+	flags.BoolVar(&s.insecure, "insecure", false, "accept any server certificate")
 }
 
 // TLS returns the configuration for connections to host that use TLS. The first call warns of malformed CA certificates.

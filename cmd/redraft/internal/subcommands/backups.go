@@ -23,13 +23,15 @@ import (
 func backupCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "backup", Usage: "[-h HOST] [-p PORT] FILE", MaxArgs: 1, Files: true,
-		Summary: "write a backup of a cluster to an RDB file, and check it",
-		Details: "The backup has all that the cluster has acknowledged. Any node can send it, to a user who may run RAFT BACKUP.",
+		Summary: "back up a cluster to an RDB file, and verify the file",
+		Details: "The backup contains every write that the cluster has acknowledged. You can take it from any node, as a user who is allowed " +
+			"to run RAFT BACKUP.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			where := remote.AddFlags(env, flags)
 			where.AddAddress("from", "127.0.0.1:6379")
-			timeout := flags.Duration("timeout", 10*time.Minute, "limit for each reply; before the first, the node takes a snapshot")
-			retries := flags.Int("retries", 5, "how many times to start over if a node fails or a majority is missing")
+			timeout := flags.Duration("timeout", 10*time.Minute,
+				"timeout for each reply; the first reply has to wait for the node to take a snapshot")
+			retries := flags.Int("retries", 5, "how many times to start over if a node fails or the cluster has no majority")
 			return func(args []string) error { return takeBackup(env, where, *timeout, *retries, args) }
 		},
 	}

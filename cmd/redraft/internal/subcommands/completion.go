@@ -15,11 +15,11 @@ import (
 func (p *Program) completionCommand() cli.Command {
 	return cli.Command{
 		Name: "completion", Usage: strings.Join(cli.Shells(), "|"), MaxArgs: cli.AnyArgs, Words: cli.Shells(),
-		Summary: "print the script with which a shell completes subcommands and flags",
-		Details: "To load it, put `source <(redraft completion bash)` into ~/.bashrc, `source <(redraft completion zsh)` into ~/.zshrc " +
-			"after compinit, or `redraft completion fish | source` into config.fish.",
+		Summary: "print a shell completion script for subcommands and flags",
+		Details: "To load it, add `source <(redraft completion bash)` to ~/.bashrc, `source <(redraft completion zsh)` to ~/.zshrc after " +
+			"compinit, or `redraft completion fish | source` to config.fish.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
-			forScript := flags.Bool("candidates", false, "print what may replace the last argument")
+			forScript := flags.Bool("candidates", false, "print the completions of the last argument")
 			flags.Lookup("candidates").Hidden = true
 			return func(args []string) error {
 				if *forScript && len(args) > 0 {

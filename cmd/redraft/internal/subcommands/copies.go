@@ -20,8 +20,8 @@ func forkCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "fork", Usage: "--dir DIR NAME", MaxArgs: 1,
 		Summary: "turn copies of a cluster's data directories into a separate cluster",
-		Details: "Run it on each copy before you start the nodes, with the same NAME for all of them. It cannot be undone, so never run it on " +
-			"an original. Running it again with the same NAME changes nothing. docs/copies.md describes the steps.",
+		Details: "Run it on each copy before you start the nodes, using the same NAME every time. It cannot be undone, so never run it on an " +
+			"original directory. Running it again with the same NAME changes nothing. See docs/copies.md for the steps.",
 		Define: func(flags *pflag.FlagSet) cli.Run { return defineFork(env, flags) },
 	}
 }
@@ -62,8 +62,8 @@ func confirmMoveCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "confirm-move", Usage: "--dir DIR [--force]",
 		Summary: "let a copied data directory take the place of its original",
-		Details: "A node that was refused as a copy, or whose place another process has taken, does not take part again until you run this " +
-			"command. Stop the other process first. docs/copies.md describes the steps.",
+		Details: "If a node was rejected as a copy, or another process has taken its place, it stays out of the cluster until you run this " +
+			"command. Stop the other process first. See docs/copies.md for the steps.",
 		Define: func(flags *pflag.FlagSet) cli.Run { return defineConfirmMove(env, flags) },
 	}
 }
@@ -71,7 +71,7 @@ func confirmMoveCommand(env *cli.Env) cli.Command {
 func defineConfirmMove(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 	dir := flags.String("dir", "", "the data `directory` of the stopped node")
 	force := flags.Bool("force", false, "let the node vote before a leader has confirmed its address; this can lose acknowledged writes "+
-		"if the original has run since the copy was made, or runs again")
+		"if the original has run since the copy was made, or ever runs again")
 	return func([]string) error {
 		if *dir == "" {
 			return errNoDirectory

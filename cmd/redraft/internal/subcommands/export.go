@@ -35,20 +35,20 @@ type export struct {
 func (p *Program) exportCommand() cli.Command {
 	return cli.Command{
 		Name: "export", Usage: "--dir DIR… --before-flush last | --to-time TIME | --to-index N | --to-latest FILE", MaxArgs: 1, Files: true,
-		Summary: "write an earlier state to an RDB file, such as that before a FLUSHALL",
-		Details: "It reads the files of a node, which may be running, and needs as much memory as the data took. " +
-			"`redraft import --keep-existing FILE` then brings back the keys that are missing. " +
-			"The exit status is 2 if the file lacks some groups of a spread cluster.",
+		Summary: "write an earlier state to an RDB file, for example to undo a FLUSHALL",
+		Details: "It reads a node's files, even while the node is running, and needs as much memory as the data did. You can then bring back " +
+			"the missing keys with `redraft import --keep-existing FILE`. The exit status is 2 if the file lacks some groups of a " +
+			"sharded cluster.",
 		Define: (&export{program: p}).define,
 	}
 }
 
 func (e *export) define(flags *pflag.FlagSet) cli.Run {
-	flags.StringArrayVar(&e.dirs, "dir", nil, "`directory` of a node or of an archive, or one above several; may be repeated")
-	flags.BoolVar(&e.list, "list", false, "list each FLUSHALL, FLUSHDB and SWAPDB that can be undone, and write no file")
-	flags.StringVar(&e.flush, "before-flush", "", "take the state just before such a command: last, or an `entry` that --list shows")
+	flags.StringArrayVar(&e.dirs, "dir", nil, "data `directory` of a node, an archive directory, or a parent of several; may be repeated")
+	flags.BoolVar(&e.list, "list", false, "list each FLUSHALL, FLUSHDB and SWAPDB that can be undone, instead of writing a file")
+	flags.StringVar(&e.flush, "before-flush", "", "export the state just before a flush or SWAPDB: either last, or an `entry` shown by --list")
 	e.point = addPointFlags(flags)
-	flags.StringVar(&e.cluster, "cluster", "", "`id` of the cluster, if there are files of several")
+	flags.StringVar(&e.cluster, "cluster", "", "`id` of the cluster, if the files come from several clusters")
 	return e.run
 }
 

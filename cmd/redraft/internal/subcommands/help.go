@@ -11,12 +11,12 @@ import (
 
 // Texts that the help and the man page share.
 const (
-	programSummary  = "a replicated database with the protocol of Redis"
+	programSummary  = "a replicated database that speaks the Redis protocol"
 	nodeUsage       = "[file] [flags]"
 	subcommandUsage = "SUBCOMMAND [flags]"
-	nodeHelp        = "Without a subcommand, redraft runs a node. The file has the syntax of redis.conf, and flags override it. " +
-		"The first node creates the cluster. Start every other one with --join HOST:PORT, the address of a member."
-	parametersHelp = "A node takes each parameter as a flag, or as a line of its file without the dashes."
+	nodeHelp        = "Without a subcommand, redraft runs a node. The file uses the syntax of redis.conf, and flags override it. The first " +
+		"node creates the cluster. Start each additional node with --join HOST:PORT, giving the address of any member."
+	parametersHelp = "Set each parameter with a flag, or with a line in the configuration file (without the dashes)."
 )
 
 // parametersTopic is the argument of help that lists all parameters.
@@ -25,7 +25,7 @@ const parametersTopic = "parameters"
 func (p *Program) helpCommand() cli.Command {
 	return cli.Command{
 		Name: "help", Usage: "[SUBCOMMAND | PARAMETER | " + parametersTopic + "]", MaxArgs: cli.AnyArgs,
-		Summary: "print help about a subcommand or a parameter",
+		Summary: "print help for a subcommand or a parameter",
 		Define:  cli.NoFlags(p.printHelp), PassOn: cmdline.Flags, // so that a parameter may have its dashes
 	}
 }
@@ -69,14 +69,14 @@ func (p *Program) helpAbout(topic string) (string, error) {
 
 // shortHelp is the output of --help. It has to fit on two screens.
 func (p *Program) shortHelp() string {
-	common := cli.Section{Title: "Common flags of a node"}
+	common := cli.Section{Title: "Common node flags"}
 	for _, name := range []string{"port", "bind", "dir", "join", "cluster-secret", "requirepass", "http-port", "restore", "check-config"} {
 		item, _ := cmdline.Describe(name)
 		common.Items = append(common.Items, item.Brief())
 	}
 	more := cli.Section{Title: "More help", Items: []cli.Item{
-		{Term: "redraft help NAME", Text: "one subcommand or parameter"},
-		{Term: "redraft help " + parametersTopic, Text: "all flags of a node, and the directives of its file"},
+		{Term: "redraft help NAME", Text: "help for one subcommand or parameter"},
+		{Term: "redraft help " + parametersTopic, Text: "all node flags and configuration directives"},
 	}}
 	return fmt.Sprintf("redraft is %s.\n\nUsage: redraft %s\n       redraft %s\n\n%s%s%s%s", programSummary, nodeUsage, subcommandUsage,
 		cli.Wrap("", nodeHelp), cli.Section{Title: "Subcommands", Items: cli.Summaries(p.Commands())}, common, more)

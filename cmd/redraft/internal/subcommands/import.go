@@ -38,9 +38,9 @@ type transferFlags struct {
 func newTransferFlags(env *cli.Env, flags *pflag.FlagSet, sourceFlag string) *transferFlags {
 	f := &transferFlags{env: env, sourceFlag: sourceFlag, target: remote.AddFlags(env, flags)}
 	flags.StringVar(&f.source, sourceFlag, "", "`URL` of the other server, or of any node of a Redis Cluster: "+
-		"redis://user:password@host:port, or rediss:// for TLS; the password may also be in "+sourcePasswordVariable)
+		"redis://user:password@host:port, or rediss:// for TLS; the password can also be set in "+sourcePasswordVariable)
 	f.target.AddAddress("to", "redis://127.0.0.1:6379")
-	flags.BoolVar(&f.skip, "skip-unsupported", false, "count keys that have no place in redraft's data types, and go on without them")
+	flags.BoolVar(&f.skip, "skip-unsupported", false, "skip and count keys whose type redraft does not support")
 	return f
 }
 
@@ -70,15 +70,15 @@ func (f *transferFlags) optionsWith(source transfer.Endpoint) (o transfer.Option
 }
 
 // targetHelp ends the help of import and compare.
-const targetHelp = "The connection flags name a node of redraft, whose password may also be in " + targetPasswordVariable +
-	". The flags for certificates serve both sides."
+const targetHelp = "The connection flags refer to the redraft node, whose password can also be set in " + targetPasswordVariable +
+	". The certificate flags apply to both sides."
 
 func importCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "import", Usage: "[-h HOST] [-p PORT] [--keep-existing] FILE… | --from redis://host:port [--follow] [--overwrite]",
-		Summary: "copy the data of another server or of RDB files into a cluster",
-		Details: "It copies the keys and function libraries of a running server, a managed service or a Redis Cluster, or those in RDB files " +
-			"of redraft, Redis or Valkey. The cluster must be empty, unless --keep-existing or --overwrite is given. " + targetHelp,
+		Summary: "copy data from another server or from RDB files into a cluster",
+		Details: "It copies keys and function libraries from a running server, a managed service or a Redis Cluster, or from RDB files " +
+			"written by redraft, Redis or Valkey. The cluster must be empty unless you pass --keep-existing or --overwrite. " + targetHelp,
 		MaxArgs: cli.AnyArgs, Files: true,
 		Define: func(flags *pflag.FlagSet) cli.Run { return defineImport(env, flags) },
 	}
@@ -94,16 +94,17 @@ type importFlags struct {
 
 func defineImport(env *cli.Env, flags *pflag.FlagSet) cli.Run {
 	f := &importFlags{transferFlags: newTransferFlags(env, flags, "from")}
-	flags.Lookup("from").Usage += ". Or the path of an RDB file"
-	flags.BoolVar(&f.keepExisting, "keep-existing", false, "accept a cluster that holds keys, and add only the keys and libraries "+
-		"that it lacks. Clients may write meanwhile")
-	flags.BoolVar(&f.overwrite, "overwrite", false, "accept a cluster that holds keys, and make it equal to the other server: "+
-		"other keys are deleted. This also continues an import that has failed")
-	flags.IntSliceVar(&f.selection.Databases, "db", nil, "take only the database with this `number`, and no libraries; may be repeated")
-	flags.StringArrayVar(&f.selection.Patterns, "match", nil, "take only the keys that match a `pattern`, and no libraries; may be repeated")
-	flags.BoolVar(&f.follow, "follow", false, "go on copying changes until Ctrl-C, and then make the last pass")
-	flags.StringVar(&f.changes, "changes", transfer.ByAuto, "`how` to find keys that change meanwhile: compare, "+
-		"events (also if CONFIG is hidden; then set notify-keyspace-events to EA yourself), or auto")
+	flags.Lookup("from").Usage += ". This can also be the path of an RDB file"
+	flags.BoolVar(&f.keepExisting, "keep-existing", false, "allow a cluster that already has keys, and add only the keys and libraries "+
+		"that are missing. Clients can keep writing during the import")
+	flags.BoolVar(&f.overwrite, "overwrite", false, "allow a cluster that already has keys, and make it identical to the other server, "+
+		"deleting any other keys. This also resumes a failed import")
+	flags.IntSliceVar(&f.selection.Databases, "db", nil, "import only the database with this `number`, and no libraries; may be repeated")
+	flags.StringArrayVar(&f.selection.Patterns, "match", nil,
+		"import only the keys that match this `pattern`, and no libraries; may be repeated")
+	flags.BoolVar(&f.follow, "follow", false, "keep copying changes until you press Ctrl-C, then make a final pass")
+	flags.StringVar(&f.changes, "changes", transfer.ByAuto, "`how` to find keys that change during the import: compare, "+
+		"events (if the server hides CONFIG, set notify-keyspace-events to EA yourself), or auto")
 	return f.run
 }
 
@@ -240,10 +241,10 @@ func compareCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "compare", Usage: "--with redis://host:port [-h HOST] [-p PORT]",
 		Summary: "exit with status 0 if a cluster has the same data as another server",
-		Details: "Otherwise it names the keys that differ. " + targetHelp,
+		Details: "Otherwise, it lists the keys that differ. " + targetHelp,
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			common := newTransferFlags(env, flags, "with")
-			most := flags.Int("show", 100, "`number` of differences that are named; all are counted")
+			most := flags.Int("show", 100, "maximum `number` of differences to list; all of them are counted")
 			return func([]string) error { return compareData(env, common, *most) }
 		},
 	}

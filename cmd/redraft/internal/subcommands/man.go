@@ -23,24 +23,24 @@ func (p *Program) manCommand() cli.Command {
 func (p *Program) manPage() string {
 	m := cli.NewManPage(p.Version, programSummary, nodeUsage, subcommandUsage)
 	m.Section(cli.Section{Title: "Description", Text: nodeHelp})
-	m.Section(cli.Section{Title: "Options", Text: "A node takes these flags, and all PARAMETERS.", Items: cmdline.FlagHelp().Items})
+	m.Section(cli.Section{Title: "Options", Text: "A node accepts these flags, as well as all PARAMETERS.", Items: cmdline.FlagHelp().Items})
 	m.Commands(p.Commands())
 	m.Section(cli.Section{Title: "Parameters", Text: parametersHelp})
 	for _, group := range cmdline.ParameterHelp() {
 		m.Subsection(group)
 	}
 	m.Section(EnvironmentHelp())
-	m.Section(cli.Section{Title: "Exit status", Text: "0 after success, and 1 after an error, unless a subcommand says otherwise."})
-	m.Section(cli.Section{Title: "See also", Text: "redis-cli(1), and the manual of redraft, which begins with README.md in share/doc/redraft."})
+	m.Section(cli.Section{Title: "Exit status", Text: "0 on success and 1 on error, unless the description of a subcommand says otherwise."})
+	m.Section(cli.Section{Title: "See also", Text: "redis-cli(1), and the redraft manual, which starts at README.md in share/doc/redraft."})
 	return m.String()
 }
 
 // EnvironmentHelp describes the environment variables.
 func EnvironmentHelp() cli.Section {
 	return cli.Section{Title: "Environment", Items: []cli.Item{
-		{Term: remote.PasswordVariable, Text: "the password with which a subcommand logs in, unless the command line has one"},
-		{Term: config.SecretVariable, Text: "the cluster secret of a node, unless a parameter gives one"},
-		{Term: sourcePasswordVariable, Text: "for import and compare, the password of the other server"},
-		{Term: targetPasswordVariable, Text: "for import and compare, the password of redraft"},
+		{Term: remote.PasswordVariable, Text: "the password that subcommands log in with, unless one is given on the command line"},
+		{Term: config.SecretVariable, Text: "the node's cluster secret, unless a parameter sets it"},
+		{Term: sourcePasswordVariable, Text: "the password of the other server, for import and compare"},
+		{Term: targetPasswordVariable, Text: "the password of the redraft cluster, for import and compare"},
 	}}
 }

@@ -23,9 +23,9 @@ const pingPause = 500 * time.Millisecond
 func pingCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "ping", Usage: "[-h HOST] [-p PORT] [--ready] [--safe-to-stop] [--wait 5m]",
-		Summary: "exit with status 0 if a node runs, is ready, or is safe to stop",
-		Details: "A node runs if it answers and belongs to a cluster, with or without a leader. " +
-			"No password is needed, but a wrong one on the command line fails.",
+		Summary: "exit with status 0 if a node is running, is ready, or is safe to stop",
+		Details: "A node counts as running if it answers and belongs to a cluster, even if there is no leader. No password is needed, but " +
+			"the check fails if the command line has a wrong one.",
 		Define: (&pinger{env: env}).define,
 	}
 }
@@ -41,10 +41,10 @@ type pinger struct {
 func (p *pinger) define(flags *pflag.FlagSet) cli.Run {
 	where := remote.AddFlags(p.env, flags)
 	flags.BoolVar(&p.ready, "ready", false,
-		"fail also if the node cannot serve clients: it was removed, has not caught up, or reaches no majority")
+		"also fail if the node cannot serve clients because it was removed, has not caught up, or cannot reach a majority")
 	flags.BoolVar(&p.safeToStop, "safe-to-stop", false, "fail unless the node can be stopped now without any group losing its majority")
-	flags.DurationVar(&p.wait, "wait", 0, "after a failure, try again until this much time has passed; a wrong password ends it")
-	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "limit for connecting and the reply")
+	flags.DurationVar(&p.wait, "wait", 0, "keep retrying for this long; a wrong password fails immediately")
+	flags.DurationVar(&p.timeout, "timeout", 5*time.Second, "timeout for connecting and getting the reply")
 	return func([]string) error { return p.run(where) }
 }
 

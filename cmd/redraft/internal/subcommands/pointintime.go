@@ -31,16 +31,16 @@ type pointInTime struct {
 func (p *Program) restoreCommand() cli.Command {
 	return cli.Command{
 		Name: "restore", Usage: "--to-time TIME | --to-index N | --to-latest [--from PATH]… [file] [flags]", Files: true,
-		Summary: "create a new cluster from backups and archives, at a point in time",
-		Details: "It also takes the file and the flags with which the new node runs. docs/backups.md describes the steps.",
+		Summary: "restore backups and archives to a point in time, as a new cluster",
+		Details: "Also pass the configuration file and the flags that the new node will run with. See docs/backups.md for the steps.",
 		Define:  (&pointInTime{program: p}).define, PassOn: cmdline.Flags,
 	}
 }
 
 func (p *pointInTime) define(flags *pflag.FlagSet) cli.Run {
 	flags.StringArrayVar(&p.from, "from", nil,
-		"`path` of a backup, or of a directory with backups or archives; may be repeated; without it, backup-dir and archive-dir")
-	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if there are files of several")
+		"`path` of a backup, or of a directory with backups or archives; may be repeated; defaults to backup-dir and archive-dir")
+	flags.StringVar(&p.cluster, "cluster", "", "`id` of the old cluster, if the files come from several clusters")
 	p.point = addPointFlags(flags)
 	return func(args []string) error {
 		p.nodeArgs = args

@@ -28,9 +28,9 @@ type pointFlags struct {
 
 func addPointFlags(flags *pflag.FlagSet) *pointFlags {
 	f := new(pointFlags)
-	flags.StringVar(&f.time, "to-time", "", "take all entries with a timestamp up to this `time`, such as 2026-12-17T10:00:00Z")
-	flags.StringVar(&f.index, "to-index", "", "take all entries up to this `index`; GROUP/INDEX names an entry of a data group")
-	flags.BoolVar(&f.latest, "to-latest", false, "take all that the files have")
+	flags.StringVar(&f.time, "to-time", "", "apply all entries up to this `time`, such as 2026-12-17T10:00:00Z")
+	flags.StringVar(&f.index, "to-index", "", "apply all entries up to this `index`; use GROUP/INDEX for an entry of a data group")
+	flags.BoolVar(&f.latest, "to-latest", false, "apply all entries in the files")
 	return f
 }
 

@@ -19,9 +19,9 @@ import (
 func (p *Program) recoverCommand() cli.Command {
 	return cli.Command{
 		Name: "recover", Usage: "[file] [flags]", Files: true,
-		Summary: "make a stopped node a cluster of its own, when a majority is lost for good",
-		Details: "It takes the file and the flags with which the node runs, and shows what is left of the cluster. It changes nothing " +
-			"without --force-new-cluster. docs/recovery.md describes the steps.",
+		Summary: "turn a stopped node into a new cluster after a majority is permanently lost",
+		Details: "Pass the configuration file and the flags that the node normally runs with. The command shows what is left of the cluster, " +
+			"and changes nothing unless you add --force-new-cluster. See docs/recovery.md for the steps.",
 		Define: cli.NoFlags(p.recoverCluster), PassOn: cmdline.Flags,
 	}
 }

@@ -16,15 +16,15 @@ import (
 func statusCommand(env *cli.Env) cli.Command {
 	return cli.Command{
 		Name: "status", Usage: "[-h HOST] [-p PORT] [--json] [--wait DURATION]",
-		Summary: "show the whole cluster: nodes, groups, running work, and what needs attention",
-		Details: "Any node can be asked. The exit status is 0 if nothing needs attention, 1 after an error, 2 with warnings, and 3 if " +
-			"commands are refused. With --wait it is 0 as soon as all is well, and 4 if the time runs out.",
+		Summary: "show the cluster's nodes, groups, work in progress and problems",
+		Details: "You can ask any node. The exit status is 0 if nothing needs attention, 1 on error, 2 if there are warnings, and 3 if the " +
+			"cluster is rejecting commands. With --wait, it is 0 as soon as the cluster is healthy, and 4 on timeout.",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			o := status.Options{Out: env.Stdout, Progress: env.Stderr}
 			flags.BoolVar(&o.JSON, "json", false, "print JSON, for scripts")
 			flags.DurationVar(&o.Wait, "wait", 0,
-				"wait at most this long until writes work, all nodes are up, have caught up and have their votes, and nothing moves")
-			timeout := flags.Duration("timeout", 10*time.Second, "limit for one answer of the node")
+				"wait up to this long until writes succeed, all nodes are up and caught up, new nodes have become voters, and nothing is moving")
+			timeout := flags.Duration("timeout", 10*time.Second, "timeout for each reply from the node")
 			where := remote.AddFlags(env, flags)
 			return func([]string) error { return runStatus(env, where, *timeout, o) }
 		},

@@ -26,7 +26,7 @@ func topCommand(env *cli.Env) cli.Command {
 		Summary: "watch a cluster in the terminal: nodes, charts, events, clients and keys",
 		Define: func(flags *pflag.FlagSet) cli.Run {
 			where := remote.AddFlags(env, flags)
-			timeout := flags.Duration("timeout", 3*time.Second, "limit for connecting")
+			timeout := flags.Duration("timeout", 3*time.Second, "timeout for connecting")
 			return func([]string) error { return runTop(env, where, *timeout) }
 		},
 	}

@@ -26,10 +26,10 @@ func (r Rejection) Error() string { return string(r) }
 
 // The rejections.
 const (
-	ErrChanged  Rejection = "Somebody else has changed the value meanwhile. Your change was not made."
-	ErrGone     Rejection = "The value does not exist any more. Nothing was changed."
-	ErrBusy     Rejection = "Other clients change this key all the time. Your change was not made; try again, or use the prompt."
-	ErrTooLarge Rejection = "The console cannot edit values of more than 256 KiB. Use redis-cli."
+	ErrChanged  Rejection = "Someone else changed the value in the meantime. Your change was not made."
+	ErrGone     Rejection = "The value no longer exists. Nothing was changed."
+	ErrBusy     Rejection = "Other clients keep changing this key. Your change was not made; try again, or use the prompt."
+	ErrTooLarge Rejection = "The console cannot edit values larger than 256 KiB. Use redis-cli."
 	ErrType     Rejection = "The console cannot make this change to a key of this type."
 )
 

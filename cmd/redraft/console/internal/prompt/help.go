@@ -41,7 +41,7 @@ func Help(topics []Topic, subject string) string {
 	}
 	if len(found) == 0 {
 		slices.Sort(groups)
-		return "Type HELP and a command, or one of these groups: " + strings.Join(slices.Compact(groups), " ")
+		return "Type HELP followed by a command, or by one of these groups: " + strings.Join(slices.Compact(groups), " ")
 	}
 	return strings.Join(found, "\n")
 }

@@ -101,7 +101,7 @@ func testConsoleEdits(t *harness.T) {
 		v.expect(c.path, form, 409) // sent twice
 		expectReply(p, c.read, c.want)
 		expectReply(p, "PEXPIRETIME k", deadline)
-		v.expect("delete?key=k", v.confirmed("delete?key=k", ""), 200, "No key was found")
+		v.expect("delete?key=k", v.confirmed("delete?key=k", ""), 200, "No keys found")
 	}
 }
 
@@ -127,7 +127,7 @@ func testConsoleRefusesEdits(t *harness.T) {
 		p.MustAll("CONFIG SET http-console-writes no")
 		v.expect(path, form, 403)
 		p.MustAll("CONFIG SET http-console-writes yes", "APPEND k er")
-		v.expect(path, form, 409, "Somebody else", "older")
+		v.expect(path, form, 409, "Someone else", "older")
 		expectReply(p, "GET k", "older")
 	}
 	foreign.expect("prompt", url.Values{"line": {"DEL k"}, "confirm": {"yes"}}, 403)
@@ -151,14 +151,14 @@ func testConsolePrompt(t *harness.T) {
 	for _, line := range []string{"del k", "GETEX k EX 1", "ECHO SYNC", "EVAL x 0", "EVAL_RO x 0", "FCALL f 0", "CONFIG SET hz 5", "PUBLISH a b",
 		"CLIENT KILL ID 1", "CLIENT PAUSE 9", "SHUTDOWN", "DEBUG SLEEP 1", "ACL LOG RESET", "SLOWLOG RESET", "SCRIPT FLUSH", "SCRIPT KILL",
 		"RAFT SPREAD", "REPLICAOF NO ONE", "BGSAVE", "BLPOP k 0", "TOUCH k", "MEMORY PURGE", "SORT k STORE k"} {
-		v.enter(line, "Changes are off")
+		v.enter(line, "This console is read-only")
 	}
 	for line, want := range map[string]string{
 		`MGET "\x6b" none`: "1) \"v\"\n2) (nil)", "XRANGE stream - +": "1) 1) \"1-1\"\n   2) 1) \"f\"\n      2) \"v\"", "DBSIZE": "(integer) 3",
 		"PING": ">PONG<", "INFO keyspace": "# Keyspace\ndb0:", "CONFIG GET port": p.Port(), "LLEN k": "(error) WRONGTYPE", "COMMAND DOCS": " more)",
 		"help config get": "CONFIG GET parameter", "HELP @hash": "HSET key", "GET": "GET key", "CONFIG x": "CONFIG SET", "": "@string",
-		"FLUSHALL": "no such command", `GET "k`: "quote", "GET k\r\nDEL k": "do not fit", "SMEMBERS set": "65536 more bytes",
-		"SUBSCRIBE a": "connection that lasts", "MONITOR": "connection that lasts", "SYNC": "connection that lasts", "MULTI": "connection that lasts",
+		"FLUSHALL": "no such command", `GET "k`: "quote", "GET k\r\nDEL k": "are not valid", "SMEMBERS set": "65536 more bytes",
+		"SUBSCRIBE a": "persistent connection", "MONITOR": "persistent connection", "SYNC": "persistent connection", "MULTI": "persistent connection",
 		"XREAD BLOCK 0 STREAMS stream $": "within five seconds", "SRANDMEMBER set -4000": "closed the connection",
 		"CLUSTER INFO": "cluster mode",
 	} {

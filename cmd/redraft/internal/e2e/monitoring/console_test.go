@@ -52,7 +52,7 @@ func testConsole(t *harness.T) {
 	harness.ExpectConsolePage(t, open+"/clients", 200, "redraft-console")
 	harness.ExpectConsolePage(t, alice+"/keys?key="+url.QueryEscape("shop:<\xff>"), 200, `a\x00b`)
 	for path, want := range map[string]string{"/": "NOPERM", "/slowlog": "NOPERM", "/keys": `shop:<\xff>`,
-		"/keys?key=private": "may not read"} {
+		"/keys?key=private": "have permission to read"} {
 		page := harness.ExpectConsolePage(t, alice+path, 200, want)
 		if strings.Contains(page, "secret") || strings.Contains(page, "<svg") || strings.Contains(page, "key=private") {
 			t.Errorf("%s shows what the user must not see:\n%s", path, page)

@@ -21,7 +21,7 @@ func testOperationsTop(t *harness.T) {
 	harness.StartTerminal(t, command+nodes[old].Port()).See("WRONGPASS", "--pass", "exit status 1")
 	command = "REDISCLI_AUTH=pw " + command
 	term := harness.StartTerminal(t, command+nodes[old].Port())
-	harness.AwaitLeaderShown(t, nodes, term.Screen, nodes[old].Addr+" ● Healthy", "Operations a second", "Replication lag")
+	harness.AwaitLeaderShown(t, nodes, term.Screen, nodes[old].Addr+" ● Healthy", "Operations per second", "Replication lag")
 	stays := harness.StartTerminal(t, command+nodes[2].Port())
 	stays.See("● Healthy")
 

@@ -137,7 +137,7 @@ func testConsole(t *harness.T) {
 	b.click("nav a[href$=clients]")
 	b.see("#view", "redraft-console")
 	watched.Kill()
-	b.see("#notice", "does not answer")
+	b.see("#notice", "is not answering")
 	watched.Start()
 	b.expect("document.getElementById('notice').hidden", "true")
 }
@@ -150,7 +150,7 @@ func browseKeys(b *browser, p *harness.Node) {
 		return err
 	})
 	b.click("nav a[href$='/keys']")
-	b.see("#view", "Keys of database 0")
+	b.see("#view", "Keys in database 0")
 	b.do(chromedp.SendKeys(chromedp.CSS("input[name=match]"), "odd:*"))
 	b.click("form.search button")
 	b.expect("location.search", "odd")

@@ -48,7 +48,7 @@ func editValues(b *browser, p *harness.Node) {
 		b.expect("document.querySelector('textarea').value += '!'", "!")
 		b.save("edit.png", "light")
 		b.click("#change button")
-		b.seeAsText("#change", "Present value", "New value")
+		b.seeAsText("#change", "Current value", "New value")
 		b.save("review.png", "light")
 		b.click("button[name=confirm]")
 		b.see(".banner", "saved")
@@ -128,7 +128,7 @@ func testConsoleHTTPS(t *harness.T) {
 	defer other.Close()
 	b.do(chromedp.Navigate(other.URL))
 	b.click("button")
-	b.see(".failure", "Pages of other sites")
+	b.see(".failure", "Other sites")
 	expectReply(p, "GET k", "new")
 }
 
