@@ -126,8 +126,8 @@ func (g *testGroup) expect(n *testNode, key, want string) {
 	}
 }
 
-func (g *testGroup) path(n *testNode, parts ...string) string {
-	return filepath.Join(n.options.Dir, fmt.Sprint("group-", g.number), filepath.Join(parts...))
+func (g *testGroup) path(n *testNode, elems ...string) string {
+	return filepath.Join(n.options.Dir, fmt.Sprint("group-", g.number), filepath.Join(elems...))
 }
 
 func check(t testing.TB, err error) {
@@ -325,7 +325,7 @@ func TestForeignGroupIsKept(t *testing.T) {
 	})
 }
 
-// TestForwardTo: a node that is no member of a group writes to it.
+// TestForwardTo: a node that is not a member of a group writes to it.
 func TestForwardTo(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		var host atomic.Pointer[Node]

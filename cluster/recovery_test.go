@@ -56,10 +56,10 @@ func (c *testCluster) replaceNode(n *testNode, r reopened) {
 
 // losses returns functions that delete parts of a stopped node's directory, by the name of what is lost.
 func losses() map[string]func(t testing.TB, n *testNode) {
-	remove := func(parts ...string) func(testing.TB, *testNode) {
+	remove := func(elems ...string) func(testing.TB, *testNode) {
 		return func(t testing.TB, n *testNode) {
 			t.Helper()
-			path := filepath.Join(append([]string{n.options.Dir}, parts...)...)
+			path := filepath.Join(append([]string{n.options.Dir}, elems...)...)
 			if _, err := os.Stat(path); err != nil {
 				t.Fatal(err)
 			}

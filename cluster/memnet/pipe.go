@@ -24,13 +24,13 @@ type pipe struct {
 	buffer         bytes.Buffer // written and not read
 	arrived        int          // how many bytes of buffer may be read
 	inTransit      []segment    // the rest of buffer, oldest first
-	writing        bool         // a write is under way; others wait, so that their data do not mix
+	writing        bool         // a write is under way; others wait, so that their data does not get mixed up
 	busyUntil      time.Time    // when a link with a limited rate has sent what was written
 	finished       bool         // nothing more can be written
 	ended          bool         // the end of the data has arrived
 	wasReset       bool
 	abandoned      bool // the reader has vanished
-	unanswered     bool // data were written since then
+	unanswered     bool // data was written since then
 }
 
 // end is the reader or the writer of a pipe.
@@ -194,9 +194,9 @@ func (p *pipe) schedule(size int) {
 		p.busyUntil = now
 	}
 	for ; size > 0; size -= maxSlowSegment {
-		part := min(size, maxSlowSegment)
-		p.busyUntil = p.busyUntil.Add(time.Duration(part) * time.Second / time.Duration(rate))
-		p.inTransit = append(p.inTransit, segment{part, p.busyUntil.Add(delay)})
+		length := min(size, maxSlowSegment)
+		p.busyUntil = p.busyUntil.Add(time.Duration(length) * time.Second / time.Duration(rate))
+		p.inTransit = append(p.inTransit, segment{length, p.busyUntil.Add(delay)})
 	}
 }
 
@@ -275,7 +275,7 @@ func (p *pipe) abandonReader() {
 	p.discard()
 }
 
-// isRejected reports whether data have reached the host of a reader that has vanished.
+// isRejected reports whether data has reached the host of a reader that has vanished.
 func (p *pipe) isRejected() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

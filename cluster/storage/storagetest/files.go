@@ -18,8 +18,8 @@ type file struct {
 	files *Files
 }
 
-// once uses up one of the failures.
-func once(failures *atomic.Int32) error {
+// consumeFailure uses up one of the failures.
+func consumeFailure(failures *atomic.Int32) error {
 	if failures.Add(-1) >= 0 {
 		return syscall.EIO
 	}
@@ -29,7 +29,7 @@ func once(failures *atomic.Int32) error {
 
 // Create creates a file, unless it has to fail.
 func (b *Files) Create(dir, name string, size uint64) (types.WritableFile, error) {
-	if err := once(&b.FailCreates); err != nil {
+	if err := consumeFailure(&b.FailCreates); err != nil {
 		return nil, err
 	}
 	f, err := b.VFS.Create(dir, name, size)
@@ -43,14 +43,14 @@ func (b *Files) OpenWriter(dir, name string) (types.WritableFile, error) {
 }
 
 func (f *file) WriteAt(p []byte, offset int64) (int, error) {
-	if err := once(&f.files.FailWrites); err != nil {
+	if err := consumeFailure(&f.files.FailWrites); err != nil {
 		return 0, err
 	}
 	return f.WritableFile.WriteAt(p, offset)
 }
 
 func (f *file) Sync() error {
-	if err := once(&f.files.FailSyncs); err != nil {
+	if err := consumeFailure(&f.files.FailSyncs); err != nil {
 		return err
 	}
 	return f.WritableFile.Sync()

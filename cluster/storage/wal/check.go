@@ -50,17 +50,17 @@ func Check(dir string, options Options) (log Extent, err error) {
 			return log, damage.New(filepath.Join(dir, ListFile), "the segment of entry %d is wrong", info.BaseIndex)
 		}
 		next = info.MaxIndex + 1
-		part, err := o.checkSegment(dir, &list, info)
+		extent, err := o.checkSegment(dir, &list, info)
 		if err != nil {
 			return log, damage.In(filepath.Join(dir, segment.FileName(info)), err)
 		}
-		if part.Last < info.MinIndex {
+		if extent.Last < info.MinIndex {
 			continue // it has no entries yet
 		}
 		if log.First == 0 {
 			log.First = info.MinIndex
 		}
-		log.Last, log.Term = part.Last, max(log.Term, part.Term)
+		log.Last, log.Term = extent.Last, max(log.Term, extent.Term)
 	}
 	return log, nil
 }
@@ -80,46 +80,46 @@ func findNewerSegment(dir string, list segmentList) (newer string, err error) {
 }
 
 // checkSegment reads a segment, and returns the last index and the highest term in it.
-func (o *Options) checkSegment(dir string, list *segmentList, info types.SegmentInfo) (part Extent, err error) {
+func (o *Options) checkSegment(dir string, list *segmentList, info types.SegmentInfo) (extent Extent, err error) {
 	name := segment.FileName(info)
 	closed := !info.SealTime.IsZero()
 	f, err := o.files.OpenReader(dir, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		if closed || name == list.created {
-			return part, damage.Errorf("missing")
+			return extent, damage.Errorf("missing")
 		}
-		return part, nil // a crash came before the file was made
+		return extent, nil // a crash came before the file was made
 	}
 	if err != nil {
-		return part, err
+		return extent, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
 	end, err := scan(f, func(content []byte) error {
-		part.Last = max(part.Last, info.BaseIndex-1) + 1
-		term, err := o.checkEntry(content, part.Last, info.MinIndex)
-		part.Term = max(part.Term, term)
+		extent.Last = max(extent.Last, info.BaseIndex-1) + 1
+		term, err := o.checkEntry(content, extent.Last, info.MinIndex)
+		extent.Term = max(extent.Term, term)
 		return err
 	})
 	if err != nil {
-		return part, err
+		return extent, err
 	}
 	if closed {
 		if end.table != int64(info.IndexStart) || info.BaseIndex+end.entries <= info.MaxIndex {
-			return part, damage.Errorf("byte %d: what follows cannot be read, or has a wrong checksum", end.offset)
+			return extent, damage.Errorf("byte %d: what follows cannot be read, or has a wrong checksum", end.offset)
 		}
 	} else if err := checkLastSegment(dir, f, list, info, end); err != nil {
-		return part, err
+		return extent, err
 	}
 	if end.offset == 0 {
-		return part, nil
+		return extent, nil
 	}
 	if err := checkHeader(f, info); err != nil {
-		return part, err
+		return extent, err
 	}
 	if closed {
-		part.Last = info.MaxIndex
+		extent.Last = info.MaxIndex
 	}
-	return part, nil
+	return extent, nil
 }
 
 // checkLastSegment checks what follows the end of the last segment, and that its file still has the size with which it was made.
