@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/transport"
 )
 
-// handleCall answers a call from the node with the id from. number is that of the group which the call is for. Each call has a
+// handleCall answers a call from the node with the id from. number names the group that the call is for. Each call has a
 // goroutine of its own.
 func (n *Node) handleCall(ctx context.Context, from string, kind byte, number int, body []byte) ([]byte, error) {
 	if newest := n.options.newestCall; newest != 0 && kind > newest {
@@ -30,7 +30,7 @@ func (n *Node) handleCall(ctx context.Context, from string, kind byte, number in
 	switch {
 	case kind == protocol.CallReport:
 		return n.ownReport()
-	case kind == protocol.CallRecall: // it concerns only a node that is about to begin a cluster
+	case kind == protocol.CallRecall: // it concerns only a node that is about to create a cluster
 		return nil, nil
 	case err != nil && kind == protocol.CallMember:
 		if joiner := n.recovering(number); joiner != nil {

@@ -43,8 +43,8 @@
 //
 // # What a caller may rely on
 //
-// If Propose returns no error, the items were applied on this node exactly once. If the error has Unknown(), nobody can tell.
-// After every other error, the items were not applied and never will be.
+// If Propose returns no error, the items were applied on this node exactly once. If the error has a method Unknown, they may or may not
+// have been applied. After any other error, the items were not applied and never will be.
 //
 // If WaitLinearizable returns no error, the state of this node's Machine covers everything that was acknowledged anywhere in the
 // cluster before the call.
@@ -65,7 +65,7 @@ import "io"
 type Machine interface {
 	// Apply applies a committed entry: its items in order, with the leader's timestamp in ms since the epoch and a random seed.
 	// sinks[i] is the sink that Propose or Forward was given with item i on this node, if the session still waits; otherwise it is nil.
-	// items and sinks are valid only during the call. A panic ends the node.
+	// items and sinks are valid only during the call. A panic stops the node.
 	//
 	// Apply returns how many items it has applied: at least one, unless there are none. An entry whose items cost too much
 	// together ends early, at the same item on every node. The node that has proposed the entry proposes the other items again.
@@ -87,7 +87,7 @@ type Machine interface {
 	// Snapshot freezes the state. write writes the frozen state; it is called once at most, and may run while entries are
 	// applied. release is called exactly once, whether or not write was.
 	Snapshot() (write func(io.Writer) error, release func(), err error)
-	// Restore replaces the state, with its index, term and clock, by what write of a Snapshot has written.
+	// Restore replaces the state, with its index, term and clock, with the bytes that a Snapshot has written.
 	Restore(io.Reader) error
 }
 

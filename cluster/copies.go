@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/claims"
 )
 
-// This file keeps a directory from starting when another process is its member. A rejection lasts until an operator lifts it. Otherwise a
-// copy that is restarted automatically would take over as soon as the member is down for a moment.
+// This file keeps a node from starting when another process already runs as the same member. A rejection lasts until an operator lifts it.
+// Otherwise a copy that is restarted automatically would take over as soon as the member is down for a moment.
 
 // refuseCopy returns an error if the directory was rejected before, or if it starts at a new address while its original answers.
 func (n *Node) refuseCopy(ctx context.Context) error {

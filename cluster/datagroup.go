@@ -11,12 +11,12 @@ import (
 	"github.com/redraftdb/redraft/cluster/join"
 )
 
-// GroupOptions configure a data group on this node. Number and Machine are required. Timeouts and limits are those of the node.
+// GroupOptions configure a data group on this node. Number and Machine are required. The group uses the node's timeouts and limits.
 type GroupOptions struct {
 	// Number is from 1 to 65535.
 	Number int
 	// Create makes this node create the group's log, with itself as the only voter, if it has no directory of the group. A directory
-	// that has never held stores, as an attempt to join leaves it, counts as none. The caller has to be sure that no node has such a log.
+	// that has never held stores, as an attempt to join leaves it, counts as none. The caller must be sure that no node has such a log.
 	Create bool
 	// Members returns the ids of the nodes to ask when this node joins or recovers, or has no leader. Their addresses come from group 0.
 	// It is called from any goroutine until the group has stopped, and must not wait.
@@ -25,7 +25,7 @@ type GroupOptions struct {
 	Admit func(id string) error
 	// Machine is the state of the group. It must be new: nothing was applied to it, and no earlier OpenGroup has had it.
 	Machine Machine
-	// DataBytes, NeedsSpace and InitialItems are for this group what those of Options are for group 0. Each may be nil.
+	// DataBytes, NeedsSpace and InitialItems do for this group what the same fields of Options do for group 0. Each may be nil.
 	DataBytes    func() int64
 	NeedsSpace   func(item []byte) bool
 	InitialItems func() [][]byte
@@ -93,7 +93,7 @@ func (n *Node) openDataGroup(ctx context.Context, o *GroupOptions) error {
 	return err
 }
 
-// groupOptions returns the options of a data group: those of the node, without what concerns only group 0.
+// groupOptions returns the options of a data group: the node's options, without what concerns only group 0.
 func (n *Node) groupOptions(group *GroupOptions) *Options {
 	o := n.options
 	o.Machine = group.Machine

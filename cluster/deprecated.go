@@ -45,7 +45,7 @@ func (n *Node) Bounded(ctx context.Context, number int, d time.Duration) error {
 	return n.WaitFresh(ctx, number, d)
 }
 
-// Elapsed returns by how many ms the Machine's clock is behind.
+// Elapsed returns how many ms the Machine's clock is behind.
 //
 // Deprecated: Use [Node.ClockLag].
 func (n *Node) Elapsed(number int) int64 { return n.ClockLag(number) }

@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file lets nodes with the same options find each other, and found a cluster or join it. Package founding has the protocol.
+// This file lets nodes with the same options find each other, and create a cluster or join it. Package founding has the protocol.
 // Package enrollment removes the members that are gone, and rejoin.go brings back those that return.
 
 const (
@@ -102,7 +102,7 @@ func (n *Node) askAll(ctx context.Context) []founding.Answer {
 	return slices.DeleteFunc(answers, func(a founding.Answer) bool { return errors.Is(a.Err, link.ErrSelf) })
 }
 
-// knowsLeader reports whether an answer is that of a member that knows a leader.
+// knowsLeader reports whether an answer comes from a member that knows a leader.
 func knowsLeader(a founding.Answer) bool { return a.Err == nil && a.Report.KnowsLeader }
 
 // discoverMember returns the cluster address of the leader, or else of a member that knows one, or else of any member. With
@@ -192,7 +192,7 @@ func (n *Node) saveToken() error {
 // AwaitVoters returns at once without Options.Discovery, or if such a wait has succeeded at an earlier start. It returns an error
 // if ctx ends.
 //
-// Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been founded would be on
+// Until then the node should neither take writes nor report that it is ready. A write to a cluster that has just been created would be on
 // one disk only. And a program that replaces one node after the other must not stop the next one before this one has its vote.
 func (n *Node) AwaitVoters(ctx context.Context) error {
 	g, err := n.group(0)

@@ -19,7 +19,7 @@ import (
 // Here it is made to check when the leader has been silent for the heartbeat timeout and a short random time. The random time
 // lets one of the voters be first. Package transport makes the others vote for it, although their own timers have not fired yet.
 
-// jitterShare is the part of the heartbeat timeout up to which the random time goes: a third.
+// jitterShare limits the random time to a third of the heartbeat timeout.
 const jitterShare = 3
 
 // electionTimer makes Raft stand for election soon after the leader has become silent.
@@ -72,7 +72,7 @@ func (e *electionTimer) delay(jitter time.Duration) time.Duration {
 	}
 }
 
-// checkLeaderNow makes Raft check now for how long the leader has been silent. Raft does that whenever its heartbeat timeout
+// checkLeaderNow makes Raft check now how long the leader has been silent. Raft does that whenever its heartbeat timeout
 // becomes shorter.
 func (e *electionTimer) checkLeaderNow() error {
 	if err := e.setHeartbeatTimeout(e.timeout); err != nil {

@@ -2,7 +2,7 @@ package cluster
 
 import "errors"
 
-// restartNeeded is a fatal error that goes away when the node is started again from the same directory.
+// restartNeeded is a fatal error that goes away when the node is restarted from the same directory.
 type restartNeeded struct {
 	cause       error
 	immediately bool // the error cannot come back
@@ -17,7 +17,7 @@ func (e *restartNeeded) Unwrap() error { return e.cause }
 // StartAgain returns true.
 func (e *restartNeeded) StartAgain() bool { return true }
 
-// AtOnce reports whether the node may be started again at once, however short it has run, because the error cannot come back.
+// AtOnce reports whether the node may be restarted at once, however briefly it has run, because the error cannot come back.
 func (e *restartNeeded) AtOnce() bool { return e.immediately }
 
 var errTransferStuck = errors.New("raft never ends a transfer of the leadership")

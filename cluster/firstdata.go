@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// This file creates a cluster that has data from its beginning. The data are its first snapshot, and its log begins after that.
-// So a node that joins gets them like any snapshot.
+// This file creates a cluster that starts out with data. The data becomes its first snapshot, and its log begins after that. So a node that
+// joins receives it like any snapshot.
 
 // errLoadUnfinished is the advice for a directory in which the creation of a cluster from data was interrupted.
 var errLoadUnfinished = errors.New("repeat the command that has begun it; to start without these data, empty the directory")
@@ -55,8 +55,8 @@ func (n *Node) abandonLoad() error {
 // createFromData makes this node, which belongs to no cluster, the first member of a new one with data. A crash may interrupt its steps
 // anywhere:
 //
-//  1. It records in node.json that data are being loaded. From now on the node refuses to create an empty cluster.
-//  2. It loads the data into the Machine. If they cannot be loaded, it undoes step 1.
+//  1. It records in node.json that data is being loaded. From now on the node refuses to create an empty cluster.
+//  2. It loads the data into the Machine. If that fails, it undoes step 1.
 //  3. It creates the stores: a snapshot of the Machine with this node as the only member, an empty log, and a term.
 //  4. It writes the id of the new cluster to node.json, and removes the record of step 1.
 //

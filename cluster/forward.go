@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// Forward sends a frame with a number of items to the leader of a group. sinks has one sink for each item, or is nil if nobody needs the
+// Forward sends a frame with several items to the leader of a group. sinks has one sink for each item, or is nil if nobody needs the
 // replies.
 //
 // Normally Forward returns what Options.HandleForward has returned at the leader. If the answer is lost or late, this node may
@@ -17,7 +17,7 @@ import (
 // entry with the last item, and the sinks have the replies.
 //
 // An error with NotLeader() means that the items were not applied and never will be, so they may be sent again. An error with Unknown()
-// means that nobody can tell. No sink is used after Forward has returned.
+// means that they may or may not have been applied. No sink is used after Forward has returned.
 //
 // ctx may have a method Withdrawn() bool. Forward calls it, on the caller's goroutine, right before it sends the frame again or after a
 // dial. If it returns true, Forward gives up.
@@ -31,7 +31,7 @@ func (n *Node) Forward(ctx context.Context, number int, frame []byte, items int,
 // of that group. ForwardTo returns what Options.HandleForward has returned there.
 //
 // An error with NotLeader() means that the items were not applied and never will be; its LeaderID() may name a better node. The frame does
-// not identify a request, so after an error with Unknown() nobody can tell, and it must not be sent again.
+// not identify a request, so after an error with Unknown() the outcome stays unknown, and the frame must not be sent again.
 func (n *Node) ForwardTo(ctx context.Context, number int, id string, frame []byte) (answer []byte, err error) {
 	addr, ok := n.addressOf(id)
 	if !ok {

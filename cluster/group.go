@@ -38,7 +38,7 @@ import (
 type groupBase struct {
 	node   *Node
 	number int
-	// options are those of the node for group 0. A data group has a copy with its own Machine; see Node.groupOptions.
+	// options are the node's own in group 0. A data group has a copy with its own Machine; see Node.groupOptions.
 	options *Options
 	dir     *datadir.Dir // with the group's stores, and the identity that this node has in the group
 	joiner  *join.Client
@@ -115,7 +115,7 @@ type group struct {
 	branch      *branch.Guard
 }
 
-// fatal ends this node, unless the group has stopped. A call that was in flight when its group was dropped may fail in any way.
+// fatal stops this node, unless the group has stopped. A call that was in flight when its group was dropped may fail in any way.
 func (g *group) fatal(err error) {
 	switch {
 	case g.closed.Load():

@@ -62,7 +62,7 @@ func (g *group) watchLeader() {
 	changes := make(chan raft.Observation, 1) // if it is full, a notice is on its way already
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		seen, ok := o.Data.(raft.LeaderObservation)
-		if ok { // Raft calls this function on its main loop, so the term is still that of the leader
+		if ok { // Raft calls this function on its main loop, so the term is still the leader's
 			g.reporter.LeaderSeen(raft.Server{ID: seen.LeaderID, Address: seen.LeaderAddr}, o.Raft.CurrentTerm())
 		}
 		return ok
@@ -121,7 +121,7 @@ func (g *group) stop() error {
 }
 
 // drain waits until no proposal, change or transfer is in flight, but not longer than d. Raft may never answer for them once it stops.
-// A node that sends nothing any more does not wait.
+// A node that no longer sends anything does not wait.
 func (g *group) drain(d time.Duration) {
 	deadline := time.Now().Add(d)
 	inFlight := func() bool { return g.proposer.HasInFlight() || g.changes.HasInFlight() }

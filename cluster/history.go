@@ -42,7 +42,7 @@ func HistorySnapshots(h History) ([]snapshots.StateFile, error) { return snapsho
 // HistoryLog reads the entries of a History. It holds their files, so the node may truncate its log meanwhile.
 type HistoryLog struct{ log *storage.Reader }
 
-// OpenHistoryLog opens the log of a History. The caller has to call Close.
+// OpenHistoryLog opens the log of a History. The caller must call Close.
 func OpenHistoryLog(h History) (*HistoryLog, error) {
 	const attempts = 5
 	for i := 1; ; i++ {

@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// hostedGroups has the groups that run on a node. It lets one OpenGroup or DropGroup at a time work on each number.
+// hostedGroups holds the groups that run on a node. It lets one OpenGroup or DropGroup at a time work on each number.
 type hostedGroups struct {
 	running atomic.Pointer[runningGroups] // replaced under mu, never changed
 
 	mu       sync.Mutex
 	changes  map[int]*groupChange
 	stopped  map[int]time.Time // when a data group was last dropped; this node may have voted in it until then
-	silenced bool              // the node has met a fatal error, or is aborted
+	silenced bool              // the node has hit a fatal error, or is aborted
 	closed   bool              // the node stops
 }
 
@@ -85,7 +85,7 @@ func (h *hostedGroups) remove(g *group) {
 	h.publish(groups)
 }
 
-// silence makes all groups send nothing any more, including those that are added later.
+// silence makes all groups stop sending, including those that are added later.
 func (h *hostedGroups) silence() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -120,7 +120,7 @@ func (h *hostedGroups) lastVote(number int, started time.Time) time.Time {
 }
 
 // begin waits until no other change of a group is under way, and begins one. With a cause, it cancels the other change. The returned
-// context ends when this change is cancelled. The caller has to call end.
+// context ends when this change is cancelled. The caller must call end.
 func (h *hostedGroups) begin(ctx context.Context, number int, cause error) (context.Context, *groupChange, error) {
 	for {
 		h.mu.Lock()

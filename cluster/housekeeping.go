@@ -26,10 +26,10 @@ type housekeeping struct {
 	awake awakeTime
 }
 
-// pauseAfter is the gap between two rounds of housekeeping from which on the process counts as having been paused.
+// pauseAfter is the smallest gap between two rounds of housekeeping that means that the process was paused.
 const pauseAfter = 10 * housekeepingInterval
 
-// awakeTime says since when the process has run without a pause. A write that spans a pause does not mean that the disk hangs.
+// awakeTime tracks how long the process has run without being paused. A write that spans a pause does not mean that the disk hangs.
 type awakeTime struct{ since, last time.Time }
 
 // tick is called in each round of housekeeping.

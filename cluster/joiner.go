@@ -82,7 +82,7 @@ func (n *Node) logCreation() {
 	n.log.Info(n.options.ClientAddr+" (this node) has created a new cluster", event.Membership.Attr())
 }
 
-// becomeFirstMember changes this node's identity to that of the only member of a new cluster.
+// becomeFirstMember changes this node's identity so that it is the only member of a new cluster.
 func (n *Node) becomeFirstMember(id *datadir.Identity) {
 	id.ClusterID = datadir.RandomID()
 	id.MarkNewStores()

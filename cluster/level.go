@@ -28,7 +28,7 @@ import (
 //
 // A member that is down keeps the level where it is, until the member returns with the new version or is removed.
 
-// levelRequests is the feature level from which on nodes know requests (proposal.Request) and entries that name their term.
+// levelRequests is the feature level from which nodes know requests (proposal.Request) and entries that name their term.
 const levelRequests = 3
 
 // knowsRequests reports whether m has reached levelRequests.

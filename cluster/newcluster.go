@@ -20,17 +20,17 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// This file keeps a node from beginning a cluster at the address of a member of a running one. Package recall has the protocol.
+// This file keeps a node from creating a cluster at the address of a member of a running one. Package recall has the protocol.
 //
-// An empty node that a leader claims records the members and the id of its member in node.json. Then it joins them, also after a crash.
-// Any other node stays unready until it is stopped. It does not go on when the calls end, because the other cluster may only be in an
+// An empty node that a leader claims records the members and the id of its member in node.json. Then it joins them, even after a crash.
+// Any other node stays unready until it is stopped. It does not continue when the calls stop, because the other cluster may only be in an
 // election, or cut off.
 
 // errRecalled makes Open begin again, with the identity that rememberClaim has saved.
 var errRecalled = errors.New("a running cluster has a member at this node's address")
 
-// mustListenFirst reports whether this start creates a cluster, or is the first of a cluster that was created from data. data are the
-// result of chooseFirstData.
+// mustListenFirst reports whether this start creates a cluster, or is the first of a cluster that was created from data. data is the result
+// of chooseFirstData.
 func (n *Node) mustListenFirst(data *FirstData) bool {
 	id := n.dir.Identity()
 	switch {

@@ -24,7 +24,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/waitlock"
 )
 
-// Node is the part of this process in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds
+// Node is this process's presence in a cluster: one directory, one port, and its groups. It always has group 0. OpenGroup adds
 // data groups. A method that is given the number of a group that is not open fails with an error with NotLeader(), or returns a zero
 // value. The methods may be called from any goroutine until Close or Abort.
 type Node struct {
@@ -54,7 +54,7 @@ type Node struct {
 	snapshotTurn chan struct{} // holds a value while a group takes a snapshot that was due
 }
 
-// rootBase returns the base of group 0, whose directory and options are those of the node.
+// rootBase returns the base of group 0, which uses the node's directory and options.
 func (n *Node) rootBase() groupBase {
 	return groupBase{node: n, options: &n.options, dir: n.dir, joiner: n.joiner, log: n.log, createdFromData: n.createdFromData}
 }
@@ -156,8 +156,8 @@ func (n *Node) group(number int) (*group, error) {
 
 func (n *Node) raftID() raft.ServerID { return raft.ServerID(n.id) }
 
-// fatal ends this node's part in the cluster for good. It may take a while until it is closed, but it stops leading at once:
-// it sends nothing to followers any more, and holds no lease. Only the first call reports its error.
+// fatal stops this node's participation in the cluster for good. Closing the node may take a while, but it stops leading at once:
+// it no longer sends anything to followers, and holds no lease. Only the first call reports its error.
 func (n *Node) fatal(err error) {
 	n.hosted.silence()
 	if p, ok := errors.AsType[*panics.Error](err); ok {
@@ -185,7 +185,7 @@ func (n *Node) Addr() string { return n.addr }
 // this node. sinks[i] is handed to Machine.Apply with item i; sinks may be shorter than items.
 //
 // The items must not be changed until Propose returns, and never if it returns an error with Unknown(). No sink is used after
-// Propose has returned. After every other error, the items were not applied and never will be.
+// Propose has returned. After any other error, the items were not applied and never will be.
 func (n *Node) Propose(ctx context.Context, number int, items [][]byte, sinks []any) (uint64, error) {
 	g, err := n.group(number)
 	if err != nil {
@@ -203,14 +203,14 @@ func (n *Node) WaitApplied(ctx context.Context, number int, index uint64) error 
 	return g.progress.Wait(ctx, index)
 }
 
-// Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It costs next to
-// nothing. It is no proof that another node does not lead already, so no read may rely on it.
+// Leads reports whether this node leads the group, as far as it knows, and has applied an entry of its term. It is very cheap. It is not
+// proof that another node does not lead already, so no read may rely on it.
 func (n *Node) Leads(number int) bool {
 	g, err := n.group(number)
 	return err == nil && g.state.LeadsAndIsReady()
 }
 
-// ClockLag returns by how many ms the Machine's clock is behind the present time in the log. It lags because only entries set it.
+// ClockLag returns how many ms the Machine's clock is behind the present time in the log. It lags because only entries set it.
 // The leader knows the present time. Other nodes estimate it from the last entry, or from the leader's last report if that is newer.
 func (n *Node) ClockLag(number int) int64 {
 	g, err := n.group(number)
@@ -241,7 +241,7 @@ func (n *Node) firstSegment() int64 {
 	return storage.SegmentBytes(n.logLimit(), total/int64(max(1, len(n.groups()))))
 }
 
-// logLimit returns the limit in bytes for the log of one group, which is an equal part of that of LimitLog. 0 means no limit.
+// logLimit returns the limit in bytes for the log of one group, which is an equal share of the limit set by LimitLog. 0 means no limit.
 func (n *Node) logLimit() int64 {
 	limit := n.maxLog.Load()
 	if limit <= 0 {

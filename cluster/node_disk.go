@@ -7,7 +7,7 @@ import "github.com/redraftdb/redraft/cluster/internal/undo"
 const trailingDefault = 64 << 20
 
 // KeepLog sets about how many bytes of each group's log stay behind a snapshot, for nodes that come back. If twice the size of
-// the snapshot is more, that much stays. LimitLog and a disk that gets full may leave less.
+// the snapshot is more, that much stays. LimitLog and a disk that is filling up may leave less.
 func (n *Node) KeepLog(bytes int64) { n.trailing.Store(bytes) }
 
 // DiskStatus says how much space a group has on this node's disk, in bytes.
@@ -41,7 +41,7 @@ func (n *Node) Disk(number int) DiskStatus {
 	return status
 }
 
-// DisksFull reports whether this node leads and refuses writes that need space. It costs next to nothing.
+// DisksFull reports whether this node leads and refuses writes that need space. It is very cheap.
 func (n *Node) DisksFull(number int) bool {
 	g, err := n.group(number)
 	return err == nil && g.admission.Refuses()

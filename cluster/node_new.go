@@ -14,7 +14,7 @@ import (
 
 // This file creates a Node and opens its port. Open and TakeSurvey both begin that way.
 
-// newNode opens the directory of a node. The caller has to call stop.
+// newNode opens the directory of a node. The caller must call stop.
 func newNode(o Options) (*Node, error) {
 	if err := o.setDefaults(); err != nil {
 		return nil, err

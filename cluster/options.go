@@ -25,7 +25,7 @@ import (
 type Options struct {
 	// Dir is the data directory. It is created if it does not exist. Only one process at a time can use it.
 	Dir string
-	// Disk changes the files in Dir. The zero value is that of the system.
+	// Disk changes the files in Dir. The zero value uses the operating system's files.
 	Disk fileutil.Disk
 	// NodeID is the id of this node, which never changes. If it is empty, it is read from Dir, or a random one is made.
 	NodeID string
@@ -101,7 +101,7 @@ type Options struct {
 	Join func(ctx context.Context, ask AskFunc) (clusterAddr string, err error)
 	// Discovery makes a node find the others by itself. Then Join is not called. It may be nil.
 	Discovery *Discovery
-	// FirstWait is how long a node that begins a cluster first listens for the leader of another one that has a member at its address.
+	// FirstWait is how long a node that creates a cluster first listens for the leader of another one that has a member at its address.
 	// If there is one, an empty node joins it, and for any other node Open waits until its context ends. 0: the node does not listen.
 	FirstWait time.Duration
 	// JoinSettings are sent to the leader when this node joins. There CheckJoinSettings gets them, or nil from an earlier version. Its error
@@ -127,9 +127,9 @@ type Options struct {
 	// OnWait, if not nil, is told why Open waits for other nodes. what is a sentence without addresses, or "" when the wait is over. cause
 	// is the last failure, and may be nil.
 	OnWait func(what string, cause error)
-	// ChooseFirstData chooses the data with which a new cluster begins; nil data mean an empty cluster. It is called once, after Dir is
+	// ChooseFirstData chooses the data with which a new cluster begins; nil means an empty cluster. It is called once, after Dir is
 	// locked and before anything in it changes. It is not called if the node refuses to use Dir. An error ends the start. If the node does
-	// not create a cluster, the data are ignored. ChooseFirstData may be nil.
+	// not create a cluster, the data is ignored. ChooseFirstData may be nil.
 	ChooseFirstData func(Start) (*FirstData, error)
 	// Contents says in a few words what the Machine holds that would be missed, such as "keys", or returns "" if there is
 	// nothing. nil: the Machine always holds something.
@@ -137,7 +137,7 @@ type Options struct {
 	// ForceNewCluster is the id of a cluster that has lost a majority of its voters for good. If Dir belongs to that cluster,
 	// this node becomes a new cluster, alone, with the data that can be read in Dir; see docs/recovery.md.
 	ForceNewCluster string
-	// SkipEntries names entries of the log that the Machine cannot apply. A node that ends because of such an entry logs its
+	// SkipEntries names entries of the log that the Machine cannot apply. A node that stops because of such an entry logs its
 	// name. The entries are skipped if a majority of the voters is told to. The name of an entry of data group N begins with "N/".
 	SkipEntries []string
 	// Replica makes a joining node a member that never gets a vote.
@@ -148,7 +148,7 @@ type Options struct {
 	// leader. It proposes all items of the frame with one call of Node.Propose, whose context must come from ctx. It returns nil if the
 	// outcome is unknown, or the answer is too long: then the other node finds out from its log.
 	HandleForward func(ctx context.Context, group int, from string, frame []byte) []byte
-	// HandleAsk answers a request that another node has sent with Node.Ask. ctx ends when nobody waits for the answer any more.
+	// HandleAsk answers a request that another node has sent with Node.Ask. ctx ends when nobody is waiting for the answer any longer.
 	HandleAsk func(ctx context.Context, from string, request []byte) ([]byte, error)
 	// HandleSession serves a stream that a member of group 0 has opened with Node.DialSession. The stream is closed when it returns.
 	// It must return when the stream is closed. nil refuses such streams.
@@ -165,12 +165,12 @@ type Options struct {
 	LevelItem func(level uint64) []byte
 	// MaxFeatureLevel limits the feature level that this node says it knows, and so the level of its cluster. 0 means no limit.
 	MaxFeatureLevel uint64
-	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the
-	// node has to be ended with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has
-	// StartAgain(), it is enough to open the node again with the same Dir.
+	// Fatal is called once, when this node can no longer be sure to follow the log. Nothing is applied after that, and the node must be
+	// shut down with Abort or Close. Fatal must return soon, and must call neither: they would wait for it. If the error has StartAgain(),
+	// it is enough to open the node again with the same Dir.
 	//
-	// A panic on a goroutine of the node or in Open, also in the Machine or a function of these options, is such an error. Log gets the
-	// stack. A panic on a goroutine that has called a method of Node is left to that caller.
+	// A panic on a goroutine of the node or in Open, including in the Machine or in a function of these options, is such an error. Log gets
+	// the stack. A panic on a goroutine that has called a method of Node is left to that caller.
 	Fatal func(error)
 	// OnLogWrite is called with the duration of each write of entries to the log on this node's disk, sync included. It may be
 	// nil.
@@ -190,7 +190,7 @@ type Options struct {
 	// Archive copies entries from the log; see Node.AppliedLog. Those that it has not copied yet stay in the log for longer than
 	// usual, while the disk has space. nil: there is no archive.
 	Archive Archive
-	// OpenArchive returns the archive of a data group that is being opened. Archive is only that of group 0. OpenArchive must not wait.
+	// OpenArchive returns the archive of a data group that is being opened. Archive covers only group 0. OpenArchive must not wait.
 	// nil: data groups have no archive.
 	OpenArchive func(group int, applied archive.Log) GroupArchive
 	// UndoLimits returns how much the node keeps to undo flushes; see FlushReporter. nil: it keeps nothing.
@@ -209,15 +209,15 @@ type Options struct {
 
 	wrapLog   func(storage.Backend) storage.Backend // stands between the log and its disk
 	wrapFiles func(types.VFS) types.VFS             // the file system of the log
-	// diskTimeout is how long a write of the log, a term or a vote may hang before the node ends.
+	// diskTimeout is how long a write of the log, a term or a vote may hang before the node stops.
 	diskTimeout time.Duration
-	// onRecoveryStep is called after each step of a recovery. An error ends the node there, like a crash.
+	// onRecoveryStep is called after each step of a recovery. An error stops the node there, like a crash.
 	onRecoveryStep func(name string) error
 	// newestCall is the newest kind of call that this node knows, as if it had an earlier version. 0 means that it knows all.
 	newestCall byte
 }
 
-// Network is a replacement for TCP, such as that of package memnet. Its methods are those of net.ListenConfig and net.Dialer.
+// Network is a replacement for TCP, such as package memnet. Its methods match those of net.ListenConfig and net.Dialer.
 type Network interface {
 	Listen(ctx context.Context, network, addr string) (net.Listener, error)
 	DialContext(ctx context.Context, network, addr string) (net.Conn, error)
@@ -362,14 +362,14 @@ func (o *Options) newestLevel() uint64 {
 
 // Discovery configures a node that finds the others by itself. All nodes of a cluster should have the same settings.
 type Discovery struct {
-	// Expect is how many empty nodes found a cluster, and how many voters the leader keeps at least. It is 2 or more.
+	// Expect is how many empty nodes it takes to create a cluster, and how many voters the leader keeps at least. It is 2 or more.
 	Expect int
 	// Addresses returns the cluster addresses of all nodes; this node may be among them. With an error it still returns the addresses
 	// that it has found. It may be called from several goroutines at a time.
 	Addresses func(ctx context.Context) ([]string, error)
 	// ReplaceTimeout is how long a member has to be silent before the leader may remove it. It must be positive.
 	ReplaceTimeout time.Duration
-	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node founds no cluster.
+	// HasData says that the directory has data in files that only the caller knows, such as dump.rdb. Such a node never creates a cluster.
 	HasData bool
 }
 
@@ -386,7 +386,7 @@ type Start struct {
 	Origin *Origin
 }
 
-// FirstData are the data with which a cluster begins.
+// FirstData is the data with which a cluster starts.
 type FirstData struct {
 	Origin Origin
 	// Load fills the Machine, which is empty. Options.InitialItems are not applied, so Load has to do what they do. The log goes

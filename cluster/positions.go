@@ -59,7 +59,7 @@ func (g *positionsGroup) Exchange(ctx context.Context, addr string, positions []
 	return answer, err
 }
 
-// Lost ends this node.
+// Lost stops this node.
 func (g *positionsGroup) Lost(why string, storesCreated int64) {
 	g.discardState(why, storesCreated)
 }

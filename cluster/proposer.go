@@ -60,8 +60,8 @@ func (g *proposalGroup) Due() int64 { return g.machine.Due() }
 // Clock returns the Machine's clock.
 func (g *proposalGroup) Clock() int64 { return g.machine.Clock() }
 
-// Fatal ends this node.
+// Fatal stops this node.
 func (g *proposalGroup) Fatal(err error) { g.fatal(err) }
 
-// TransferStuck ends this node, so that it is started again.
+// TransferStuck stops this node, so that it is restarted.
 func (g *proposalGroup) TransferStuck() { g.fatal(&restartNeeded{cause: errTransferStuck}) }

@@ -19,7 +19,7 @@ import (
 //  3. The node records the answer in node.json, and starts again.
 //  4. It saves a new identity with founding.State.Met set, and joins. Joining moves its old stores aside.
 
-// errRemoved is why a node has to start again after step 3.
+// errRemoved is why a node has to restart after step 3.
 var errRemoved = errors.New("this node was removed from the cluster, and joins it again as a new member")
 
 // rejoinIfRemoved takes steps 1 and 3.

@@ -43,7 +43,7 @@ func (n *Node) AwaitRetry(ctx context.Context, number, attempts int) error {
 	return ctx.Err()
 }
 
-// retryRead makes a request for a read, and repeats it while there is no leader that answers. If ctx ends meanwhile, it returns
+// retryRead makes a request for a read, and retries it while no leader answers. If ctx ends meanwhile, it returns
 // the last error.
 func (n *Node) retryRead(ctx context.Context, number int, request func(*group) error) error {
 	g, err := n.group(number)
@@ -59,8 +59,8 @@ func (n *Node) retryRead(ctx context.Context, number int, request func(*group) e
 }
 
 // WaitLinearizable returns when this node's state covers everything that was acknowledged anywhere in the cluster before the call,
-// so that a read of it is linearizable. A strict wait relies on no clock, and takes longer. Any node may call it. While there is no
-// leader, it waits for one.
+// so that a read of it is linearizable. A strict wait relies on no clock, and takes longer. Any node may call it. While there is no leader,
+// it waits for an election.
 func (n *Node) WaitLinearizable(ctx context.Context, number int, strict bool) error {
 	return n.retryRead(ctx, number, func(g *group) error { return g.reads.Linearizable(ctx, strict) })
 }

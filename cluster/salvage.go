@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// This file creates a new cluster from the data of one node. That is the only way on when a majority of the voters is gone for
+// This file creates a new cluster from the data of one node. That is the only way forward when a majority of the voters is gone for
 // good, or has lost what it had acknowledged.
 //
 // Nobody can tell then what was acknowledged. The new cluster has this node's newest undamaged snapshot, and the entries after it,
@@ -28,8 +28,8 @@ import (
 //  1. It records a loss in node.json and moves the group's files aside, as package join does. From then on these are only read.
 //  2. It creates new stores from them under another name: a snapshot of all that can be read, with this node as the only member;
 //     an empty log; and a term that is not lower than that of any entry.
-//  3. It puts the new stores in the place of the old ones.
-//  4. It writes the id of the new cluster to node.json. The option names the old cluster, so it has no effect any more.
+//  3. It replaces the old stores with the new ones.
+//  4. It writes the id of the new cluster to node.json. The option names the old cluster, so it no longer has any effect.
 func (n *Node) forceNewCluster() error {
 	id, wanted := n.dir.Identity(), n.options.ForceNewCluster
 	if wanted == "" {

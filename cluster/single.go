@@ -13,10 +13,10 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage/snapshots"
 )
 
-// This file lets a node join although it has a cluster of its own. That happens when somebody starts a new node without --join at
-// first.
+// This file lets a node join a cluster even though it has already created its own. That happens when somebody starts a new node without
+// --join at first.
 
-// errClusterGivenUp is why a node has to start again after giveUpCluster.
+// errClusterGivenUp is why a node has to restart after giveUpCluster.
 var errClusterGivenUp = errors.New("this node was the only member of a cluster that held nothing, and joins another one")
 
 // otherCluster gives a short text to an error of join.Client.Check that includes link.ErrCluster.
@@ -40,7 +40,7 @@ const maxEmptySnapshot = 1 << 20
 // error that says that the node belongs to another cluster.
 //
 // The record in node.json that the node belongs to its cluster is removed first. After a crash, the node joins as one with an empty
-// directory. The Machine has been used to find out that there is nothing in it, so the node has to start again.
+// directory. The Machine has been used to find out that there is nothing in it, so the node has to restart.
 func (n *Node) giveUpCluster(refusal error) error {
 	id := n.dir.Identity()
 	switch {

@@ -13,7 +13,7 @@ import (
 
 // Open starts a node. If Options.Dir belongs to a cluster, the node continues there. Otherwise it joins the cluster of
 // Options.Join, or creates one; see also Options.FirstWait. It tries to join until it succeeds, ctx ends, or it is refused for good. The
-// caller has to call Close or Abort. After an error, nothing of the node is left in the process.
+// caller must call Close or Abort. After an error, nothing of the node is left in the process.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	n, err := newNode(o)
 	if err != nil {
@@ -98,7 +98,7 @@ func (n *Node) saveLeaseDuration() error {
 	return n.dir.Save(func(id *datadir.Identity) { id.LeaseMS = own })
 }
 
-// ensureMembership makes this node a member of a cluster, if it is none yet.
+// ensureMembership makes this node a member of a cluster, unless it already is one.
 func (n *Node) ensureMembership(ctx context.Context) error {
 	known := n.dir.Identity().ClusterID != ""
 	switch {

@@ -128,7 +128,7 @@ func (n *Node) Status(number int) Status {
 	return s
 }
 
-// Removed reports whether this node was removed from a group. It costs next to nothing.
+// Removed reports whether this node was removed from a group. It is very cheap.
 func (n *Node) Removed(number int) bool {
 	g, err := n.group(number)
 	return err == nil && g.members.WasRemoved()
@@ -240,9 +240,9 @@ func (n *Node) Connections() []link.Connection { return n.link.Connections() }
 
 // Clocks says which clocks differ, as of this node's last comparison.
 type Clocks struct {
-	// Offset is by how much this node's wall clock is ahead of the median of the other members' clocks; negative if it is behind.
+	// Offset is how much this node's wall clock is ahead of the median of the other members' clocks; negative if it is behind.
 	Offset time.Duration
-	// LogOffset is by how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
+	// LogOffset is how much the timestamps of entries are ahead of the time on which the members agree. It is the largest difference
 	// among the groups that this node leads.
 	LogOffset time.Duration
 	// Wrong names the members whose clocks are more than a second from the median of the others, by their addresses for clients.

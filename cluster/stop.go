@@ -22,7 +22,7 @@ func (n *Node) Close(ctx context.Context) error {
 	return n.stop()
 }
 
-// Abort ends the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It frees
+// Abort stops the node as a crash would: it transfers no leadership, waits for no proposal, and tells the other nodes nothing. It frees
 // all that Close frees. It may be called more than once, during Close, and after Options.Fatal.
 func (n *Node) Abort() {
 	if err := n.abort(); err != nil {

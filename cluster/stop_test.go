@@ -40,7 +40,7 @@ func TestAbort(t *testing.T) {
 	})
 }
 
-// TestAbortWithUnappliedEntries: Raft may drop committed entries at its shutdown. Nobody must wait for them for ever.
+// TestAbortWithUnappliedEntries: Raft may drop committed entries at its shutdown. Nobody must wait for them forever.
 func TestAbortWithUnappliedEntries(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		n := newTestCluster(t, 1, nil).leader()

@@ -68,7 +68,7 @@ func (s *Survivor) Compare(other *Survivor) int {
 var errNoCluster = errors.New("does not belong to a cluster: choose the right --dir")
 
 // TakeSurvey reads how much the node in Options.Dir has, and asks the other members. If they have moved, Options.Join has to name one
-// that runs. The node must not run. Its data are not changed.
+// that runs. The node must not run. Its data is not changed.
 func TakeSurvey(ctx context.Context, o Options) (*Survey, error) {
 	if there, err := fileutil.Exists(o.Dir); err != nil || !there { // newNode would create it
 		return nil, errors.Join(err, fmt.Errorf("directory %s %w", o.Dir, errNoCluster))

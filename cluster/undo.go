@@ -23,7 +23,7 @@ import (
 // This file connects a node to package undo, which keeps what is needed to go back to just before a flush.
 
 type (
-	// UndoLimits say for how long a node keeps what undoes a flush, and in which share of the disk.
+	// UndoLimits say how long a node keeps what undoes a flush, and in which share of the disk.
 	UndoLimits = undo.Limits
 	// UndoStatus says how many flushes a node can undo, and how much space that takes.
 	UndoStatus = undo.Status

@@ -10,7 +10,7 @@ import (
 
 // This file undoes a join, for a node that has become a new member and cannot finish its start:
 //
-//  1. The leader remembers the entry with which it has confirmed the join of a node that was no member before.
+//  1. The leader remembers the entry with which it has confirmed the join of a node that was not a member before.
 //  2. The node asks for its removal, and names that entry. So a late request does not undo a later join.
 //  3. The leader removes it, if it still leads in the term of that entry.
 //  4. The node records that in node.json. Its next start joins as one with an empty directory.
@@ -21,7 +21,7 @@ import (
 const withdrawTimeout = 3 * time.Second
 
 // Withdraw asks the leader to remove this node again, if Open has made it a new member. Otherwise it does nothing. It is for a node that
-// ends because of an error before it has served clients, and may be called after Options.Fatal. The node has to end afterwards.
+// stops because of an error before it has served clients, and may be called after Options.Fatal. The node must shut down afterwards.
 func (n *Node) Withdraw(ctx context.Context) {
 	if n.joiner.AddedBy() == "" {
 		return

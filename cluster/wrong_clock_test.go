@@ -149,7 +149,7 @@ func TestElectionKeepsTimeThatIsAhead(t *testing.T) {
 	}
 }
 
-// TestRestartedFollowerKnowsTheTime: a follower applies old entries again. Its times to live must not count from that moment.
+// TestRestartedFollowerKnowsTheTime: a follower applies old entries again. Its TTLs must not count from that moment.
 func TestRestartedFollowerKnowsTheTime(t *testing.T) {
 	simtest.Run(t, func(t *simtest.T) {
 		const downtime = 20 * noticeableDrift
@@ -254,7 +254,7 @@ func TestFirstNodeIsBehind(t *testing.T) {
 	})
 }
 
-// TestGroupsShareWrongTime: the first node of a spread cluster had a wrong clock. A new group must have the time of group 0, also after
+// TestGroupsShareWrongTime: the first node of a sharded cluster had a wrong clock. A new group must have the time of group 0, also after
 // its only voter has restarted. Otherwise keys would expire early when their slots move.
 func TestGroupsShareWrongTime(t *testing.T) {
 	t.Parallel()

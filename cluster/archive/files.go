@@ -36,7 +36,7 @@ func partialName(first uint64, node string) string {
 	return fmt.Sprintf("%020d-%s%s", first, url.PathEscape(node), partialSuffix)
 }
 
-// ParseName describes the file at path. ok is false if its name is not that of a file of an archive.
+// ParseName describes the file at path. ok is false if the name is not the name of an archive file.
 func ParseName(path string) (f File, ok bool) {
 	first, rest, _ := strings.Cut(filepath.Base(path), "-")
 	f.Path = path

@@ -28,7 +28,7 @@ type Reader struct {
 }
 
 // NewReader returns a Reader that begins with the entry at from. It ignores the files of other clusters. warn is called for each
-// file that is damaged. The caller has to call Close.
+// file that is damaged. The caller must call Close.
 func NewReader(cluster string, dirs []string, from uint64, warn func(error)) (*Reader, error) {
 	files, err := List(dirs...)
 	if err != nil {

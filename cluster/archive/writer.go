@@ -31,7 +31,7 @@ type Log interface {
 	Skipped() []string
 }
 
-// Status describes the state of a Writer. The zero value is that of a Writer that has not looked at the archive yet.
+// Status describes the state of a Writer. The zero value describes a Writer that has not looked at the archive yet.
 type Status struct {
 	// The archive has all entries from First to Last on disk. Last is First - 1 if nothing was archived since the last gap.
 	First, Last uint64

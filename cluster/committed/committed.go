@@ -1,4 +1,4 @@
-// Package committed protects committed entries from messages that arrive late, twice, or after their sender has ended.
+// Package committed protects committed entries from messages that arrive late, twice, or after their sender has crashed.
 //
 // The committed prefix is the part of the log that this node knows to be committed and has on its disk, as entries or in its
 // newest snapshot. It only grows, and every later leader has the same entries there. hashicorp/raft does not make use of that, so
@@ -13,7 +13,7 @@
 // Without rule 1, acknowledged writes are lost:
 //
 //   - A leader sends a snapshot, and the connection fails. It sends the snapshot again, and the follower catches up.
-//   - The leader acknowledges a write that it and this follower have, and ends. The third node does not have the write.
+//   - The leader acknowledges a write that it and this follower have, and crashes. The third node does not have the write.
 //   - TCP delivers the first snapshot. The library installs it and empties the follower's log.
 //   - The follower and the third node elect a leader that does not have the write.
 //
@@ -21,7 +21,7 @@
 // them are committed, would lose 50 to a snapshot at 150.
 //
 // Without rule 2, a follower may never catch up. A leader that was told "I have that snapshot" continues behind it. If the
-// follower's log begins later, the library does not find the entry in front of those that are sent, and refuses them for ever.
+// follower's log begins later, the library does not find the entry in front of those that are sent, and refuses them forever.
 //
 // Package storage enforces rule 3, and the type Storage the other two.
 package committed
@@ -49,7 +49,7 @@ type Options struct {
 	SnapshotLock sync.Locker
 	// SnapshotInProgress is used if SnapshotLock is nil.
 	SnapshotInProgress *sync.Mutex
-	// BugInstallLate and BugIgnoreChecksums are mistakes that a build with the tag seededbug can make: committed entries are not
+	// BugInstallLate and BugIgnoreChecksums are deliberate bugs for builds with the tag seededbug: committed entries are not
 	// protected, and the checksums of entries are not verified.
 	BugInstallLate, BugIgnoreChecksums bool
 }

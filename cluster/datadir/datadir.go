@@ -7,14 +7,14 @@
 //	group-0/stable.db the term and the vote of group 0
 //	group-0/snapshots the snapshots of group 0
 //	group-0.damaged-… what was left of group 0 after a loss of data; kept for the operator
-//	group-N           the directory of data group N. It is a Dir too, with "raft" in the place of "group-0"; see groups.go
+//	group-N           the directory of data group N. It is a Dir too, with "raft" instead of "group-0"; see groups.go
 //
 // A crash leaves node.json with its old content or its new one, and a group with its old stores or its new ones. When the stores
 // of a group have lost something, the steps of a recovery begin here:
 //
 //  1. RecordLoss records that in node.json.
 //  2. MoveAside gives the group's directory another name. From then on it is only read.
-//  3. ReplaceStores creates new stores, and puts them in the place of the old ones.
+//  3. ReplaceStores creates new stores, and replaces the old ones with them.
 //  4. Save removes the record.
 //
 // After a crash in between, the next start finds the record and goes on from there.
@@ -180,7 +180,7 @@ func (d *Dir) load(o *Options) error {
 	return nil
 }
 
-// checkNewID checks the ID of a new node, which replies and logs show. A member keeps any ID that it has, also in new groups.
+// checkNewID checks the ID of a new node, which replies and logs show. A member keeps any ID that it has, including in new groups.
 func (d *Dir) checkNewID() error {
 	id := d.id.NodeID
 	printable := utf8.ValidString(id) && !strings.ContainsFunc(id, unicode.IsControl)

@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// Each data group has a directory in that of the node. It has a node.json of its own, which says what this node is in that group. So a
-// node joins a data group, and recovers in it, with the same steps as in group 0. The methods in this file are called on the node's Dir.
-// Calls for different groups may run in parallel.
+// Each data group has a directory inside the node's directory. It has a node.json of its own, which says what this node is in that group.
+// So a node joins a data group, and recovers in it, with the same steps as in group 0. The methods in this file are called on the node's
+// Dir. Calls for different groups may run in parallel.
 
 const (
 	groupPrefix = "group-"
@@ -45,7 +45,7 @@ func (d *Dir) Groups() ([]int, error) {
 }
 
 // OpenGroup opens the directory of a data group, or creates it. If its node.json is missing or damaged, the identity is that of a node
-// that has not joined the group. The node has to belong to a cluster. The caller has to call CloseGroup on the result.
+// that has not joined the group. The node has to belong to a cluster. The caller must call CloseGroup on the result.
 func (d *Dir) OpenGroup(number int, log *slog.Logger) (*Dir, error) {
 	if err := d.moveIfForeign(number, log); err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (d *Dir) moveIfForeign(number int, log *slog.Logger) error {
 	return d.disk.Sync(d.path)
 }
 
-// TidyGroups moves the directories of data groups aside that belong to another cluster or another node, and finishes each DropGroup
+// TidyGroups moves aside the directories of data groups that belong to another cluster or another node, and finishes each DropGroup
 // that a crash has interrupted. The node has to belong to a cluster, and no data group may be open.
 func (d *Dir) TidyGroups(log *slog.Logger) error {
 	files, err := os.ReadDir(d.path)

@@ -46,7 +46,7 @@ type Identity struct {
 	// StoresCreated is when the stores were created, in ns since the epoch, or 0 in directories of the first version. It never
 	// goes back, so that an old copy of the directory can be told from new stores.
 	StoresCreated int64 `json:"made,omitempty"`
-	// Confirmed is the committed entry with which the leader has last taken the node in or back, or has confirmed its new address.
+	// Confirmed is the committed entry with which the leader last confirmed the node's join, recovery or new address.
 	// It may be zero. Package join says why it is kept.
 	Confirmed Position `json:"confirmed,omitzero"`
 	// SkipEntries names the entries that this node was told to skip.
@@ -72,7 +72,7 @@ type Position struct {
 type Origin struct {
 	// Name is for the operator, for example a path.
 	Name string `json:"name"`
-	// Digest tells these data from others with the same name.
+	// Digest tells this data from other data with the same name.
 	Digest string `json:"digest"`
 }
 

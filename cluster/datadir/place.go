@@ -77,7 +77,7 @@ func ConfirmMove(path string, force bool) error {
 }
 
 // Fork makes the stopped node in the directory at path a member of a separate cluster, and returns the ID of that cluster. Directories of
-// one cluster that are forked with the same name belong together. Fork may be repeated, and has to be after an error or a crash.
+// one cluster that are forked with the same name belong together. It is safe to run Fork again, and necessary after an error or a crash.
 func Fork(path, name string) (clusterID string, err error) {
 	if name == "" {
 		return "", errors.New("a fork needs a name")

@@ -30,7 +30,7 @@ func (d *Dir) SetGroupAside(number int) (string, error) {
 	return to, d.disk.Sync(d.path)
 }
 
-// An Aside is the directory of a data group that was moved aside, as abandoned or as that of another cluster.
+// An Aside is the directory of a data group that was moved aside, because it was abandoned or belongs to another cluster.
 type Aside struct {
 	Path     string
 	Identity Identity // has the log store of the node if the directory's own identity cannot be read

@@ -97,7 +97,7 @@ func (a *Admission) Update(now time.Time, reported []Voter, voters int, proposed
 	return l
 }
 
-// Reset forgets the limits, because this node does not lead any more, or has just been elected.
+// Reset forgets the limits, because this node no longer leads, or has just been elected.
 func (a *Admission) Reset() { a.limits.Store(nil) }
 
 // Limits returns the current limits, or nil while another node leads, and until a new leader has measured. They must not be

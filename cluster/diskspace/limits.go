@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// Patience is for how long disks have to be short of space before writes are refused. Until then writes wait, because a
+	// Patience is how long disks have to be short of space before writes are refused. Until then writes wait, because a
 	// snapshot may be about to free space.
 	Patience = 3 * time.Second
 	// SmallProposal is the largest size in bytes of a proposal that may use the reserve.
@@ -25,8 +25,8 @@ type Voter struct {
 // Limits say how much a leader may propose before a majority of the voters has no space left. Like the figures of Voter, they
 // count all bytes since the leader's start.
 //
-// A write needs only a majority. Of three disks one may get full, and end its node, but then no other may. So the limit is that
-// of the voter with the least space in the majority with the most: of three voters, the one with the second most.
+// A write needs only a majority. One of three disks may fill up and stop its node, but then no other may. So the voters are ranked by free
+// space, and the last one needed for a majority sets the limit: with three voters, the second.
 type Limits struct {
 	// Spare is the limit for all proposals, and SpareForDeletes the one for small proposals that do not make the data larger.
 	Spare, SpareForDeletes int64
@@ -60,7 +60,7 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 }
 
 // Follow decides whether proposals are refused, given the limits before these; nil if there were none. Refusing begins when
-// there has been no space for Patience, or when timedOut says that a proposal has waited for so long. It ends when more than
+// there has been no space for Patience, or when timedOut says that a proposal has waited that long. It ends when more than
 // enough bytes may be proposed again.
 func (l *Limits) Follow(before *Limits, now time.Time, proposed, enough int64, timedOut bool) {
 	if before == nil {

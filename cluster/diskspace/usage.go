@@ -1,7 +1,7 @@
 // Package diskspace calculates how much may still be written before the disks of a cluster are full. It does not look at any
 // disk itself; package cluster does.
 //
-// Nodes of equal size have logs of equal size. So without care all disks get full at the same entry, and none has room for the
+// Nodes of equal size have logs of equal size. So without care all disks fill up at the same entry, and none has room for the
 // snapshot that would let the cluster go on. Therefore:
 //
 //  1. Each node reserves space for its next snapshot and two segments of the log (Usage).
@@ -33,7 +33,7 @@ func (u *Usage) Reserved() int64 { return u.Need() + u.OthersReserved }
 
 // Spare returns how much may be written. It is negative if too much was written already. It is half of the free space beyond the
 // reserve, because what is written takes space in the log, and again in the next snapshot. The leaders of the groups on a disk do not know
-// of each other's writes, so each group gets an equal part.
+// of each other's writes, so each group gets an equal share.
 func (u *Usage) Spare() int64 { return (u.Free - u.Reserved()) / 2 / (1 + u.OtherGroups) }
 
 // SpareForDeletes returns how much may be written by small proposals that do not make the data larger. They may use what is

@@ -1,7 +1,7 @@
-// Package entry defines the bytes of a command in the Raft log: a head, a list of items that the package does not look
-// into, and a checksum. docs/internals/formats/entry.md has the layout and its reasons.
+// Package entry defines the bytes of a command in the Raft log: a head, a list of opaque items, and a checksum.
+// docs/internals/formats/entry.md has the layout and its reasons.
 //
-// The node that leads builds an entry with Append. Every node takes it apart with Decode when it applies it, and verifies
+// The node that leads builds an entry with Append. Every node parses it with Decode when it applies it, and verifies
 // it with Check when it is received or read from disk.
 package entry
 
@@ -124,7 +124,7 @@ func appendSources(dst []byte, sources []Source) []byte {
 	return dst
 }
 
-// Decode verifies the checksum of data and takes it apart. The items are appended to room and share the memory of data.
+// Decode verifies the checksum of data and parses it. The items are appended to room and share the memory of data.
 // Decode allocates no more than the items in data need, whatever count data claims.
 func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
 	var head Head

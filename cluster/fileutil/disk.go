@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// Disk changes files through an FS. The zero value changes those of the system. It is an FS itself, and adds MkdirAll, RemoveAll,
+// Disk changes files through an FS. The zero value changes the operating system's files. It is an FS itself, and adds MkdirAll, RemoveAll,
 // Truncate and WriteFile.
 type Disk struct{ fs FS }
 
@@ -54,7 +54,7 @@ func (d Disk) Space(dir string) (free, total int64, err error) { return d.files(
 // MkdirAll is like os.MkdirAll, and makes the name of the directory durable. It also does that for a directory that exists, because a
 // process may have been killed just after creating it.
 //
-// It is no error if the parent cannot be synced at all: it may be somebody else's, or part of a container's image.
+// It is not an error if the parent cannot be synced at all: it may be somebody else's, or part of a container's image.
 func (d Disk) MkdirAll(path string, perm fs.FileMode) error {
 	if path != "" {
 		path = filepath.Clean(path)

@@ -1,4 +1,4 @@
-// Package fileutil has what it takes to change files so that a crash does not spoil them.
+// Package fileutil changes files in ways that a crash cannot corrupt.
 //
 // A file's content is on disk after a sync of the file, and its name after a sync of its directory. A file that gets its final
 // name by a rename, after a sync, is there as a whole or not at all.

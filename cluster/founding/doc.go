@@ -8,7 +8,7 @@
 // # The steps
 //
 //  1. An empty node saves a random token. The token stands for its directory: a node that loses the directory gets another one.
-//  2. If any answer is that of a member of a cluster, the node saves that it has met a cluster. From then on it only joins. It does
+//  2. If any answer comes from a member of a cluster, the node records that it has met a cluster. From then on it only joins. It does
 //     not matter whether the member knows a leader.
 //  3. Otherwise the node has a complete view if every address has answered, all answers are of empty nodes that expect N, and there
 //     are exactly N tokens, including its own. It reports these tokens. The nodes agree if all of them report the same tokens.
@@ -20,8 +20,8 @@
 //
 // # What is guaranteed
 //
-// No directory takes part in two foundings. A founding needs the promises of N directories. A promise binds until the attempt is
-// withdrawn, and a withdrawn attempt never founds. So a second cluster needs N directories that had no part in the first one.
+// No directory takes part in creating two clusters. Creating one needs the promises of N directories. A promise binds until the attempt is
+// withdrawn, and a withdrawn attempt never creates a cluster. So a second cluster needs N directories that had no part in the first one.
 // With N machines that means that all of them have lost their data.
 //
 // # The schedules that break without the rules
@@ -29,21 +29,21 @@
 // N is 3. A, B, C and D are nodes in the order of their tokens, and A' is A with a new, empty directory. The nodes find each other by
 // one DNS name.
 //
-//   - Without promises (5): DNS lists A, B and C, and A founds. A is cut off. DNS lists B, C and D, and B founds.
+//   - Without promises (5): DNS lists A, B and C, and A creates a cluster. A is cut off. DNS lists B, C and D, and B creates another.
 //   - With promises that are not saved, or that end after a time (5): the founder A crashes before anybody has met its cluster. D
-//     appears, and B founds with C and D. A comes back.
-//   - With node ids instead of tokens (1): A founds, and is started without its volume. A' has the id of A and no attempt, so B and
-//     C give up their promises, and the three found a second cluster. The volume of A comes back.
+//     appears, and B creates a cluster with C and D. A comes back.
+//   - With node ids instead of tokens (1): A creates a cluster, and is restarted without its volume. A' has the id of A and no attempt, so
+//     B and C give up their promises, and the three create a second cluster. The volume of A comes back.
 //   - Without the number of the attempt (4): A withdraws, and the answer that says so is slow to reach B and C. A begins again, sees
-//     their old promises, and founds. Then the answer arrives, and B founds with C and D.
-//   - If silent addresses did not count (3): two of three nodes lose their volumes, a fourth is added, and C is slow. A', B' and D
-//     found beside C.
+//     their old promises, and creates a cluster. Then the answer arrives, and B creates a cluster with C and D.
+//   - If silent addresses did not count (3): two of three nodes lose their volumes, a fourth is added, and C is slow. A', B' and D create a
+//     cluster without C.
 //   - If a node forgot that it has met a cluster (2): A', B' and D wait for C, which has the data and no leader. C restarts, and
-//     is missing in DNS for a moment. A', B' and D found.
+//     is missing in DNS for a moment. A', B' and D create a cluster.
 //
 // # What is not guaranteed
 //
-// N empty nodes that see only each other cannot know of a cluster elsewhere, and found one. If the founder is lost for good between
-// steps 5 and 6, the others wait for it for ever, because it may have founded. They hold no data, so an operator can empty their
+// N empty nodes that see only each other cannot know of a cluster elsewhere, so they create one. If the founder is lost for good between
+// steps 5 and 6, the others wait for it forever, because it may have created the cluster. They hold no data, so an operator can empty their
 // directories.
 package founding

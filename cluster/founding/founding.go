@@ -10,7 +10,7 @@ import (
 type State struct {
 	// Token is random, and stands for the node's directory.
 	Token string `json:"token,omitempty"`
-	// Attempts is how often the node has begun an attempt to found a cluster.
+	// Attempts is how often the node has begun an attempt to create a cluster.
 	Attempts uint64 `json:"attempts,omitempty"`
 	// Promise is the only attempt in which the node takes part, or zero.
 	Promise Promise `json:"promise,omitzero"`
@@ -18,7 +18,7 @@ type State struct {
 	Met bool `json:"met,omitempty"`
 }
 
-// Promise names an attempt to found a cluster.
+// Promise names an attempt to create a cluster.
 type Promise struct {
 	// Founder is the token of the node that makes the attempt, and Attempt the number of the attempt, from 1 on.
 	Founder string `json:"founder"`
@@ -61,7 +61,7 @@ type Decision struct {
 	Seen []string
 	// Found says that the node has to create the cluster now. It must not begin another round.
 	Found bool
-	// Waiting tells the operator why the node founds no cluster yet. It is empty if Found is set.
+	// Waiting tells the operator why the node is not creating a cluster yet. It is empty if Found is set.
 	Waiting string
 }
 

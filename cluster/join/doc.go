@@ -1,20 +1,20 @@
-// Package join lets a node become a member of a cluster. It also lets a member take part again that has lost something it had
-// acknowledged: entries of its log, or its term and vote. Both take the same steps, because a node that joins may be a member
-// whose directory was emptied.
+// Package join lets a node become a member of a cluster. It also lets a member return after it has lost something that it had acknowledged:
+// entries of its log, or its term and vote. Both take the same steps, because a node that joins may be a member whose directory was
+// emptied.
 //
 // This package is the side of the node that asks the leader, before it starts Raft. The leader's side is enrollment.Requests.
 // docs/damaged-node.md and docs/recovery.md are for operators.
 //
 // Raft relies on each voter to keep what it has acknowledged. A voter that has lost it, and votes all the same, loses writes:
 //
-//	Leader L and follower F have a write, and the third node has not. F starts again with an empty log. L ends. F and the third
+//	Leader L and follower F have a write, and the third node does not. F restarts with an empty log. L crashes. F and the third
 //	node elect a leader that does not have the write.
 //
 // # The steps
 //
 //  1. The node records the loss in node.json (datadir.Loss). Then it moves what is left of the group's files aside. After a
 //     crash it begins here again, and an older version refuses the directory. In the other order, a crash could leave a directory
-//     that looks like that of a node that has just joined.
+//     that looks as if its node had just joined.
 //  2. It does not start Raft. So it neither votes, nor acknowledges entries, nor grants leases.
 //  3. It asks the leader. The leader then proposes an entry, and answers when the entry has been applied, with its term T. This
 //     node cannot have acknowledged the entry, so a majority without it has.

@@ -14,12 +14,12 @@ import (
 	"github.com/redraftdb/redraft/cluster/storage"
 )
 
-// Client asks the leader of a cluster to take this node in, or back. Join and Recover have to return before Raft starts. The other
-// methods may be called from any goroutine at any time.
+// Client asks the leader of a cluster to admit this node, or to readmit it after a loss of data. Join and Recover have to return before
+// Raft starts. The other methods may be called from any goroutine at any time.
 type Client struct {
 	// Group is the number of the group that this node joins.
 	Group int
-	// NodeID is the id of this node. IDGiven says that an operator has chosen it, so that it may be that of a member.
+	// NodeID is the id of this node. IDGiven says that an operator has chosen it, so it may belong to an existing member.
 	NodeID  string
 	IDGiven bool
 	// Addr returns this node's cluster address. It is not called before Join, Check, Recover or NewRequest is.
@@ -30,7 +30,7 @@ type Client struct {
 	Level uint64
 	// Settings are bytes by which the leader may refuse this node when it joins. They may be nil.
 	Settings []byte
-	// HeartbeatTimeout, ElectionTimeout and LeaseTimeout are those of this node.
+	// HeartbeatTimeout, ElectionTimeout and LeaseTimeout are this node's timeouts.
 	HeartbeatTimeout, ElectionTimeout, LeaseTimeout time.Duration
 	// Dir is this node's data directory, and Storage has the options of its stores.
 	Dir     *datadir.Dir
@@ -53,7 +53,7 @@ type Client struct {
 }
 
 // AddedBy returns the cluster address of the leader that has made this node a new member in Join, or "". It may be called when Join has
-// returned, also after an error.
+// returned, even after an error.
 func (c *Client) AddedBy() string { return c.addedBy }
 
 // Confirmed returns the index of the entry with which the leader has confirmed that this node joins or recovers. It is 0 if the node did
@@ -92,7 +92,7 @@ func (c *Client) Join(ctx context.Context) error {
 			if response.Added {
 				c.addedBy = response.Candidate
 			}
-			// The id may be that of a member that has lost everything, so the stores are made as in a recovery. Until node.json
+			// The id may belong to a member that has lost everything, so the stores are made as in a recovery. Until node.json
 			// says that this node belongs to the cluster, a start after a crash begins here again.
 			if err := c.resetStores(response); err != nil {
 				return err

@@ -71,7 +71,7 @@ type Response struct {
 	Permanent bool   `json:"final,omitempty"`
 	// Voter says that the node has a vote now.
 	Voter bool `json:"voter,omitempty"`
-	// Added says that the node was no member before it asked to join, so that KindWithdraw can undo that.
+	// Added says that the node was not a member before it asked to join, so that KindWithdraw can undo that.
 	Added bool `json:"added,omitempty"`
 	// Term and Index are those of an entry that a majority without the asking node has acknowledged. Candidate is the address
 	// under which the leader stood for election in Term. They are set for join, recover and announce. A leader of an
@@ -85,7 +85,7 @@ type Response struct {
 	LastTerm uint64           `json:"last_term,omitempty"`
 	// LastIndex is nil in the answer of an older version, and 0 for an empty log.
 	LastIndex *uint64 `json:"last_index,omitempty"`
-	// Removed says that the node is no member, and that the entry which has removed it is committed. It answers KindRemoved.
+	// Removed says that the node is not a member, and that the entry which has removed it is committed. It answers KindRemoved.
 	Removed bool `json:"removed,omitempty"`
 	// Recovering is the id of the answering node if it cannot help, because it has lost data itself.
 	Recovering string `json:"recovering,omitempty"`

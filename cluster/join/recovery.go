@@ -30,7 +30,7 @@ const (
 	recoveryRetryMax = 5 * time.Second
 )
 
-// recoveryLeaderTimeouts is for how many heartbeat timeouts the other nodes may be without a leader before this node concludes
+// recoveryLeaderTimeouts is how many heartbeat timeouts the other nodes may be without a leader before this node concludes
 // that they cannot elect one.
 const recoveryLeaderTimeouts = 10
 
@@ -75,9 +75,8 @@ func (c *Client) Recover(ctx context.Context) error {
 	return c.OnStep("done")
 }
 
-// waitOutElection returns when any election must be over in which this node may have voted before its start, since it has
-// forgotten that vote. If a second node has forgotten its vote too, a candidate could otherwise win with both although it lacks
-// writes.
+// waitOutElection waits until every election in which this node may have voted before its restart must be over, because it has forgotten
+// that vote. If a second node has forgotten its vote too, a candidate could otherwise win with both although it lacks writes.
 func (c *Client) waitOutElection(ctx context.Context) error {
 	select {
 	case <-time.After(time.Until(c.Started.Add(2 * c.ElectionTimeout))): // the longest election in Raft
@@ -181,7 +180,7 @@ func (c *Client) requestRecovery(ctx context.Context, members []datadir.Member) 
 	return nil, errors.Join(failures...)
 }
 
-// cannotRecover reports whether too many voters have lost something, as far as this node knows: the others are no majority, and
+// cannotRecover reports whether too many voters have lost something, as far as this node knows: the others are not a majority, and
 // cannot confirm anything.
 func (c *Client) cannotRecover(members []datadir.Member) bool {
 	voters, intact := 0, 0

@@ -46,11 +46,11 @@ type held struct {
 
 // Holder requests leases while this node leads, and knows whether one is valid. The package comment has the rules.
 type Holder struct {
-	// IgnoreExpiry makes a lease valid for ever. Only a build with a mistake made on purpose sets it.
+	// IgnoreExpiry makes a lease valid forever. Only a build with a deliberate bug sets it.
 	IgnoreExpiry bool
 	// Now is the clock, which must count sleep. NewHolder sets it to BootTime. It must not be changed once the Holder is in use.
 	Now func() time.Duration
-	// Fatal gets a panic of a goroutine that the Holder has started. nil: the panic goes on.
+	// Fatal gets a panic of a goroutine that the Holder has started. If it is nil, the panic is not recovered.
 	Fatal func(error)
 
 	group    Group

@@ -24,7 +24,7 @@ type Voter struct {
 }
 
 // NewVoter returns the Voter of a node that has just started. maxDuration is the longest lease that it grants. startupDelay
-// is the longest lease that it may have granted before its start: for so long it votes for nobody. now is BootTime.
+// is the longest lease that it may have granted before its start: for that long it votes for nobody. now is BootTime.
 func NewVoter(now func() time.Duration, maxDuration, startupDelay time.Duration, log *slog.Logger) *Voter {
 	return &Voter{now: now, maxDuration: maxDuration, log: log, startupEnd: now() + startupDelay}
 }

@@ -70,7 +70,7 @@ func (l *Link) dialWith(ctx context.Context, secret []byte, to string, purpose p
 		deadline = d
 	}
 	_ = conn.SetDeadline(deadline)
-	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is no named result
+	stopClosing := context.AfterFunc(ctx, func() { _ = conn.Close() }) // may run after the return, so conn is not a named result
 	var there Peer
 	if err = tlsHandshake(conn); err == nil {
 		there, err = l.clientHandshake(conn, secret, expected, purpose, group)
@@ -175,7 +175,7 @@ func (c *connector) connOrDial() (*dialAttempt, *clientConn, error) {
 	return attempt, nil, nil
 }
 
-// dial makes the attempt. It has a goroutine of its own, not that of the first call, whose context may end while others wait.
+// dial makes the attempt. It runs on its own goroutine rather than the first caller's, whose context may end while others wait.
 func (c *connector) dial(attempt *dialAttempt) {
 	defer close(attempt.done)
 	attempt.err = errClosed // the result after a panic

@@ -13,10 +13,10 @@ import (
 // and each takes memory and an open file. When there is one too many, it closes one: the oldest of the source address with the
 // most.
 //
-// A peer needs one round trip to authenticate, two with TLS, and longer if a packet is lost. An attacker can have its
-// connection closed before only if both of these are true:
+// A peer needs one round trip to authenticate, two with TLS, and longer if a packet is lost. An attacker can get the peer's connection
+// closed before then only if both of these are true:
 //
-//   - No source address has more unauthenticated connections than that of the peer. So the attacker shares this address, or has
+//   - No source address has more unauthenticated connections than the peer's address. So the attacker shares this address, or has
 //     thousands of addresses.
 //   - The attacker opens limit connections in that time.
 //
@@ -168,7 +168,7 @@ func (h *sourceHeap) Pop() any {
 }
 
 // sourceAddr returns the address by which connections are counted: an IPv4 address, or the first 64 bits of an IPv6 address,
-// since who has one address of such a network usually has all of them.
+// since anyone who has one address of such a network usually has all of them.
 func sourceAddr(addr net.Addr) netip.Addr {
 	tcp, ok := addr.(*net.TCPAddr)
 	if !ok {

@@ -16,7 +16,7 @@
 //   - For Raft each stream is a connection. Raft's transport dials them and reuses idle ones.
 //   - For sessions each stream is a connection, too. The caller reuses them.
 //
-// Every connection starts with a handshake: that of TLS, if configured, then one in which both ends prove that they know the
+// Every connection starts with a handshake: first TLS, if configured, and then one in which both ends prove that they know the
 // cluster secret (auth.go). Before that nothing else is read from a connection, and the number of such connections is
 // limited (handshakes.go).
 //

@@ -37,7 +37,7 @@ type Options struct {
 	FallbackSecret []byte
 	// Handle answers the requests of other nodes. from is the id of the authenticated peer. Each call runs on its own
 	// goroutine and owns body. ctx ends with the connection or the Link; Handle must then return, because Close waits for it.
-	// Of an error the peer gets the text, as an ErrRemote.
+	// If Handle returns an error, the peer gets its text as an ErrRemote.
 	Handle func(ctx context.Context, from string, kind byte, group int, body []byte) ([]byte, error)
 	// OnHello, if not nil, gets the ids in the hello of each incoming connection. The peer has proved nothing yet. It must return soon.
 	OnHello func(from net.Addr, clusterID, nodeID string)
@@ -62,8 +62,8 @@ type Options struct {
 	Network Network
 	// Dial, if not nil, replaces the dialer of Network. Tests use it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Fatal gets a panic of a goroutine of the Link, such as that of a handler. Then the Link disconnects, so the outcome of the call is
-	// unknown to the peer. nil: the panic goes on.
+	// Fatal gets a panic on one of the Link's goroutines, for example in a handler. Then the Link disconnects, so the outcome of the call
+	// is unknown to the peer. If it is nil, the panic is not recovered.
 	Fatal func(error)
 	// Log receives what operators should know. nil discards it.
 	Log *slog.Logger

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestRecentMinimum: a slow answer does not count at once, and a fast one not for ever.
+// TestRecentMinimum: a slow answer does not count at once, and a fast one not forever.
 func TestRecentMinimum(t *testing.T) {
 	var m recentMinimum
 	now := time.Now()

@@ -9,10 +9,10 @@ import (
 // frameWriter is the goroutine that writes to a connection for calls.
 //
 // It sleeps while there is nothing to send. A sender puts its frame where fill finds it and, if the writer sleeps, calls wakeUp.
-// The writer sends everything that has gathered in one write. After it was woken, it first lets the other goroutines run that are
-// ready, since they may have more to send, and a write costs more than many small frames: BenchmarkCall with 50 callers does five
-// times as many calls that way, and with one caller not fewer. The priority connection does without that. Its frames are small
-// and urgent, and on a busy node many goroutines may be ready.
+// The writer sends everything that has gathered in one write. After it was woken, it first yields to the other goroutines that are ready to
+// run, since they may have more to send, and a write costs more than many small frames: BenchmarkCall with 50 callers does five times as
+// many calls that way, and no fewer with one caller. The priority connection does not yield. Its frames are small and urgent, and on a busy
+// node many goroutines may be ready.
 type frameWriter struct {
 	conn      net.Conn
 	immediate bool // write without letting other goroutines run first

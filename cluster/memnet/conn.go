@@ -16,7 +16,7 @@ type conn struct {
 	local, remote *net.TCPAddr
 }
 
-// Read waits until data have arrived.
+// Read waits until data has arrived.
 func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.in.read(b)
 	return n, c.wrap("read", err)

@@ -1,4 +1,4 @@
-// Package panics turns a panic into an error that ends one node, so that the program around the node goes on.
+// Package panics turns a panic into an error that stops one node, so that the program that embeds the node keeps running.
 //
 // The rules:
 //
@@ -29,8 +29,8 @@ func (e *Error) Unwrap() error {
 	return err
 }
 
-// Catch ends a panic, and calls fatal with an *Error. It also stores that in *result, unless result is nil. Catch has to be deferred
-// directly. If fatal is nil, the panic goes on.
+// Catch recovers from a panic, and calls fatal with an *Error. It also stores that in *result, unless result is nil. Catch has to be
+// deferred directly. If fatal is nil, the panic is not recovered.
 func Catch(fatal func(error), result *error) {
 	if fatal == nil {
 		return

@@ -22,7 +22,7 @@ const (
 	finished
 )
 
-// Batch is a number of proposals that become one entry of the log. All sessions with a proposal in it wait for its outcome.
+// Batch is a group of proposals that become one entry of the log. All sessions with a proposal in it wait for its outcome.
 // The proposer's mutex guards it until done is closed.
 type Batch struct {
 	items     [][]byte

@@ -8,7 +8,7 @@ import "time"
 // Without it, sessions that write all the time split into two groups: one group's proposals are in the entry on its way while
 // the other's wait for the next entry, and each entry carries one of the groups.
 //
-// The delay ends as soon as as many proposals wait as there were writers at the last entry, and lasts at most a quarter of
+// The delay ends once the number of waiting proposals reaches the number of writers in the last entry, and lasts at most a quarter of
 // the time that the last entry took. Behind an entry with many proposals it may last that whole time, because answering them takes about
 // as long. If far fewer come, the clients do not write all the time, and the next entries are sent without a delay. A single writer is
 // never delayed.

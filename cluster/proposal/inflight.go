@@ -19,7 +19,7 @@ import (
 //	Timeout passes (Expire)                                        unknown
 
 // Take hands a batch to the applier when an entry has come out of the log at index. It returns nil if another node has proposed
-// the entry, or if nobody waits for it any more. The applier has to call Finish or Fail with the batch.
+// the entry, or if nobody is waiting for it any longer. The applier has to call Finish or Fail with the batch.
 func (p *Proposer) Take(head entry.Head, index uint64) *Batch {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,7 +88,7 @@ func (p *Proposer) leadershipLost(b *Batch, index uint64) {
 	p.logAdvancedLocked(p.logIndex) // the log may have gone on before Raft's answer came
 }
 
-// Expire ends batches and queued proposals that have waited too long. It is to be called often.
+// Expire ends batches and queued proposals that have waited too long. It must be called often.
 //
 // The first entry of a term expires only if it is in doubt. No session waits for it, but the leadership would never be ready
 // without it, and after a start it may take long: the whole log is applied before it.

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/clocks"
 )
 
-// Leadership is one uninterrupted time in which this node leads a Raft group, according to Raft's notices.
+// Leadership is one uninterrupted period in which this node leads a Raft group, according to Raft's notices.
 //
 // It is ready when the first entry of its term has been applied on this node. Before that, neither the machine nor the commit
 // index is known to cover what earlier leaders acknowledged, and the term is not known for certain. So no read is answered
@@ -37,7 +37,7 @@ type Reading struct {
 	At        time.Time
 }
 
-// Now returns the timestamp that is true now: that of the reading and the time that has passed since.
+// Now returns the timestamp that is true now: the reading's timestamp plus the time that has passed since.
 func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Milliseconds() }
 
 // Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it leans towards the time of clocks.

@@ -14,8 +14,8 @@
 //
 // # What a session may rely on
 //
-// If Propose returns no error, the items were applied on this node exactly once. An UnknownError means that nobody can tell.
-// Every other error means that the items were not applied and never will be. Items are proposed again only if it is certain that
+// If Propose returns no error, the items were applied on this node exactly once. An UnknownError means that they may or may not have been
+// applied. Any other error means that the items were not applied and never will be. Items are proposed again only if it is certain that
 // they were not applied (remainder.go, request.go).
 package proposal
 
@@ -78,16 +78,16 @@ type Options struct {
 	NodeID string
 	// MaxItemBytes bounds the items of one proposal taken together, and QueueBytes what waits to be sent.
 	MaxItemBytes, QueueBytes int
-	// ElectionTimeout is that of Raft.
+	// ElectionTimeout is Raft's election timeout.
 	ElectionTimeout time.Duration
-	// RefuseInDoubt says that a batch in doubt was not applied. Only a build with a mistake made on purpose sets it.
+	// RefuseInDoubt says that a batch in doubt was not applied. Only a build with a deliberate bug sets it.
 	RefuseInDoubt bool
 }
 
 // Proposer batches proposals, sends the batches one after the other, and decides the outcome of each.
 //
-// The mutex guards the queue, the batches in flight, and what is in them. It is held for moments only: the machine is never
-// called meanwhile, and Raft only for the name of the leader.
+// The mutex guards the queue, the batches in flight, and what is in them. It is held only briefly. While it is held, the machine is never
+// called, and Raft is asked only for the name of the leader.
 type Proposer struct {
 	group       Group
 	space       Space

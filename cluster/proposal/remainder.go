@@ -7,10 +7,10 @@ import (
 	"sort"
 )
 
-// The machine may end an entry early, because its items cost too much together. Every node ends it at the same item. The rest
-// was surely not applied, so the node that proposed the entry proposes the rest again, with the same sinks:
+// The machine may end an entry early, because its items cost too much together. Every node ends it at the same item. The rest was certainly
+// not applied, so the node that proposed the entry proposes the rest again, with the same sinks:
 //
-//   - The rest of the proposal in whose middle the entry ended goes to the end of the queue. So a long pipeline of expensive
+//   - The rest of the proposal that was cut in two goes to the end of the queue. So a long pipeline of expensive
 //     commands does not hold everybody else up.
 //   - The proposals behind that one go to the front of the queue.
 //   - If a session has given up its proposal, the rest of it is dropped: it would be applied after what the session has sent

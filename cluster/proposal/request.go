@@ -59,7 +59,8 @@ const (
 	// receivedKept is how many numbers are remembered. Older requests are refused, so it has to be more than a node sends within the
 	// time that a request may take on its way.
 	receivedKept = 1 << 18
-	// incarnationsKept is for how many incarnations a leader remembers requests. With more, it forgets the one that has been silent for longest.
+	// incarnationsKept is how many incarnations a leader remembers requests. With more, it forgets the one that has been silent for
+	// longest.
 	incarnationsKept = 100
 )
 
@@ -270,7 +271,7 @@ func (r *Request) end() <-chan struct{} {
 	return nil
 }
 
-// Sinks sets sinks[i] for each item i of an entry that belongs to one of the requests. The caller has to call Applied afterwards.
+// Sinks sets sinks[i] for each item i of an entry that belongs to one of the requests. The caller must call Applied afterwards.
 func (l *Requests) Sinks(sources []entry.Source, sinks []any) {
 	if len(sources) == 0 {
 		return

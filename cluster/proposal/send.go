@@ -86,7 +86,7 @@ func (p *Proposer) await(b *Batch, future raft.ApplyFuture) {
 	}
 }
 
-// neverAppended reports whether an error proves that an entry without an index is in no log. The caller has to check the index:
+// neverAppended reports whether an error proves that an entry without an index is in no log. The caller must check the index:
 // ErrRaftShutdown also ends the wait for an entry that is committed.
 func neverAppended(err error) bool {
 	return errors.Is(err, raft.ErrNotLeader) ||

@@ -13,7 +13,7 @@
 //     voter is silent. Otherwise it waits until the silent voter answers, or is removed.
 //  3. A voter that is gone is removed if at least N voters and candidates are left without it.
 //  4. A member without a vote that is gone is removed if another node has taken its address.
-//  5. A standby has no vote only because a spread cluster limits the voters. It counts as a voter in rule 3, both among those that are
+//  5. A standby has no vote only because a sharded cluster limits the voters. It counts as a voter in rule 3, both among those that are
 //     removed and among those that are left.
 //
 // The leader removes one member at a time, and only if a majority of the remaining voters answers. The removal is an entry of the
@@ -28,7 +28,7 @@
 //     proves nothing: C may come back with another one.
 //   - Without the condition of rule 3: C is switched off for an hour, and removed. When it comes back, A fails before C has its vote
 //     again. B and C would have been a majority.
-//   - If rule 3 needed a candidate: five nodes are scaled down to three. Two of five voters are dead for ever.
+//   - If rule 3 needed a candidate: five nodes are scaled down to three. Two of five voters are dead forever.
 package replacement
 
 import "time"
@@ -38,7 +38,7 @@ type Member struct {
 	ID string
 	// Voter says that it has a vote, and Candidate that it has caught up and asks for one.
 	Voter, Candidate bool
-	// Standby says that it has no vote, but is no read-only replica either.
+	// Standby says that it has no vote, but is not a read-only replica either.
 	Standby bool
 	// Displaced says that another node has taken its address.
 	Displaced bool

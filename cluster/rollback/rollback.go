@@ -1,21 +1,21 @@
-// Package rollback notices a node whose directory was replaced by an old copy, for example from a backup. Nothing in the copy shows
+// Package rollback notices a node whose directory was replaced with an old copy, for example from a backup. Nothing in the copy shows
 // that it is old, so the other nodes have to know how far the node was.
 //
 // Without that, acknowledged writes are lost. Nodes A and B have acknowledged a write, and C has not received it. B is stopped
-// and started on a copy from before the write. Then A ends. B and C elect a leader that does not have the write.
+// and started on a copy from before the write. Then A crashes. B and C elect a leader that does not have the write.
 //
 // A node's position is its applied index and its term. Both are on its disk, and neither ever goes back (docs/internals/consensus.md,
 // rules 6 and 9).
 //
 //  1. Every second the leader exchanges positions with each member: each tells the other all positions that it knows. So every
 //     node knows the position of every other, at most about two seconds old.
-//  2. A node that is told a position of its own that it does not reach has lost something. It notes that in node.json and ends.
+//  2. A node that is told a position of its own that it does not reach has lost something. It notes that in node.json and stops.
 //     The next start recovers it, as after any other loss of data.
 //  3. After its start, a node exchanges positions with another node before the first vote passes between the two, in either
 //     direction. In the example, C knows B's position and tells it before they vote.
 //
-// So a node waits only for the node that it votes with. An old copy is not noticed if it is younger than what the others know,
-// or if nobody knows anything: positions are kept in memory, and are gone when a node ends.
+// So a node waits only for the node that it votes with. An old copy is not noticed if it is newer than what the others know,
+// or if nobody knows anything: positions are kept in memory, and are lost when a node stops.
 package rollback
 
 import (
@@ -38,7 +38,7 @@ type Group interface {
 	// Exchange sends this node's positions to the node at addr, and returns that node's answer: what its Detector.Receive has
 	// returned. The error is ErrOldVersion if that node runs a version that knows no positions.
 	Exchange(ctx context.Context, addr string, positions []byte) (answer []byte, err error)
-	// Lost ends this node, and makes the next start recover it. storesCreated is the State.StoresCreated that another node
+	// Lost stops this node, and makes the next start recover it. storesCreated is the State.StoresCreated that another node
 	// remembers.
 	Lost(why string, storesCreated int64)
 }

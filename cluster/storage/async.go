@@ -7,23 +7,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// asyncWrites lets a leader append commands to its log before they are on its disk, so that the disks of the followers write
-// beside the leader's and not after it (Ongaro, Consensus: Bridging Theory and Practice, 10.2.1).
+// asyncWrites lets a leader append commands to its log before they are on its disk, so that the disks of the followers write at the same
+// time as the leader's and not after it (Ongaro, Consensus: Bridging Theory and Practice, 10.2.1).
 //
 // hashicorp/raft counts the leader's own disk when StoreLogs returns. If StoreLogs returns earlier, the library may regard an
-// entry as committed that is on one disk less than a majority. As long as this process lives that does no harm: the node votes
+// entry as committed that is on one disk fewer than a majority. As long as this process lives that does no harm: the node votes
 // and replicates as one that has the entry. But nothing that outlives the process may rely on it. So:
 //
 //   - The machine applies only entries that are on this disk (Log.WaitDurable). Thus nothing else is answered, read or put in a
 //     snapshot.
-//   - No follower is told that an entry is committed which is not on this disk, so none applies it either. The transport sees
+//   - No follower is told that an entry is committed until it is on this disk, so no follower applies it earlier either. The transport sees
 //     to that.
 //   - A node that has lost leadership sees only entries that are on its disk (Log.GetLog). A follower looks into its log
 //     before it says that it has an entry which it was sent before.
 //   - Only commands are written asynchronously: the library acts at once upon a membership that it regards as committed.
-//   - One write is under way at most. Whatever else is done to the log waits for it.
+//   - At most one write is under way. Whatever else is done to the log waits for it.
 //
-// An asynchronous write that fails ends the node, as every other does.
+// An asynchronous write that fails stops the node, like any other failed write.
 type asyncWrites struct {
 	leads   func() bool                   // see Options.Leads
 	durable atomic.Uint64                 // the last index that is on disk

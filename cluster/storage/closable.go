@@ -50,7 +50,7 @@ func (c *closable) LastIndex() (index uint64, err error) {
 }
 
 // GetLog implements raft.LogStore. raft-wal may close a segment that it removes while a read is still under way. Close waits for reads,
-// so a closed file can only mean that the entry was removed. It is no failure of the disk.
+// so a closed file can only mean that the entry was removed. It is not a failure of the disk.
 func (c *closable) GetLog(index uint64, e *raft.Log) error {
 	return c.use(func(b Backend) error {
 		if err := b.GetLog(index, e); !errors.Is(err, fs.ErrClosed) {

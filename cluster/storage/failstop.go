@@ -74,7 +74,7 @@ func (s *failStop) hasFailed() bool {
 	return s.failed
 }
 
-// hanging returns for how long the oldest write under way has taken, 0 if there is none.
+// hanging returns how long the oldest write under way has taken, 0 if there is none.
 func (s *failStop) hanging() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -106,7 +106,7 @@ func (l *Log) Size() int64 {
 	return bytes
 }
 
-// Hanging returns for how long the oldest write under way has taken, 0 if there is none.
+// Hanging returns how long the oldest write under way has taken, 0 if there is none.
 func (l *Log) Hanging() time.Duration { return l.guard.hanging() }
 
 // TrimCache removes all entries from memory if none was stored since the last call. Housekeeping calls it every second.

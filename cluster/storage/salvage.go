@@ -34,7 +34,7 @@ type Salvaged struct {
 var _ Backend = (*Salvaged)(nil)
 
 // Salvage reads what is left of the stores of a group in the directory from, and changes none of it. It gives the directory
-// to, which has no snapshots yet, the newest one that can be read. The caller has to close the result.
+// to, which has no snapshots yet, the newest one that can be read. The caller must close the result.
 func Salvage(from, to string, o Options) (*Salvaged, error) {
 	s := &Salvaged{options: o}
 	var err error
@@ -60,7 +60,7 @@ func Salvage(from, to string, o Options) (*Salvaged, error) {
 }
 
 // logConflicts reports whether the entries at the snapshot's index and at the next one share a term that is not the snapshot's. Then
-// they and all later ones were never committed; see Log.matchSnapshot. One entry alone is no proof: its term may be damaged, or it
+// they and all later ones were never committed; see Log.matchSnapshot. One entry alone is not proof: its term may be damaged, or it
 // may be left over in the file of a removed segment.
 func (s *Salvaged) logConflicts() bool {
 	if s.log == nil || s.Snapshot == 0 {

@@ -28,7 +28,7 @@ func SegmentBytes(limit, total int64) int64 {
 	return max(size, minSegment)
 }
 
-// FirstToKeep returns the index from which on entries have to stay so that the log has at most so many bytes on disk. 0 means
+// FirstToKeep returns the index of the first entry to keep, so that the log takes at most the given number of bytes on disk. 0 means
 // that all may stay. Entries after the one at index snapshot always have to. With the kind WAL the index is the first of a
 // segment, because removing a part of one frees nothing.
 func (l *Log) FirstToKeep(bytes int64, snapshot uint64) (uint64, error) {

@@ -120,7 +120,7 @@ func (s *Stable) setVote(term uint64, candidate string) error {
 // SetTerm writes the current term.
 func (s *Stable) SetTerm(term uint64) error { return s.SetUint64([]byte(keyTerm), term) }
 
-// Hanging returns for how long the oldest write under way has taken, 0 if there is none.
+// Hanging returns how long the oldest write under way has taken, 0 if there is none.
 func (s *Stable) Hanging() time.Duration { return s.guard.hanging() }
 
 // Close closes the file.

@@ -102,7 +102,7 @@ func (l *commits) message(term, commitIndex, lastIndex uint64) *raft.AppendEntri
 	}
 }
 
-// announce adds the newest Commit to a message that brings its entry. It has to be called for each message before raft gets it, on
+// announce adds the newest Commit to a message that brings its entry. It must be called for each message before raft gets it, on
 // the goroutine that calls message.
 func (l *commits) announce(a *raft.AppendEntriesRequest) {
 	l.mu.Lock()

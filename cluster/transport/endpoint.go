@@ -10,12 +10,13 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// endpoint is what the parts of a Transport share: this node's raft, the channel that leads to it, and the Transport's lifetime.
+// endpoint is what the sender, receiver, installer and elector share: this node's raft, the channel that leads to it, and the Transport's
+// lifetime.
 type endpoint struct {
 	options   Options
 	raft      func() *raft.Raft // returns nil until raft runs
 	heartbeat time.Duration     // the heartbeat timeout
-	began     time.Time         // the parts store times as ns since then
+	began     time.Time         // other times are stored as ns since then
 
 	consumer chan raft.RPC // messages for raft
 	silenced atomic.Bool

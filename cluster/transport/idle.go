@@ -31,7 +31,7 @@ const (
 //   - At once, if entries are appended to the log, or the transport is closed. A change of the membership is an entry, too.
 //   - At once, if one of these messages fails or is refused. The library stops reading answers then, and has to open another pipeline.
 //   - When the next message is due, if the follower has not accepted the last two. If the first of them has failed, a third one would
-//     wait for ever. Likewise if this node no longer leads, is no longer idle, or cannot send.
+//     wait forever. Likewise if this node no longer leads, is no longer idle, or cannot send.
 //
 // A transfer of the leadership need not wake the goroutine, because the follower has acknowledged all entries (see noteBusy). Nor does a
 // commit: tellCommit sends the new commit index.

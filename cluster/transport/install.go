@@ -31,11 +31,11 @@ type installer struct {
 //
 //  1. raft becomes a follower of that leader, if the leader's term is not older than its own.
 //  2. A snapshot of an older term is refused. One whose state the node has is answered with success: a leader that gets an error
-//     sends it again for ever. Neither reaches raft, whose main loop would wait for all of the data.
-//  3. No other snapshot is made here in the meantime: Restore would spoil it, and the library would take the older for the
+//     sends it again forever. Neither reaches raft, whose main loop would wait for all of the data.
+//  3. No other snapshot is made here in the meantime: Restore would corrupt it, and the library would take the older for the
 //     newest.
 //  4. raft installs the snapshot. Entries may have arrived since step 2, so the snapshot store checks once more, on raft's main
-//     loop, before it changes anything. If the leader falls silent, raft is told that the data have ended, see snapshotReader.
+//     loop, before it changes anything. If the leader falls silent, raft is told that the data has ended; see snapshotReader.
 //  5. If the snapshot has replaced entries behind its own index, raft still believes that the log ends where it did. Only a
 //     restart of the node corrects that.
 func (in *installer) install(rpc raft.RPC) {

@@ -24,8 +24,8 @@ const (
 )
 
 // pipelines are the open pipelines. In the library, the goroutine that receives the answers of a pipeline ends at the first bad
-// one. The goroutine that sends may then wait for ever for a place behind answers that nobody receives: the follower would get
-// nothing any more, and raft could not be shut down. Closing the pipeline ends the wait.
+// one. The goroutine that sends may then wait forever for a place behind answers that nobody receives: the follower would get nothing more,
+// and raft could not be shut down. Closing the pipeline ends the wait.
 type pipelines struct {
 	mu    sync.Mutex
 	open  map[*pipeline]struct{}
@@ -102,7 +102,7 @@ type pipeline struct {
 	waiting time.Time // since when a message has been waiting; zero if there is none
 }
 
-// newPipeline wraps a pipeline of the library. The caller has to call Close.
+// newPipeline wraps a pipeline of the library. The caller must call Close.
 func newPipeline(s *sender, id raft.ServerID, inner raft.AppendPipeline) *pipeline {
 	p := &pipeline{AppendPipeline: inner, sender: s, id: id, answers: make(chan raft.AppendFuture), room: make(chan struct{}, 1),
 		closed: make(chan struct{}), wakeUp: make(chan struct{}, 1)}

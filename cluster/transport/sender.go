@@ -81,7 +81,7 @@ func (s *sender) waitForPeer(id raft.ServerID, target raft.ServerAddress, term u
 	return s.pollPeer(id, target, term, func() bool { return s.options.Reach(s.options.Locate(id, target)) == nil })
 }
 
-// pollPeer calls done until it returns true. It gives up, and returns false, when this node does not lead any more, or the other is no
+// pollPeer calls done until it returns true. It gives up, and returns false, when this node no longer leads, or the other is no
 // longer a member at that address.
 func (s *sender) pollPeer(id raft.ServerID, target raft.ServerAddress, term uint64, done func() bool) bool {
 	r := s.raft()

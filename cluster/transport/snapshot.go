@@ -13,21 +13,21 @@ const maxSilence = 10
 
 var errLeaderSilent = errors.New("the leader has fallen silent while it was sending a snapshot")
 
-// snapshotReader passes the data of a snapshot on to raft. raft reads them on its main loop, where it would block if the leader
+// snapshotReader passes the data of a snapshot on to raft. raft reads it on its main loop, where it would block if the leader
 // stopped sending: the kernel reports the end of a connection late, or never if the leader's process is only suspended. The node
-// could then neither vote nor follow anyone else. So the data go through a pipe, which is closed when the leader has been silent
+// could then neither vote nor follow anyone else. So the data goes through a pipe, which is closed when the leader has been silent
 // for too long.
 type snapshotReader struct {
 	*io.PipeReader
 	ended chan struct{} // closed when nobody reads from the stream any more
 }
 
-// readSnapshot starts to read a snapshot from a stream. When no data have arrived for some time, it calls abandon with that time,
+// readSnapshot starts to read a snapshot from a stream. When no data has arrived for some time, it calls abandon with that time,
 // which reports whether to give up.
 func (in *installer) readSnapshot(from io.Reader, abandon func(silence time.Duration) bool) *snapshotReader {
 	r, w := io.Pipe()
 	s := &snapshotReader{PipeReader: r, ended: make(chan struct{})}
-	var waiting atomic.Int64 // since when for data, in ns after began; 0 while raft has not taken what has arrived
+	var waiting atomic.Int64 // when the wait for data began, in ns after began; 0 while raft has not taken what has arrived
 	in.spawn(func() {
 		defer close(s.ended)
 		buffer := make([]byte, 64<<10)

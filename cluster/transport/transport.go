@@ -19,7 +19,7 @@
 //     call with its term (HandleTimeoutNow).
 //   - A vote is requested only when this node's lease grant to another leader has ended. A pre-vote that was refused is requested
 //     again.
-//   - After Silence, nothing is sent any more. A node that cannot go on, for example because of its disk, does so, so that the
+//   - After Silence, nothing more is sent. A node that cannot go on, for example because of its disk, does so, so that the
 //     others elect another leader.
 //
 // Incoming messages:
@@ -106,9 +106,9 @@ type Options struct {
 	ExchangePositions func(raft.ServerID, raft.ServerAddress) bool
 	// PositionsExchanged reports whether that was done, so that ExchangePositions does not wait.
 	PositionsExchanged func(id string) bool
-	// Restart is called when this node has to start again, with the reason.
+	// Restart is called when this node has to restart, with the reason.
 	Restart func(error)
-	// Fatal gets a panic of a goroutine of the Transport, or of a method that raft calls. nil: the panic goes on.
+	// Fatal gets a panic of a goroutine of the Transport, or of a method that raft calls. If it is nil, the panic is not recovered.
 	Fatal func(error)
 
 	// Observer is told about each snapshot that is sent or received. It must not be nil.
@@ -149,7 +149,7 @@ type branchGuard interface {
 
 // Transport implements raft.Transport. See the package comment.
 //
-// It only passes each call on to one of its parts: the sender, the receiver with its installer, or the elector.
+// It only passes each call on to the sender, the receiver with its installer, or the elector.
 type Transport struct {
 	*raft.NetworkTransport
 
@@ -220,7 +220,7 @@ func (t *Transport) Close() error {
 	return err
 }
 
-// Silence has the Transport send nothing any more, for good.
+// Silence has the Transport stop sending, for good.
 func (t *Transport) Silence() { t.endpoint.silenced.Store(true) }
 
 // Silenced reports whether Silence was called.
@@ -246,11 +246,11 @@ func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	return t.sender.installSnapshot(id, target, args, resp, data)
 }
 
-// TellCommits has to be called when this node has applied an entry. If it leads, the followers learn soon that the entry is committed. It
+// TellCommits must be called when this node has applied an entry. If it leads, the followers learn soon that the entry is committed. It
 // does not wait.
 func (t *Transport) TellCommits() { t.sender.tellCommits() }
 
-// EntriesAppended wakes the senders of an idle leader. It has to be called after each append to the log. It does not block.
+// EntriesAppended wakes the senders of an idle leader. It must be called after each append to the log. It does not block.
 func (t *Transport) EntriesAppended() { t.sender.entriesAppended() }
 
 // Expedite makes a follower get each entry at once for the next second, because its clients wait for entries. It does not block.
@@ -295,7 +295,7 @@ func (t *Transport) GrantLease(request lease.Request) bool {
 	return t.elector.grantLease(request)
 }
 
-// CampaignDelay returns for how long this node should still wait for its leader before it stands for election; 0 or less if it may
+// CampaignDelay returns how long this node should still wait for its leader before it stands for election; 0 or less if it may
 // stand now. patience is how long the leader must have been silent. While this node is bound by a lease grant it waits as well,
 // and for a quarter of the heartbeat timeout after it has seen another candidate.
 func (t *Transport) CampaignDelay(patience time.Duration) time.Duration {

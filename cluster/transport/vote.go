@@ -108,7 +108,7 @@ func (e *elector) ignoreSilentLeader(request any) {
 }
 
 // ignoreMembership changes a vote request so that raft does not refuse it because the candidate is not a voter in the membership
-// that this node knows. The candidate may have got its vote with an entry that this node lacks. If the leader has ended since, nobody
+// that this node knows. The candidate may have got its vote with an entry that this node lacks. If the leader has crashed since, nobody
 // else might win: this node lacks entries, or a majority.
 //
 // A candidate that has lost its vote, and does not know it, is refused all the same: it lacks the entry that says so.
@@ -241,7 +241,7 @@ func (e *elector) noteLeader() { e.leaderHeard.Store(int64(time.Since(e.began)))
 // noteCandidate notes that another node stands for election, so that this one need not.
 func (e *elector) noteCandidate() { e.candidateSeen.Store(int64(time.Since(e.began))) }
 
-// leaderSilence returns for how long this node has not heard its leader. The time starts anew when it votes, and when it starts:
+// leaderSilence returns how long this node has not heard its leader. The time starts anew when it votes, and when it starts:
 // in both cases a leader may be about to come.
 func (e *elector) leaderSilence() time.Duration {
 	heard := time.Duration(e.leaderHeard.Load())

@@ -1,7 +1,7 @@
 // Package waitlock has a mutex whose holder may wait for time or for the network.
 //
 // The clock of testing/synctest stands still while a goroutine waits for a sync.Mutex. If the holder of that mutex waits for a timeout,
-// both wait for ever. A wait for a sync.Cond does not stop the clock.
+// both wait forever. A wait for a sync.Cond does not stop the clock.
 package waitlock
 
 import (

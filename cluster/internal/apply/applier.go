@@ -39,10 +39,10 @@ type Machine interface {
 	Restore(io.Reader) error
 }
 
-// Applier is the Machine as Raft sees it. Raft calls it from one goroutine, and while it starts from another, before the first
-// one runs.
+// Applier is the Machine as Raft sees it. Raft never calls it concurrently: at first from the goroutine that starts Raft, and later from
+// its FSM goroutine.
 //
-// The Machine keeps the applied index, because the library has none that can be used: its AppliedIndex says what was sent here,
+// The Machine keeps the applied index, because the library has no usable one: its AppliedIndex says what was sent here,
 // its no-ops never arrive here, and Restore is not told an index. The index moves with commands and with changes of the
 // membership, and is part of the Machine's snapshots.
 type Applier struct {
@@ -78,7 +78,7 @@ type Applier struct {
 	// LoadError is the error of the first snapshot that could not be restored. Read it only after raft.NewRaft has failed.
 	LoadError error
 
-	stopped atomic.Bool // after a fatal error nothing is applied any more
+	stopped atomic.Bool // after a fatal error nothing more is applied
 	slow    slowEntry
 	items   [][]byte // reused by each entry
 	sinkBuf []any    // reused for the sinks of entries that other nodes have proposed
@@ -162,7 +162,7 @@ func (a *Applier) fromDisk(l *raft.Log) *raft.Log {
 	switch {
 	case err != nil:
 		a.Fatal(err)
-	case entry.IsUnreadable(l): // storage.Log.GetLog has ended the node
+	case entry.IsUnreadable(l): // storage.Log.GetLog has stopped the node
 	case seeded.Bug == seeded.EarlyAcknowledgement:
 		return l
 	case !a.Stores.Log.WaitDurable(l.Index): // the disk has failed
@@ -219,7 +219,7 @@ func (a *Applier) sinks(b *proposal.Batch, head *entry.Head, n int) []any {
 	return a.sinkBuf
 }
 
-// fail ends this node after a panic, because its state may no longer be that of the other nodes. name is empty if the entry
+// fail stops this node after a panic, because its state may no longer be that of the other nodes. name is empty if the entry
 // itself is damaged.
 func (a *Applier) fail(index uint64, name string, cause any, b *proposal.Batch) {
 	a.stopped.Store(true)
@@ -286,7 +286,7 @@ func (a *Applier) Snapshot() (_ raft.FSMSnapshot, err error) {
 	}, nil
 }
 
-// Restore replaces the Machine's state by that of a snapshot. Once Raft runs, an error is fatal: the old state is gone, and the
+// Restore replaces the Machine's state with a snapshot. Once Raft runs, an error is fatal: the old state is gone, and the
 // new one is not there.
 func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	if a.stopped.Load() {
@@ -327,7 +327,7 @@ func (a *Applier) Restore(source io.ReadCloser) (err error) {
 	return nil
 }
 
-// collectFrom is the size of the data, in bytes, from which on unload runs the garbage collector.
+// collectFrom is the size of the data, in bytes, above which unload runs the garbage collector.
 const collectFrom = 16 << 20
 
 // unload frees the memory of the Machine's old state. The leader's snapshot has replaced that state on disk already.

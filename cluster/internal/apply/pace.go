@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// pausePerWork is how many times as long as the work before it a pause takes.
+	// pausePerWork is the length of a pause, as a multiple of the work before it.
 	pausePerWork = 3
 	// maxSnapshotPause is the longest pause between two writes of a snapshot.
 	maxSnapshotPause = 3 * time.Millisecond
-	// busyWithin is for how long after an entry a node counts as busy.
+	// busyWithin is how long after an entry a node counts as busy.
 	busyWithin = 20 * time.Millisecond
 )
 
-// A pacedWriter gives the writer of a snapshot about a quarter of a processor while clients write. Without pauses it keeps a processor for
+// A pacedWriter gives the writer of a snapshot about a quarter of a CPU while clients write. Without pauses it keeps a CPU for
 // whole time slices of the scheduler, and writes wait behind it. Longer pauses delay writes less, and make the snapshot take longer;
 // `bench latency` measures both.
 type pacedWriter struct {
@@ -38,7 +38,7 @@ func (w *pacedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// abortableWriter fails once its group has stopped or is being aborted, so that the end of a node does not wait for a long snapshot.
+// abortableWriter fails once its group has stopped or is being aborted, so that shutting down a node does not wait for a long snapshot.
 type abortableWriter struct {
 	io.Writer
 	aborted func() bool

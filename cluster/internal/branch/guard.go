@@ -69,7 +69,7 @@ func (g *Guard) AddMark(message *raft.AppendEntriesRequest) {
 	}
 }
 
-// Compacting has to be called before the entries up to an index are removed from the log.
+// Compacting must be called before the entries up to an index are removed from the log.
 func (g *Guard) Compacting(index uint64) { g.keep(g.lastCommand(index).author) }
 
 // CheckBranch returns an error if Raft must not get a message, because the sender's log has branched off. It calls Options.Stop then, and

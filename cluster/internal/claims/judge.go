@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// leaderlessTimeouts is for how many election timeouts a node must have had no leader before it accepts a new address by itself.
+	// leaderlessTimeouts is how many election timeouts a node must have had no leader before it accepts a new address by itself.
 	// An ordinary election is over by then.
 	leaderlessTimeouts = 4
 	// claimMemory is how long the claim of a possible copy counts.
 	claimMemory = 2 * SearchTimeout
 )
 
-// Judge judges the processes that claim to be members of a group. It gathers the facts, and package fence decides.
+// Judge decides on the processes that claim to be members of a group. It gathers the facts, and package fence decides.
 type Judge struct {
 	JudgeConfig
 
@@ -118,8 +118,8 @@ func (c *Judge) decide(ctx context.Context, id string, claim fence.Claim) fence.
 	return verdict
 }
 
-// judgeEarlierVersion is judge for a node whose version makes no claims. Such a node cannot be fenced. It is accepted at a new address if
-// this node has no leader, and the old address is silent.
+// judgeEarlierVersion is like decide, for a node whose version makes no claims. Such a node cannot be fenced. It is accepted at a new
+// address if this node has no leader, and the old address is silent.
 func (c *Judge) judgeEarlierVersion(ctx context.Context, id, addr string) {
 	member, ok := c.Members.Find(id)
 	if !ok || c.Members.Address(member) == addr {

@@ -39,7 +39,7 @@ type StepDetector struct {
 	stepped bool
 }
 
-// Observe takes a result of Majority. A change that comes with new members is no step: they have outvoted the first node's clock.
+// Observe takes a result of Majority. A change that comes with new members is not a step: they have outvoted the first node's clock.
 func (d *StepDetector) Observe(majority Range, members int) {
 	if majority.Narrow() {
 		d.stepped = d.stepped || members == d.members && d.last.Ahead(majority) > Tolerance

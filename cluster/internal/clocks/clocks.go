@@ -5,9 +5,9 @@
 //   - If a majority of the clocks shows at least T, a right one is among them. So it is T or later.
 //   - If a majority shows at most T, it is T or earlier.
 //
-// The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are
-// no majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
-// one clock is wrong and another node stops. A node that has restarted has no previous Range, and takes that of another member.
+// The narrowest such Range is the median if all members answer and their number is odd. It is wide if the right clocks that answer are not
+// a majority. The node therefore keeps its previous Range, as far as the new one allows. So a cluster of three keeps the right time when
+// one clock is wrong and another node stops. A node that has restarted has no previous Range, and adopts another member's.
 //
 // The package reads no clock. Except for AheadUntil, each time is an offset from the caller's monotonic clock: the time since the
 // epoch, less what that clock shows. Such an offset stays true while time passes.
@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// Tolerance is by how much a clock may differ from the others before it counts as wrong.
+// Tolerance is how much a clock may differ from the others before it counts as wrong.
 const Tolerance = time.Second
 
 // limit bounds all offsets, so that no sum or difference of two overflows. It is about 146 years.
@@ -57,7 +57,7 @@ func (r Range) Ahead(other Range) time.Duration {
 	return max(0, r.Earliest-other.Latest) + min(0, r.Latest-other.Earliest)
 }
 
-// Majority returns the time on which most of the members agree. readings are those of the members that have answered. If these are no
+// Majority returns the time on which most of the members agree. readings are those of the members that have answered. If these are not a
 // majority, the result is Unknown.
 func Majority(readings []Range, members int) Range {
 	need := members/2 + 1
@@ -92,7 +92,7 @@ func AheadOfOthers(readings []Range, i int) time.Duration {
 	return readings[i].Ahead(Majority(others, len(others)))
 }
 
-// stale is by how much a clock has to be behind the newest entry for Start to ignore it. It is far more than a right clock can be,
+// stale is how much a clock has to be behind the newest entry for Start to ignore it. It is far more than a right clock can be,
 // even after the clocks were adjusted.
 const stale = time.Minute
 
@@ -128,7 +128,7 @@ type Logs struct {
 //
 //   - If all logs are behind, however little, a jump would expire keys early. The latest report counts, since others may have been
 //     delayed.
-//   - If its own log is more than Tolerance ahead, a time that stood still during the election would fall behind that of the other groups.
+//   - If its own log is more than Tolerance ahead, a time that stood still during the election would fall behind the other groups.
 //
 // A log that is right does not follow another one that is ahead, since its keys would expire early. Nor does it follow the stored time:
 // the clocks may have been wrong when that was stored.

@@ -60,9 +60,9 @@ func (s *Snapshotter) bytesLeft() int64 {
 	return max(0, s.ExpectedSize()-s.Stores.Snapshots.Written())
 }
 
-// ExpectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because they
-// grow while it is written. The data may have grown by more than the log since the last snapshot: COPY is a short command that
-// adds much.
+// ExpectedSize returns how many bytes the next snapshot will take: what the data would take now, and an eighth more, because the data grows
+// while the snapshot is written. The data may have grown by more than the log since the last snapshot: COPY is a short command that adds
+// much.
 func (s *Snapshotter) ExpectedSize() int64 {
 	const least = 64 << 10
 	size := s.Stores.Snapshots.Newest().Size + s.sinceSnapshot.bytes.Load()
@@ -99,7 +99,7 @@ func (s *Snapshotter) compact() {
 	}
 	s.OnCompact(from - 1)
 	s.Log.Debug("compacting logs", "from", first, "to", from-1) // cmd/faults waits for this line
-	_ = s.Stores.Log.DeleteRange(first, from-1)                 // an error ends the node
+	_ = s.Stores.Log.DeleteRange(first, from-1)                 // an error stops the node
 }
 
 // firstToKeep returns the index of the first entry that stays in the log.
@@ -131,7 +131,7 @@ type Archive interface {
 }
 
 const (
-	// maxArchiveBacklog is by how many bytes the log may grow for an archive that lags.
+	// maxArchiveBacklog is how many bytes the log may grow for an archive that lags.
 	maxArchiveBacklog = 1 << 30
 	// archiveWait is how long the compaction after a snapshot waits for the archive.
 	archiveWait = time.Second

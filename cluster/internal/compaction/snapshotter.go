@@ -24,8 +24,8 @@ const (
 	// MaxSnapshotRetryDelay.
 	minSnapshotRetryDelay = 100 * time.Millisecond
 	MaxSnapshotRetryDelay = 10 * time.Second
-	// urgentFactor is by how many times the log has to exceed snapshotBytes for a snapshot to be taken although one is being
-	// sent.
+	// urgentFactor overrides the rule that no snapshot is taken while one is being sent: it applies once the log has grown by this multiple
+	// of snapshotBytes.
 	urgentFactor = 4
 )
 
@@ -158,7 +158,7 @@ func (s *Snapshotter) Run() {
 	}
 }
 
-// awaitRetry waits for the delay after a failure. It returns early if space gets short meanwhile, because the log could fill the
+// awaitRetry waits for the delay after a failure. It returns early if space runs low in the meantime, because the log could fill the
 // disk in the rest of the time. If space is short already, it waits all the same: that may be why the snapshot has failed.
 func (s *Snapshotter) awaitRetry(delay time.Duration) {
 	wasShort := s.space.SnapshotPays()
@@ -174,7 +174,7 @@ func (s *Snapshotter) awaitRetry(delay time.Duration) {
 	}
 }
 
-// takeIfDue takes a snapshot if one is due. The groups of a node take turns, because each snapshot costs memory, processor time and
+// takeIfDue takes a snapshot if one is due. The groups of a node take turns, because each snapshot costs memory, CPU time and
 // disk space.
 func (s *Snapshotter) takeIfDue() error {
 	if !s.due() {

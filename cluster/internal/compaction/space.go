@@ -31,7 +31,7 @@ const (
 	MinFree = 2 * snapshots.CheckBytes
 )
 
-// SpaceMonitor keeps a node's disk from getting full. Package diskspace has the calculations.
+// SpaceMonitor keeps a node's disk from filling up. Package diskspace has the calculations.
 //
 // As the spare space shrinks, the node first removes what it keeps to undo flushes. Then:
 //
@@ -52,7 +52,7 @@ type SpaceMonitor struct {
 
 	// Only Run uses these:
 	stages     spaceStages
-	aloneSince time.Time // since when only this leader's disk is short; zero if it is not
+	aloneSince time.Time // when this leader's disk became the only one that is short of space; zero if it is not
 }
 
 // SpaceConfig has what a SpaceMonitor needs. All fields are required.

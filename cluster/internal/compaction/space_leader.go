@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/internal/roster"
 )
 
-// aloneLimit is for how long only this node's disk has to be short before it transfers its leadership, or tries that again.
+// aloneLimit is how long only this node's disk has to be short before it transfers its leadership, or tries that again.
 const aloneLimit = 5 * time.Second
 
 // updateLimits calculates how much this node may propose, if it leads.
@@ -46,7 +46,7 @@ func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 }
 
 // transferIfAlone transfers the leadership to the voter with the most space when this node's disk has been short for a while, and
-// the disks of a majority have not. If the leader's disk got full, the others would be without a leader for a moment. alone says
+// the disks of a majority have not. If the leader's disk filled up, the others would be without a leader for a moment. alone says
 // whether only this node's disk is short now.
 func (s *SpaceMonitor) transferIfAlone(now time.Time, reported []diskspace.Voter, alone bool) {
 	if !alone {

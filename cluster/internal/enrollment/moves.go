@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/link"
 )
 
-// This file has the leader's part when a member has a new address: steps 2 to 4 in package fence.
+// This file has the leader's side of what happens when a member has a new address: steps 2 to 4 in package fence.
 
 // originalRuns refuses a new address for a member, because the member answers at the address that it has.
 type originalRuns struct{ id, addr string }

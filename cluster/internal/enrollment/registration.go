@@ -19,10 +19,10 @@ import (
 	"github.com/redraftdb/redraft/cluster/proposal"
 )
 
-// RegistrationInterval is how often a node repeats its requests to the leader.
+// RegistrationInterval is how often a node retries its requests to the leader.
 const RegistrationInterval = 200 * time.Millisecond
 
-// Registration makes the cluster know what has changed with the start of this node. It tells the leader this node's address for
+// Registration tells the cluster what changed when this node started. It tells the leader this node's address for
 // clients, and asks for the vote for which the node has joined. A new cluster address is confirmed first; see package claims.
 type Registration struct {
 	Self         protocol.Self
@@ -75,7 +75,7 @@ func (r *Registration) Step() bool {
 		}
 		r.Dir.TrySave(r.Log, func(id *datadir.Identity) { id.ClientAddr = r.ClientAddr })
 	}
-	// node.json may record longer leases of before the start. It is lowered when they are over; see Node.saveLeaseDuration.
+	// node.json may record longer leases from before the restart. The record is lowered once they have expired; see Node.saveLeaseDuration.
 	if own := r.LeaseTimeout.Milliseconds(); id.LeaseMS > own {
 		if r.LeaseClock() < r.Voter.StartupEnd() {
 			return false
@@ -129,7 +129,7 @@ func (r *Registration) request(kind string) bool {
 	return false
 }
 
-// Granted reports whether a request was granted. A permanent refusal in group 0 ends this node. In a data group the request is repeated
+// Granted reports whether a request was granted. A permanent refusal in group 0 stops this node. In a data group the request is retried
 // until the group is dropped.
 func (r *Registration) Granted(kind string, response *join.Response, err error) bool {
 	if err == nil {

@@ -90,7 +90,7 @@ func (r *Replacer) Run() {
 		switch {
 		case measuredBy != nil:
 			r.removeGone()
-		case leaderless >= 2: // an election alone is no reason to ask
+		case leaderless >= 2: // a mere election is not a reason to ask
 			r.RejoinIfRemoved()
 		}
 		if leaderless == 0 {
@@ -139,8 +139,8 @@ func (r *Replacer) removeGone() {
 	r.Log.Info("this node has removed "+name+", because it does not answer and other nodes have taken its place", "silent", gone.Silence)
 }
 
-// silent asks members for their status, and returns those of which no process answers. A refusal is an answer: the node is loading
-// its data, or recovers.
+// silent asks members for their status, and returns the ones that do not answer at all. A refusal counts as an answer: the node is loading
+// its data or recovering.
 func (r *Replacer) silent(ctx context.Context, members []raft.Server) []raft.Server {
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
@@ -181,7 +181,7 @@ func (r *Replacer) Assess() []replacement.Member {
 }
 
 // mayPromote reports whether the member with an id, which has caught up and asks for its vote, may get it now. It asks the voters
-// first, because one may have ended since the last round.
+// first, because one may have stopped since the last round.
 func (r *Replacer) mayPromote(ctx context.Context, id string) bool {
 	if r == nil {
 		return true

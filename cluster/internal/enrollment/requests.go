@@ -214,7 +214,7 @@ func (r *Requests) handleJoin(ctx context.Context, request *join.Request, respon
 	}
 	response.Added = !known
 	r.newMembers.joined(request.ID, response)
-	if known && member.Suffrage == raft.Voter { // a member without a vote may just repeat its request
+	if known && member.Suffrage == raft.Voter { // a member without a vote may just be retrying its request
 		r.logRecovery(request)
 	}
 	return nil
@@ -338,7 +338,7 @@ func (r *Requests) adoptAddress(ctx context.Context, request *join.Request) erro
 }
 
 // handleRemoved tells a node whether it was removed: step 2 in cluster/rejoin.go. The committed entry must be of the same term in which the
-// leader saw that the node is no member.
+// leader saw that the node is not a member.
 func (r *Requests) handleRemoved(ctx context.Context, request *join.Request, response *join.Response) error {
 	term := r.State.Raft().CurrentTerm()
 	if _, member := r.Members.Find(request.ID); member {

@@ -81,7 +81,7 @@ func New(ready func()) *Forwarder {
 
 // Start begins to forward a frame. It does not block.
 func (f *Forwarder) Start(r *Route, frame []byte, items int, sinks []any) {
-	term := r.State.CurrentTerm() // first: the leader of an earlier term refuses the request, and that of a later one would never get it
+	term := r.State.CurrentTerm() // first: a leader of an earlier term rejects the request, and a leader of a later term would never get it
 	if addr, id := r.State.Leader(); id != f.id || addr != f.addr {
 		f.id, f.addr, f.to = id, addr, link.To(id, addr)
 	}
@@ -191,7 +191,7 @@ func (f *Forwarder) end(ctx context.Context) {
 // awaitOutcome waits until the leader's answer or this node's log tells the outcome of the request.
 func (f *Forwarder) awaitOutcome(ctx context.Context) (answer []byte, index uint64, err error) {
 	var dialed <-chan bool
-	var again <-chan time.Time // after a failed attempt: when it is repeated
+	var again <-chan time.Time // after a failed attempt: when to retry
 	if f.copies == 0 {
 		dialed = f.dial()
 	}
@@ -241,8 +241,8 @@ func (f *Forwarder) giveUp(cause error) (answer []byte, index uint64, err error)
 	return nil, 0, &proposal.UnknownError{Cause: cause}
 }
 
-// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log tells nothing any
-// more. A node that was behind often drops a group right after it has sent a request there.
+// awaitLastAnswer waits briefly for the leader's answer after this node has dropped its copy of the group, whose log no longer tells it
+// anything. A node that was behind often drops a group right after it has sent a request there.
 func (f *Forwarder) awaitLastAnswer(ctx context.Context) (answer []byte, index uint64, err error) {
 	select {
 	case r := <-f.results:

@@ -18,7 +18,7 @@ type NodeStatus struct {
 	WallClock      int64  // in ms since the epoch
 	IsLeader       bool
 	IsReplica      bool     // Options.Replica
-	IsStopping     bool     // Options.Stopping, or it has met a fatal error
+	IsStopping     bool     // Options.Stopping, or it has hit a fatal error
 	IsFenced       bool     // it does not recognize the caller, or is a newcomer itself; so the answer must not count
 	CallerIsMember bool     // the node that asks is a member, as far as this node knows
 	LeaderID       string   // the leader, as far as this node knows
@@ -87,7 +87,7 @@ func (s *NodeStatus) Encode() []byte {
 	return binary.AppendVarint(b, s.DataLimit)
 }
 
-// errNoStatus stands for the empty answer of a node that is about to begin a cluster; see package recall. It counts as a refusal.
+// errNoStatus stands for the empty answer of a node that is about to create a cluster; see package recall. It counts as a refusal.
 var errNoStatus = fmt.Errorf("%w: this node belongs to no cluster yet", link.ErrRemote)
 
 // DecodeStatus decodes what Encode has returned. Bytes that a newer version adds are ignored, and what an older version leaves
@@ -145,7 +145,7 @@ func DecodeStatus(b []byte) (NodeStatus, error) {
 	return s, nil
 }
 
-// DecodeMemberStatus is DecodeStatus for an answer that is to count as that of a member.
+// DecodeMemberStatus is DecodeStatus for an answer that counts only if it comes from a recognized member.
 func DecodeMemberStatus(b []byte) (NodeStatus, error) {
 	s, err := DecodeStatus(b)
 	if s.IsFenced {

@@ -14,8 +14,8 @@ type VoterState int
 // The states of a voter.
 const (
 	VoterSilent   VoterState = iota // it has not answered, or was not asked
-	VoterNoCopy                     // its process answers, but does not run the group: it loads its data, or has lost them
-	VoterStopping                   // it shuts down
+	VoterNoCopy                     // its process answers, but does not run the group: it is loading its data, or has lost it
+	VoterStopping                   // it is shutting down
 	VoterBehind                     // it does not follow the leader, or lacks entries that the leader had before it was asked
 	VoterCurrent                    // it is up, has its data, and has caught up
 )

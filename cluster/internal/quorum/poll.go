@@ -30,7 +30,7 @@ type Poller struct {
 const askAgainPause = 50 * time.Millisecond
 
 // FindLeader returns the id and the term of a node that says that it leads a group. It asks the nodes with the ids, each once. The first
-// should be the likely leader, because the others are asked only if its answer is no or late. id is empty if none leads.
+// should be the likely leader, because the others are asked only if it says no or is slow to answer. id is empty if none leads.
 func (p *Poller) FindLeader(ctx context.Context, number int, ids []string) (id string, term uint64) {
 	var requests sync.WaitGroup
 	defer requests.Wait()

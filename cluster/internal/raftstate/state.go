@@ -117,7 +117,7 @@ func (s *State) LeadsAndIsReady() bool {
 // BeginLeadership records that this node leads. Only the goroutine that reads Raft's notices may call it.
 func (s *State) BeginLeadership(leadership *proposal.Leadership) { s.leadership.Store(leadership) }
 
-// EndLeadership ends this node's leadership, if it has one. Only the goroutine that reads Raft's notices may call it.
+// EndLeadership stops this node's leadership, if it has one. Only the goroutine that reads Raft's notices may call it.
 func (s *State) EndLeadership() {
 	old := s.leadership.Swap(nil)
 	if old != nil {

@@ -50,7 +50,7 @@ func (s *Stores) LastTimestamp() (timestamp int64, found bool, err error) {
 	return timestamp, found, nil
 }
 
-// UndoUnfinishedBootstrap resets the term if the node ended after the library had written the term of a new cluster, and before
+// UndoUnfinishedBootstrap resets the term if the node crashed after the library had written the term of a new cluster, and before
 // it had written the first entry. Otherwise the library would take the term for the state of an existing cluster.
 func (s *Stores) UndoUnfinishedBootstrap() error {
 	last, err := s.Log.LastIndex()

@@ -35,7 +35,7 @@ func (g *LeaseGroup) Leads(term uint64) bool {
 	return g.State.Raft().State() == raft.Leader && g.State.Raft().CurrentTerm() == term
 }
 
-// Failed reports whether this node has met a fatal error.
+// Failed reports whether this node has hit a fatal error.
 func (g *LeaseGroup) Failed() bool { return g.Transport.Silenced() }
 
 // Voters returns the voters of the newest membership.

@@ -27,8 +27,8 @@ import (
 
 // Reads makes a node's state new enough for a read.
 //
-// A linearizable read sees everything that was acknowledged anywhere before it began. It takes these steps, on the leader
-// unless the last one:
+// A linearizable read sees everything that was acknowledged anywhere before it began. It takes these steps, all on the leader except the
+// last:
 //
 //  1. Wait until the leadership is ready: an entry of its own term has been applied. Only then does the commit index cover
 //     what earlier leaders acknowledged. A commit index that stands for the term's no-op would not do either, because the
@@ -140,7 +140,7 @@ func (r *Reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 	}
 	index, err = r.Proposer.Propose(ctx, nil, nil)
 	if err != nil {
-		return 0, r.State.NotLeader() // the read has changed nothing, and can be repeated
+		return 0, r.State.NotLeader() // the read has changed nothing, and can be retried
 	}
 	return index, nil
 }
@@ -274,7 +274,7 @@ func (r *Reads) setUnanswered(id raft.ServerID, questions int) {
 	r.unanswered[id] = questions
 }
 
-// leaderCheckDelay is how long queryLeader waits for the leader before it looks whether there is another one.
+// leaderCheckDelay is how long queryLeader waits for the leader before it checks whether there is another one.
 const leaderCheckDelay = 10 * time.Millisecond
 
 // queryLeader asks the leader for the read index. If that node does not answer, it gives up when there is another leader.

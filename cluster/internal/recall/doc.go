@@ -1,4 +1,4 @@
-// Package recall finds out whether a running cluster has a member at the address of a node that is about to begin a new cluster. That
+// Package recall finds out whether a running cluster has a member at the address of a node that is about to create a new cluster. That
 // happens when the directory of a member is emptied, or filled from a backup. If the node went on, clients would have two masters.
 //
 // The node does not know the other members, but they know its address, and keep calling it. So the node listens before it begins.
@@ -9,7 +9,7 @@
 //  2. A caller gives it a hint: the address of a node that may be the leader.
 //  3. The node asks at that address (Options.Ask). Both sides prove that they know the secret. The other node must prove that it leads,
 //     with a majority of the voters. So neither a minority nor a leader that has just lost its majority stops the node.
-//  4. If no leader is found in Options.Wait, the node closes the port with all its connections, and begins its cluster. From then on it
+//  4. If no leader is found in Options.Wait, the node closes the port with all its connections, and creates its cluster. From then on it
 //     refuses the other cluster in the handshake, and nothing that the other cluster sends has an effect.
 //
 // The callers may be in an election, because this node was their leader. So once any node of a cluster has connected, the wait is longer.

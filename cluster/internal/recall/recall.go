@@ -60,7 +60,7 @@ type Options struct {
 	Ask func(ctx context.Context, l *link.Link, to string) ([]datadir.Member, error)
 }
 
-// Watch is the cluster port of a node that is about to begin a cluster. Its methods may be called from any goroutine.
+// Watch is the cluster port of a node that is about to create a cluster. Its methods may be called from any goroutine.
 type Watch struct {
 	options   Options
 	link      *link.Link

@@ -60,7 +60,7 @@ type Changer struct {
 
 	mu waitlock.Mutex
 
-	closed   atomic.Bool  // the group stops, and no change or transfer begins any more
+	closed   atomic.Bool  // the group stops, and no further change or transfer begins
 	inFlight atomic.Int32 // changes and transfers that the library has not finished
 
 	failedTransfer atomic.Pointer[transferFailure] // the last one of this node; nil if there was none
@@ -370,7 +370,7 @@ func (c *Changer) run(ctx context.Context, start func() raft.Future, finished fu
 		result <- err
 		c.inFlight.Add(-1)
 	})
-	if !waiting { // the group stops, and needs no lease any more
+	if !waiting { // the group stops, and no longer needs a lease
 		c.inFlight.Add(-1)
 		return c.State.NotLeader()
 	}

@@ -142,8 +142,9 @@ func (l *Loads) noteResult(other raft.ServerID, err error, warning string) {
 // ReplayPoll is how often replay measures how far the applier is. A shorter replay is not reported.
 const ReplayPoll = 100 * time.Millisecond
 
-// Replay reports the progress of replaying the log. from is the last index of the snapshot, and last that of the log, both at the start.
-// Raft applies the entries between them when a leader has said that they are committed. Replay returns after that, or when the group stops.
+// Replay reports the progress of replaying the log. from is the last index of the snapshot, and last is the last index of the log, both as
+// of the start. Raft applies the entries between them when a leader has said that they are committed. Replay returns after that, or when
+// the group stops.
 func (l *Loads) Replay(from, last uint64) {
 	if from >= last || l.Progress.Wait(l.Tasks.Context(), from+1) != nil {
 		return

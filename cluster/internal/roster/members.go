@@ -143,7 +143,7 @@ func (m *Members) NoteVote(index uint64, members raft.Configuration) {
 
 // checkStatus checks the status of another node: if that node leads and does not know this one as a member, this one was removed.
 // A removed node gets no more entries, so it may never see the one that removed it. A node that has joined is known to every later
-// leader, also while it has no vote yet.
+// leader, even before it has a vote.
 func (m *Members) checkStatus(s protocol.NodeStatus) {
 	if s.IsLeader && !s.CallerIsMember && s.Term >= m.State.Raft().CurrentTerm() {
 		m.MarkRemoved()

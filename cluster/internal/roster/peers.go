@@ -20,7 +20,7 @@ import (
 // MaxStatusAge is how old the status of a member may be for the leader to base a decision on it.
 const MaxStatusAge = 5 * protocol.StatusInterval
 
-// Peers requests the status of the other members, and has the last one of each.
+// Peers requests the status of the other members, and keeps the last answer of each.
 type Peers struct {
 	PeersConfig
 
@@ -68,7 +68,7 @@ func (s PeerStatus) AheadAfter(age time.Duration, applied uint64) int64 {
 	return entriesAhead(s.Applied, applied, applied)
 }
 
-// entriesAhead returns by how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the
+// entriesAhead returns how many entries a member was certainly ahead of this node (positive) or behind it (negative). applied is the
 // index that the member has reported. before and after are this node's applied index when it sent the request, and when it got the answer.
 func entriesAhead(applied, before, after uint64) int64 {
 	return int64(applied) - int64(min(max(applied, before), after))

@@ -1,4 +1,4 @@
-// Package seeded names the mistakes that package cluster can make on purpose, to show that tests find them. That takes a build with the
+// Package seeded names the bugs that can be switched on in package cluster, to show that the tests find them. That takes a build with the
 // tag seededbug. In every other build Bug is the constant "", and the compiler removes the code that compares it with another value.
 package seeded
 

@@ -224,7 +224,7 @@ func (s *Skipper) decide(lists skipLists) error {
 	return nil
 }
 
-// diverged ends this node, because its state is not that of the others.
+// diverged stops this node, because its state differs from the other nodes'.
 func (s *Skipper) diverged(name string) error {
 	what := "this node and a majority of the others have treated entry " + name + " differently: the state here is of no use"
 	s.DiscardState(what)
@@ -236,7 +236,7 @@ func (s *Skipper) Recheck() {
 	if (s.awaitsVoters.Load() || s.othersListMore()) && s.mu.TryLock() { // no comparison is under way
 		s.mu.Unlock()
 		s.comparedTerm.Store(0)
-		s.Tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has ended the node
+		s.Tasks.Spawn(func() { _ = s.compare() }) // an error means that the group stops, or that compare has stopped the node
 	}
 }
 

@@ -43,7 +43,7 @@ type Clocks struct {
 
 	mu       sync.Mutex // guards changes of agreed, and the following
 	members  int        // their number at the last round
-	founders int        // the number of nodes that have founded the cluster with this one, until they are all members
+	founders int        // the number of nodes that created the cluster with this one, until they are all members
 	steps    clocks.StepDetector
 }
 
@@ -148,7 +148,7 @@ func (c *Clocks) Nearest(t time.Duration) time.Duration {
 
 // SkipTo implements proposal.Clocks. The node that has created the cluster knew only its own clock, which may have been behind. So the
 // log may skip when members have joined, and when a new leader finds that it lags. At other times it may not, since all clocks may be
-// ahead for a moment. Nor may it in a spread cluster, where keys in other groups may have deadlines.
+// ahead for a moment. Nor may it in a sharded cluster, where keys in other groups may have deadlines.
 func (c *Clocks) SkipTo() time.Duration {
 	now := c.Elapsed()
 	if now >= time.Duration(c.skipUntil.Load()) || c.IsSpread() {
@@ -347,7 +347,7 @@ func (c *Clocks) agree(r Round, members int) {
 	c.members = members
 }
 
-// Found takes the time from the nodes with which this one founds the cluster. It began to ask them at asked, on the monotonic clock.
+// Found takes the time from the nodes with which this one creates the cluster. It began to ask them at asked, on the monotonic clock.
 func (c *Clocks) Found(answers []founding.Answer, asked time.Duration) {
 	readings, seen := []clocks.Range{c.readOwn()}, map[string]bool{}
 	for _, a := range answers {

@@ -12,7 +12,7 @@ import (
 
 // The format of bolt files, as far as reading needs it. A page begins with a header of 16 bytes: its number, its kind, the
 // number of its elements, and how many further pages belong to it. Elements of 16 bytes follow, and then the keys and values.
-// Pages 0 and 1 contain metadata, among others the root of the tree of buckets. The one with the higher transaction number
+// Pages 0 and 1 contain metadata, including the root of the tree of buckets. The one with the higher transaction number
 // counts.
 const (
 	pageHeader  = 16
@@ -42,7 +42,7 @@ type reader struct {
 }
 
 // Read calls visit for every key in every bucket of the file at path, in order, and returns the number of the last
-// transaction. key and value are valid during the call. An error of visit ends Read, which returns it. If the file is
+// transaction. key and value are valid during the call. If visit returns an error, Read stops and returns it. If the file is
 // damaged, or lacks one of the required buckets, the error is a *damage.Error without the file's name.
 func Read(path string, visit func(bucket string, key, value []byte) error, required ...string) (tx uint64, err error) {
 	f, err := os.Open(path)

@@ -33,7 +33,7 @@ import (
 )
 
 const (
-	// Dir is the directory of the snapshots, within that of the group.
+	// Dir is the directory of the snapshots, inside the group's directory.
 	Dir = "snapshots"
 	// retained is how many snapshots stay on disk: the newest, and one to fall back on.
 	retained = 2

@@ -76,7 +76,7 @@ func Entry(data []byte) []byte {
 	return data
 }
 
-// Entries returns commands of term 1 whose data have size bytes, zeros and a checksum.
+// Entries returns commands of term 1 whose data is size bytes long: zeros and a checksum.
 func Entries(from, to uint64, size int) []*raft.Log {
 	var logs []*raft.Log
 	for i := from; i <= to; i++ {

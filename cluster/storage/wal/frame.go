@@ -31,7 +31,7 @@ type frame struct {
 	mark   [3]byte
 }
 
-// parseFrame parses the header of a frame. It reports false for bytes that are none.
+// parseFrame parses the header of a frame. It reports false if the bytes are not a header.
 func parseFrame(header []byte) (frame, bool) {
 	f := frame{kind: header[0], mark: [3]byte(header[1:4])}
 	number := binary.LittleEndian.Uint32(header[4:])

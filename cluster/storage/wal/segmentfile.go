@@ -60,7 +60,7 @@ const zeroStep = 256 << 10
 // segmentFile is a segment that raft-wal appends to.
 //
 // raft-wal reserves the space of a segment. But the file system has a note for each block that was never written, which says
-// that it reads as zeros, and to change that note costs a sync as much as the data do. So a write beyond what has been
+// that it reads as zeros, and syncing a change to that note costs as much as syncing the data. So a write beyond what has been
 // written goes on with zeros up to the next step. The writes after it change nothing but data (BenchmarkSegmentFile).
 type segmentFile struct {
 	types.WritableFile
@@ -124,7 +124,7 @@ func (s *segmentFile) pad(p []byte, offset int64) []byte {
 	return s.buffer
 }
 
-// Sync makes the segment durable. From the second time on only the data have to be synced.
+// Sync makes the segment durable. From the second time on only the data has to be synced.
 func (s *segmentFile) Sync() (err error) {
 	if s.synced {
 		err = s.syncAgain()
