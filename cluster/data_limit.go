@@ -21,7 +21,8 @@ func (n *Node) DataLimit(number int) (bytes int64, voter string) {
 			continue
 		}
 		if s.DataLimit > 0 && (bytes == 0 || s.DataLimit < bytes) {
-			bytes, voter = s.DataLimit, g.names.OfID(string(v.ID))
+			bytes = s.DataLimit
+			voter = g.names.OfID(string(v.ID))
 		}
 	}
 	return bytes, voter

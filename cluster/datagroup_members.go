@@ -23,7 +23,8 @@ func (b *groupBase) findLeader(ctx context.Context) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, protocol.ReachTimeout)
 	defer cancel()
-	n, ids := b.node, b.memberIDs()
+	n := b.node
+	ids := b.memberIDs()
 	statuses := make([]protocol.NodeStatus, len(ids))
 	var requests sync.WaitGroup
 	for i, id := range ids {

@@ -35,7 +35,8 @@ const (
 func (n *Node) ownReport() ([]byte, error) {
 	var r founding.Report
 	if id := n.dir.Identity(); id.ClusterID != "" {
-		r.Member, r.Starting = true, len(n.groups()) == 0
+		r.Member = true
+		r.Starting = len(n.groups()) == 0
 	} else {
 		r.State = id.Founding
 		if n.options.Discovery != nil {
@@ -138,7 +139,8 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 	waiting := n.newRoundWaiter("this node belongs to no cluster yet")
 	defer n.showWait("", nil)
 	for {
-		before, asked := n.dir.Identity().Founding, n.clocks.Elapsed()
+		before := n.dir.Identity().Founding
+		asked := n.clocks.Elapsed()
 		answers := n.askAll(ctx)
 		d := founding.Step(expect, before, answers)
 		if d.State != before {

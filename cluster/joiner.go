@@ -51,7 +51,8 @@ func (b *groupBase) newJoiner(find func(context.Context) (string, error), starte
 // storageOptions returns the options of the group's stores.
 func (b *groupBase) storageOptions() storage.Options {
 	o := b.node.storageOptions()
-	o.Kind, o.Log = b.dir.Identity().LogStore, b.log
+	o.Kind = b.dir.Identity().LogStore
+	o.Log = b.log
 	return o
 }
 

@@ -320,7 +320,8 @@ func (o *Options) setDefaultFuncs() {
 		o.IsSpread = func() bool { return false }
 	}
 	if o.LeaseClock == nil {
-		o.LeaseClock, o.leaseClockStops = lease.BootTime, !lease.CountsSleep()
+		o.LeaseClock = lease.BootTime
+		o.leaseClockStops = !lease.CountsSleep()
 	}
 	if o.WallClock == nil {
 		o.WallClock = time.Now

@@ -31,7 +31,8 @@ import (
 //  3. It replaces the old stores with the new ones.
 //  4. It writes the id of the new cluster to node.json. The option names the old cluster, so it no longer has any effect.
 func (n *Node) forceNewCluster() error {
-	id, wanted := n.dir.Identity(), n.options.ForceNewCluster
+	id := n.dir.Identity()
+	wanted := n.options.ForceNewCluster
 	if wanted == "" {
 		return nil
 	}

@@ -192,11 +192,13 @@ func (g *group) fillPeerStatus(s *Status) {
 		p.Silent = g.isSilent(server.ID)
 		p.Down = p.Silent || g.peers.Failure(p.ID) != nil && !g.peers.Follows(server.ID)
 		if last, ok := g.peers.Last(p.ID); ok {
-			p.Known, p.Age = true, time.Since(last.RequestedAt)
+			p.Known = true
+			p.Age = time.Since(last.RequestedAt)
 			p.Client = last.ClientAddr
 			p.Last = last.LastIndex
 			p.Applied = last.Applied
-			p.SentinelPort, p.Replica = int(last.SentinelPort), last.IsReplica
+			p.SentinelPort = int(last.SentinelPort)
+			p.Replica = last.IsReplica
 			p.Ahead = last.AheadAfter(p.Age, s.Applied)
 			if p.ID == s.LeaderID {
 				s.LeaderClient = p.Client

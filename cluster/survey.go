@@ -254,7 +254,8 @@ func (n *Node) survey(ctx context.Context, s *Survivor) {
 	defer cancel()
 	response, err := n.joiner.Send(ctx, link.To(s.ID, s.Addr), n.joiner.NewRequest(join.KindCheck, 0))
 	if err != nil {
-		s.Problem, s.Undecided = err.Error(), mayBeIntact(err)
+		s.Problem = err.Error()
+		s.Undecided = mayBeIntact(err)
 		return
 	}
 	s.Intact, s.members = true, response.Members

@@ -124,7 +124,8 @@ func (u *groupUndo) currentAt() time.Time {
 // confirmedAt returns the last time in the log at which a majority of the voters was in the term of l, or zero. A leader that was paused or
 // cut off may not know of its successor.
 func (u *groupUndo) confirmedAt(l *proposal.Leadership) time.Time {
-	voters, now := u.members.Voters(), time.UnixMilli(l.Now())
+	voters := u.members.Voters()
+	now := time.UnixMilli(l.Now())
 	var ages []time.Duration
 	for _, v := range voters {
 		if v.ID == u.self.RaftID() {

@@ -151,7 +151,8 @@ func (d *decoder) frame() ([]byte, error) {
 	}
 	var content []byte
 	for len(content) < int(length) {
-		have, step := len(content), min(int(length)-len(content), readStep)
+		have := len(content)
+		step := min(int(length)-len(content), readStep)
 		content = slices.Grow(content, step)[:have+step]
 		if _, err := io.ReadFull(d.in, content[have:]); err != nil {
 			return nil, err

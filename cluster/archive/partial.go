@@ -39,7 +39,8 @@ func createPartial(disk fileutil.Disk, dir, node string, h Header, now time.Time
 
 // add appends an entry. It is on disk after the next sync.
 func (p *partial) add(e Entry) error {
-	p.buffer, p.last = appendEntry(p.buffer, e), e.Index
+	p.buffer = appendEntry(p.buffer, e)
+	p.last = e.Index
 	if len(p.buffer) < bufferBytes {
 		return nil
 	}

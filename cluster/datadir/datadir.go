@@ -231,7 +231,8 @@ func (d *Dir) Save(change func(*Identity)) error {
 
 // SaveWithUndo is Save. undo puts back what node.json had before, or removes the file if there was none.
 func (d *Dir) SaveWithUndo(change func(*Identity)) (undo func() error, err error) {
-	before, path := d.Identity(), filepath.Join(d.path, identityFile)
+	before := d.Identity()
+	path := filepath.Join(d.path, identityFile)
 	existed, err := fileutil.Exists(path)
 	if err != nil {
 		return nil, err

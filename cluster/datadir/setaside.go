@@ -46,7 +46,8 @@ func (d *Dir) Asides(number int) (all []Aside, err error) {
 			if at, ok := strings.CutPrefix(f.Name(), groupName(number)+mark); ok {
 				a, problem := d.readAside(filepath.Join(d.path, f.Name()))
 				a.movedAt = at
-				all, err = append(all, a), errors.Join(err, problem)
+				all = append(all, a)
+				err = errors.Join(err, problem)
 			}
 		}
 	}

@@ -47,7 +47,8 @@ func NewLimits(reported []Voter, voters int, proposed int64) *Limits {
 	}
 	var spare, deletes []int64
 	for _, v := range reported {
-		spare, deletes = append(spare, v.Spare), append(deletes, v.SpareForDeletes)
+		spare = append(spare, v.Spare)
+		deletes = append(deletes, v.SpareForDeletes)
 		if v.Spare <= proposed {
 			l.Short = append(l.Short, v.ID)
 		}

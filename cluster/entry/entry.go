@@ -134,7 +134,8 @@ func Decode(data []byte, room [][]byte) (Head, [][]byte, error) {
 	if data[0] != version1 && data[0] != version2 {
 		return head, room, ErrVersion
 	}
-	body, sum := data[:len(data)-ChecksumSize], data[len(data)-ChecksumSize:]
+	body := data[:len(data)-ChecksumSize]
+	sum := data[len(data)-ChecksumSize:]
 	if Checksum(body) != binary.LittleEndian.Uint32(sum) {
 		return head, room, ErrChecksum
 	}

@@ -62,7 +62,8 @@ func (c *Client) Recover(ctx context.Context) error {
 		return err
 	}
 	err = c.Dir.Save(func(id *datadir.Identity) {
-		id.Loss, id.ClusterAddr = nil, c.Addr()
+		id.Loss = nil
+		id.ClusterAddr = c.Addr()
 		id.Place = datadir.Place{}
 		id.Confirmed = datadir.Position{Term: response.Term, Index: response.Index}
 		id.MarkNewStores()

@@ -248,7 +248,8 @@ func (c *clientConn) fill(dst []byte) []byte {
 		c.queue.remove(call)
 		c.number++
 		call.request.number = c.number
-		call.state, call.sentAt = callSent, time.Now()
+		call.state = callSent
+		call.sentAt = time.Now()
 		call.start = c.offset + int64(len(dst))
 		c.inFlight[c.number] = call
 		c.inFlightBytes += call.request.size()

@@ -93,7 +93,8 @@ func (s *serverConn) handle(request frame) {
 		err = fmt.Errorf("the answer: %w", errTooLarge)
 	}
 	if err != nil {
-		answer.kind, answer.body = answerError, []byte(err.Error())
+		answer.kind = answerError
+		answer.body = []byte(err.Error())
 		answer.body = answer.body[:min(len(answer.body), o.maxFrame-frameHeaderSize)]
 	}
 	s.enqueue(answer)

@@ -117,11 +117,13 @@ var errLost = errors.New("the packet was lost")
 func (n *Network) connect(h *Host, to *net.TCPAddr, family string) (*conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	l, peer := n.listenerAt(to, family), n.owners[to.String()]
+	l := n.listenerAt(to, family)
+	peer := n.owners[to.String()]
 	if l != nil {
 		peer = l.host.name
 	}
-	there, back := n.between(h.name, peer, false), n.between(peer, h.name, true)
+	there := n.between(h.name, peer, false)
+	back := n.between(peer, h.name, true)
 	switch {
 	case h.closed:
 		return nil, net.ErrClosed
@@ -131,7 +133,8 @@ func (n *Network) connect(h *Host, to *net.TCPAddr, family string) (*conn, error
 		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
 	}
 	from := &net.TCPAddr{IP: loopback(to.IP), Port: n.freePort()}
-	up, down := newPipe(n.Latency, there), newPipe(n.Latency, back)
+	up := newPipe(n.Latency, there)
+	down := newPipe(n.Latency, back)
 	dialed := &conn{host: h, peer: peer, dialed: true, in: down, out: up, local: from, remote: to}
 	accepted := &conn{host: l.host, peer: h.name, in: up, out: down, local: to, remote: from}
 	for _, c := range []*conn{dialed, accepted} {

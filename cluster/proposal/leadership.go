@@ -42,7 +42,8 @@ func (r *Reading) Now() int64 { return r.Timestamp + time.Since(r.At).Millisecon
 
 // Continued returns the timestamp that a leader would make now, if its last one was r. Unlike Now, it leans towards the time of clocks.
 func (r *Reading) Continued(clocks Clocks) int64 {
-	c, elapsed := newClock(r.Timestamp), time.Since(r.At)
+	c := newClock(r.Timestamp)
+	elapsed := time.Since(r.At)
 	return c.next(elapsed, clocks.Nearest(c.unadjusted(elapsed)))
 }
 

@@ -304,7 +304,8 @@ func (p *Proposer) keepTime(l *Leadership, busy bool) (tick, alone bool, sleep t
 
 // dequeueLocked removes the first batch from the queue. If it is too early to send it, it returns nil and how long to wait.
 func (p *Proposer) dequeueLocked(now time.Time) (*Batch, time.Duration) {
-	b, waiting := p.queue[0], p.queuedProposalsLocked()
+	b := p.queue[0]
+	waiting := p.queuedProposalsLocked()
 	if wait := p.window.remaining(b.size, now); wait > 0 {
 		return nil, wait
 	}

@@ -52,7 +52,8 @@ func (p *Proposer) Finish(b *Batch, index, term uint64, applied int) {
 
 // requeueFollowingLocked puts the proposals of b of which no item was applied at the front of the queue.
 func (p *Proposer) requeueFollowingLocked(b *Batch) {
-	following, overtaken := newBatch(b.leadership), b.sequence != p.lastSequence
+	following := newBatch(b.leadership)
+	overtaken := b.sequence != p.lastSequence
 	b.moved = map[int]int{}
 	for i, begin := range b.starts {
 		end := len(b.items)

@@ -44,7 +44,8 @@ func (p *Proposer) apply(b *Batch, l *Leadership) raft.ApplyFuture {
 		Seed:        rand.Uint64(),
 	}
 	if p.group.NamesTerms() {
-		head.Term, head.Sources = l.Term(), b.sources
+		head.Term = l.Term()
+		head.Sources = b.sources
 	}
 	data := entry.Append(make([]byte, 0, entry.Size(head, b.items)), head, b.items)
 	p.space.Proposed(len(data))

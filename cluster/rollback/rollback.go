@@ -124,7 +124,8 @@ func (d *Detector) Receive(from string, positions []byte) (answer []byte, err er
 
 // encode returns the positions of the members that this node knows, its own included.
 func (d *Detector) encode() []byte {
-	own, members := d.group.State(), d.group.Members()
+	own := d.group.State()
+	members := d.group.Members()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	list := make([]position, 0, len(members)+1)
@@ -187,7 +188,8 @@ func (d *Detector) merge(others []position) {
 		case n.StoresCreated > old.StoresCreated:
 			d.known[n.ID] = n
 		case n.StoresCreated == old.StoresCreated:
-			n.Applied, n.Term = max(n.Applied, old.Applied), max(n.Term, old.Term)
+			n.Applied = max(n.Applied, old.Applied)
+			n.Term = max(n.Term, old.Term)
 			d.known[n.ID] = n
 		}
 	}

@@ -29,7 +29,8 @@ func FindDamage(dir string, o Options) (*damage.Error, error) {
 
 // findDamage is FindDamage with damage as an error.
 func (o *Options) findDamage(dir string) error {
-	stable, logs := filepath.Join(dir, stableFile), filepath.Join(dir, logDir)
+	stable := filepath.Join(dir, stableFile)
+	logs := filepath.Join(dir, logDir)
 	term, hasTerm, err := readTerm(stable)
 	if err != nil {
 		return err

@@ -56,7 +56,8 @@ func (l *Log) copyEntries(dir string, first, last uint64, proceed func() error) 
 			if err := l.ReadCommitted(next, e); err != nil {
 				return err
 			}
-			batch, size = append(batch, e), size+len(e.Data)+entryOverhead
+			batch = append(batch, e)
+			size = size+len(e.Data)+entryOverhead
 		}
 		if err := proceed(); err != nil {
 			return err

@@ -31,7 +31,8 @@ func (s *slowEntry) end() { s.since.Store(0) }
 // CheckSlowEntry logs the entry that is being applied if it has taken too long, once. Housekeeping calls it every second.
 func (a *Applier) CheckSlowEntry(now time.Time) {
 	s := &a.slow
-	since, index := s.since.Load(), s.index.Load()
+	since := s.since.Load()
+	index := s.index.Load()
 	took := now.Sub(time.Unix(0, since))
 	if since == 0 || index == s.reported || took < slowEntryLimit {
 		return

@@ -95,7 +95,8 @@ func (c *Claimant) claim() fence.Claim {
 	if confirmed := fence.Position(c.Dir.Identity().Confirmed); confirmed.After(claim.Last) {
 		claim.Last = confirmed
 	}
-	id, lock := c.Dir.Identity(), c.Dir.LockID()
+	id := c.Dir.Identity()
+	lock := c.Dir.LockID()
 	if !claim.Newcomer || id.Place.Lock == lock {
 		claim.Lock = lock
 	}

@@ -62,7 +62,8 @@ func (c *Judge) NoteLeader() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if leader != "" || c.leaderSeen.IsZero() {
-		c.leaderSeen, c.leaderReported = time.Now(), false
+		c.leaderSeen = time.Now()
+		c.leaderReported = false
 	}
 }
 
@@ -95,7 +96,8 @@ func (c *Judge) decide(ctx context.Context, id string, claim fence.Claim) fence.
 	if claim.Newcomer && c.hadLeaderRecently() { // saves the wait for the incumbent
 		return fence.Undecided
 	}
-	current, incumbent := c.Members.Address(member), fence.Silent
+	current := c.Members.Address(member)
+	incumbent := fence.Silent
 	if current != claim.Addr {
 		if there, _ := peerAt(ctx, c.Link, claim.Addr); there.ID != id { // the claim has arrived late
 			return fence.Undecided

@@ -239,7 +239,8 @@ func (s *Search) Answer(ctx context.Context, id string, claim fence.Claim, respo
 		response.Lock = s.Dir.LockID()
 	}
 	_, leader := s.State.Leader()
-	response.HasLeader, response.Leads = leader != "", s.State.Leadership() != nil
+	response.HasLeader = leader != ""
+	response.Leads = s.State.Leadership() != nil
 	if leader == "" {
 		s.Remember(claim.Addr)
 		response.Named = s.heard()

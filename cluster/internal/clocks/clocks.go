@@ -66,7 +66,8 @@ func Majority(readings []Range, members int) Range {
 	}
 	var earliest, latest []time.Duration
 	for _, r := range readings {
-		earliest, latest = append(earliest, r.Earliest), append(latest, r.Latest)
+		earliest = append(earliest, r.Earliest)
+		latest = append(latest, r.Latest)
 	}
 	slices.Sort(earliest)
 	slices.Sort(latest)

@@ -40,7 +40,8 @@ func (s *Snapshotter) trailingTarget() int64 {
 // trailingBytes returns how many bytes of the log stay behind a snapshot. When space is short it is less than trailingTarget: a
 // quarter of what would be free beyond the reserve without any log.
 func (s *Snapshotter) trailingBytes() int64 {
-	target, spare := s.trailingTarget(), s.space.LastUsage().Spare()
+	target := s.trailingTarget()
+	spare := s.space.LastUsage().Spare()
 	if spare/2 >= target {
 		return target // there is plenty of space: avoid Size, which reads the log's directory
 	}

@@ -23,7 +23,8 @@ func (s *SpaceMonitor) updateLimits(now time.Time, own *diskspace.Usage) {
 	if s.Admission.HasWaiting() || own.Spare() <= 0 { // what fills this disk may fill the others' too
 		s.Peers.RequestAll()
 	}
-	proposed, voters := s.Admission.ProposedBytes(), s.Members.Voters()
+	proposed := s.Admission.ProposedBytes()
+	voters := s.Members.Voters()
 	reported := make([]diskspace.Voter, 0, len(voters))
 	for _, v := range voters {
 		if v.ID == s.Self.RaftID() {

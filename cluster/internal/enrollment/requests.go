@@ -182,7 +182,8 @@ func (r *Requests) handleJoin(ctx context.Context, request *join.Request, respon
 		return fmt.Errorf("the joining node gives its address as %s, where other machines cannot reach it: "+
 			"start it with `bind 0.0.0.0`, or with announce-host", request.Addr)
 	}
-	h, l := r.HeartbeatTimeout.Milliseconds(), r.LeaseTimeout.Milliseconds()
+	h := r.HeartbeatTimeout.Milliseconds()
+	l := r.LeaseTimeout.Milliseconds()
 	if request.Heartbeat != h || request.Lease != l {
 		return fmt.Errorf("node %s: %w: heartbeat-timeout %d and lease-timeout %d, the leader's are %d and %d",
 			request.Name(), ErrMemberTimeouts, request.Heartbeat, request.Lease, h, l)

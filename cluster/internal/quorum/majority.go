@@ -46,7 +46,8 @@ type Voter struct {
 //
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {
-	subject, need := event.Subject(group), len(voters)/2+1
+	subject := event.Subject(group)
+	need := len(voters)/2+1
 	var current int
 	var problems []string
 	for _, v := range voters {

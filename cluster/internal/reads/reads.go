@@ -147,7 +147,8 @@ func (r *Reads) leaderIndex(ctx context.Context, strict bool) (uint64, error) {
 
 // deadlinePassed reports whether this node leads, and a deadline of the Machine has passed since the last entry.
 func (r *Reads) deadlinePassed() bool {
-	l, due := r.State.Leadership(), r.Due()
+	l := r.State.Leadership()
+	due := r.Due()
 	return l != nil && due != 0 && due <= l.Now()
 }
 

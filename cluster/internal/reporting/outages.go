@@ -83,7 +83,8 @@ func (o *Outages) checkPeer(s raft.Server, last outage, now time.Time, limit tim
 	if last.logged || silence < limit {
 		return last
 	}
-	log, err := o.Log, o.Peers.Failure(string(s.ID))
+	log := o.Log
+	err := o.Peers.Failure(string(s.ID))
 	if err != nil {
 		log = log.With("error", err)
 	}

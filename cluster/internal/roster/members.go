@@ -168,7 +168,8 @@ func (m *Members) MarkRemoved() {
 
 // Save updates the list of members in node.json if it has changed. It writes on a goroutine that spawn starts.
 func (m *Members) Save(spawn func(func())) {
-	servers, known := m.All(), m.Dir.Identity().Members
+	servers := m.All()
+	known := m.Dir.Identity().Members
 	same := slices.EqualFunc(servers, known, func(s raft.Server, r datadir.Member) bool {
 		return string(s.ID) == r.ID && string(s.Address) == r.Addr && (s.Suffrage == raft.Voter) == r.Voter
 	})

@@ -229,7 +229,8 @@ func (c *Clocks) LatestLogTime() (latest int64) {
 
 // storeAheadUntil updates clocks.AheadUntil in node.json after a round, if this node knows the time.
 func (c *Clocks) storeAheadUntil(r Round) {
-	log, clock := c.LatestLogTime(), c.AgreedTime()
+	log := c.LatestLogTime()
+	clock := c.AgreedTime()
 	if r.logTime != 0 {
 		log = max(log, (c.Elapsed() + r.logTime).Milliseconds())
 	}
@@ -349,7 +350,8 @@ func (c *Clocks) agree(r Round, members int) {
 
 // Found takes the time from the nodes with which this one creates the cluster. It began to ask them at asked, on the monotonic clock.
 func (c *Clocks) Found(answers []founding.Answer, asked time.Duration) {
-	readings, seen := []clocks.Range{c.readOwn()}, map[string]bool{}
+	readings := []clocks.Range{c.readOwn()}
+	seen := map[string]bool{}
 	for _, a := range answers {
 		if a.Err == nil && a.Report.Clock != 0 && !seen[a.Report.Token] { // a node may have several addresses
 			seen[a.Report.Token] = true

@@ -50,7 +50,8 @@ type History struct {
 
 // ReadHistory describes the History in dir. A node may be writing to it.
 func ReadHistory(dir string) (History, error) {
-	h, path := History{Dir: dir}, filepath.Join(dir, AppliedFile)
+	h := History{Dir: dir}
+	path := filepath.Join(dir, AppliedFile)
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		return h, err

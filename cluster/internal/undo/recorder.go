@@ -135,7 +135,8 @@ func (r *Recorder) keep(flushes []Flush) error {
 	if err != nil {
 		return errors.Join(err, one.remove())
 	}
-	r.open, s.sets = one, append(s.sets, one)
+	r.open = one
+	s.sets = append(s.sets, one)
 	return errors.Join(one.disk.Sync(s.dir), one.disk.Sync(s.options.DataDir))
 }
 

@@ -52,7 +52,8 @@ func (s *set) record(flushes []Flush, skipped []string) error {
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	last, applied := flushes[len(flushes)-1], s.applied
+	last := flushes[len(flushes)-1]
+	applied := s.applied
 	applied.Last, applied.Skipped = last.Index, skipped
 	if err := s.disk.WriteFile(filepath.Join(s.dir, AppliedFile), applied.encode()); err != nil {
 		return err

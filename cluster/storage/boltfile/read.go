@@ -217,9 +217,11 @@ func (r *reader) checkFree(number uint64) error {
 	if err != nil {
 		return err
 	}
-	count, list := uint64(binary.LittleEndian.Uint16(page[10:])), page[pageHeader:]
+	count := uint64(binary.LittleEndian.Uint16(page[10:]))
+	list := page[pageHeader:]
 	if count == 0xFFFF { // the number did not fit
-		count, list = binary.LittleEndian.Uint64(list), list[8:]
+		count = binary.LittleEndian.Uint64(list)
+		list = list[8:]
 	}
 	if binary.LittleEndian.Uint16(page[8:]) != freelistPage || count > uint64(len(list)/8) {
 		return damage.Errorf("page %d is no list of free pages", number)

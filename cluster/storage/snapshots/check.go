@@ -182,7 +182,8 @@ func verify(dir string, s listed, log *slog.Logger) error {
 		return err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	sum, m := newChecksum(), meter.New(about.Size, meter.Bytes)
+	sum := newChecksum()
+	m := meter.New(about.Size, meter.Bytes)
 	if log != nil {
 		defer m.Log(log, "checking a snapshot")()
 	}

@@ -60,7 +60,8 @@ func Check(dir string, options Options) (log Extent, err error) {
 		if log.First == 0 {
 			log.First = info.MinIndex
 		}
-		log.Last, log.Term = extent.Last, max(log.Term, extent.Term)
+		log.Last = extent.Last
+		log.Term = max(log.Term, extent.Term)
 	}
 	return log, nil
 }

@@ -104,5 +104,6 @@ func (w *window) drop(n int) {
 	if w.start == nil {
 		w.start = w.bytes
 	}
-	w.bytes, w.offset = w.bytes[n:], w.offset+int64(n)
+	w.bytes = w.bytes[n:]
+	w.offset = w.offset+int64(n)
 }

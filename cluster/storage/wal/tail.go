@@ -22,7 +22,8 @@ type tail struct {
 
 // readTail reads what follows end.
 func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
-	piece, zeros := make([]byte, readSize), make([]byte, readSize)
+	piece := make([]byte, readSize)
+	zeros := make([]byte, readSize)
 	last := end.offset
 	for at, ended := end.offset, false; !ended; {
 		n, err := f.ReadAt(piece, at)
@@ -58,7 +59,8 @@ func readTail(f io.ReaderAt, marks commitMarks, end segmentEnd) (*tail, error) {
 // The first three are found by following the headers of frames, which no client can forge. For the fourth, the rest of the
 // tail is searched, contents of entries included. That is what the marks in commits are for.
 func (t *tail) damage() string {
-	at, before := int64(0), int64(0)
+	at := int64(0)
+	before := int64(0)
 	if t.offset == 0 {
 		at = segmentHeader
 	}
