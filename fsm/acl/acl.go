@@ -1,6 +1,6 @@
-// Package acl implements access control lists: users, their rules, and the decision whether a user may run a command
-// with its keys and channels. Texts, formats and decisions are those of Redis 7.0. A [Notation] and a [Wording] can choose those of
-// Redis 8.6. The rules about databases are those of Valkey 9.1.
+// Package acl implements access control lists: users, their rules, and the check that a user may run a command on its keys and
+// channels. Messages, formats and decisions match Redis 7.0; a [Notation] and a [Wording] can select the Redis 8.6 variants. The
+// database rules match Valkey 9.1.
 //
 //	alice, words, err := acl.NewUser("alice", id, false).Set([]string{"on", ">secret", "~cached:*", "+@read"}, table, false)
 //	alice.Check(spec, args).Reason // acl.Allowed for GET cached:1
@@ -11,16 +11,16 @@
 //
 // # Rules about commands
 //
-// A selector keeps its rules about commands in the order in which they were given, without those that a later one
-// overrides: "-@all", "+@read", "-get", "+config|get". The last rule that covers a command decides. So the stored rules do
-// not depend on the commands that this version has, and a node of an older version keeps rules about commands that it does
-// not know. The list of all commands (command.Table) is needed only to read rules from clients, which may not contain
-// unknown names, and to describe a user, because Redis 7.0 shows a summary of the allowed commands instead of the rules.
+// A selector keeps its rules about commands in the order in which they were given, omitting rules that a later rule overrides:
+// "-@all", "+@read", "-get", "+config|get". The last rule that covers a command decides. So the stored rules do not depend on the
+// commands that this version has, and a node of an older version keeps rules about commands that it does not know. The list of all
+// commands (command.Table) is needed only to read rules from clients, which must not contain unknown names, and to describe a user,
+// because Redis 7.0 shows a summary of the allowed commands instead of the rules.
 //
 // # Formats
 //
-// Rules have two formats. ACL SETUSER and files contain modifiers as people write them, with passwords and in any case.
-// User.Set and Load convert them to words: the same in lower case, with hashes instead of passwords, and with each
+// Rules have two formats. ACL SETUSER and files contain modifiers as people write them, with plain passwords and in upper or lower
+// case. User.Set and Load convert them to words: the same rules in lower case, with hashes instead of passwords, and with each
 // parenthesis as a separate word. The log and snapshots contain words, which User.Change applies and User.Words returns.
 //
 // A User and Users are immutable. Their methods return changed copies, so goroutines read them without a lock.
@@ -35,7 +35,7 @@ import (
 const Default = "default"
 
 // Users is an immutable list of all users.
-type Users struct{ list []*User } // by name
+type Users struct{ list []*User } // sorted by name
 
 // New returns a list with the default user, who may do everything without a password.
 func New() *Users { return &Users{[]*User{defaultUser()}} }
@@ -43,7 +43,7 @@ func New() *Users { return &Users{[]*User{defaultUser()}} }
 // All returns the users sorted by name. Callers must not change the slice.
 func (l *Users) All() []*User { return l.list }
 
-// Named returns the user with a name, or nil.
+// Named returns the user with the given name, or nil.
 func (l *Users) Named(name string) *User {
 	if i, ok := l.find(name); ok {
 		return l.list[i]
@@ -62,7 +62,7 @@ func (l *Users) With(u *User) *Users {
 	return next
 }
 
-// Add does what With does, but changes l itself. It is only for a list that nobody else has yet.
+// Add does what With does, but changes l itself. It is only for a list that is not shared yet.
 func (l *Users) Add(u *User) {
 	if n := len(l.list); n == 0 || l.list[n-1].name < u.name {
 		l.list = append(l.list, u) // the usual case: users are added in order

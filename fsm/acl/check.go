@@ -11,8 +11,8 @@ import (
 // Reason says why a user may not run a command.
 type Reason byte
 
-// The reasons in increasing order of precedence: if several selectors deny a command, the greatest reason is
-// reported. DeniedDatabase is an exception: every other reason precedes it.
+// The reasons in increasing order of precedence: if several selectors deny a command, the greatest reason is reported.
+// DeniedDatabase is an exception: every other reason takes precedence over it.
 const (
 	Allowed        Reason = iota
 	DeniedCommand         // the command
@@ -24,10 +24,10 @@ const (
 // Decision says whether a user may run a command. The zero Decision means yes.
 type Decision struct {
 	Reason Reason
-	Index  int // of the argument with the denied key, channel or database; 0 if no argument names what was denied
+	Index  int // index of the argument with the denied key, channel or database; 0 if no argument names it
 }
 
-// precedes reports whether the denial v is reported rather than another one.
+// precedes reports whether the denial v takes precedence over other.
 func (v Decision) precedes(other Decision) bool {
 	if v.Reason == other.Reason {
 		return v.Index > other.Index
@@ -40,7 +40,7 @@ func (v Decision) precedes(other Decision) bool {
 // time, so it is the same on all nodes.
 type Budget int64
 
-// Unlimited is the Budget for checks that block nobody else.
+// Unlimited is the Budget for checks that do not block anyone else.
 const Unlimited Budget = 1 << 62
 
 // match does what glob.Match does and subtracts the cost. It gives up when the Budget is exceeded.
@@ -57,7 +57,7 @@ func (u *User) Check(spec *command.Spec, args [][]byte) Decision {
 	return u.CheckAt(firstDatabase(), spec, args)
 }
 
-// CheckAt is Check for a command in any database.
+// CheckAt is like Check for a command in any database.
 func (u *User) CheckAt(place Place, spec *command.Spec, args [][]byte) Decision {
 	return u.check(&invocation{spec: spec, args: args, place: place, budget: Unlimited})
 }
@@ -149,7 +149,7 @@ func (s *selector) check(a *invocation) Decision {
 	return Decision{}
 }
 
-// keyAccess returns which access a command needs to a key.
+// keyAccess returns the kinds of access that a command needs to a key.
 func keyAccess(flags command.KeyFlags) (read, write bool) {
 	return flags&command.Access != 0, flags&(command.Insert|command.Delete|command.Update) != 0
 }
@@ -170,8 +170,8 @@ func (s *selector) allowsKey(key []byte, flags command.KeyFlags, left *Budget) b
 	return s.allKeys
 }
 
-// allowsChannel reports whether a channel may be used. A pattern of channels is allowed only if it is literally
-// one of the user's patterns.
+// allowsChannel reports whether a channel may be used. A channel pattern is allowed only if it is literally one of the
+// user's patterns.
 func (s *selector) allowsChannel(channel []byte, isPattern bool, left *Budget) bool {
 	if isPattern && !s.allChannels {
 		*left -= Budget(len(s.channels))
@@ -197,7 +197,7 @@ func (u *User) CanReadAllKeys(spec *command.Spec, args [][]byte) bool {
 	return u.CanReadAllKeysAt(firstDatabase(), spec, args)
 }
 
-// CanReadAllKeysAt is CanReadAllKeys, which is about database 0, for any database.
+// CanReadAllKeysAt is like CanReadAllKeys, but for any database rather than database 0.
 func (u *User) CanReadAllKeysAt(place Place, spec *command.Spec, args [][]byte) bool {
 	return u.canReadAllKeys(&invocation{spec: spec, args: args, place: place, budget: Unlimited})
 }
@@ -211,8 +211,8 @@ func (u *User) canReadAllKeys(a *invocation) bool {
 }
 
 // KeepsChannels reports whether the user may still subscribe to everything that an earlier version of it could. It
-// compares only the patterns themselves, so it may return false although the new ones match everything that the
-// old ones did.
+// compares only the patterns themselves, so it may return false even though the new ones match everything that the old
+// ones did.
 func (u *User) KeepsChannels(earlier *User) bool {
 	now := map[string]bool{}
 	for i := range u.selectors {
@@ -243,12 +243,12 @@ func (l *Users) CheckScript(user string, spec *command.Spec, args [][]byte, left
 	return Script{User: user, Place: firstDatabase()}.Check(l, spec, args, left)
 }
 
-// CheckScriptInexact is CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
+// CheckScriptInexact is like CheckScript with the keys of command.Spec.AppendInexactKeyRefs, for entries below feature level 6.
 func (l *Users) CheckScriptInexact(user string, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
 	return Script{User: user, Place: firstDatabase(), Inexact: true}.Check(l, spec, args, left)
 }
 
-// Script describes a running script for the checks of its commands.
+// Script describes a running script, so that its commands can be checked.
 type Script struct {
 	User    string
 	Place   Place
@@ -258,7 +258,7 @@ type Script struct {
 	IgnoresFilters bool
 }
 
-// Check is Users.CheckScript for any database and wording.
+// Check is like Users.CheckScript for any database and wording.
 func (s Script) Check(l *Users, spec *command.Spec, args [][]byte, left *Budget) (v Decision, problem string) {
 	u := l.Named(s.User)
 	if u == nil {

@@ -14,19 +14,19 @@ import (
 const (
 	allDatabases  = "alldbs"
 	noDatabases   = "resetdbs"
-	someDatabases = "db=" // followed by numbers that commas separate
+	someDatabases = "db=" // followed by comma-separated numbers
 )
 
 // maxDatabases limits the numbers in one rule. No cluster has more databases.
 const maxDatabases = 1 << 16
 
-// Place says where a command runs.
+// Place says in which database a command runs.
 type Place struct {
 	DB        int // the selected database
-	Databases int // how many there are
+	Databases int // the number of databases
 }
 
-// firstDatabase is the Place for callers that name none.
+// firstDatabase returns the Place for callers that do not specify a database.
 func firstDatabase() Place { return Place{Databases: maxDatabases} }
 
 // databases are the databases that a selector allows. The zero value allows all.
@@ -68,7 +68,7 @@ func (d *databases) set(word string) error {
 	return nil
 }
 
-// words returns the rule that gives d, or none if all databases are allowed.
+// words returns the rule that produces d, or nothing if all databases are allowed.
 func (d *databases) words() []string {
 	switch {
 	case !d.limited:
@@ -98,8 +98,8 @@ func (d *databases) has(number int) bool {
 	return found
 }
 
-// check decides about the databases of an invocation; d must be limited. An argument that names no existing database is left to the
-// command, which refuses it.
+// check decides whether an invocation may use its databases; d must be limited. An argument that names no existing database is left
+// to the command, which rejects it.
 func (d *databases) check(a *invocation) Decision {
 	for i := a.spec.LastKey() + 1; a.spec.Spread.NamesDatabases && i < len(a.args); i++ {
 		a.budget--
@@ -126,7 +126,8 @@ func (a *invocation) databaseAt(i int) (number int, ok bool) {
 	return number, err == nil && 0 <= number && number < a.place.Databases
 }
 
-// usesSelected reports whether a command needs the right to the selected database. SELECT and SWAPDB need only those that they name.
+// usesSelected reports whether a command needs permission for the selected database. SELECT and SWAPDB need it only for the
+// databases that they name.
 func usesSelected(spec *command.Spec) bool {
 	const onData = command.CatKeyspace | command.CatRead | command.CatWrite
 	return spec.HasKeys() || !spec.Spread.NamesDatabases && spec.AllCategories()&onData != 0

@@ -2,7 +2,7 @@ package acl
 
 // A Wording chooses the texts that say why a command was denied.
 type Wording struct {
-	NamesUser bool // the texts of Redis 8.6; otherwise those of Redis 7.0
+	NamesUser bool // use the messages of Redis 8.6 instead of those of Redis 7.0
 }
 
 // Refusal returns the error for a client. name is the full name of the command.

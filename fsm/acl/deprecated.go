@@ -2,27 +2,27 @@ package acl
 
 import "github.com/redraftdb/redraft/fsm/command"
 
-// Verdict is an earlier name of a type.
+// Verdict is the former name of a type.
 //
 // Deprecated: Use [Decision].
 type Verdict = Decision
 
-// Command is an earlier name of a constant.
+// Command is the former name of a constant.
 //
 // Deprecated: Use [DeniedCommand].
 const Command = DeniedCommand
 
-// Key is an earlier name of a constant.
+// Key is the former name of a constant.
 //
 // Deprecated: Use [DeniedKey].
 const Key = DeniedKey
 
-// Channel is an earlier name of a constant.
+// Channel is the former name of a constant.
 //
 // Deprecated: Use [DeniedChannel].
 const Channel = DeniedChannel
 
-// Blank returns a user before the first rule.
+// Blank returns a user without any rules.
 //
 // Deprecated: Use [NewUser].
 func Blank(name string, born uint64, channels bool) *User { return NewUser(name, born, channels) }
@@ -42,7 +42,7 @@ func ReachError(option string) string { return DynamicKeysError(option) }
 // Deprecated: Use [User.CheckPassword].
 func (u *User) Accepts(password []byte) bool { return u.CheckPassword(password) }
 
-// Born distinguishes users that had the same name one after the other.
+// Born distinguishes users that had the same name at different times.
 //
 // Deprecated: Use [User.Generation].
 func (u *User) Born() uint64 { return u.Generation() }

@@ -81,7 +81,7 @@ func quoted(word string) string {
 	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(word) + `"`
 }
 
-// quotedRule is the beginning of a rule that QuoteRule has quoted. No other rule begins with a quote.
+// quotedRule is the prefix of a rule that QuoteRule has quoted. No other rule begins with a quote.
 const quotedRule = `"+`
 
 // QuoteRule returns a rule as one word without white space, which Set and Load read back. Only a first argument can contain white space.
@@ -193,7 +193,7 @@ type commandSummary struct {
 	categories command.Categories
 	subs       int  // number of subcommands that follow
 	allowed    bool // whether the selector allows the command
-	remaining  bool // the same until a category describes the command
+	remaining  bool // equals allowed until a category describes the command
 	described  bool // what the words so far say about the command
 }
 
@@ -213,12 +213,12 @@ func newSummary(n Notation, s *selector) *summary {
 	return sum
 }
 
-// lastCountedLevel is the last feature level whose commands count in the choice of categories. So an upgrade does not change the categories
-// in the summary of a user.
+// lastCountedLevel is the last feature level whose commands count when categories are chosen. This way, an upgrade does not change
+// the categories in the summary of a user.
 const lastCountedLevel = 8
 
-// bestCategory returns the category with more commands that need to be described than commands that do not. It
-// prefers the one with the fewest of the latter, and among equals the one with the most of the former.
+// bestCategory returns a category in which most commands still need to be described. It prefers the category with the
+// fewest other commands, and breaks ties by the most commands that need to be described.
 func (sum *summary) bestCategory() (best command.Categories, ok bool) {
 	leastOff, mostOn := 0, 0
 	for c := command.Categories(1); c <= command.AnyCategory; c <<= 1 {

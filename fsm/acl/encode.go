@@ -50,7 +50,7 @@ func (s *selector) words() []string {
 
 var errEncoding = errors.New("invalid encoding of a user")
 
-// AppendWords appends words to dst in the encoding of the log and of snapshots: each after its length as a varint.
+// AppendWords appends words to dst in the encoding of the log and of snapshots: each is preceded by its length as a varint.
 func AppendWords(dst []byte, words []string) []byte {
 	for _, w := range words {
 		dst = wire.AppendBytes(dst, w)
@@ -82,7 +82,7 @@ func ReadWords(b []byte) (words []string, err error) {
 	return words, nil
 }
 
-// ReadUser returns the user with a name whose rules are the encoded words in b.
+// ReadUser returns a user with the given name, whose rules are the encoded words in b.
 func ReadUser(name string, generation uint64, b []byte) (*User, error) {
 	words, err := ReadWords(b)
 	if err != nil {

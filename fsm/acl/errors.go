@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Errors in rules, with the texts of Redis.
+// Errors in rules, with Redis' messages.
 var (
 	errUnknown = errors.New("Unknown command or category name in ACL")
 	errSyntax  = errors.New("Syntax error")
@@ -14,7 +14,7 @@ var (
 
 	errDatabaseRange = errors.New("The provided database ID is out of range")
 
-	// These errors depend on the user's present rules.
+	// These errors depend on the user's current rules.
 	errAfterAllKeys = errors.New("Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not have " +
 		"any effect. Try 'resetkeys' to start with an empty list of patterns")
 	errAfterAllChannels = errors.New("Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does not have " +
@@ -45,5 +45,5 @@ func (e *UnmatchedError) Error() string {
 // hasSpace reports whether text contains white space, as C defines it, or NUL. Names and patterns must not.
 func hasSpace(text string) bool { return strings.ContainsAny(text, " \t\n\v\f\r\x00") }
 
-// ValidName reports whether a user can have a name.
+// ValidName reports whether name is a valid user name.
 func ValidName(name string) bool { return !hasSpace(name) }

@@ -21,10 +21,9 @@ func (n Notation) Text(l *Users) string {
 	return b.String()
 }
 
-// Load parses an ACL file, which consists of lines that begin with "user", comments and empty lines. A default user that is
-// not in it may do everything. The error lists all mistakes in one line, with the texts of ACL LOAD; path is the
-// name that it uses for the file. channels is the parameter acl-pubsub-default: whether a new user may use all
-// channels.
+// Load parses an ACL file, which consists of lines that begin with "user", comments and empty lines. If the file omits the
+// default user, that user may do everything. The error lists all mistakes in one line, with the messages of ACL LOAD, which
+// call the file path. channels is the parameter acl-pubsub-default: whether a new user may use all channels.
 func Load(path, text string, table *command.Table, channels bool) (*Users, error) {
 	l := &fileParser{path: path, table: table, channels: channels, users: &Users{}}
 	for i, line := range strings.Split(command.PlainText(text), "\n") {
@@ -48,7 +47,7 @@ type fileParser struct {
 	path     string
 	table    *command.Table
 	channels bool
-	number   int // of the current line, from 1
+	number   int // number of the current line, starting at 1
 	users    *Users
 	errors   strings.Builder
 }

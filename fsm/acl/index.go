@@ -6,11 +6,10 @@ import (
 	"unicode"
 )
 
-// index finds the rules of a selector while these are being changed. Without it each new rule would be compared
-// with all others, and a user with a hundred thousand patterns would block every node for a minute.
+// index finds the rules of a selector while they are being changed. Without it each new rule would be compared with all
+// others, and a user with a hundred thousand patterns would block every node for a minute.
 //
-// Each part is built when a rule needs it. finishChanges removes the index, so a selector that does not change has
-// none.
+// Each map is built when a rule needs it. finishChanges removes the index, so a selector that does not change has no index.
 type index struct {
 	keyPositions  map[string]int // positions of patterns in selector.keys
 	channelSet    map[string]bool
@@ -27,7 +26,7 @@ func (s *selector) getIndex() *index {
 	return s.index
 }
 
-// keyIndex returns the index with the patterns of keys.
+// keyIndex returns the index with the key patterns filled in.
 func (s *selector) keyIndex() *index {
 	x := s.getIndex()
 	if x.keyPositions == nil {
@@ -39,7 +38,7 @@ func (s *selector) keyIndex() *index {
 	return x
 }
 
-// channelIndex returns the index with the patterns of channels.
+// channelIndex returns the index with the channel patterns filled in.
 func (s *selector) channelIndex() *index {
 	x := s.getIndex()
 	if x.channelSet == nil {
@@ -48,7 +47,7 @@ func (s *selector) channelIndex() *index {
 	return x
 }
 
-// commandIndex returns the index with the rules about commands.
+// commandIndex returns the index with the command rules filled in.
 func (s *selector) commandIndex() *index {
 	x := s.getIndex()
 	if x.rulePositions == nil {

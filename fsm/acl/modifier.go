@@ -8,9 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// Set returns the user after the arguments of ACL SETUSER were applied, and the same changes as words. If an
-// argument is invalid, it returns an error with the text of ACL SETUSER. table is used to look up commands.
-// channels is acl-pubsub-default.
+// Set applies the arguments of ACL SETUSER, and returns the resulting user and the same changes as words. If an
+// argument is invalid, it returns the error message of ACL SETUSER. table is used to look up commands. channels is
+// acl-pubsub-default.
 func (u *User) Set(args []string, table *command.Table, channels bool) (next *User, words []string, err error) {
 	modifiers, err := mergeSelectors(args, true)
 	if err != nil {
@@ -37,8 +37,8 @@ func (u *User) setOne(modifier string, table *command.Table, channels bool) ([]s
 	return words, err
 }
 
-// mergeSelectors joins the arguments of each selector in parentheses to one modifier. With reopens, a second opening parenthesis
-// discards the selector that is open, as in Redis 7.0.
+// mergeSelectors joins the arguments of each selector in parentheses into one modifier. With reopens, a second opening
+// parenthesis discards the selector that is open, as in Redis 7.0.
 func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	var merged []string
 	open := false
@@ -66,7 +66,7 @@ func mergeSelectors(args []string, reopens bool) ([]string, error) {
 	return merged, nil
 }
 
-// translate converts a modifier to words. An empty one has none.
+// translate converts a modifier to words. An empty modifier has no words.
 func translate(modifier string, table *command.Table) ([]string, error) {
 	switch {
 	case modifier == "":
@@ -162,7 +162,7 @@ func translateCommand(word string, table *command.Table) (string, error) {
 	return sign + spec.FullName(), nil
 }
 
-// publicCommand returns the command with a name unless it is internal. It also finds those that only Redis or Valkey have.
+// publicCommand returns the named command, unless it is internal. It also finds those that only Redis or Valkey have.
 func publicCommand(table *command.Table, name string) *command.Spec {
 	spec := table.Named(name)
 	if spec == nil {

@@ -14,7 +14,7 @@ type Notation struct {
 	Table *command.Table
 
 	// Level is the cluster's feature level. A summary names a command of a higher level only if a rule does, as nodes of the
-	// earlier version cannot read that name.
+	// earlier version cannot read the name.
 	Level uint64
 
 	// AsGiven shows the rules about commands as they were given, like Redis 8.6. Otherwise they are summarized, like Redis 7.0.
@@ -40,7 +40,7 @@ func (n Notation) Words(u *User, args []string, channels bool) ([]string, error)
 	return movedToEnd(words), nil
 }
 
-// CheckLevel returns an error if a user has a rule that Words refuses because of the feature level.
+// CheckLevel returns an error if a user has a rule that Words rejects because of the feature level.
 func (n Notation) CheckLevel(users *Users) error {
 	for _, u := range users.All() {
 		words := u.rightsWords()
@@ -76,8 +76,8 @@ func (n Notation) commandOf(rule string) *command.Spec {
 	return spec
 }
 
-// movedToEnd puts the opposite in front of each rule about a command. A rule that a selector has already would keep its position;
-// this way it becomes the last one.
+// movedToEnd precedes each command rule with its opposite. Otherwise a rule that a selector already has would keep its position
+// instead of becoming the last rule.
 func movedToEnd(words []string) (moved []string) {
 	for _, w := range words {
 		if (w[0] == '+' || w[0] == '-') && w[1] != '@' {

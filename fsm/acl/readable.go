@@ -7,7 +7,7 @@ import (
 )
 
 // Readable says which keys a user may read with a command that does not name them. The zero value allows none.
-type Readable struct{ selectors []*selector } // those that allow the command
+type Readable struct{ selectors []*selector } // the selectors that allow the command
 
 // ReadableWith returns the keys that the user may read with a command.
 func (u *User) ReadableWith(spec *command.Spec, args [][]byte) (r Readable) {

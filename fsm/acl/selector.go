@@ -13,11 +13,11 @@ type selector struct {
 	keys                 []pattern // empty if allKeys
 	channels             []string  // empty if allChannels
 	databases            databases
-	commands             []rule // the first one is about all commands; the others are exceptions
+	commands             []rule // the first rule covers all commands; the others are exceptions
 	index                *index // nil unless the selector is being changed
 }
 
-// pattern is a pattern of keys and the access to them.
+// pattern is a key pattern, and the access that it grants.
 type pattern struct {
 	text        string
 	read, write bool
@@ -26,12 +26,12 @@ type pattern struct {
 // all is the name of the category that contains every command, including those of later versions.
 const all = "@all"
 
-// rule is about all commands, a category with the subcommands of its containers, a container with all its
-// subcommands, a command, a subcommand, or a command with one first argument.
+// A rule applies to one of these: all commands, a category with the subcommands of its containers, a container with all
+// its subcommands, a command, a subcommand, or a command with one first argument.
 type rule struct {
 	allow    bool
 	name     string             // "get", "config|get", "@read"; "select|0" for a first argument
-	category command.Categories // of a name with an @; 0 if this version does not know the category
+	category command.Categories // set if the name begins with @; 0 if this version does not know the category
 }
 
 func newSelector(channels bool) selector {
@@ -192,8 +192,8 @@ func (s *selector) addCommand(r rule) {
 
 func (r rule) isCategory() bool { return r.name[0] == '@' }
 
-// covers reports whether the rule applies to a command, whatever its arguments are. A rule about a container
-// applies to its subcommands.
+// covers reports whether the rule applies to a command, whatever its arguments are. A rule for a container applies to
+// its subcommands.
 func (r *rule) covers(spec *command.Spec) bool {
 	parent := spec.Parent()
 	switch {
@@ -237,7 +237,7 @@ func (s *selector) allows(spec *command.Spec, args [][]byte) bool {
 	return false
 }
 
-// firstArguments returns the first arguments with which a command may run that is not allowed otherwise.
+// firstArguments returns the first arguments with which an otherwise denied command may run.
 func (s *selector) firstArguments(spec *command.Spec) []string {
 	var list []string
 	for i := len(s.commands) - 1; i >= 0 && !s.commands[i].covers(spec); i-- {

@@ -19,7 +19,7 @@ type User struct {
 	passwords  []string // results of Hash
 	selectors  []selector
 
-	passwordPositions map[string]int // of passwords, nil unless the user is being changed; see placeOf
+	passwordPositions map[string]int // indexes into passwords; nil unless the user is being changed (see placeOf)
 
 	// Computed by finishChanges:
 	unrestricted bool // the root selector allows everything
@@ -35,9 +35,9 @@ const (
 	sanitizeAlways
 )
 
-// NewUser returns a user before the first rule: disabled, without a password, and without any permission. If
-// channels is true (acl-pubsub-default), it may use all channels. generation distinguishes the user from others
-// that had the same name before.
+// NewUser returns a user without any rules: disabled, without a password, and without any permission. If channels is
+// true (acl-pubsub-default), it may use all channels. generation distinguishes the user from others that had the same
+// name before.
 func NewUser(name string, generation uint64, channels bool) *User {
 	u := &User{name: name, generation: generation, selectors: []selector{newSelector(channels)}}
 	u.finishChanges()
@@ -55,7 +55,7 @@ func defaultUser() *User {
 // Name returns the user's name, which is case-sensitive.
 func (u *User) Name() string { return u.name }
 
-// Generation distinguishes users that had the same name one after the other.
+// Generation distinguishes users that had the same name at different times.
 func (u *User) Generation() uint64 { return u.generation }
 
 // Identity distinguishes a user from deleted users with the same name. Unlike Generation, it always survives an ACL LOAD of a file that
@@ -90,7 +90,7 @@ func (u *User) CheckPassword(password []byte) bool {
 	return u.enabled && (u.nopass || found == 1)
 }
 
-// WithPassword returns the user with this password only, or without the need for one if it is empty. For the
+// WithPassword returns the user with this as its only password, or with no password required if it is empty. For the
 // default user that is the effect of the parameter requirepass.
 func (u *User) WithPassword(password string) *User {
 	next := u.clone()
@@ -202,7 +202,7 @@ func (u *User) applyPassword(word string) error {
 		return errNoPassword
 	default:
 		delete(u.passwordPositions, password)
-		u.passwords[at] = "" // until derive, so that the others keep their places
+		u.passwords[at] = "" // left empty until finishChanges, so that the others keep their positions
 	}
 	return nil
 }
@@ -244,8 +244,7 @@ func (u *User) applyNext(words []string, channels bool) (n int, err error) {
 	return n, nil
 }
 
-// Change returns the user after words were applied, or an error if one of them is invalid. The error has the text
-// of ACL SETUSER.
+// Change applies words and returns the resulting user. If a word is invalid, it returns the error message of ACL SETUSER.
 func (u *User) Change(words []string, channels bool) (*User, error) {
 	next := u.clone()
 	for len(words) > 0 {
@@ -259,8 +258,7 @@ func (u *User) Change(words []string, channels bool) (*User, error) {
 	return next, nil
 }
 
-// Validate returns an error if words cannot be applied to any user. Errors that depend on a user's present rules
-// do not count.
+// Validate returns an error if words cannot be applied to any user. Errors that depend on a user's current rules do not count.
 func Validate(words []string) error {
 	u := NewUser("", 0, false)
 	for len(words) > 0 {

@@ -20,13 +20,13 @@
 // is first used and released when it becomes empty. So a small Arena takes little memory, and a shrinking one releases
 // it. Neither regions nor slabs move.
 //
-// For each size of cells there are two lists of slabs with free cells: those that are at least half full, and the sparse
-// ones. Alloc uses the first list first. Sparse tells which cells should be moved, so that sparse slabs become empty.
+// For each cell size there are two lists of slabs with free cells: those that are at least half full, and the sparse ones.
+// Alloc uses the first list first. Sparse reports which cells should be moved, so that sparse slabs become empty.
 //
 // # Concurrency and checks
 //
-// An Arena has one writer at a time, or any number of goroutines that call Bytes, Sparse and Stats. While somebody
-// writes, others may use only a Reader, which Frozen returns.
+// An Arena has one writer at a time, or any number of goroutines that call Bytes, Sparse and Stats. While one goroutine
+// writes, the others may use only a Reader, which Frozen returns.
 //
 // With the build tag poison, cells are filled with a pattern when they are allocated and freed, and these mistakes panic:
 // freeing a cell twice, Free or Bytes with a Ref that is not a live cell, and writing to a freed cell. Without the tag they
@@ -46,12 +46,12 @@ const (
 	regionSlabs  = 1 << regionBits
 	maxRegions   = 1 << (32 - regionBits - slabBits)
 
-	// keptBlocks is the number of empty slabs whose memory is kept for reuse. Otherwise a size of cells that fills
-	// and empties one slab repeatedly would allocate it each time.
+	// keptBlocks is the number of empty slabs whose memory is kept for reuse. Otherwise a size class that fills and
+	// empties one slab repeatedly would allocate it each time.
 	keptBlocks = 8
 )
 
-// Capacity is the maximum total size of the cells of one Arena in bytes, including the unused ends of slabs.
+// Capacity is the maximum total size in bytes of the cells in one Arena, including the unused ends of slabs.
 const Capacity = int64(maxRegions) * regionSlabs * slabSize
 
 // Arena allocates cells. The zero value is an empty Arena. It must not be copied.
@@ -138,7 +138,7 @@ func (a *Arena) Sparse(r Ref) bool {
 	return s.fill() == sparse && a.classes[classOfGranules(s.granules)].target() != id
 }
 
-// Stats returns the current numbers. It takes constant time.
+// Stats returns the current statistics. It takes constant time.
 func (a *Arena) Stats() Stats {
 	return Stats{
 		Mapped: (a.slabs+int64(a.keptCount))*slabSize + int64(len(a.regions))*regionBytes,
@@ -151,7 +151,7 @@ func (a *Arena) slab(id uint32) *slab {
 	return &a.regions[id>>regionBits][id%regionSlabs]
 }
 
-// openSlab allocates a slab for cells of a size in granules and returns its ID.
+// openSlab allocates a slab for cells of the given size in granules, and returns its ID.
 func (a *Arena) openSlab(c *class, granules uint16) uint32 {
 	if a.readOnly {
 		panic("arena: allocation in a Reader")

@@ -171,8 +171,7 @@ func FuzzArena(f *testing.F) {
 	})
 }
 
-// defragment moves every cell for which Sparse returns true, as the user of an Arena does. It returns the number
-// of them.
+// defragment moves every cell for which Sparse returns true, as the user of an Arena does. It returns how many it moved.
 func defragment(c *cells) (moved int) {
 	for i := range c.refs {
 		old := c.refs[i]
@@ -194,7 +193,7 @@ func defragment(c *cells) (moved int) {
 	return moved
 }
 
-// TestDefragmentation checks that defragmentation reduces the memory to half after three of four cells were freed.
+// TestDefragmentation checks that defragmentation halves the memory after three out of four cells were freed.
 func TestDefragmentation(t *testing.T) {
 	t.Parallel()
 	a := New()

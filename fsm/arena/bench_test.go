@@ -14,8 +14,8 @@ func BenchmarkAllocFree(b *testing.B) {
 	a.Free(keep)
 }
 
-// BenchmarkChurn replaces random cells among a million by cells of other sizes. It reports the ratio of mapped
-// memory to that in use.
+// BenchmarkChurn replaces random cells among a million with cells of other sizes. It reports the ratio of mapped memory
+// to memory in use.
 func BenchmarkChurn(b *testing.B) {
 	a := New()
 	r := rand.New(rand.NewPCG(1, 2))

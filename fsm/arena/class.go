@@ -5,8 +5,8 @@ import "math/bits"
 // MaxCell is the size in bytes of the largest cell.
 const MaxCell = 16 << 10
 
-// Sizes of cells grow in steps of 16 bytes up to fineCells, and then in eight steps for each doubling.
-// Other sizes need a feature level; see keyspace.Database.DataBytes.
+// Cell sizes grow in steps of 16 bytes up to fineCells, and then in eight steps per doubling. Changing the sizes
+// requires a feature level; see keyspace.Database.DataBytes.
 const (
 	fineCells   = 1 << fineBits
 	fineBits    = 10

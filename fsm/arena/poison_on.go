@@ -6,8 +6,8 @@ import "fmt"
 
 const poisoned = true
 
-// Patterns of cells that were allocated but not written yet, and of freed ones. Neither is zero, which code could
-// rely on by mistake.
+// Fill patterns for cells that are allocated but not written yet, and for freed cells. Neither is zero, which code
+// could rely on by mistake.
 const (
 	unwritten = 0xa7
 	freed     = 0xdb

@@ -7,8 +7,8 @@ type Reader struct {
 	regions []*region
 }
 
-// Frozen returns a Reader for the cells that are live now. It takes constant time. The caller must synchronize:
-// Frozen happens before the reads, and these before the first change of a cell that they may concern. The Reader
+// Frozen returns a Reader for the cells that are live now. It takes constant time. The caller must synchronize: Frozen
+// happens before the reads, and the reads happen before the first change to any cell that they may read. The Reader
 // keeps the memory of the slabs alive.
 func (a *Arena) Frozen() Reader { return Reader{a.regions} }
 
@@ -18,5 +18,5 @@ func (r Reader) Bytes(cell Ref) []byte {
 	return r.regions[id>>regionBits][id%regionSlabs].cell(cell)
 }
 
-// Arena returns the Reader in the form of an Arena, of which only Bytes may be called.
+// Arena returns the Reader as an Arena, on which only Bytes may be called.
 func (r Reader) Arena() *Arena { return &Arena{regions: r.regions, readOnly: true} }

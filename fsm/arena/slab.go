@@ -5,7 +5,7 @@ import "encoding/binary"
 // block is the memory of a slab.
 type block [slabSize]byte
 
-// region contains the descriptors of 256 slabs, which are 16 MiB.
+// region contains the descriptors of 256 slabs, which cover 16 MiB.
 type region [regionSlabs]slab
 
 // regionBytes is the size of a region: 24 bytes for each descriptor on a 64-bit machine.
@@ -35,10 +35,10 @@ type slab struct {
 	granules    uint16 // size of a cell in granules
 	live        uint16 // number of live cells
 	freeList    uint16 // list of freed cells, each with the position of the next in its first two bytes
-	firstUnused uint16 // position from which on no cell was ever allocated
+	firstUnused uint16 // no cell at or after this position has ever been allocated
 }
 
-// fill compares the total size of live cells with that of the slab, which needs no division. A remainder that is
+// fill compares the total size of live cells with the size of the slab, which needs no division. A remainder that is
 // too small for a cell counts as empty.
 func (s *slab) fill() fill {
 	used := int(s.live) * int(s.granules)
@@ -80,7 +80,7 @@ func (s *slab) cell(r Ref) []byte {
 	return s.bytes[from:to:to]
 }
 
-// class has the lists of slabs with free cells of one size. heads are slab IDs; 0 means that a list is empty.
+// class holds the lists of slabs with free cells of one size. heads are slab IDs; 0 means that a list is empty.
 type class struct {
 	heads [full]uint32
 }
@@ -94,7 +94,7 @@ func (c *class) target() uint32 {
 }
 
 // link adds a slab to the list for its fill. A sparse slab is added after the head: Alloc may be filling the head,
-// which would stay half empty if each slab that becomes sparse replaced it.
+// which would stay half empty if every slab that became sparse replaced it.
 func (a *Arena) link(c *class, id uint32, f fill) {
 	if f == full {
 		return

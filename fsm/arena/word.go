@@ -6,8 +6,8 @@ import (
 )
 
 // A word is four bytes of a cell that several goroutines may read and write at the same time, atomically, while nobody
-// writes the rest of the cell. Readers use it to record something in a cell that they read, such as the access time. It
-// concerns only this node. It does not synchronize anything else, and a reader may see an old value.
+// writes the rest of the cell. Readers use it to record something in a cell that they read, such as the access time. A
+// word is local to this node. It does not synchronize anything else, and a reader may see an old value.
 //
 // The offset of a word must be a multiple of four. Then the word is aligned, because cells begin at multiples of 16 bytes
 // of a slab, and the Go heap aligns the 64 KiB of a slab.

@@ -1,8 +1,8 @@
-// Package blocked stores blocking commands, such as a BLPOP of an empty list, while they wait for their keys.
+// Package blocked stores blocking commands, such as a BLPOP on an empty list, while they wait for their keys.
 //
-// Which commands wait, and in which order, is replicated state. So when an entry of the log pushes an element to a list, every
-// node gives it to the same command. Only entries add and remove commands. There are four indexes: by order of arrival, by
-// origin, by deadline and by key. The commands of nodes that may be gone are not served; see the type process.
+// Which commands wait, and in which order, is replicated state. So when a log entry pushes an element to a list, every node
+// gives it to the same command. Only entries add and remove commands. There are four indexes: by order of arrival, by origin,
+// by deadline and by key. Commands from nodes that may be gone are not served; see the type process.
 package blocked
 
 import (
@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// KeysMost is how many keys all commands together may wait for, and bytesMost how large their items may be. One entry may end
-// the waiting of many commands, so their number is part of what an entry costs.
+// KeysMost is the maximum number of keys that all commands together may wait for, and bytesMost is the maximum total size of
+// their items. One entry may unblock many commands, so their number contributes to the cost of an entry.
 const (
 	KeysMost  = 500_000
 	bytesMost = 256 << 20
@@ -33,42 +33,42 @@ type Command struct {
 	Deadline int64 // ms since the epoch; 0 for none
 	Keys     []Key
 	Item     []byte // the command, as in the log
-	// NeedsKey is set if the keys have values that the command waits at, as XREADGROUP does at a stream. It is served when one
-	// of them is deleted, too, and answers that.
+	// NeedsKey is set if the command waits on existing values, as XREADGROUP does on a stream. Such a command is also served
+	// when one of its keys is deleted, and reports the deletion.
 	NeedsKey bool
-	// Retry is not 0 if time alone can give the keys something for the command, as for XREADGROUP CLAIM. It says when they become ready,
-	// in ms since the epoch, or is NoRetry.
+	// Retry is not 0 if time alone can make the keys ready for the command, as with XREADGROUP CLAIM. It is the time at which they
+	// become ready, in ms since the epoch, or NoRetry.
 	Retry int64
 
 	arrival uint64   // commands are served, and time out, in the order of arrival
-	process *process // of the client's node
+	process *process // the process of the client's node
 }
 
-// Commands are the blocking commands that wait.
+// Commands holds the blocking commands that are waiting.
 type Commands struct {
 	// Ready are keys that may have something for the commands that wait for them.
 	Ready Keys
 
-	arrivals   uint64 // so far
+	arrivals   uint64 // number of arrivals so far
 	all        *btree.BTreeG[*Command]
 	byOrigin   map[logitem.Origin]*Command
 	byDeadline *btree.BTreeG[*Command]
 	byKey      *btree.BTreeG[wait]
 	retries    retries
-	needed     map[Key]int // commands with NeedsKey, by key
-	processes  []*process  // of the commands' clients
-	bytes      int         // of all items
+	needed     map[Key]int // number of commands with NeedsKey, by key
+	processes  []*process  // the processes of the commands' clients
+	bytes      int         // total size of all items
 }
 
-// A wait is a command at one of its keys. Waits are sorted by key, process and arrival.
+// A wait is a command waiting on one of its keys. Waits are sorted by key, process and arrival.
 type wait struct {
 	Key
-	process uint64 // its id
+	process uint64 // the ID of the process
 	arrival uint64
 	command *Command
 }
 
-// New returns no commands.
+// New returns an empty set of commands.
 func New() *Commands {
 	o := btree.Options{NoLocks: true}
 	return &Commands{
@@ -85,12 +85,12 @@ func New() *Commands {
 	}
 }
 
-// HasRoom reports whether one more command may wait, with so many keys and an item of so many bytes.
+// HasRoom reports whether there is room for one more command with the given number of keys and item size.
 func (l *Commands) HasRoom(keys, bytes int) bool {
 	return l.byKey.Len()+keys <= KeysMost && l.bytes+bytes <= bytesMost
 }
 
-// Add adds a command behind all others. There must be none of its origin.
+// Add adds a command after all others. No other command may have the same origin.
 func (l *Commands) Add(c *Command) {
 	l.arrivals++
 	c.arrival = l.arrivals
@@ -131,17 +131,18 @@ func (l *Commands) Remove(c *Command) {
 // Len returns the number of commands.
 func (l *Commands) Len() int { return l.all.Len() }
 
-// Waits returns the number of keys that commands wait for. A key counts for each command.
+// Waits returns the number of keys that commands wait for. A key counts once per command.
 func (l *Commands) Waits() int { return l.byKey.Len() }
 
-// Of returns the command of an origin, nil if that does not wait.
+// Of returns the waiting command with the given origin, or nil if there is none.
 func (l *Commands) Of(o logitem.Origin) *Command { return l.byOrigin[o] }
 
-// Awaited reports whether a command waits for a key, even one whose process is away.
+// Awaited reports whether a command waits for a key, including commands whose process is away.
 func (l *Commands) Awaited(key Key) bool { return l.firstFrom(wait{Key: key}) != nil }
 
-// Next returns the command that waits for a key and came next after another, or the first one if that is nil; nil if there is
-// none. The other may have been removed. Commands whose process is away are left out, and cost no time.
+// Next returns the next command that waits for a key, in order of arrival, or nil if there is none. It starts after the
+// command after, which may have been removed, or at the beginning if after is nil. Commands whose process is away are skipped
+// at no cost.
 func (l *Commands) Next(key Key, after *Command) (next *Command) {
 	from := wait{Key: key}
 	if after != nil {
@@ -174,7 +175,7 @@ func (l *Commands) firstFrom(from wait) (found *Command) {
 	return found
 }
 
-// Needed reports whether a command with NeedsKey waits at a key.
+// Needed reports whether a command with NeedsKey waits on a key.
 func (l *Commands) Needed(key Key) bool { return l.needed[key] > 0 }
 
 // EachKey visits the keys of a database for which commands wait, once for each command.
@@ -187,8 +188,8 @@ func (l *Commands) EachKey(db int, visit func(Key)) {
 	})
 }
 
-// NextDeadline returns when the waiting of a command ends next, because of its deadline or because its process is away; 0 if there is
-// no such time.
+// NextDeadline returns the next time at which a command stops waiting, because of its deadline or because its process is away. It
+// returns 0 if there is no such time.
 func (l *Commands) NextDeadline() int64 {
 	at := l.nextGone()
 	if c, ok := l.byDeadline.Min(); ok && (at == 0 || c.Deadline < at) {
@@ -197,7 +198,7 @@ func (l *Commands) NextDeadline() int64 {
 	return at
 }
 
-// Expired returns the first command whose deadline is not later than now, nil if there is none.
+// Expired returns the first command whose deadline is not later than now, or nil if there is none.
 func (l *Commands) Expired(now int64) *Command {
 	if c, ok := l.byDeadline.Min(); ok && c.Deadline <= now {
 		return c
@@ -208,7 +209,7 @@ func (l *Commands) Expired(now int64) *Command {
 // Each visits all commands in the order of arrival until visit returns false. It must not add or remove any.
 func (l *Commands) Each(visit func(*Command) bool) { l.all.Scan(visit) }
 
-// Select returns the commands whose origin a condition selects, in the order of arrival.
+// Select returns the commands whose origin satisfies a condition, in order of arrival.
 func (l *Commands) Select(selects func(*logitem.Origin) bool) (list []*Command) {
 	l.Each(func(c *Command) bool {
 		if selects(&c.Origin) {
@@ -219,13 +220,13 @@ func (l *Commands) Select(selects func(*logitem.Origin) bool) (list []*Command) 
 	return list
 }
 
-// Keys are keys in the order in which they were added first, each once. The zero Keys is empty.
+// Keys is a set of keys, in the order in which they were first added. The zero Keys is empty.
 type Keys struct {
 	list []Key
 	has  map[Key]struct{}
 }
 
-// Add adds a key, unless it is there.
+// Add adds a key, unless it is already present.
 func (l *Keys) Add(key Key) {
 	if _, there := l.has[key]; there {
 		return

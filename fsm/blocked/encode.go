@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// ErrFormat is the error of bytes that are not in the form that this version writes.
+// ErrFormat is returned for bytes that are not in the format that this version writes.
 var ErrFormat = errors.New("it is no waiting command in the form that this version writes")
 
 const (
@@ -18,7 +18,7 @@ const (
 	flagRetry    = 4
 )
 
-// Append appends the command in the form that snapshots have, with the numbers and byte strings of package wire:
+// Append appends the command in the snapshot format, using the numbers and byte strings of package wire:
 //
 //	origin        as in items
 //	number        the deadline
@@ -55,7 +55,7 @@ func (c *Command) Append(dst []byte) []byte {
 	return append(dst, c.Item...)
 }
 
-// Read reads what Append has written. Databases are numbers below the given one.
+// Read reads what Append wrote. Database numbers must be less than databases.
 func Read(b []byte, databases int) (*Command, error) {
 	r := wire.NewReader(b)
 	c := &Command{Origin: logitem.ReadOrigin(&r), Deadline: int64(r.Uvarint())}

@@ -6,20 +6,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/logitem"
 )
 
-// A process is one run of a node whose clients wait. When the node starts again, it is another process.
+// A process is one run of a node that has waiting clients. When the node restarts, it becomes a new process.
 //
-// A process is away while it is not certain that its node is there. Then its clients may be gone, so nothing must be given to them.
-// Their commands keep their places, because the node may return.
+// A process is away while it is not certain that its node is up. Its clients may then be gone, so they must not be served. Their
+// commands keep their places, because the node may return.
 type process struct {
 	node        string
 	incarnation uint64
-	id          uint64 // in the index by key: the arrival of its first command, so not 0
-	commands    int    // that wait
+	id          uint64 // identifies it in the index by key: the arrival of its first command, so never 0
+	commands    int    // number of waiting commands
 	away        bool
 	since       int64 // the timestamp of the first entry after it was marked as away, in ms; 0 if there was none
 }
 
-// AwayMost is how long the commands of a process that is away go on waiting, in ms.
+// AwayMost is how long commands keep waiting while their process is away, in ms.
 const AwayMost = 10_000
 
 // join adds a command to its process, and adds the process if it is new.
@@ -76,12 +76,12 @@ func (l *Commands) IsAway(node string, incarnation uint64) bool {
 	return p != nil && p.away
 }
 
-// HasNode reports whether commands of a node wait, other than those of the incarnation except.
+// HasNode reports whether a node has waiting commands from an incarnation other than except.
 func (l *Commands) HasNode(node string, except uint64) bool {
 	return slices.ContainsFunc(l.processes, func(p *process) bool { return p.node == node && p.incarnation != except })
 }
 
-// Return marks a process as there, and returns its commands if it was away.
+// Return marks a process as present, and returns its commands if it was away.
 func (l *Commands) Return(node string, incarnation uint64) []*Command {
 	p := l.process(node, incarnation)
 	if p == nil || !p.away {
@@ -102,8 +102,8 @@ func (l *Commands) Present() (nodes []string) {
 	return nodes
 }
 
-// Gone returns the commands whose processes have been away for AwayMost. now is the timestamp of the entry that is applied. It must be
-// called for each entry: the first one after MarkAway starts the time.
+// Gone returns the commands whose processes have been away for AwayMost. now is the timestamp of the entry being applied. It must
+// be called for each entry: the first one after MarkAway starts the timer.
 func (l *Commands) Gone(now int64) []*Command {
 	gone := false
 	for _, p := range l.processes {
@@ -118,10 +118,10 @@ func (l *Commands) Gone(now int64) []*Command {
 	return l.Select(func(o *logitem.Origin) bool { return l.process(o.Node, o.Incarnation).expired(now) })
 }
 
-// expired reports whether the commands of a process are not to wait any longer.
+// expired reports whether the commands of a process should stop waiting.
 func (p *process) expired(now int64) bool { return p.away && p.since != 0 && now >= p.since+AwayMost }
 
-// nextGone returns when Gone will return commands, if their processes stay away; 0 for never.
+// nextGone returns when Gone will return commands, if their processes stay away; 0 means never.
 func (l *Commands) nextGone() int64 {
 	at := int64(0)
 	for _, p := range l.processes {

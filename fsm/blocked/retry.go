@@ -7,13 +7,13 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// NoRetry is the Retry of a command that time alone can serve, while there is no such time in sight.
+// NoRetry is the Retry of a command that time alone can serve, but for which no such time is known yet.
 const NoRetry = math.MaxInt64
 
 // retries is the index of the commands whose Retry is not 0.
 type retries struct {
 	byTime *btree.BTreeG[*Command]
-	byKey  map[Key]int // their number
+	byKey  map[Key]int // number of such commands, by key
 }
 
 func newRetries() retries {
@@ -51,14 +51,14 @@ func (r retries) move(c *Command, to int64) {
 	r.byTime.Set(c)
 }
 
-// RetryBy brings the Retry of a waiting command forward to a time. It does nothing if the time is later, or if either is 0.
+// RetryBy brings the Retry of a waiting command forward to at. It does nothing if at is later, or if either time is 0.
 func (l *Commands) RetryBy(c *Command, at int64) {
 	if 0 < at && at < c.Retry {
 		l.retries.move(c, at)
 	}
 }
 
-// NextRetry returns the earliest Retry of a command, 0 if there is none.
+// NextRetry returns the earliest Retry of a command, or 0 if there is none.
 func (l *Commands) NextRetry() int64 {
 	if c, ok := l.retries.byTime.Min(); ok && c.Retry != NoRetry {
 		return c.Retry
@@ -66,7 +66,7 @@ func (l *Commands) NextRetry() int64 {
 	return 0
 }
 
-// RetryDue makes the keys of the commands ready whose Retry is not later than now, and sets it to NoRetry.
+// RetryDue finds the commands whose Retry is not later than now, makes their keys ready, and sets their Retry to NoRetry.
 func (l *Commands) RetryDue(now int64) {
 	for at := l.NextRetry(); at != 0 && at <= now; at = l.NextRetry() {
 		c, _ := l.retries.byTime.Min()
@@ -77,7 +77,8 @@ func (l *Commands) RetryDue(now int64) {
 	}
 }
 
-// RetryKey makes a key ready if commands with a Retry wait for it. It is for a change that may bring their time forward.
+// RetryKey makes a key ready if commands with a Retry wait for it. Call it after a change that may bring their retry
+// time forward.
 func (l *Commands) RetryKey(db int, name []byte) {
 	if len(l.retries.byKey) == 0 {
 		return

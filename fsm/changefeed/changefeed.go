@@ -1,8 +1,8 @@
-// Package changefeed has the format of the change feed, which RAFT CHANGES reads.
+// Package changefeed defines the format of the change feed, which RAFT CHANGES reads.
 //
-// The feed of a group is a stream of bytes that each member derives from the entries as it applies them. All members produce the same
-// bytes at the same offsets, also when they apply an entry again after a restart. So an offset is valid on every node, and a node can copy
-// from any other what it lacks. It follows that the bytes may change only with a feature level.
+// The feed of a group is a stream of bytes that each member derives from the entries as it applies them. All members produce the
+// same bytes at the same offsets, even when they apply an entry again after a restart. So an offset is valid on every node, and a
+// node can copy what it lacks from any other node. It follows that the bytes may change only with a feature level.
 //
 // The stream consists of records, and each record of one or more frames. docs/internals/formats/changes.md describes them.
 package changefeed
@@ -14,22 +14,22 @@ type Head struct {
 	On    bool   `json:"on"`
 	Start uint64 `json:"start"` // the oldest offset that is kept
 	End   uint64 `json:"end"`   // the offset of the next record
-	Seed  uint64 `json:"seed"`  // of the hashes that order the keys of a Page
-	// UsersAt is the index in group 0 of the last change of ACL users that the group knows of.
+	Seed  uint64 `json:"seed"`  // seed of the hashes that order the keys of a Page
+	// UsersAt is the index in group 0 of the last change to ACL users that the group knows of.
 	UsersAt uint64 `json:"users_at"`
 	// History identifies the feed up to End.
 	History History `json:"history,omitempty"`
 }
 
-// A Sink keeps the feed of a group on a node. The machine calls Append and Publish under its lock.
+// A Sink stores the feed of a group on a node. The machine calls Append and Publish under its lock.
 type Sink interface {
-	// Append gets whole frames, which are valid during the call. It may get the same frames again, and a snapshot may leave a gap.
-	// segment is the last offset before or at the frames that may become Head.Start.
+	// Append receives whole frames, which are valid during the call. It may receive the same frames again, and a snapshot may
+	// leave a gap. segment is the last offset at or before the frames that may become Head.Start.
 	Append(segment, offset uint64, frames []byte)
 	// Publish is called when the head has changed, after an entry or a snapshot.
 	Publish(Head)
-	// Sync makes the frames durable. It is called before a snapshot is complete or the group is dropped, because a restart does not
-	// produce them again then.
+	// Sync makes the frames durable. It is called before a snapshot is complete or the group is dropped, because after that, a
+	// restart does not produce them again.
 	Sync()
 }
 
@@ -39,12 +39,12 @@ type Move struct {
 	Attempt uint64 `json:"attempt"`
 }
 
-// A Position has what a consumer needs to begin at the end of a group's feed.
+// A Position holds what a consumer needs to start at the end of a group's feed.
 type Position struct {
 	Head
 	// Given is the number up to which the group's attempts have all ended, or have given their slots away.
 	Given uint64 `json:"given"`
-	// Taken has for each source the last attempt whose slots the group may have taken.
+	// Taken holds, for each source, the last attempt whose slots the group may have taken.
 	Taken []Move `json:"taken,omitempty"`
 	// Map is the cluster map, if this is group 0.
 	Map *clustermap.Map `json:"-"`
@@ -59,15 +59,15 @@ type Place struct {
 // Before reports whether p comes before q.
 func (p Place) Before(q Place) bool { return p.DB < q.DB || p.DB == q.DB && p.Cursor < q.Cursor }
 
-// A Page is a part of a copy. It has the keys between two places, as they were at one offset of the feed of their group.
+// A Page is one portion of a copy. It holds the keys between two places, as they were at one offset in their group's feed.
 type Page struct {
 	Group  int
 	Offset uint64
-	Next   Place  // where the next page begins. After the last one, its DB is the number of databases
-	Frames []byte // records of the kind Copy, from offset 0 on
+	Next   Place  // where the next page begins; after the last page, its DB is the number of databases
+	Frames []byte // records of kind Copy, starting at offset 0
 }
 
-// A Chooser says whether a key belongs into a Page. If more is false, the page ends as soon as it can.
+// A Chooser says whether a key belongs in a Page. If more is false, the page ends as soon as it can.
 type Chooser func(key []byte) (wanted, more bool)
 
 // A SizeChooser says whether a Page has room for a key whose frames have size bytes. If not, the page ends before that key, and may be empty.

@@ -7,19 +7,19 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// A frame is a checksum of 4 bytes, 2 bytes with its length and flags, and a piece of a record.
+// A frame consists of a 4-byte checksum, 2 bytes with its length and flags, and a piece of a record.
 const (
 	checksumSize = 4
 	frameHeader  = checksumSize + 2
 	maxPiece     = 1<<14 - 1
-	notFirst     = 1 << 14 // of its record
+	notFirst     = 1 << 14 // not the first frame of its record
 	notLast      = 1 << 15
 
 	// MaxFrame is the size of the longest frame.
 	MaxFrame = frameHeader + maxPiece
 )
 
-// checksum returns the checksum of a frame. It depends on the offset, so a frame is invalid in another place.
+// checksum returns the checksum of a frame. It depends on the offset, so a frame is invalid anywhere else.
 func checksum(offset uint64, frame []byte) uint32 {
 	return crc32.Update(uint32(offset^offset>>32), crc32.MakeTable(crc32.Castagnoli), frame[checksumSize:])
 }
@@ -30,7 +30,7 @@ type Frame struct {
 	First, Last bool
 }
 
-// NextFrame returns the first frame of b and its size, which is 0 if b has no whole frame. It does not compare the checksum.
+// NextFrame returns the first frame of b and its size, which is 0 if b has no whole frame. It does not verify the checksum.
 func NextFrame(b []byte) (f Frame, size int) {
 	if len(b) < frameHeader {
 		return f, 0
@@ -43,7 +43,7 @@ func NextFrame(b []byte) (f Frame, size int) {
 	return Frame{Piece: b[frameHeader:size], First: word&notFirst == 0, Last: word&notLast == 0}, size
 }
 
-// Intact returns the beginning of b that consists of whole, undamaged frames. offset is that of b in the feed.
+// Intact returns the prefix of b that consists of whole, undamaged frames. offset is the offset of b in the feed.
 func Intact(offset uint64, b []byte) []byte {
 	for n := 0; ; {
 		_, size := NextFrame(b[n:])
@@ -54,20 +54,20 @@ func Intact(offset uint64, b []byte) []byte {
 	}
 }
 
-// spillBytes is the size from which a Writer passes its frames on.
+// spillBytes is the size at which a Writer passes its frames on.
 const spillBytes = 256 << 10
 
 // A Writer turns records into frames. The zero value begins at offset 0, and keeps all frames.
 type Writer struct {
-	Offset uint64 // of Frames
+	Offset uint64 // offset of Frames in the feed
 	Frames []byte
 	// History is the History at End. Write stores it in each record, unless it is 0.
 	History History
-	// Spill, if not nil, takes the frames whenever they are many, and at Flush. They are valid during the call.
+	// Spill, if not nil, receives the frames whenever enough have accumulated, and at Flush. They are valid during the call.
 	Spill func(offset uint64, frames []byte)
 
 	start int    // the index in Frames of the frame that is being written
-	flags uint16 // of that frame
+	flags uint16 // flags of that frame
 }
 
 // End returns the offset of the next record.
@@ -76,7 +76,7 @@ func (w *Writer) End() uint64 { return w.Offset + uint64(len(w.Frames)) }
 // Write adds a record.
 func (w *Writer) Write(r *Record) { w.WriteStreamed(r, nil) }
 
-// WriteStreamed adds a record whose Commands continue with the bytes that rest emits, so that these need not be in memory at once.
+// WriteStreamed adds a record whose Commands continue with the bytes that rest emits, so that they need not be in memory at once.
 // rest may be nil.
 func (w *Writer) WriteStreamed(r *Record, rest func(emit func([]byte))) {
 	w.begin(0)

@@ -7,13 +7,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A Kind says what a record is about. The numbers are on disks.
+// A Kind says what a record is about. The numbers are stored on disk.
 type Kind byte
 
-// The kinds up to Swap are changes. The others are markers, by which a consumer follows the slots of a spread cluster.
+// The kinds up to Swap are changes. The others are markers, which let a consumer follow the slots of a sharded cluster.
 const (
 	Write  Kind = iota + 1 // a command has changed a key
-	Expire                 // a key or fields of it have expired
+	Expire                 // a key or some of its fields expired
 	Evict                  // a key was evicted
 	Copy                   // a key of a Page
 	Flush                  // a database was emptied
@@ -22,8 +22,8 @@ const (
 	Gave    // this group has given the slots of Move away
 	Took    // this group has taken the slots of Move
 	Added   // in group 0: Move.Group was added to the cluster map
-	Opened  // in group 0: Move.Group has got its first slots
-	Dropped // in group 0: Move.Group has left the map, and Move was its last one
+	Opened  // in group 0: Move.Group has received its first slots
+	Dropped // in group 0: Move.Group has left the map, and Move was its last move
 )
 
 // IsChange reports whether records of the kind are shown to consumers.
@@ -46,15 +46,15 @@ type Record struct {
 	DB, OtherDB int
 	Key         []byte
 	Commands    Commands
-	Move        Move // of a marker, whose only other fields are Time and History
+	Move        Move // set for a marker, whose only other fields are Time and History
 	// History identifies the feed before the record. Decode sets it, and a Writer ignores it.
 	History History
 }
 
-// hasHistory is set in the byte for the kind if a History follows.
+// hasHistory is set in the kind byte if a History follows.
 const hasHistory = 0x80
 
-// appendHead appends all that precedes the bytes of the key.
+// appendHead appends everything that precedes the bytes of the key.
 func (r *Record) appendHead(b []byte, h History) []byte {
 	if h == 0 {
 		b = append(b, byte(r.Kind))
@@ -77,8 +77,8 @@ func (r *Record) appendHead(b []byte, h History) []byte {
 	return binary.AppendUvarint(b, uint64(len(r.Key)))
 }
 
-// Decode reads the joined pieces of a record, and reports whether they are valid. Key and Commands are parts of b. Given only the
-// first piece, it still sets the fields that precede the key.
+// Decode reads the joined pieces of a record, and reports whether they are valid. Key and Commands are slices of b. Given only
+// the first piece, it still sets the fields that precede the key.
 func (r *Record) Decode(b []byte) bool {
 	in := wire.NewReader(b)
 	number := func() int { return int(min(in.Uvarint(), math.MaxInt32)) }
@@ -105,7 +105,7 @@ func (r *Record) Decode(b []byte) bool {
 	return in.Done() && r.Kind >= Write
 }
 
-// Commands are commands for Redis, concatenated. Each is the number of its words, and the words as byte strings of package wire.
+// Commands is a concatenation of Redis commands. Each consists of its word count, followed by the words as byte strings of package wire.
 type Commands []byte
 
 // Append appends a command, with its name in upper case.

@@ -15,10 +15,10 @@ const MaxGroups = 1024
 
 // A Change is a list of steps that are applied together, or not at all. Its JSON is part of the log.
 //
-// A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail then.
-// docs/internals/formats/cluster-map.md says which steps can do without it.
+// A change may be applied late or twice. Most changes that were derived from a map name its epoch, so that they fail in
+// that case. docs/internals/formats/cluster-map.md says which steps can do without it.
 type Change struct {
-	// IfEpoch, if not nil, is the epoch that the map must have. That of a new map is 0.
+	// IfEpoch, if not nil, is the epoch that the map must have. A new map has epoch 0.
 	IfEpoch *uint64 `json:"if_epoch,omitempty"`
 	Steps   []Step  `json:"steps"`
 }
@@ -37,14 +37,14 @@ type Step struct {
 	CancelMove   *CancelMove `json:"cancel_move,omitempty"`
 	Moved        *Moved      `json:"moved,omitempty"`
 	Vacated      *Left       `json:"vacated,omitempty"` // adds a node to Group.Vacated, if it is leaving
-	// DropUnsealed is DropGroup without a seal, for a group that has lost its majority for ever. Writes to slots that it has just taken
-	// may be lost.
+	// DropUnsealed is like DropGroup without a seal, for a group that has permanently lost its majority. Writes to slots that
+	// it has just taken may be lost.
 	DropUnsealed *int `json:"drop_unsealed,omitempty"`
 	// Abandon adds a data group to Map.Abandoned. It may have slots, and stays in the map until DropUnsealed.
 	Abandon *int `json:"abandon,omitempty"`
 }
 
-// AddGroup adds a data group without slots, whose only member is its home node. It fails if that node has a home group already.
+// AddGroup adds a data group without slots, whose only member is its home node. It fails if that node already has a home group.
 type AddGroup struct {
 	Home    string `json:"home"`
 	Founder uint64 `json:"founder"` // not 0; see Group.Founder
@@ -63,26 +63,28 @@ type Left struct {
 	Node  string `json:"node"`
 }
 
-// Report sets the status of a data group, unless the map has that of a later term.
+// Report sets the status of a data group, unless the map has a status from a later term.
 type Report struct {
 	Group  int    `json:"group"`
 	Status Status `json:"status"`
 }
 
-// PlanMove makes slots incoming at a group, except those that it has already. It replaces earlier plans for the slots.
+// PlanMove marks slots as incoming at a group, except those that the group already has. It replaces earlier plans for
+// the slots.
 type PlanMove struct {
 	Slots slots.Set `json:"slots"`
 	To    int       `json:"to"`
 }
 
-// CancelMove ends the plans for slots. An attempt that is under way may still succeed. A reason makes it the Map.Failure.
+// CancelMove cancels the plans for slots. An attempt that is under way may still succeed. If a reason is given, the move
+// is recorded as Map.Failure.
 type CancelMove struct {
 	Slots  slots.Set `json:"slots"`
 	Reason string    `json:"reason,omitempty"`
 }
 
-// Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map has this
-// attempt already, or a later one.
+// Moved says that a group has taken slots from another one, whether that is still planned or not. It does nothing if the map
+// already has this attempt or a later one.
 //
 // It fails if the target was dropped or abandoned, and the slots stay where they were. After DropGroup that loses no write: either no map
 // has ever routed commands to the target, or it was sealed, and so cannot have taken the slots. After DropUnsealed or Abandon it may.
@@ -116,8 +118,8 @@ func (c Change) Encode() []byte {
 	return b
 }
 
-// DecodeChange reads what Change.Encode has returned. It refuses fields that it does not know. So a new field needs a feature level, below
-// which it must be refused with the same error.
+// DecodeChange decodes the output of Change.Encode. It rejects unknown fields, so a new field needs a feature level, below which it
+// must be rejected with the same error.
 func DecodeChange(b []byte) (c Change, err error) {
 	if decodeStrictly(b, &c) != nil {
 		return Change{}, errStep // the text of the library's error may differ between versions
@@ -155,7 +157,7 @@ func (m *Map) Apply(c Change) (*Map, error) {
 	return &next, nil
 }
 
-// step changes a map that nobody else has yet. The lists of nodes are shared with the earlier map, so they are replaced and not changed.
+// step changes a map that is not shared yet. The lists of nodes are shared with the earlier map, so they are replaced rather than modified.
 func (m *Map) step(s Step) error {
 	switch {
 	case s.count() != 1:
@@ -216,7 +218,7 @@ func (m *Map) setRole(role Role) {
 	}
 }
 
-// dataGroup returns the data group with a number, or nil.
+// dataGroup returns the data group with the given number, or nil.
 func (m *Map) dataGroup(number int) *Group {
 	if number == 0 {
 		return nil
@@ -251,7 +253,8 @@ func (m *Map) dropGroup(number int, unsealed bool) error {
 	return nil
 }
 
-// abandon also ends the plans that concern the group, and lets its home node have another one.
+// abandon abandons a group. It also cancels the plans that involve the group, and frees its home node to have another
+// home group.
 func (m *Map) abandon(number int) error {
 	g := m.dataGroup(number)
 	if g == nil {
@@ -285,7 +288,7 @@ func (m *Map) setMembers(s *SetMembers) error {
 	return nil
 }
 
-// areNodes reports whether ids name at least one node, and none twice.
+// areNodes reports whether ids name at least one node, without duplicates.
 func areNodes(ids []string) bool {
 	sorted := slices.Sorted(slices.Values(ids))
 	return len(ids) > 0 && sorted[0] != "" && len(slices.Compact(sorted)) == len(ids)
@@ -312,7 +315,7 @@ func (m *Map) vacated(l *Left) error {
 	return nil
 }
 
-// trimVacated removes the nodes from Vacated that are not leaving.
+// trimVacated removes nodes that are not leaving from Vacated.
 func (g *Group) trimVacated() {
 	g.Vacated = slices.DeleteFunc(slices.Clone(g.Vacated), func(id string) bool { return !slices.Contains(g.Leaving, id) })
 }

@@ -1,5 +1,5 @@
-// Package clustermap has the cluster map: which Raft groups exist, which nodes are their members, which slots they have, and which slots
-// are to move.
+// Package clustermap defines the cluster map: which Raft groups exist, which nodes are their members, which slots they have, and
+// which slots are due to move.
 //
 // The map is replicated state of group 0, so every node has it. A Change is an item of that group's log. The map is a plan and a hint.
 // Whether a group owns a slot is decided by that group's own log, so an old map causes a detour, but never a wrong answer.
@@ -39,10 +39,10 @@ type Map struct {
 	Roles []Role `json:"roles,omitempty"`
 	// Balancing is set while an operator's request to balance the slots has not been planned yet.
 	Balancing bool `json:"balancing,omitempty"`
-	// Failure is the last move that was given up, if there was one.
+	// Failure is the last move that was abandoned, if there was one.
 	Failure Failure `json:"failure,omitzero"`
-	// Abandoned are the numbers of all data groups that an operator has given up because they had lost their majority. No node opens such a
-	// group or deletes its copy. It stays in Groups until its slots are salvaged, and in this list for ever.
+	// Abandoned are the numbers of all data groups that an operator has given up on because they had lost their majority. No node
+	// opens such a group or deletes its copy. It stays in Groups until its slots are salvaged, and in this list forever.
 	Abandoned []int `json:"abandoned,omitempty"`
 
 	owners *[slots.Count]uint16 // for each slot, the index of its group in Groups; nil if group 0 is the only one
@@ -51,12 +51,12 @@ type Map struct {
 // A Group is a Raft group. Nodes are named by their IDs.
 type Group struct {
 	Number int `json:"number"`
-	// Slots are the slots of database 0 that commands are routed to this group for. Group 0 also has all other databases.
+	// Slots are the slots of database 0 whose commands are routed to this group. Group 0 also has all other databases.
 	Slots slots.Set `json:"slots,omitzero"`
-	// Incoming are the slots that are to move to this group. A slot is incoming in at most one group.
+	// Incoming are the slots that are due to move to this group. A slot is incoming in at most one group.
 	Incoming slots.Set `json:"incoming,omitzero"`
-	// TakenAt is the index in the group's log at which it has last taken slots. A member that has not applied that entry may have old
-	// keys of slots that have been elsewhere meanwhile.
+	// TakenAt is the index in the group's log at which it last took slots. A member that has not applied that entry may have stale
+	// keys in slots that have been elsewhere meanwhile.
 	TakenAt uint64 `json:"taken_at,omitempty"`
 	// LastAttempt is the number of the last attempt with which slots have moved away from this group.
 	LastAttempt uint64 `json:"last_attempt,omitempty"`
@@ -66,14 +66,14 @@ type Group struct {
 	// Founder is the incarnation of the home node that may create the group's log. It is 0 once the group has made its first report.
 	// Until then no other node joins the group. So a node that has lost its directory never creates a second log with the same number.
 	Founder uint64 `json:"founder,omitempty"`
-	// Members are the nodes that are to be voters. Leaving are nodes that were, and that the leader has not removed yet. Both keep
-	// their copies of the group.
+	// Members are the nodes that should be voters. Leaving are former members that the leader has not removed yet. Both keep their
+	// copies of the group.
 	Members []string `json:"members,omitempty"`
 	Leaving []string `json:"leaving,omitempty"`
 	// Vacated are the leaving nodes whose clients no longer use their copies. The leader waits for that before it removes a node that is up.
 	Vacated []string `json:"vacated,omitempty"`
 
-	// Status is what the leader of a data group has reported last.
+	// Status is what the leader of a data group last reported.
 	Status Status `json:"status,omitzero"`
 }
 
@@ -82,23 +82,23 @@ type Status struct {
 	Term   uint64   `json:"term"`
 	Leader string   `json:"leader"`
 	Voters []string `json:"voters"`
-	Bytes  int64    `json:"bytes"` // about how much memory the group's data use
-	// Sealed is set if the group's log refuses all slots for ever.
+	Bytes  int64    `json:"bytes"` // approximate memory used by the group's data
+	// Sealed is set if the group's log refuses all slots forever.
 	Sealed bool `json:"sealed,omitempty"`
 }
 
 // A Role says what a node is for. With the zero values, the node has a home group, and is a member of other groups as needed.
 type Role struct {
 	Node string `json:"node"`
-	// ReplicaOf is the number of a data group of which the node is a member, instead of having a home group.
+	// ReplicaOf is the number of a data group that the node is a member of, instead of having a home group.
 	ReplicaOf int `json:"replica_of,omitempty"`
-	// Draining is set if the node is to hand over its slots, and to leave all data groups.
+	// Draining is set if the node should hand over its slots and leave all data groups.
 	Draining bool `json:"draining,omitempty"`
-	// Claim are slots that are to move to the node's home group as soon as that can take slots.
+	// Claim are slots that should move to the node's home group as soon as the group can take slots.
 	Claim slots.Set `json:"claim,omitzero"`
 }
 
-// A Failure is a move that was given up.
+// A Failure is a move that was abandoned.
 type Failure struct {
 	Epoch  uint64    `json:"epoch"`
 	Slots  slots.Set `json:"slots"`
@@ -108,7 +108,7 @@ type Failure struct {
 // New returns the map of a cluster that has only group 0.
 func New() *Map { return &Map{Groups: []Group{{Slots: slots.All()}}} }
 
-// IsSpread reports whether slots may be in other groups than group 0.
+// IsSpread reports whether slots may be in groups other than group 0.
 func (m *Map) IsSpread() bool { return m.Mode != Single }
 
 // Owner returns the group of a slot of database 0. The caller must not change it.
@@ -119,7 +119,7 @@ func (m *Map) Owner(slot int) *Group {
 	return &m.Groups[m.owners[slot]]
 }
 
-// Group returns the group with a number, or nil. The caller must not change it.
+// Group returns the group with the given number, or nil. The caller must not change it.
 func (m *Map) Group(number int) *Group {
 	return m.find(func(g *Group) bool { return g.Number == number })
 }
@@ -146,7 +146,7 @@ func (m *Map) Role(node string) Role {
 	return Role{Node: node}
 }
 
-// Moving returns the slots that are to move.
+// Moving returns the slots that are due to move.
 func (m *Map) Moving() (s slots.Set) {
 	for i := range m.Groups {
 		s = s.Union(m.Groups[i].Incoming)
@@ -154,7 +154,7 @@ func (m *Map) Moving() (s slots.Set) {
 	return s
 }
 
-// IsAbandoned reports whether a group was given up, even if it is no longer in Groups.
+// IsAbandoned reports whether a group was abandoned, even if it is no longer in Groups.
 func (m *Map) IsAbandoned(number int) bool { return slices.Contains(m.Abandoned, number) }
 
 // Unsalvaged returns the numbers of the abandoned groups that are still in Groups.
@@ -167,8 +167,9 @@ func (g *Group) Hosts(node string) bool {
 	return g.Number == 0 || slices.Contains(g.Members, node) || slices.Contains(g.Leaving, node)
 }
 
-// NeedsSeal reports whether a group without slots must be sealed before it is dropped. That is so if it has had slots. A node with an old
-// map still sends commands there, and the group would run them if it took the slots again. These writes would be dropped with the group.
+// NeedsSeal reports whether a group without slots must be sealed before it is dropped. That is the case if it has ever had slots. A
+// node with an old map still sends commands there, and the group would run them if it took the slots again. These writes would be
+// dropped with the group.
 func (g *Group) NeedsSeal() bool { return g.LastAttempt > 0 && !g.Status.Sealed }
 
 // Encode returns the map as JSON.
@@ -195,7 +196,7 @@ func decodeStrictly(b []byte, v any) error {
 	return nil
 }
 
-// Decode reads what Encode has returned.
+// Decode reads what Encode returned.
 func Decode(b []byte) (*Map, error) {
 	m := new(Map)
 	if err := decodeStrictly(b, m); err != nil {

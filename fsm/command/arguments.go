@@ -2,7 +2,7 @@ package command
 
 import "github.com/redraftdb/redraft/fsm/command/usage"
 
-// arity returns the arity of a command whose name has a number of words.
+// arity returns the arity of a command whose name has the given number of words.
 func arity(words int, args []*usage.Argument) int {
 	least, most := usage.WordCount(args)
 	if least == most {
@@ -14,7 +14,7 @@ func arity(words int, args []*usage.Argument) int {
 // assignKeySpecs sets the KeySpec of each argument that is a key:
 //
 //   - A key after a token belongs to the specification that begins at that keyword. If there is none, and the last
-//     specification is unknown, it belongs to that.
+//     specification is unknown, the key belongs to that specification.
 //   - Other keys belong, in order, to the specifications with a fixed index. The last of these takes all that remain.
 //   - A pattern belongs to a specification of unknown keys, since the keys are made from it.
 func assignKeySpecs(args []*usage.Argument, specs []KeySpec) {

@@ -74,7 +74,7 @@ func (c Categories) Words() []string {
 // AnyCategory is the set of all categories. Its Words are the reply to ACL CAT.
 const AnyCategory = CatOnly - 1
 
-// Category returns the category with a name. The name has no @, and its case does not matter.
+// Category returns the category with the given name. The name has no @, and its case does not matter.
 func Category(name string) (Categories, bool) {
 	for i, w := range categoryWords {
 		if strings.EqualFold(name, w) {

@@ -29,7 +29,7 @@ type ChannelSpec struct {
 	First, Last int
 }
 
-// Of returns the channels of an invocation: the part of args that contains them.
+// Of returns the channels of an invocation: the subslice of args that contains them.
 func (c ChannelSpec) Of(args [][]byte) [][]byte {
 	end := c.Last + 1
 	if c.Last < 0 {

@@ -97,7 +97,7 @@ func (k *KeySpec) check(d *derived) error {
 	return k.Find.check(k.Begin, words, most)
 }
 
-// check returns an error if the keys would lie outside of the arguments or the search would not end.
+// check returns an error if the keys would lie outside the arguments or the search would not end.
 func (f *FindKeys) check(b BeginSearch, words, most int) error {
 	if f.Kind == FindUnknown {
 		return nil

@@ -2,8 +2,9 @@ package command
 
 import "strings"
 
-// Absent returns a command of Redis or Valkey that no Table of a node lists, by its full name in any case, or nil. Files that were written
-// for those servers may name it, in ACL rules and in rename-command. The result has only Name, which is the full name, and categories.
+// Absent returns a command of Redis or Valkey that no Table of a node lists, by its full name in upper or lower case, or nil. Files
+// that were written for those servers may name it, in ACL rules and in rename-command. The result has only Name, which is the full
+// name, and categories.
 func Absent(name string) *Spec {
 	s := &Spec{Name: strings.ToLower(name)}
 	switch s.Name {
@@ -16,7 +17,7 @@ func Absent(name string) *Spec {
 	case "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember", "vrange", "vsim":
 		s.Categories = CatRead
 	default:
-		if container, _, _ := strings.Cut(s.Name, "|"); container != "sentinel" { // the users also log in at the Sentinel port
+		if container, _, _ := strings.Cut(s.Name, "|"); container != "sentinel" { // users also log in at the Sentinel port
 			return nil
 		}
 		s.Categories = CatAdmin | CatDangerous

@@ -20,7 +20,7 @@
 //	Keys           the keys of an invocation, first key, last key and step in COMMAND INFO
 //	Flags, Group   ACL categories, routing to the log, to a read or to the session
 //
-// NewTable takes the declarations, refuses those that contradict themselves, and finds the command of a request.
+// NewTable takes the declarations, rejects those that contradict themselves, and finds the command of a request.
 //
 // In this package the arguments of an invocation include the command's name as args[0] and, for a subcommand, its
 // name as args[1]. Indexes of keys count the same way.
@@ -63,12 +63,12 @@ type Spec struct {
 	// Flags say what the command may do and when it may run.
 	Flags Flags
 
-	// Level is the feature level that introduces the command (fsm/level.go). While the cluster has a lower one, the
+	// Level is the feature level that introduces the command (fsm/level.go). While the cluster has a lower level, the
 	// command is unknown to clients and scripts, because nodes of an earlier version could not execute it. Every new
-	// command needs a level. That includes commands that only read, since transactions and scripts bring them into the
-	// log. Commands of package server run on one node, so clients can use them at any level; but a script must get the
-	// same answer on all nodes. The level is 0 for the commands of the first version. The level of a container also applies
-	// to its subcommands.
+	// command needs a level. That includes commands that only read, since transactions and scripts bring them into the log.
+	// Commands of package server run on one node, so clients can use them at any level; but a script must get the same
+	// answer on all nodes. The level is 0 for the commands of the first version. The level of a container also applies to
+	// its subcommands.
 	Level uint64
 
 	// Earlier is set if a feature level has changed the number of arguments; see AcceptsAt.
@@ -99,10 +99,10 @@ type Spec struct {
 	// Sub contains the subcommands of a container in the order in which HELP lists them.
 	Sub []*Spec
 
-	// Check validates the arguments of a write before it goes into the log, so that, for example, no invalid
-	// payload gets there. It may be nil. An invocation that fails the check is run as a read to produce its error,
-	// so the handler has to find the same error before it changes anything. The type of Check is a function type
-	// of the declaring package, as that of Handler.
+	// Check validates the arguments of a write before it goes into the log, so that, for example, no invalid payload
+	// reaches the log. It may be nil. An invocation that fails the check is run as a read to produce its error, so the
+	// handler has to find the same error before it changes anything. Like Handler, Check has a function type defined by
+	// the declaring package.
 	Check any
 
 	// Handler runs the command. It is a function type of the declaring package, and only that package uses it.
@@ -120,17 +120,17 @@ type Spec struct {
 	// to compare names. They are a type of the declaring package, or nil.
 	Hooks any
 
-	// Script says how the first argument names the script that the command runs. It is zero for commands that run
-	// none.
+	// Script says how the first argument names the script that the command runs. It is zero for commands that do not
+	// run a script.
 	Script ScriptName
 
-	// Spread says which groups of a spread cluster run the command. The Scope of a container also applies to its subcommands.
+	// Spread says which groups of a sharded cluster run the command. The Scope of a container also applies to its subcommands.
 	Spread Spread
 
 	done *derived
 }
 
-// EarlierArity is the arity that a command has below a feature level, in the convention of Spec.Arity.
+// EarlierArity is the arity of a command below a feature level, in the convention of Spec.Arity.
 type EarlierArity struct {
 	Below uint64
 	Arity int
@@ -160,7 +160,7 @@ type derived struct {
 }
 
 // derive returns what follows from the declaration. Before NewTable has completed the Spec, each call computes it
-// again, without what depends on the table.
+// again, omitting what depends on the table.
 func (s *Spec) derive() *derived {
 	if s.done != nil {
 		return s.done
@@ -216,7 +216,7 @@ func (s *Spec) Arity() int { return s.derive().arity }
 // Accepts reports whether n arguments, names included, match the arity.
 func (s *Spec) Accepts(n int) bool { return matchesArity(s.Arity(), n) }
 
-// AcceptsAt is Accepts at a feature level. A node of an earlier version stops at an entry with a number of arguments that it does not know.
+// AcceptsAt is Accepts at a feature level. A node of an earlier version stops if an entry has an argument count that it does not accept.
 func (s *Spec) AcceptsAt(level uint64, n int) bool {
 	if level < s.Earlier.Below {
 		return matchesArity(s.Earlier.Arity, n)
@@ -240,7 +240,7 @@ func (s *Spec) Random(pick func(n int) int, value func(a *usage.Argument) []byte
 	return append(names, usage.Random(s.Arguments(), pick, value)...)
 }
 
-// Syntax returns the usage line for people: without annotations and with single spaces.
+// Syntax returns the usage line for display: without annotations and with single spaces.
 func (s *Spec) Syntax() string { return s.derive().syntax }
 
 // FirstKey returns the index of the first key, or 0 if there is none. With LastKey and Step it is what COMMAND
@@ -275,7 +275,8 @@ func (s *Spec) IsRead() bool { return s.Is(ReadOnly) }
 // must not change it.
 func (s *Spec) FlagWords() []string { return s.derive().flagWords }
 
-// ownSince is what clients are told of commands of our own: the version of Redis whose commands redraft has.
+// ownSince is the version reported to clients for redraft's own commands: the version of Redis whose commands redraft
+// implements.
 const ownSince = "7.0.0"
 
 // DocSince is the "since" of COMMAND DOCS, where clients expect a version of Redis for every command.

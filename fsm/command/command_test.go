@@ -135,7 +135,7 @@ func TestNewTableRefuses(t *testing.T) {
 	}
 }
 
-// TestSpecWithoutTable checks that the methods of a Spec also work if it is in no table.
+// TestSpecWithoutTable checks that the methods of a Spec work even if it is not in a table.
 func TestSpecWithoutTable(t *testing.T) {
 	t.Parallel()
 	s := spec("get", "key", OneKey(RO|Access))

@@ -2,57 +2,57 @@ package command
 
 import "github.com/redraftdb/redraft/fsm/command/usage"
 
-// Argument is an earlier name of a type.
+// Argument is the former name of a type.
 //
 // Deprecated: Use [usage.Argument].
 type Argument = usage.Argument
 
-// Type is an earlier name of a type.
+// Type is the former name of a type.
 //
 // Deprecated: Use [usage.Type].
 type Type = usage.Type
 
-// String is an earlier name of a constant.
+// String is the former name of a constant.
 //
 // Deprecated: Use [usage.String].
 const String = usage.String
 
-// Integer is an earlier name of a constant.
+// Integer is the former name of a constant.
 //
 // Deprecated: Use [usage.Integer].
 const Integer = usage.Integer
 
-// Double is an earlier name of a constant.
+// Double is the former name of a constant.
 //
 // Deprecated: Use [usage.Double].
 const Double = usage.Double
 
-// Key is an earlier name of a constant.
+// Key is the former name of a constant.
 //
 // Deprecated: Use [usage.Key].
 const Key = usage.Key
 
-// Pattern is an earlier name of a constant.
+// Pattern is the former name of a constant.
 //
 // Deprecated: Use [usage.Pattern].
 const Pattern = usage.Pattern
 
-// UnixTime is an earlier name of a constant.
+// UnixTime is the former name of a constant.
 //
 // Deprecated: Use [usage.UnixTime].
 const UnixTime = usage.UnixTime
 
-// PureToken is an earlier name of a constant.
+// PureToken is the former name of a constant.
 //
 // Deprecated: Use [usage.PureToken].
 const PureToken = usage.PureToken
 
-// OneOf is an earlier name of a constant.
+// OneOf is the former name of a constant.
 //
 // Deprecated: Use [usage.OneOf].
 const OneOf = usage.OneOf
 
-// Block is an earlier name of a constant.
+// Block is the former name of a constant.
 //
 // Deprecated: Use [usage.Block].
 const Block = usage.Block

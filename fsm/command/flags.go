@@ -1,7 +1,7 @@
 package command
 
-// Flags say what a command may do and when it may run. Most are those of Redis. From RunInMulti on they stand for
-// what Redis decides by comparing commands; they have no word in COMMAND INFO.
+// Flags say what a command may do and when it may run. Most come from Redis. RunInMulti and the flags after it replace
+// checks that Redis makes for specific commands, and do not appear in COMMAND INFO.
 type Flags uint32
 
 const (
@@ -9,7 +9,7 @@ const (
 	Write Flags = 1 << iota
 	// ReadOnly: looks at the data set, changes nothing.
 	ReadOnly
-	// DenyOOM: may need more memory; refused while memory is short.
+	// DenyOOM: may need more memory; rejected while memory is low.
 	DenyOOM
 	// Admin: for administrators, such as CONFIG SET.
 	Admin
@@ -57,26 +57,27 @@ const (
 	RunInMulti
 	// RunQueue: runs the commands that were queued since MULTI, and may do whatever they may (EXEC).
 	RunQueue
-	// AllowSubscriber: allowed for a subscribed client that uses RESP2, in which other replies cannot be told from
-	// messages.
+	// AllowSubscriber: allowed for a subscribed client that uses RESP2, in which other replies cannot be distinguished
+	// from messages.
 	AllowSubscriber
 	// AlwaysTouch: updates the access time of keys even after CLIENT NO-TOUCH on (TOUCH).
 	AlwaysTouch
 	// KeepCaching: does not end the effect of CLIENT CACHING on the next command (the subcommands of CLIENT).
 	KeepCaching
-	// Large: may be longer than max-item-bytes even below feature level 8, outside of transactions and scripts (RESTORE).
+	// Large: may be longer than max-item-bytes even below feature level 8, outside transactions and scripts (RESTORE).
 	Large
-	// WholeDatabase: a write that deletes or swaps whole databases. The node that a client sends it to notes that in its log (FLUSHALL).
+	// WholeDatabase: a write that deletes or swaps whole databases. The node that receives it from a client writes a log message
+	// (FLUSHALL).
 	WholeDatabase
-	// AllGroups: changes something that all groups of a spread cluster share. Only group 0 runs it (FUNCTION LOAD).
+	// AllGroups: changes something that all groups of a sharded cluster share. Only group 0 runs it (FUNCTION LOAD).
 	AllGroups
-	// Amplifies: may store far more bytes than its arguments have, so it checks first that there is room for them (COPY, SETRANGE).
-	// A command that needs as much only while it runs has the flag too (LMOVE, SPOP).
+	// Amplifies: may store far more bytes than its arguments contain, so it checks first that there is room for them (COPY,
+	// SETRANGE). A command that needs that much memory only while it runs also has the flag (LMOVE, SPOP).
 	Amplifies
 )
 
-// flagWords are the words of COMMAND INFO in its order. Flags without a word are not shown. movablekeys is derived
-// from the keys, so it has no flag.
+// flagWords are the words of COMMAND INFO in the order in which it shows them. Flags without a word are not shown.
+// movablekeys is derived from the keys, so it has no flag.
 var flagWords = [...]struct {
 	flag Flags
 	word string

@@ -43,7 +43,7 @@ func Help(container *Spec) []string {
 	return append(lines, "HELP", "    Print this help.")
 }
 
-// helpUsage returns a usage line as HELP texts have it: arguments that the caller fills in are in angle brackets.
+// helpUsage returns a usage line as HELP shows it: arguments that the caller fills in are in angle brackets.
 func helpUsage(syntax string) string {
 	var b strings.Builder
 	for i, word := range strings.Split(syntax, " ") {

@@ -1,6 +1,6 @@
 package command
 
-// keyError is an error of COMMAND GETKEYS, with the text that Redis has.
+// keyError is an error of COMMAND GETKEYS, with Redis' message.
 type keyError string
 
 func (e keyError) Error() string { return string(e) }
@@ -63,8 +63,9 @@ func (s *Spec) AppendKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 	return s.appendKeyRefs(dst, args, false)
 }
 
-// AppendInexactKeyRefs is AppendKeyRefs by the specifications that clients see. It misses the destination of a PFMERGE without sources,
-// and the keys of an XREADGROUP whose group or consumer is named "streams". It exists only to apply entries below feature level 6.
+// AppendInexactKeyRefs is like AppendKeyRefs, but uses the specifications that clients see. It misses the destination of a PFMERGE
+// without sources, and the keys of an XREADGROUP whose group or consumer is named "streams". It exists only to apply entries below
+// feature level 6.
 func (s *Spec) AppendInexactKeyRefs(dst []KeyRef, args [][]byte) ([]KeyRef, error) {
 	return s.appendKeyRefs(dst, args, true)
 }
@@ -117,7 +118,8 @@ func (s *Spec) DynamicKeysOption(args [][]byte) (option string) {
 	return s.DeniedKeysOption(args, false)
 }
 
-// DeniedKeysOption is DynamicKeysOption. If ownSlotAllowed is set, it skips options whose keys are all in the slot of the first key.
+// DeniedKeysOption is like DynamicKeysOption, but if ownSlotAllowed is set, it skips options whose keys are all in the slot of the
+// first key.
 func (s *Spec) DeniedKeysOption(args [][]byte, ownSlotAllowed bool) (option string) {
 	for i := range s.Keys {
 		if reaches := s.Keys[i].dynamicOption; reaches != nil {
@@ -171,7 +173,7 @@ func (k *KeySpec) find(args [][]byte) keyRun {
 	return k.findAsDeclared(args)
 }
 
-// findAsDeclared is find by locate, or else by Begin and Find alone.
+// findAsDeclared is like find, but uses only locate or, if that is nil, Begin and Find.
 func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 	if k.locate != nil {
 		first, last, ok := k.locate(args)
@@ -211,7 +213,7 @@ func (k *KeySpec) findAsDeclared(args [][]byte) keyRun {
 	}
 }
 
-// newKeyRun returns an invalid run if there would be no key or a key outside of the arguments.
+// newKeyRun returns an invalid run if there would be no key or a key outside the arguments.
 func newKeyRun(first, last, step, args int) keyRun {
 	if first < 1 || last < first || last >= args || step < 1 {
 		return invalidRun

@@ -14,7 +14,7 @@ const (
 	// RM: removes the key.
 	RM
 	// Access: returns data of the value to the client, or copies it to another key. What is computed from the data counts as
-	// data, but the length and the type do not. Users need the permission to read for it.
+	// data, but the length and the type do not. It requires read permission.
 	Access
 	// Update: may change data in the value.
 	Update
@@ -46,7 +46,7 @@ func (f KeyFlags) Words() []string {
 }
 
 // KeySpec says where some keys of a command are. Begin says at which argument the search begins, and Find which
-// arguments from there on are keys. The fields are those in COMMAND INFO.
+// arguments after that point are keys. The fields are those in COMMAND INFO.
 //
 // Declarations use the constructors below. Each returns a slice, so that a single one is a complete declaration.
 // Keys joins several:
@@ -66,15 +66,16 @@ type KeySpec struct {
 	Notes string
 	Begin BeginSearch
 	Find  FindKeys
-	// Filters, if not nil, reports whether an invocation applies a filter to the value of the key args[key]. The outcome reveals the value,
-	// so users need the permission to read it, even without the flag Access. Only a command's first KeySpec may have the function.
+	// Filters, if not nil, reports whether an invocation applies a filter to the value of the key args[key]. The outcome reveals
+	// the value, so users need permission to read it, even without the flag Access. Only a command's first KeySpec may have the
+	// function.
 	Filters func(args [][]byte, key int) bool
 
 	// locate finds the keys if Begin and Find do not describe them exactly; otherwise it is nil. ok is false if
 	// the invocation has no such key, and first is 0 if the invocation is invalid. locate may rely on the arity.
 	locate func(args [][]byte) (first, last int, ok bool)
-	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may take the value of an option
-	// for its keyword.
+	// exactBegin returns the index of the first key that the command uses, or 0. It is nil unless Begin may mistake the value of an
+	// option for its keyword.
 	exactBegin func(args [][]byte) int
 	// dynamicOption returns what DeniedKeysOption returns. It is nil if no option does that.
 	dynamicOption func(args [][]byte, ownSlotAllowed bool) (option string)
@@ -101,13 +102,13 @@ type BeginSearch struct {
 	Kind BeginKind
 	// Index is the index of the argument, for BeginIndex.
 	Index int
-	// Keyword is the word after which the search begins, in upper case, for BeginKeyword. It is searched for from
-	// argument From on. A negative From counts from the end, and the search for the keyword goes backwards.
+	// Keyword is the word after which the search begins, in upper case, for BeginKeyword. It is searched for starting
+	// at argument From. A negative From counts from the end, and the search for the keyword goes backwards.
 	Keyword string
 	From    int
 }
 
-// FindKind says how the keys are found from the beginning of the search on.
+// FindKind says how the keys are found once the search has begun.
 type FindKind uint8
 
 // FindUnknown: they cannot be found. FindRange: they end at a certain argument. FindKeyNum: an argument contains
@@ -156,7 +157,7 @@ func KeyAt(i int, f KeyFlags) []KeySpec { return KeyRange(i, i, 1, f) }
 func KeyRange(first, last, step int, f KeyFlags) []KeySpec {
 	if last >= 0 {
 		last -= first
-		if last < 0 { // backwards: let NewTable refuse it
+		if last < 0 { // backwards: let NewTable reject it
 			step = 0
 		}
 	}
@@ -176,8 +177,8 @@ func KeyNum(i int, f KeyFlags) []KeySpec {
 	}}
 }
 
-// KeyAfter declares that the argument after a keyword is a key. The keyword is optional and is searched for from
-// argument from on.
+// KeyAfter declares that the argument after a keyword is a key. The keyword is optional and is searched for starting at
+// index from.
 func KeyAfter(keyword string, from int, f KeyFlags) []KeySpec {
 	return []KeySpec{{
 		Flags: f,
@@ -193,8 +194,8 @@ func KeysAfter(keyword string, from int, f KeyFlags) []KeySpec {
 	return specs
 }
 
-// StreamKeys declares the keys of XREAD: the first half of the arguments after the keyword STREAMS, which is
-// searched for from argument from on.
+// StreamKeys declares the keys of XREAD: the first half of the arguments after the keyword STREAMS, which is searched
+// for starting at index from.
 func StreamKeys(from int, f KeyFlags) []KeySpec {
 	specs := KeysAfter("STREAMS", from, f)
 	specs[0].Find.Limit = 2

@@ -34,7 +34,7 @@ func DelexKey() []KeySpec {
 	return specs
 }
 
-// hasCondition reports whether an argument from index from on is a condition of SET and DELEX.
+// hasCondition reports whether an argument at or after index from is a condition of SET and DELEX.
 func hasCondition(args [][]byte, from int) bool {
 	return hasWord(args, from, "IFEQ") || hasWord(args, from, "IFNE") || hasWord(args, from, "IFDEQ") || hasWord(args, from, "IFDNE")
 }
@@ -106,7 +106,7 @@ func SortKeys() []KeySpec {
 				i++
 			case IsWord(args[i], "STORE") && i+1 < len(args):
 				i++
-				at = i // of several, the last one counts
+				at = i // if there are several, the last one wins
 			}
 		}
 		return at, at, at > 0
@@ -126,7 +126,7 @@ func GeoRadiusKeys(options int) []KeySpec {
 			at := 0
 			for i := options; i+1 < len(args); i++ {
 				if IsWord(args[i], keyword) {
-					at = i + 1 // of several, the last one counts
+					at = i + 1 // if there are several, the last one wins
 				}
 				if IsWord(args[i], "STORE") || IsWord(args[i], "STOREDIST") {
 					i++
@@ -185,7 +185,7 @@ func afterStreams(args [][]byte) int {
 	return 0
 }
 
-// hasWord reports whether an argument from index from on is the given word.
+// hasWord reports whether an argument at or after index from is the given word.
 func hasWord(args [][]byte, from int, word string) bool {
 	for i := from; i < len(args); i++ {
 		if IsWord(args[i], word) {

@@ -1,16 +1,16 @@
 package command
 
 // triple describes the keys of a command as COMMAND INFO did before there were key specifications: every step-th
-// argument from first to last, where a negative last counts from the end. first is 0 if there are none. movable
-// means that these are not all keys.
+// argument from first to last, where a negative last counts from the end. first is 0 if there are none. movable means
+// that the command has other keys too.
 type triple struct {
 	first, last, step int
 	movable           bool
 }
 
-// tripleOf derives the triple from key specifications as Redis does. A single range is taken as it is. Of several
-// specifications it takes those that are ranges with step 1 and follow each other without a gap. A specification
-// that it has to skip, or that is incomplete, makes the keys movable.
+// tripleOf derives the triple from key specifications as Redis does. A single range is taken as it is. If there are
+// several specifications, it takes those that are ranges with step 1 and follow each other without a gap. A
+// specification that it has to skip, or that is incomplete, makes the keys movable.
 func tripleOf(specs []KeySpec) triple {
 	var t triple
 	for i := range specs {
@@ -29,8 +29,8 @@ func tripleOf(specs []KeySpec) triple {
 			t.first = k.Begin.Index
 		}
 		t.step = k.Find.Step
-		// Counted from the end is further than counted from the start, and -1 further than
-		// -2: the order of unsigned numbers.
+		// An index counted from the end lies beyond any index counted from the start, and -1 lies beyond -2. Unsigned
+		// numbers have this order.
 		if uint(last) > uint(t.last) {
 			t.last = last
 		}

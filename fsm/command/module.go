@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// A Module is a family of commands that Redis has as a module. Here it is built in, but clients look for it by its name.
+// A Module is a family of commands that Redis provides as a module. Here it is built in, but clients look for it by name.
 type Module struct {
-	Name     string // in MODULE LIST and INFO: "ReJSON"
-	Version  int    // there, too: 80600 stands for 8.6.0
+	Name     string // as shown by MODULE LIST and INFO: "ReJSON"
+	Version  int    // also shown there; 80600 stands for 8.6.0
 	Category string // the Group of its commands, and their ACL category without the @: "json"
 }
 
@@ -35,7 +35,7 @@ func (s *Spec) CategoryWords() []string {
 	return words
 }
 
-// InCategory reports whether a name is among CategoryWords. Its case does not matter.
+// InCategory reports whether a name is among CategoryWords. It ignores case.
 func (s *Spec) InCategory(name string) bool {
 	c, _ := Category(name)
 	return s.AllCategories()&c != 0 || s.InModule() && strings.EqualFold(name, s.Group)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Renames is the effect of the directive rename-command: the commands that clients and scripts call by another name, or cannot call.
-// Only their requests are translated. Tables, ACL rules, the log and other nodes always have the real names.
+// Renames is the effect of the directive rename-command: the commands that clients and scripts call by another name, or cannot
+// call. Only their requests are translated. Tables, ACL rules, the log and other nodes always use the real names.
 //
 // Renames is immutable. A nil *Renames changes no name.
 type Renames struct{ list []rename }
@@ -16,7 +16,7 @@ type Renames struct{ list []rename }
 // A rename has two names in upper case. given is empty if the command is disabled.
 type rename struct{ real, given string }
 
-// maxRenames limits the pairs of names. Each request is compared with all of them.
+// maxRenames limits the number of renames. Each request is compared with all of them.
 const maxRenames = 1024
 
 var (
@@ -24,8 +24,9 @@ var (
 	errRenameCount = fmt.Errorf("at most %d commands can be renamed", maxRenames)
 )
 
-// ParseRenames reads pairs of a present name and a new one, as words of SplitLine. They apply one after the other. If table is not nil,
-// the names are also checked against its commands. The result is nil if no name changes. Errors quote no new name, which may be a secret.
+// ParseRenames reads pairs of a current name and a new one, as words of SplitLine. They apply in order. If table is not nil, the
+// names are also checked against its commands. The result is nil if no name changes. Errors never quote a new name, which may be a
+// secret.
 func ParseRenames(text string, table *Table) (*Renames, error) {
 	words, ok := SplitLine([]byte(text))
 	switch {
@@ -67,7 +68,8 @@ func (r *Renames) add(from, to []byte, table *Table) error {
 	return nil
 }
 
-// find returns the real name for a name in a request, or "" if a command has lost that name. changed is false if no rename has the name.
+// find returns the real name for a name in a request, or "" if a command has lost that name. changed is false if no rename involves
+// the name.
 func (r *Renames) find(name []byte) (real string, changed bool) {
 	for _, e := range r.list {
 		if e.given != "" && IsWord(name, e.given) {
@@ -108,7 +110,7 @@ func (r *Renames) translate(args [][]byte) [][]byte {
 	return nil
 }
 
-// Named is Table.Named for a full name that a client has sent.
+// Named is like Table.Named for a full name that a client has sent.
 func (r *Renames) Named(table *Table, full string) *Spec {
 	name, _, _ := strings.Cut(full, "|")
 	if real := r.Translate([][]byte{[]byte(name)}); real != nil {
@@ -117,7 +119,7 @@ func (r *Renames) Named(table *Table, full string) *Spec {
 	return nil
 }
 
-// Disables reports whether a command, or its container, has no name any more.
+// Disables reports whether a command, or its container, has been disabled.
 func (r *Renames) Disables(spec *Spec) bool {
 	name, _, _ := strings.Cut(spec.FullName(), "|")
 	return r != nil && slices.Contains(r.list, rename{real: strings.ToUpper(name)})
@@ -126,7 +128,8 @@ func (r *Renames) Disables(spec *Spec) bool {
 // Commands returns the real names of the commands that are renamed or disabled, in upper case.
 func (r *Renames) Commands() []string { return r.Beyond(nil) }
 
-// Beyond returns the real names of the commands that r restricts, and that other leaves a name which r does not give them.
+// Beyond returns the real names of the commands that r restricts more than other does: other lets clients call them by a
+// name that r does not allow.
 func (r *Renames) Beyond(other *Renames) (names []string) {
 	if r == nil {
 		return nil

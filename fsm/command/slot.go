@@ -42,8 +42,8 @@ func (s *Spec) SlotOf(args [][]byte) int {
 	return slot
 }
 
-// PatternSlot returns the hash slot of all keys that match a glob pattern, or SeveralSlots. There is one slot if the pattern has no special
-// character, or a hash tag before the first one.
+// PatternSlot returns the hash slot of all keys that match a glob pattern, or SeveralSlots. All keys share a slot if the pattern
+// has no special character, or a hash tag before the first one.
 func PatternSlot(pattern []byte) int {
 	special := bytes.IndexAny(pattern, `*?[\`)
 	if special < 0 {
@@ -66,7 +66,7 @@ func CommonSlot(a, b int) int {
 	return SeveralSlots
 }
 
-// crc16 returns the CRC-16/XMODEM of b: polynomial 0x1021, initial value 0, not reflected. It takes eight bytes at a time.
+// crc16 returns the CRC-16/XMODEM of b: polynomial 0x1021, initial value 0, not reflected. It processes eight bytes at a time.
 func crc16(b []byte) (crc uint16) {
 	for ; len(b) >= 8; b = b[8:] {
 		crc = crcTables[7][byte(crc>>8)^b[0]] ^ crcTables[6][byte(crc)^b[1]] ^

@@ -48,7 +48,7 @@ func splitWord(text, line []byte, i int) (word []byte, end int, ok bool) {
 	return text, i, true
 }
 
-// splitQuoted appends the text from line[i] to the closing quote and returns the position after that.
+// splitQuoted appends the text from line[i] to the closing quote and returns the position after the quote.
 func splitQuoted(text, line []byte, i int, quote byte) (quoted []byte, end int, ok bool) {
 	for i < len(line) {
 		c := line[i]

@@ -1,30 +1,30 @@
 package command
 
-// Spread says how a command on data runs when database 0 is divided among several groups. The zero value suits most commands with keys.
-// A command without keys must declare a Scope.
+// Spread says how a data command runs when database 0 is divided among several groups. The zero value suits most commands with
+// keys. A command without keys must declare a Scope.
 type Spread struct {
 	Scope Scope
-	// Join says how the replies of several groups become one. ScopeEachSlot, ScopeAllKeys and ScopeAllDatabases need it.
+	// Join says how the replies of several groups are combined. ScopeEachSlot, ScopeAllKeys and ScopeAllDatabases need it.
 	Join Join
-	// CrossesDatabase0 reports whether the command, in the database db, brings keys into database 0 or out of it. A spread cluster
-	// refuses that. It is nil for most commands.
+	// CrossesDatabase0 reports whether the command, run in database db, moves or copies keys into or out of database 0. A
+	// sharded cluster rejects that. It is nil for most commands.
 	CrossesDatabase0 func(db int, args [][]byte) bool
-	// Divide is for a command with ScopeEachSlot that has other arguments than keys and their values. It is nil for most commands.
+	// Divide is for a command with ScopeEachSlot that has arguments other than keys and their values. It is nil for most commands.
 	Divide func(args [][]byte) Division
 
-	// NamesDatabases says that the numbers among the arguments after the last key are those of databases. ACL rules check them.
+	// NamesDatabases says that the numbers among the arguments after the last key are database numbers. ACL rules check them.
 	NamesDatabases bool
 
-	// Wraps, if not 0, is the index of the argument at which another command begins. Clients get the keys of that one from COMMAND GETKEYS.
-	// So the command has movable keys, and so has its container, because some clients look no further.
+	// Wraps, if not 0, is the index of the argument at which another command begins. Clients get the keys of the inner command from
+	// COMMAND GETKEYS. So the command has movable keys, and so does its container, because some clients look no further.
 	Wraps int
 }
 
-// A Division says how to split an invocation into one for each slot.
+// A Division says how to split an invocation into one invocation per slot.
 type Division struct {
-	// Keys are the keys, each with its values behind it. They are nil if the invocation cannot be split.
+	// Keys are the keys, each followed by its values. They are nil if the invocation cannot be split.
 	Keys [][]byte
-	// Part returns the invocation for one slot. It gets the name of the command, followed by some of Keys.
+	// Part returns the invocation for one slot. It receives the name of the command, followed by some of Keys.
 	Part func(nameAndKeys [][]byte) [][]byte
 	// Problem is the error for an invalid invocation, or empty.
 	Problem string
@@ -36,24 +36,24 @@ type Scope uint8
 const (
 	// ScopeOneSlot is the group of the command's keys, which must all be in one slot.
 	ScopeOneSlot Scope = iota
-	// ScopeEachSlot splits the command into one for each slot. Its arguments must be keys, each with the same number of values behind it,
-	// unless it has Spread.Divide.
+	// ScopeEachSlot splits the command into one command per slot. Its arguments must be keys, each followed by the same number of
+	// values, unless it has Spread.Divide.
 	ScopeEachSlot
 	// ScopeAllKeys is all groups that have keys of the selected database.
 	ScopeAllKeys
 	// ScopeAllDatabases is all groups, whichever database is selected.
 	ScopeAllDatabases
-	// ScopeShared is group 0, which has everything but the keys of database 0. See also the flag AllGroups.
+	// ScopeShared is group 0, which holds everything but the keys of database 0. See also the flag AllGroups.
 	ScopeShared
 )
 
-// A Join makes the reply to a command from the replies to its parts.
+// A Join builds the reply to a command from the replies of the groups.
 type Join uint8
 
 const (
 	// JoinSum adds integers.
 	JoinSum Join = iota + 1
-	// JoinOK answers OK.
+	// JoinOK replies OK.
 	JoinOK
 	// JoinInKeyOrder merges arrays that have an element for each key, in the order of the arguments.
 	JoinInKeyOrder
@@ -61,9 +61,9 @@ const (
 	JoinKeys
 	// JoinRandomKey chooses one of the keys that the groups have drawn.
 	JoinRandomKey
-	// JoinByCursor asks one group at a time. The first argument is a cursor that names a slot, and the reply has the next one.
+	// JoinByCursor asks one group at a time. The first argument is a cursor that names a slot, and the reply contains the next cursor.
 	JoinByCursor
-	// JoinSame answers with the reply of one part, because all parts that succeed have the same.
+	// JoinSame replies with the reply of one group, because all groups that succeed give the same reply.
 	JoinSame
 	// JoinByCommand lets the command merge what the groups have found; see fsm.Machine.Merge.
 	JoinByCommand

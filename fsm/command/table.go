@@ -30,9 +30,9 @@ const (
 	MissingSub
 )
 
-// NewTable completes declarations and makes a table of them. It returns an error, which names the command, if
-// declarations contradict themselves or each other. A Spec may be in several tables, which must not be created at
-// the same time.
+// NewTable completes declarations and builds a table from them. It returns an error, which names the command, if
+// declarations contradict themselves or each other. A Spec may be in several tables, which must not be created at the
+// same time.
 func NewTable(specs ...*Spec) (*Table, error) {
 	t := &Table{byName: make(map[string]*Spec, len(specs))}
 	for _, s := range specs {
@@ -154,7 +154,7 @@ func (t *Table) Named(full string) *Spec {
 // their containers. The result is shared; callers must not change it.
 func (t *Table) All() []*Spec { return t.all }
 
-// Public returns what All returns without internal commands.
+// Public returns the same as All, without the internal commands.
 func (t *Table) Public() []*Spec { return t.public }
 
 // Count returns the number of public commands, as COMMAND COUNT does. A container counts as one.

@@ -5,8 +5,9 @@ import (
 	"unicode/utf16"
 )
 
-// PlainText returns the text of a configuration file or an ACL file with LF or CRLF as line ends, and without byte order marks.
-// It converts UTF-16 that begins with such a mark to UTF-8. Files that were concatenated may have a mark at the beginning of any line.
+// PlainText returns the text of a configuration file or an ACL file with LF or CRLF as line endings, and without byte order marks.
+// It converts UTF-16 that begins with such a mark to UTF-8. Files that were concatenated may have a mark at the beginning of any
+// line.
 func PlainText(text string) string {
 	const mark = "\ufeff"
 	text = strings.NewReplacer("\r\n", "\r\n", "\r", "\n").Replace(fromUTF16(text))

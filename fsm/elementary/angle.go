@@ -66,7 +66,8 @@ func angle(y, x pair) pair {
 	if y.hi > x.hi {
 		return pair{halfPi1, halfPi2}.minus(angle(x, y))
 	}
-	// Turn the point back by about its angle, in 32nds. What is left is so small that few terms of the series count.
+	// Rotate the point back by its angle, rounded to 32nds. The remaining angle is so small that only a few terms of
+	// the series matter.
 	ratio := y.hi / x.hi
 	about := float64(math.Round(32*ratio*(0.785+float64(0.273*(1-ratio)))) / 32)
 	if about != 0 {

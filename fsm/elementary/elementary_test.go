@@ -19,9 +19,9 @@ func functions() map[string]any {
 	}
 }
 
-// TestResults compares results with known ones, bit by bit, because all processors must calculate the same. The
-// file testdata/nearest contains the double nearest to the exact result, calculated by mpmath 1.3 with 1400 bits.
-// The file testdata/special contains the results of glibc 2.36 for special values.
+// TestResults compares results with known ones, bit by bit, because all CPUs must calculate the same results. The file
+// testdata/nearest contains the double nearest to the exact result, calculated by mpmath 1.3 with 1400 bits. The file
+// testdata/special contains the results of glibc 2.36 for special values.
 func TestResults(t *testing.T) {
 	t.Parallel()
 	all := functions()

@@ -1,12 +1,12 @@
 // Package elementary implements powers, logarithms, trigonometric and hyperbolic functions whose results are the same on every
-// processor. All nodes need the same results, since scripts and geographic commands store them.
+// CPU. All nodes need the same results, since scripts and geographic commands store them.
 //
-// Each result is computed with about 80 bits and rounded once. So it is the nearest number, except in about one of ten million
-// cases. Package math guarantees neither: its results may be off by a bit or two, differently on each processor.
+// Each result is computed with about 80 bits and rounded once. It is therefore the nearest float64, except in about one case
+// in ten million. Package math guarantees neither: its results may be off by a bit or two, differently on each CPU.
 //
 // The functions use only operations for which IEEE 754 prescribes the result: addition, subtraction, multiplication, division,
 // square root and math.FMA. A product that is added to something is written as float64(…), which prevents the compiler from
-// fusing the two operations. Special values are those of C.
+// fusing the two operations. Special values are handled as in C.
 package elementary
 
 import "math"
@@ -64,9 +64,9 @@ func (a pair) root() pair {
 // shifted returns a · 2^n, which must be a normal number.
 func (a pair) shifted(n int) pair { return pair{math.Ldexp(a.hi, n), math.Ldexp(a.lo, n)} }
 
-// series returns a power series in x. first are coefficients of double precision, from that of x^0 on. rest are
-// those of the higher powers, from the highest one down. Each coefficient must be greater than the sum of all
-// terms that follow it.
+// series evaluates a power series in x. first holds the low-order coefficients as pairs, starting with the coefficient
+// of x^0. rest holds the coefficients of the higher powers, highest first. Each coefficient must be greater than the
+// sum of all terms that follow it.
 func series(x pair, first []pair, rest []float64) pair {
 	tail := 0.0
 	for _, c := range rest {

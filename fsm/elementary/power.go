@@ -5,7 +5,7 @@ import (
 	"math/bits"
 )
 
-// The natural logarithm of 2, and the reciprocal of that of 10.
+// The natural logarithm of 2, and the reciprocal of the natural logarithm of 10.
 const (
 	ln2Hi, ln2Lo           = 0.6931471805599453, 2.3190468138462996e-17
 	log10OfEHi, log10OfELo = 0.4342944819032518, 1.098319650216765e-17
@@ -76,7 +76,7 @@ func Pow(x, y float64) float64 {
 	}
 	m, n := exponential(exponent.times(pair{hi: y}))
 	if math.Float64bits(m.hi)&1 != 0 && m.hi+float64(m.lo*(1+0x1p-26)) != m.hi && isHalfway(x, y) {
-		m = pair{hi: m.hi + 2*m.lo} // round to the even one of the two
+		m = pair{hi: m.hi + 2*m.lo} // round to even
 	}
 	return sign * scaled(m, n)
 }
@@ -174,7 +174,7 @@ func halfExp(x float64) float64 {
 func exponential(x pair) (m pair, n int) {
 	k := math.Round(x.hi / ln2Hi)
 	x = x.plus(product(-k, ln2Hi)).plus(product(-k, ln2Lo))
-	// Compute the series for an eighth of the rest, and raise the result to the eighth power.
+	// Compute the series for an eighth of the remainder, and raise the result to the eighth power.
 	const squares = 3
 	m = series(pair{x.hi / (1 << squares), x.lo / (1 << squares)}, []pair{
 		{1, 0}, {1, 0}, {0.5, 0}, {0.16666666666666666, 9.25185853854297e-18},
@@ -205,8 +205,8 @@ func logarithm(x float64) pair {
 // scaled returns m · 2^n, rounded once. m must be between a half and two.
 func scaled(m pair, n int) float64 {
 	if n < -1021 {
-		// The result may be subnormal: its last bit is that of 2^-1074, whatever m's is. Added to a number whose last bit is that one,
-		// m is rounded there.
+		// The result may be subnormal, so that its last bit is worth 2^-1074 whatever the precision of m. Adding m to a number
+		// whose last bit has that value rounds m at the right place.
 		base := math.Ldexp(1.5, 52-1074-n)
 		s := sum(base, m.hi)
 		m.hi = s.hi + (s.lo + m.lo) - base

@@ -77,8 +77,8 @@ func cosineSeries(x pair) pair {
 	})
 }
 
-// reduce subtracts quarter turns from x, so that at most half of one is left. It returns the rest and the number
-// of quarter turns modulo 4.
+// reduce subtracts quarter turns from x, so that at most half a quarter turn is left. It returns the remainder and the
+// number of quarter turns modulo 4.
 func reduce(x float64) (rest pair, quarters int) {
 	const few = 12 // up to eight quarters, whose product with halfPi1 is exact
 	switch {
@@ -95,10 +95,10 @@ func reduce(x float64) (rest pair, quarters int) {
 	return rest.plus(pair{hi: float64(-k * halfPi3)}), int(k) & 3
 }
 
-// reduceFar does what reduce does for x from 1 on. It multiplies x by 2/π in integers, as M. Payne and R. Hanek do
-// ("Radian reduction for trigonometric functions", 1983). Let x = m · 2^e with an integer m. Then the digits of
-// 2/π above 2^(1-e) only add whole turns. So the 256 digits from there on are sufficient, and of their product
-// with m the lowest 256.
+// reduceFar does what reduce does for x >= 1. It multiplies x by 2/π in integers, as M. Payne and R. Hanek do ("Radian
+// reduction for trigonometric functions", 1983). Let x = m · 2^e with an integer m. Then the digits of 2/π above
+// 2^(1-e) only add whole turns. So the next 256 digits are enough, and only the lowest 256 digits of their product with
+// m are needed.
 func reduceFar(x float64) (rest pair, quarters int) {
 	b := math.Float64bits(x)
 	m, e := b&(1<<52-1)|1<<52, int(b>>52)-1075
@@ -132,7 +132,7 @@ func reduceFar(x float64) (rest pair, quarters int) {
 	return rest, quarters & 3
 }
 
-// digitsOfTwoOverPi returns 64 binary digits of 2/π. The first 64 digits, from 0 on, are before the binary point.
+// digitsOfTwoOverPi returns 64 binary digits of 2/π. Digits 0 to 63 come before the binary point.
 func digitsOfTwoOverPi(from int) uint64 {
 	word, bit := from/64, from%64
 	return twoOverPi[word]<<bit | twoOverPi[word+1]>>(64-bit)

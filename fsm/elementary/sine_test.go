@@ -43,8 +43,8 @@ func randomAngle(r *rand.Rand) float64 {
 }
 
 // accuracy is the minimum number of correct bits of a result before it is rounded. The rounded result is then the
-// nearest double, except if the exact value is extremely close to the middle between two doubles. That happens
-// about once in ten million results.
+// nearest double, except if the exact value is extremely close to the midpoint between two doubles. That happens about
+// once in ten million results.
 const accuracy = 75
 
 // roundedOnce reports whether got has the required accuracy, and whether got.hi is the double nearest to it.

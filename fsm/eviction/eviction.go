@@ -1,8 +1,8 @@
-// Package eviction chooses the keys that are evicted when memory is short.
+// Package eviction chooses the keys that are evicted when memory is low.
 //
 // A Chooser works like Redis: it looks at some keys of each database and keeps the best candidates in a pool, from which it
 // takes the next victim. Which candidate is best depends on the Policy: the key that has not been used for the longest time, the
-// one that is used least often, or the one that expires first. Only the leader chooses; the deletion is an entry of the log.
+// one that is used least often, or the one that expires first. Only the leader chooses; the deletion is a log entry.
 package eviction
 
 import (
@@ -16,10 +16,10 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Config has the parameters of eviction.
+// Config holds the eviction parameters.
 type Config struct {
 	Policy  Policy
-	Samples int // keys of each database to look at for a victim: maxmemory-samples
+	Samples int // keys to sample per database for each victim: maxmemory-samples
 	LFU     keyspace.LFU
 }
 
@@ -27,28 +27,28 @@ type Config struct {
 type Victim struct {
 	DB    int
 	Key   []byte
-	Bytes int64 // that its deletion frees
+	Bytes int64 // memory that deleting it frees
 }
 
-// Chooser chooses victims. It remembers good candidates of earlier calls of Choose, so that a few new samples are enough, and the
-// victims that have not been evicted yet (Done). It is used by one goroutine at a time. The zero value is ready to use.
+// Chooser chooses victims. It remembers good candidates from earlier calls to Choose, so that a few new samples are enough, and
+// the victims that have not been evicted yet (Done). It is used by one goroutine at a time. The zero value is ready to use.
 type Chooser struct {
-	pool   []candidate // by score, the best to evict last
-	policy Policy      // by which the pool was chosen
+	pool   []candidate // sorted by score; the best candidate is last
+	policy Policy      // the policy under which the pool was filled
 	chosen map[databaseKey]bool
 	turn   int // the database of the last victim, under the random policies
 }
 
 const (
 	poolSize   = 16
-	maxVictims = 64 // of one call of Choose
+	maxVictims = 64 // per call to Choose
 )
 
 // candidate is a key that might be evicted.
 type candidate struct {
 	db    int
 	key   []byte
-	score uint64 // the greater, the better to evict
+	score uint64 // higher scores are evicted first
 }
 
 type databaseKey struct {
@@ -56,8 +56,8 @@ type databaseKey struct {
 	key string
 }
 
-// Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns none if the
-// policy protects all keys. now is the time in ms since the epoch; random choices depend on seed.
+// Choose returns keys whose deletion frees at least need bytes, or as many as one call may return. It returns no keys if
+// the policy protects all keys. now is the time in ms since the epoch; random choices depend on seed.
 func (c *Chooser) Choose(databases []*keyspace.Database, config Config, now int64, seed uint64, need int64) (victims []Victim) {
 	if config.Policy == NoEviction {
 		return nil
@@ -95,7 +95,7 @@ func (c *Chooser) Done(victims []Victim) {
 
 func (c *Chooser) has(db int, key []byte) bool { return c.chosen[databaseKey{db, string(key)}] }
 
-// sampling is one call of Choose.
+// sampling holds the state of one call to Choose.
 type sampling struct {
 	Config
 	*Chooser
@@ -126,7 +126,7 @@ func (s *sampling) next() (Victim, bool) {
 	return Victim{}, false
 }
 
-// victim returns a key as a victim, if it may be evicted and still has at least the score given.
+// victim returns a key as a victim, if it may be evicted and still has at least the given score.
 func (s *sampling) victim(number int, key []byte, score uint64) (Victim, bool) {
 	if number >= len(s.databases) || s.has(number, key) {
 		return Victim{}, false
@@ -155,7 +155,7 @@ func (s *sampling) draw(db *keyspace.Database) keyspace.Ref {
 	return db.Nth(s.random.IntN(db.Len()))
 }
 
-// any chooses a victim by a random policy, from one database after the other.
+// any chooses a victim under a random policy, taking the databases in turn.
 func (s *sampling) any() (Victim, bool) {
 	const tries = 8 // most keys may have been chosen already
 	for range s.databases {
@@ -173,7 +173,7 @@ func (s *sampling) any() (Victim, bool) {
 	return Victim{}, false
 }
 
-// refill adds some keys of each database to the pool, if they are better to evict than those in it.
+// refill adds some keys of each database to the pool, if they are better candidates than those already in it.
 func (s *sampling) refill() {
 	for i, db := range s.databases {
 		n := s.candidates(db)
@@ -193,8 +193,8 @@ func (s *sampling) refill() {
 	}
 }
 
-// neighbours considers consecutive keys in canonical order, beginning with a random one. The order is that of hashes, so they
-// are as good as independent samples, and cheaper.
+// neighbours considers consecutive keys in canonical order, beginning with a random one. The keys are ordered by hash, so
+// they are as good as independent samples, and cheaper.
 func (s *sampling) neighbours(number int, db *keyspace.Database, samples int) {
 	first := db.Nth(s.random.IntN(db.Len()))
 	look := func(ref keyspace.Ref) {
@@ -221,7 +221,7 @@ func (s *sampling) soonest(number int, db *keyspace.Database) {
 	})
 }
 
-// consider adds a key to the pool if there is room, or if it is better to evict than the worst in the pool.
+// consider adds a key to the pool if there is room, or if it is a better candidate than the worst in the pool.
 func (s *sampling) consider(number int, db *keyspace.Database, ref keyspace.Ref) {
 	score := s.score(ref)
 	key := db.Key(ref)
@@ -240,7 +240,7 @@ func (s *sampling) pooled(number int, key []byte) bool {
 	return slices.ContainsFunc(s.pool, func(c candidate) bool { return c.db == number && bytes.Equal(c.key, key) })
 }
 
-// score returns how good it is to evict a key.
+// score rates a key as a candidate for eviction.
 func (s *sampling) score(ref keyspace.Ref) uint64 {
 	switch {
 	case s.Policy == VolatileTTL:

@@ -29,10 +29,10 @@ func Policies() []string {
 		"allkeys-lru", "allkeys-lfu", "allkeys-random", "noeviction", "volatile-lrm", "allkeys-lrm"}
 }
 
-// ParsePolicy returns the policy with a name, which must be one of Policies.
+// ParsePolicy returns the policy with the given name, which must be one of Policies.
 func ParsePolicy(name string) Policy { return Policy(slices.Index(Policies(), name)) }
 
-// LFU reports whether the policy depends on how often a key is used, rather than on when it was used last.
+// LFU reports whether the policy depends on how often a key is used, rather than on when it was last used.
 func (p Policy) LFU() bool { return p == VolatileLFU || p == AllKeysLFU }
 
 // LRM reports whether the policy evicts the least recently modified keys. It is LRU, but only a change counts as a use of a key.

@@ -1,6 +1,6 @@
 package geo
 
-// Place is an earlier name of a type.
+// Place is the former name of a type.
 //
 // Deprecated: Use [Point].
 type Place = Point

@@ -1,5 +1,5 @@
-// Package geo implements the geographic functions of Redis: points as numbers of 52 bits, the ranges of such numbers that
-// cover a circle, a box or a polygon, and distances.
+// Package geo implements the geographic functions of Redis: points as 52-bit numbers, the ranges of such numbers that cover a
+// circle, a box or a polygon, and distances.
 //
 //	bits := geo.Encode(geo.Point{Longitude: 13.361389, Latitude: 38.115556}) // the score in the sorted set
 //	ranges := shape.Ranges()                                                 // scores to search
@@ -8,12 +8,12 @@
 // A number interleaves the bits of longitude and latitude, so points with nearby numbers are near each other, and a cell of
 // a grid is a range of numbers.
 //
-// Results become scores of sorted sets, which must be the same on all nodes, whatever their processors are. So sines come
-// from package elementary, and a product is converted to float64 before it is added to something, which prevents the compiler
-// from fusing the two operations.
+// Results become scores of sorted sets, which must be the same on all nodes, whatever their CPUs. So sines come from package
+// elementary, and a product is converted to float64 before it is added to something, which prevents the compiler from fusing
+// the two operations.
 package geo
 
-// The limits of points, in degrees. With this latitude a Mercator map is a square.
+// The limits of coordinates, in degrees. With this latitude limit, a Mercator map is a square.
 const (
 	MaxLongitude = 180.0
 	MaxLatitude  = 85.05112878
@@ -44,8 +44,8 @@ func Decode(bits uint64) Point {
 
 func clamp(x, most float64) float64 { return max(-most, min(most, x)) }
 
-// BitsOfScore returns the number that a score stands for. For scores that are not integers of 52 bits, the result
-// is what x86-64 processors return for Redis.
+// BitsOfScore returns the number that a score stands for. For scores that are not 52-bit integers, the result matches
+// Redis on x86-64.
 func BitsOfScore(score float64) uint64 {
 	const half, whole = 1 << 63, 1 << 64
 	switch {
@@ -99,7 +99,7 @@ func (c cell) area() (a area) {
 	return a
 }
 
-// neighbour returns the cell at a distance to the east and to the north, around the earth. A point at an upper
+// neighbour returns the cell at a distance to the east and to the north, wrapping around the earth. A point at an upper
 // limit has a cell after the last one; in a direction without movement the result stays there.
 func (c cell) neighbour(east, north int) cell {
 	mask := uint64(1)<<c.step - 1

@@ -61,7 +61,7 @@ func passesEast(a, b, p Point) bool {
 }
 
 // Ranges returns the scores of the cells that may contain points of the polygon, in the order in which Valkey searches them.
-// Where Valkey's nine cells do not cover the polygon, it takes larger ones.
+// Where Valkey's nine cells do not cover the polygon, it uses larger cells.
 func (g *Polygon) Ranges() []Range {
 	b := g.bounds
 	circle := Shape{Center: g.center, Unit: 1}
@@ -77,7 +77,7 @@ func (g *Polygon) Ranges() []Range {
 	return c.rangesAround(b)
 }
 
-// tripled returns the area with eight equal ones around it. It may reach beyond the limits of points.
+// tripled returns the area together with the eight equal areas around it. It may reach beyond the limits of coordinates.
 func (a area) tripled() area {
 	width, height := a.east-a.west, a.north-a.south
 	return area{a.west - width, a.east + width, a.south - height, a.north + height}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestPolygonRanges: each point of a polygon is in exactly one range, also near the poles and longitude 180.
+// TestPolygonRanges: each point of a polygon is in exactly one range, even near the poles and longitude 180.
 func TestPolygonRanges(t *testing.T) {
 	t.Parallel()
 	r, inside := newRand(t), 0

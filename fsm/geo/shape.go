@@ -19,7 +19,7 @@ const degree = math.Pi / 180
 func radians(deg float64) float64 { return float64(deg * degree) }
 func degrees(rad float64) float64 { return rad / degree }
 
-// Distance returns the distance of two points in meters, on the surface of a sphere.
+// Distance returns the distance between two points in meters, on the surface of a sphere.
 func Distance(a, b Point) float64 {
 	v := elementary.Sin((radians(b.Longitude) - radians(a.Longitude)) / 2)
 	if v == 0 {
@@ -31,7 +31,7 @@ func Distance(a, b Point) float64 {
 	return 2 * earthRadius * elementary.Asin(min(1, math.Sqrt(h))) // rounding may give slightly more than 1
 }
 
-// latitudeDistance returns the distance of two latitudes in meters.
+// latitudeDistance returns the distance between two latitudes in meters.
 func latitudeDistance(a, b float64) float64 { return earthRadius * math.Abs(radians(b)-radians(a)) }
 
 // Shape is the area of a search: a circle or a box around a point.
@@ -40,7 +40,7 @@ type Shape struct {
 	Radius        float64 // of a circle, in units
 	Box           bool
 	Width, Height float64 // of a box, in units
-	Unit          float64 // in meters
+	Unit          float64 // length of a unit in meters
 }
 
 // Contains reports whether a point is in the shape, and returns its distance from the center in meters.
@@ -57,7 +57,7 @@ func (s *Shape) Contains(p Point) (distance float64, ok bool) {
 	return distance, distance <= s.Radius*s.Unit
 }
 
-// bounds returns the area that contains the shape. It has the width that is needed on the side nearer to a pole.
+// bounds returns the area that contains the shape. It has the width that is needed on the side closer to a pole.
 func (s *Shape) bounds() area {
 	width, height := s.Radius, s.Radius
 	if s.Box {
@@ -116,7 +116,7 @@ func (s *Shape) Ranges() []Range {
 // rangesAround returns the scores of the cell, and of those of its neighbours into which an area reaches.
 func (c cell) rangesAround(within area) []Range {
 	a := c.area()
-	all := c.step == 1 // of only four cells all are searched
+	all := c.step == 1 // with only four cells, all are searched
 	reached := func(east, north int) bool {
 		beyondLatitude := north < 0 && a.south < within.south || north > 0 && a.north > within.north
 		beyondLongitude := east < 0 && a.west < within.west || east > 0 && a.east > within.east

@@ -17,16 +17,16 @@
 //     reversed and contains only \xff, \x00 and \x01.
 //
 // The cost is at most the product of the two lengths. When the atoms after a star do not match, only that star has to match
-// more bytes. Trying an earlier star again could only lead to a later start for the same rest of the pattern. There is no
-// recursion, so the number of stars is not limited. (Redis 7.0.15 on Debian reports no match for more than a thousand.)
+// more bytes. Trying an earlier star again could only lead to a later start for the same remainder of the pattern. There is
+// no recursion, so the number of stars is not limited. (Redis 7.0.15 on Debian reports no match for more than a thousand.)
 package glob
 
 import "math"
 
 // Match reports whether pattern matches the whole of s.
 //
-// As in Redis, the empty string is matched only by the empty pattern and by "*", not by "**". (KEYS and SCAN treat
-// "*" as matching everything. PUBLISH of Redis does not deliver a message for the channel "" to the pattern "*".)
+// As in Redis, the empty string is matched only by the empty pattern and by "*", not by "**". (KEYS and SCAN treat "*"
+// as matching everything. In Redis, PUBLISH does not deliver a message for the channel "" to the pattern "*".)
 func Match(pattern, s []byte) bool {
 	ok, _ := match(pattern, s, false, math.MaxInt)
 	return ok
@@ -38,8 +38,7 @@ func MatchWithin(pattern, s []byte, limit int) (ok bool, tries int) {
 	return match(pattern, s, false, limit)
 }
 
-// MatchFold does what Match does but ignores the case of ASCII letters, except for escaped letters inside of a
-// class.
+// MatchFold does what Match does but ignores the case of ASCII letters, except for escaped letters inside a class.
 func MatchFold(pattern, s []byte) bool {
 	ok, _ := match(pattern, s, true, math.MaxInt)
 	return ok
@@ -55,7 +54,7 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 		return len(pattern) == 0 || len(pattern) == 1 && pattern[0] == '*', 0
 	}
 	p, i := 0, 0
-	// The atoms after the last star begin at pattern[row]. They are being compared with s from start on.
+	// The atoms after the last star begin at pattern[row]. They are being compared with s beginning at start.
 	row, start := -1, 0
 	for i < len(s) {
 		if p < len(pattern) && pattern[p] == '*' {
@@ -83,7 +82,8 @@ func match(pattern, s []byte, fold bool, limit int) (matches bool, tries int) {
 	return skipStars(pattern, p) == len(pattern), tries
 }
 
-// Depth returns the number of runs of stars that are followed by an atom. Redis recurses once for each, and limits that.
+// Depth returns the number of runs of stars that are followed by an atom. Redis recurses once for each run, and limits
+// the depth.
 func Depth(pattern []byte) (depth int) {
 	for p := 0; ; {
 		atom := skipStars(pattern, p)
@@ -97,7 +97,7 @@ func Depth(pattern []byte) (depth int) {
 	}
 }
 
-// skipStars returns the first position from p on that is not a star.
+// skipStars returns the first position at or after p that is not a star.
 func skipStars(pattern []byte, p int) int {
 	for p < len(pattern) && pattern[p] == '*' {
 		p++

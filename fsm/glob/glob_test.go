@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestMatch checks patterns whose results are known. Redis gives the same.
+// TestMatch checks patterns whose results are known. Redis gives the same results.
 func TestMatch(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -103,8 +103,8 @@ func TestMatchFold(t *testing.T) {
 	}
 }
 
-// TestCost runs patterns that would take extremely long if the matcher tried all lengths for every star. At most,
-// Match needs some hundred million steps, so the limit of 20 seconds leaves much room.
+// TestCost runs patterns that would take extremely long if the matcher tried all lengths for every star. At most, Match
+// needs a few hundred million steps, so the limit of 20 seconds leaves plenty of room.
 func TestCost(t *testing.T) {
 	s := bytes.Repeat([]byte("a"), 10000)
 	for _, pattern := range []string{

@@ -36,15 +36,15 @@ func DecodeRuns(b []byte) []byte {
 	return out[:max(0, len(out)-1)] // without the last space
 }
 
-// SelfTest is PFSELFTEST. It writes and reads registers, and counts up to ten million elements, which depend on
-// where. The count must be nearly right, and the same in both encodings. A sketch longer than most bytes is dense.
-// The error has the text of the reply.
+// SelfTest implements PFSELFTEST. It writes and reads registers, and counts up to ten million elements, which are
+// derived from the argument where. The count must be nearly right, and the same in both encodings. A sketch longer than
+// most bytes is dense. The error contains the text of the reply.
 func SelfTest(where uint64, most int) error {
 	if err := testRegisters(where); err != nil {
 		return err
 	}
 	both := [2][]byte{New(), New()}
-	both[0], _ = ToDense(both[0]) // a new one is never corrupt
+	both[0], _ = ToDense(both[0]) // a new sketch is never corrupt
 	checkpoint := uint64(1)
 	var element [8]byte
 	for n := uint64(1); n <= 10_000_000; n++ {
@@ -84,7 +84,7 @@ func testRegisters(where uint64) error {
 	return nil
 }
 
-// testCount checks the counts of two sketches with n elements. The first was always dense, the second began in the
+// testCount checks the counts of two sketches with n elements. The first was always dense; the second began in the
 // sparse encoding.
 func testCount(both [2][]byte, n uint64, most int) error {
 	if IsDense(both[1]) && n < uint64(most)/2 {

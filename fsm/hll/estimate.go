@@ -2,7 +2,7 @@ package hll
 
 import "math"
 
-// histogram is the number of registers with each value.
+// histogram counts the number of registers with each value.
 type histogram [1 << registerBits]int
 
 // Count estimates the number of distinct elements that were added to a sketch.
@@ -27,9 +27,9 @@ func (u *Union) Count() uint64 {
 	return h.estimate()
 }
 
-// estimate is the improved estimator of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
-// sketches" (arXiv:1702.01284), algorithm 6. The result is stored in the sketch, so all nodes must get the same.
-// Therefore each operation is rounded separately, and in the order that Redis uses.
+// estimate is the improved estimator of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches"
+// (arXiv:1702.01284), algorithm 6. The result is stored in the sketch, so all nodes must get the same result. Therefore
+// each operation is rounded separately, and in the order that Redis uses.
 func (h *histogram) estimate() uint64 {
 	const (
 		alpha = 0.721347520444481703680 // 1 / (2 ln 2)
@@ -42,7 +42,7 @@ func (h *histogram) estimate() uint64 {
 	z += float64(m * sigma(float64(h[0])/m))
 	e := math.Round(float64(float64(alpha*m)*m) / z)
 	if !(e < 1<<63) {
-		return 1 << 63 // all registers have the greatest value, which real elements do not cause
+		return 1 << 63 // all registers have the maximum value, which real elements never cause
 	}
 	return uint64(e)
 }

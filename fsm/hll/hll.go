@@ -1,5 +1,5 @@
 // Package hll implements HyperLogLog sketches, which estimate the number of distinct elements in little memory. A sketch is a
-// string in the format of Redis.
+// string in Redis' format.
 //
 //	sketch, changed, err := hll.Add(sketch, element, maxSparse)
 //	n, err := hll.Count(sketch)
@@ -11,8 +11,8 @@
 //	"HYLL" | encoding u8 | unused, 3 bytes | cached count u64 | registers
 //
 // The cached count is little-endian. If its highest bit is set, the sketch has changed since the count was stored. There are two
-// encodings. In the dense one (0) the registers follow one another, beginning at the lowest bit of the first byte. In the sparse
-// one (1) there are runs of equal registers:
+// encodings. In the dense encoding (0) the registers follow one another, beginning at the lowest bit of the first byte. In the
+// sparse encoding (1) there are runs of equal registers:
 //
 //	00nnnnnn           n+1 registers with 0
 //	01nnnnnn nnnnnnnn  the same, with the high bits of n first
@@ -71,13 +71,13 @@ func IsSketch(b []byte) bool {
 	return b[formAt] == sparse || b[formAt] == dense && len(b) == denseSize
 }
 
-// TooLong reports whether a sparse sketch is longer than runs of all registers can be. Then it is corrupt.
+// TooLong reports whether a sparse sketch is longer than any valid sequence of runs, which means that it is corrupt.
 func TooLong(b []byte) bool { return len(b) > headerSize+2*Registers }
 
 // IsDense reports whether a sketch has the dense encoding.
 func IsDense(b []byte) bool { return b[formAt] == dense }
 
-// CachedCount returns the count in the header. ok is false if the sketch has changed since.
+// CachedCount returns the count in the header. ok is false if the sketch has changed since the count was stored.
 func CachedCount(b []byte) (n uint64, ok bool) {
 	n = binary.LittleEndian.Uint64(b[countAt:])
 	return n, n>>63 == 0
@@ -173,7 +173,7 @@ func raiseSparse(b []byte, index int, n byte, most int) ([]byte, bool, error) {
 	if n > maxSparseValue {
 		return raiseAsDense(b, index, n)
 	}
-	first, before, at := 0, headerSize, headerSize // before: where the run ahead of the one at at begins
+	first, before, at := 0, headerSize, headerSize // before is where the run preceding the current one begins
 	var old run
 	for ; ; first, before, at = first+old.length, at, at+old.size {
 		if at >= len(b) {
@@ -216,8 +216,8 @@ func raiseAsDense(b []byte, index int, n byte) ([]byte, bool, error) {
 	return d, true, nil
 }
 
-// mergeRuns merges adjacent runs with the same value, among the five from a position on, as far as they fit into
-// one run.
+// mergeRuns merges adjacent runs with the same value, among the five runs that start at a position, as far as they fit
+// into one run.
 func mergeRuns(b []byte, at int) []byte {
 	for left := 5; left > 0 && at < len(b); left-- {
 		r := runAt(b, at)
@@ -233,7 +233,7 @@ func mergeRuns(b []byte, at int) []byte {
 	return b
 }
 
-// ToDense returns the sketch in the dense encoding: b itself if it is dense already, and otherwise a new one.
+// ToDense returns the sketch in the dense encoding: b itself if it is already dense, and otherwise a new sketch.
 func ToDense(b []byte) ([]byte, error) {
 	if IsDense(b) {
 		return b, nil

@@ -52,7 +52,7 @@ func TestEncodings(t *testing.T) {
 	}
 }
 
-// checkRegisters fails the test unless each sketch has the given registers, also after conversion to a dense one.
+// checkRegisters fails the test unless each sketch has the given registers, even after conversion to a dense one.
 func checkRegisters(t *testing.T, want *Union, sketches ...[]byte) {
 	t.Helper()
 	for _, b := range sketches {

@@ -2,11 +2,11 @@ package keyspace
 
 import "github.com/redraftdb/redraft/fsm/arena"
 
-// Access is when a key was used last, or how often: the access word of its record.
+// Access records when or how often a key was used. It is the access word of the key's record.
 //
-// Access words are this node's own. Reads change them as well as the log's writes, so they are part of no digest
-// and no snapshot, and nothing that a command changes depends on them. A leader chooses by them which keys to evict,
-// and logs the choice.
+// Access words are local to this node. Both reads and logged writes change them, so they are not part of any digest or
+// snapshot, and nothing that a command changes depends on them. The leader uses them to choose which keys to evict, and
+// logs the choice.
 //
 // The word has two forms. Which one is written depends on maxmemory-policy:
 //
@@ -27,7 +27,7 @@ const (
 	lruMask      = 1<<31 - 1
 	minuteMask   = 1<<23 - 1
 	lfuCountMask = 1<<8 - 1
-	lfuInitCount = 5 // of a new key, so that it is not evicted before it can be used
+	lfuInitCount = 5 // counter of a new key, so that it is not evicted before it can be used
 )
 
 // AccessedAt returns the word of a key that is accessed, or added, at a time in ms since the epoch: in the LFU form if
@@ -42,13 +42,13 @@ func AccessedAt(ms int64, lfu bool) Access {
 // IsLFU reports whether the word has the LFU form.
 func (a Access) IsLFU() bool { return a&lfuForm != 0 }
 
-// WithCount returns a word in the LFU form with another counter, 0 to 255.
+// WithCount returns a word in the LFU form with a different counter, 0 to 255.
 func (a Access) WithCount(n uint8) Access { return a&^lfuCountMask | Access(n) }
 
-// LFU are lfu-log-factor and lfu-decay-time.
+// LFU holds lfu-log-factor and lfu-decay-time.
 type LFU struct {
 	LogFactor    int64
-	DecayMinutes int64 // minutes after which the counter is one less; 0: it does not decay
+	DecayMinutes int64 // minutes after which the counter drops by one; 0 means no decay
 }
 
 // Hit returns the word after one more access at the time of now, which has the LFU form. random decides whether the counter
@@ -65,7 +65,7 @@ func (a Access) Hit(now Access, f LFU, random uint64) Access {
 	return now.WithCount(n)
 }
 
-// Count returns the LFU counter, decayed up to the time of now. For a word in the LRU form it is that of a new key.
+// Count returns the LFU counter, decayed up to the time of now. For a word in the LRU form it returns the counter of a new key.
 func (a Access) Count(now Access, f LFU) uint8 {
 	if !a.IsLFU() {
 		return lfuInitCount
@@ -78,7 +78,7 @@ func (a Access) Count(now Access, f LFU) uint8 {
 	return n - uint8(min(int64(n), int64(passed)/f.DecayMinutes))
 }
 
-// Idle returns for how many ms a key has not been used at a time in ms since the epoch.
+// Idle returns how many ms a key has been idle at a time in ms since the epoch.
 func (a Access) Idle(ms int64) int64 {
 	if a.IsLFU() {
 		return int64((Access(ms/60_000)-a>>8)&minuteMask) * 60_000
@@ -92,7 +92,7 @@ func (r record) Access() Access { return Access(arena.LoadWord(r, accessAt)) }
 // SetAccess sets the access word. Several readers may do so at the same time.
 func (r record) SetAccess(a Access) { arena.StoreWord(r, accessAt, uint32(a)) }
 
-// inherit sets the access word of a record that replaces another, or whose value is replaced: to the present time, or with
+// inherit sets the access word of a record that replaces another, or whose value is replaced: to the current time, or with
 // LFU to the word of the replaced record.
 func (db *Database) inherit(r, from record) {
 	word := db.now
@@ -102,5 +102,5 @@ func (db *Database) inherit(r, from record) {
 	r.SetAccess(word)
 }
 
-// SetAccessTime sets the access word that keys get which are added or replaced from now on.
+// SetAccessTime sets the access word for keys that are added or replaced from now on.
 func (db *Database) SetAccessTime(now Access) { db.now = now }

@@ -14,7 +14,7 @@ import (
 // auxDeleted is the auxiliary field of a Batch that names a key which does not exist.
 const auxDeleted = "redraft-deleted"
 
-// A Batch collects keys for another group. They have the form that they have in a snapshot, so nothing of them is lost.
+// A Batch collects keys for another group. It uses the snapshot format, so no information is lost.
 type Batch struct {
 	file   bytes.Buffer
 	out    *snapshot.Writer
@@ -35,7 +35,7 @@ func (b *Batch) Add(db *Database, ref Ref) {
 	b.access = binary.LittleEndian.AppendUint32(b.access, uint32(ref.Access()))
 }
 
-// AddDeleted adds that a key does not exist.
+// AddDeleted records that a key does not exist.
 func (b *Batch) AddDeleted(key []byte) { b.out.Aux(auxDeleted, key) }
 
 // Close returns the batch: an RDB file, and the access words of its keys.
@@ -46,13 +46,13 @@ func (b *Batch) Close() (file, access []byte, err error) {
 
 var errBatch = errors.New("it is not a batch of keys of these slots")
 
-// ReadBatch is LoadBatch for a batch without values of modules.
+// ReadBatch is like LoadBatch for a batch without module values.
 func (db *Database) ReadBatch(file, access []byte, allowed *slots.Set, limits Limits) (keys int, err error) {
 	return db.LoadBatch(file, access, allowed, ReadOptions{Limits: limits}, func([]byte) {})
 }
 
 // LoadBatch stores the keys of a batch, and deletes those that do not exist. It changes only the allowed slots. After an error it
-// may have stored a part of the keys. It returns the number of keys that it has read, and calls changed with each.
+// may have stored some of the keys. It returns the number of keys that it has read, and calls changed with each.
 func (db *Database) LoadBatch(file, access []byte, allowed *slots.Set, o ReadOptions, changed func(key []byte)) (keys int, err error) {
 	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: uint64(len(file))})
 	rd.AcceptModules(o.Modules.Accepts)

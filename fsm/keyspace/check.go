@@ -6,7 +6,7 @@ import (
 )
 
 // Check looks for violated invariants: keys that are not where a lookup finds them, and indexes or counts that do not
-// agree with the keys. It visits all keys, and is for tests.
+// agree with the keys. It visits all keys, and is meant for tests.
 func (db *Database) Check() error {
 	var errs []error
 	report := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
@@ -102,7 +102,7 @@ func (db *Database) checkVisible() error {
 	return nil
 }
 
-// eachStored is Each with the hidden keys.
+// eachStored is like Each, but includes hidden keys.
 func (db *Database) eachStored(visit func(Ref)) {
 	for slot := range db.slots {
 		db.scanStored(slot, 0, db.keys, visit)

@@ -19,21 +19,21 @@ const (
 )
 
 // Database is one of the numbered databases: keys with their values and deadlines. It consists of a table of records for
-// each hash slot, the arena that contains the records, the objects of values that do not fit into one, and indexes
-// of deadlines. All of it is garbage once nobody refers to the database, so FLUSHDB puts an empty one in its place.
+// each hash slot, the arena that contains the records, the objects of values that do not fit into a record, and indexes
+// of deadlines. All of it is garbage once nothing refers to the database, so FLUSHDB puts an empty one in its place.
 //
-// A database has one writer at a time, and any number of readers while nobody writes. A View is read beside the
-// writer: see Freeze.
+// A database has one writer at a time, and any number of readers while nobody writes. A View is read concurrently with
+// the writer: see Freeze.
 type Database struct {
 	mem       value.Memory
 	slots     []table.Table               // by hash slot; nil before the first key
-	blocks    [slotCount / slotsBlock]int // without hidden keys
-	keys      int                         // with hidden keys
+	blocks    [slotCount / slotsBlock]int // excludes hidden keys
+	keys      int                         // includes hidden keys
 	partition *partition                  // nil until slots are restricted
 	objects   objects
-	deadlines *btree.BTreeG[deadline] // of keys
+	deadlines *btree.BTreeG[deadline] // deadlines of keys
 	fields    fieldIndex              // deadlines of fields of hashes
-	producers fieldIndex              // of streams: when the next record of an idempotent producer expires
+	producers fieldIndex              // for streams: when the next record of an idempotent producer expires
 	lazyFree  lazyFree
 	defrag    defragCursor
 	now       Access    // the access word of keys that are added or replaced
@@ -41,7 +41,7 @@ type Database struct {
 	renamed   slots.Set // the slots that InlineAll must visit
 	spliced   []byte    // room in which WriteAt builds a short string
 
-	onAdd func(key []byte) // is called with each key that is added; may be nil
+	onAdd func(key []byte) // called with each key that is added; may be nil
 }
 
 // position is where a key comes in the canonical order of all keys: by slot, then by the upper half of the hash, then by
@@ -81,7 +81,7 @@ func (db *Database) Len() int {
 // database, need it.
 func (db *Database) Memory() *value.Memory { return &db.mem }
 
-// OnAdd makes f the function that is called with each key that is added; nil for none.
+// OnAdd sets the function that is called with each key that is added. f may be nil.
 func (db *Database) OnAdd(f func(key []byte)) { db.onAdd = f }
 
 func (db *Database) positionOf(key []byte) position {
@@ -118,7 +118,7 @@ func (ref Ref) Address() uint32 { return uint32(ref.cell) }
 // Key returns the key that ref refers to.
 func (db *Database) Key(ref Ref) []byte { return db.objects.keyOf(ref.record) }
 
-// tableFor returns the table of a slot for a change.
+// tableFor returns the table of a slot for writing.
 func (db *Database) tableFor(slot uint16) *table.Table {
 	if db.slots == nil {
 		db.slots = make([]table.Table, slotCount)
@@ -149,8 +149,8 @@ func (db *Database) SetDeadline(ref Ref, at int64) {
 	db.putAt(ref, true, key, ref.Encoding(), object{value: db.takeObject(ref)}, at)
 }
 
-// PutCopy makes key's value a copy of the value at ref, which is in the database from: the same or another. It copies the
-// deadline too.
+// PutCopy makes key's value a copy of the value at ref, which is in the database from. That may be db itself. It copies
+// the deadline too.
 func (db *Database) PutCopy(key []byte, from *Database, ref Ref) {
 	v := from.objects.load(ref.record)
 	if v.large != nil {
@@ -167,7 +167,7 @@ func (db *Database) Scan(cursor uint64, count int, visit func(Ref)) uint64 {
 	return db.scanBelow(slotCount, cursor, count, visit)
 }
 
-// ScanToHidden is Scan, but does not pass over hidden slots. At the first one it returns the cursor of that slot.
+// ScanToHidden is like Scan, but does not skip hidden slots. At the first one it returns the cursor of that slot.
 func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint64 {
 	if db.partition == nil || cursor>>32 >= slotCount {
 		return db.Scan(cursor, count, visit)
@@ -179,7 +179,7 @@ func (db *Database) ScanToHidden(cursor uint64, count int, visit func(Ref)) uint
 	return cmp.Or(db.scanBelow(end, cursor, count, visit), uint64(end)<<32)
 }
 
-// scanBelow is Scan for the slots below end.
+// scanBelow is like Scan for the slots below end.
 func (db *Database) scanBelow(end int, cursor uint64, count int, visit func(Ref)) uint64 {
 	from := uint32(cursor)
 	for s := int(cursor >> 32); s < min(end, len(db.slots)); s, from = s+1, 0 {
@@ -206,7 +206,7 @@ func (db *Database) scanBelow(end int, cursor uint64, count int, visit func(Ref)
 	return 0
 }
 
-// SlotLen is Len for the keys of one hash slot.
+// SlotLen is like Len for the keys of one hash slot.
 func (db *Database) SlotLen(slot uint16) int {
 	if db.hides(int(slot)) {
 		return 0
@@ -214,8 +214,8 @@ func (db *Database) SlotLen(slot uint16) int {
 	return db.StoredIn(int(slot))
 }
 
-// ScanSlot is Scan for the keys of one hash slot. Pass from = 0 in the first call, and the result next in each later one, until
-// more is false.
+// ScanSlot is like Scan for the keys of one hash slot. Pass from = 0 in the first call, and the result next in each later one,
+// until more is false.
 func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.hides(int(slot)) {
 		return 0, false
@@ -223,7 +223,7 @@ func (db *Database) ScanSlot(slot uint16, from uint32, count int, visit func(Ref
 	return db.scanStored(int(slot), from, count, visit)
 }
 
-// scanStored is ScanSlot for a slot that may be hidden.
+// scanStored is like ScanSlot for a slot that may be hidden.
 func (db *Database) scanStored(slot int, from uint32, count int, visit func(Ref)) (next uint32, more bool) {
 	if db.StoredIn(slot) == 0 {
 		return 0, false
@@ -239,7 +239,7 @@ func (db *Database) refTo(slot int, frag uint32, cell arena.Ref) Ref {
 	return Ref{position{uint16(slot), frag}, cell, db.recordAt(cell)}
 }
 
-// Cursor returns the cursor from which Scan begins with the key at ref.
+// Cursor returns the cursor at which Scan begins with the key at ref.
 func (ref Ref) Cursor() uint64 { return uint64(ref.slot)<<32 | uint64(ref.frag) }
 
 // Each visits all keys in canonical order.

@@ -34,7 +34,7 @@ func (db *Database) moveDeadline(ref Ref, at int64) {
 	db.addDeadline(deadline{at, ref.position, ref.cell})
 }
 
-// Expires returns the number of keys that have a deadline, without hidden ones.
+// Expires returns the number of keys that have a deadline, excluding hidden keys.
 func (db *Database) Expires() int {
 	if db.partition != nil {
 		return db.storedExpires() - db.partition.hiddenExpires
@@ -53,8 +53,8 @@ func (db *Database) CountExpired(now int64) int {
 	})
 }
 
-// Expire deletes keys that have expired at the time now, at most limit of them. It calls expiring with each of them first, and
-// returns their number. It passes over paused slots.
+// Expire deletes keys that have expired at the time now, at most limit of them. It calls expiring with each key before
+// deleting it, and returns how many it deleted. It skips paused slots.
 func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int {
 	n := 0
 	for n < limit {
@@ -77,8 +77,8 @@ func (db *Database) Expire(now int64, limit int, expiring func(key []byte)) int 
 
 func (db *Database) refOf(d deadline) Ref { return Ref{d.position, d.cell, db.recordAt(d.cell)} }
 
-// NextDeadline returns the earliest deadline of a key, or of a field of a hash, that is later than a time; 0 if there is
-// none. A deadline in a paused slot counts until Expire or ExpireFields has passed over it, and again after a restore.
+// NextDeadline returns the earliest deadline of a key, or of a field of a hash, that is later than a time, or 0 if there
+// is none. A deadline in a paused slot counts until Expire or ExpireFields has skipped it, and again after a restore.
 func (db *Database) NextDeadline(after int64) int64 {
 	a, b := db.keyDueAfter(after), db.fieldDueAfter(after)
 	if a == 0 || b != 0 && b < a {
@@ -87,12 +87,12 @@ func (db *Database) NextDeadline(after int64) int64 {
 	return a
 }
 
-// keyDueAfter returns the earliest deadline of a key that is later than now, 0 if there is none.
+// keyDueAfter returns the earliest deadline of a key that is later than now, or 0 if there is none.
 func (db *Database) keyDueAfter(now int64) (at int64) {
 	if d, ok := db.deadlines.Min(); !ok || d.at > now {
 		return d.at
 	}
-	behind := deadline{at: now, position: position{slot: slotCount}} // behind all that have the deadline now
+	behind := deadline{at: now, position: position{slot: slotCount}} // sorts after all keys whose deadline is now
 	db.deadlines.Ascend(behind, func(d deadline) bool {
 		at = d.at
 		return false
@@ -101,7 +101,7 @@ func (db *Database) keyDueAfter(now int64) (at int64) {
 }
 
 // NthExpiring returns the key that has n others before it in the order of deadlines, 0 ≤ n < Expires(). In a restricted database
-// it returns a key near that share of the order, and prefers one that is not paused.
+// it returns a key near the same relative position, and prefers one that is not paused.
 func (db *Database) NthExpiring(n int) Ref {
 	if db.partition != nil {
 		return db.refOf(db.nearActive(db.nthDeadline(int(int64(n) * int64(db.storedExpires()) / int64(db.Expires())))))
@@ -124,7 +124,7 @@ func (db *Database) AverageTTL(now int64) int64 {
 	}
 	var sum, counted int64
 	for i := range samples {
-		// Which deadline a sample is must not matter among those that have passed, because some of them may be parked.
+		// Among deadlines that have passed, it must not matter which one is sampled, because some of them may be parked.
 		if d := db.nthDeadline(i * (n - 1) / (samples - 1)); d.at <= now || !db.hides(int(d.slot)) {
 			sum += max(0, d.at-now)
 			counted++

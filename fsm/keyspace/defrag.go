@@ -17,8 +17,8 @@ type defragCursor struct {
 	inside   uint32 // the fragment in the large value of that key, 0 to begin with the value
 
 	// For Compact.
-	slotsLeft int   // of the pass that is due
-	unused    int64 // the least unused memory since that pass became due, in bytes
+	slotsLeft int   // slots left in the pass that is due
+	unused    int64 // the smallest amount of unused memory since that pass became due, in bytes
 }
 
 // Fragmented reports whether so much memory is unused that records are worth moving.
@@ -27,9 +27,10 @@ func (db *Database) Fragmented() bool {
 	return st.Mapped >= st.Live+st.Live/4+defragSlack
 }
 
-// Defragment moves records out of slabs that deletions have left nearly empty, so that the arena can give these back. It looks at
-// about limit cells, beginning where the last call ended. It does nothing unless much memory is unused. Nobody can tell where a
-// record is. A view keeps the old cells until it is released. That costs no slabs, because the new cells fill gaps.
+// Defragment moves records out of slabs that deletions have left nearly empty, so that the arena can release them. It looks at
+// about limit cells, beginning where the last call ended. It does nothing unless a lot of memory is unused. The location of a
+// record is not observable. A view keeps the old cells until it is released. That costs no slabs, because the new cells fill
+// gaps.
 func (db *Database) Defragment(limit int) {
 	st := db.mem.Arena.Stats()
 	db.defrag.unused = min(db.defrag.unused, st.Mapped-st.Live)
@@ -45,8 +46,8 @@ func (db *Database) Defragment(limit int) {
 	}
 }
 
-// Compact is Defragment for a caller that has time. It reports whether it should be called again soon: after many deletions, one pass over
-// all keys is due. More would not help, although the database may still be Fragmented.
+// Compact is like Defragment for a caller that has time. It reports whether it should be called again soon: after many
+// deletions, one pass over all keys is due. More passes would not help, although the database may still be Fragmented.
 func (db *Database) Compact(limit int) (more bool) {
 	if !db.Fragmented() || len(db.slots) == 0 {
 		return false
@@ -83,7 +84,7 @@ func (db *Database) defragSlot(limit int) int {
 		}
 		looked += db.defragInside(ref, limit)
 		if db.defrag.inside != 0 {
-			return looked // there is more of the value: the cursor stays at its key
+			return looked // the value is not finished, so the cursor stays at its key
 		}
 		if db.mem.Arena.Sparse(ref.cell) {
 			db.move(ref)

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// TestDefragment deletes three of four random keys, and the same fields of a large hash. Calls of Defragment must
-// then release the unused memory without changing the data, also if there is always a view.
+// TestDefragment deletes three out of four random keys, and the same fields of a large hash. Calls of Defragment must
+// then release the unused memory without changing the data, even if there is always a view.
 func TestDefragment(t *testing.T) {
 	t.Parallel()
 	testDefragment(t, func(*Database) {})

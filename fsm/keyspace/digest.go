@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Digest is a digest by the algorithm of Redis' DEBUG DIGEST: SHA-1 hashes of parts, combined by exclusive or where their order
-// does not matter, and by hashing again where it does. The zero Digest is that of no data.
+// Digest is a digest computed like Redis' DEBUG DIGEST: SHA-1 hashes, combined by XOR where their order does not matter, and by
+// hashing again where it does. The zero Digest is the digest of no data.
 type Digest [sha1.Size]byte
 
 // join adds data for which the order does not matter.
@@ -20,7 +20,7 @@ func (s *Digest) join(data []byte) {
 	s.Xor(h.Sum(sum[:0]))
 }
 
-// Xor adds the bytes of another digest, to which only data in no order were added.
+// Xor adds the bytes of another digest, which must contain only unordered data.
 func (s *Digest) Xor(other []byte) {
 	for i := range min(len(s), len(other)) {
 		s[i] ^= other[i]
@@ -44,7 +44,7 @@ func (db *Database) DigestValue(ref Ref) Digest { return Digester{}.Value(db, re
 
 // A Digester makes the digests of one version of Redis. The zero value is for Redis 7.0.
 type Digester struct {
-	AppendScore func(dst []byte, score float64) []byte // gives the text that is hashed for a score; nil for 17 digits
+	AppendScore func(dst []byte, score float64) []byte // returns the text that is hashed for a score; nil for 17 digits
 }
 
 // AddAll adds all keys of a database, with their values, to a digest.

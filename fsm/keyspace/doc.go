@@ -1,7 +1,7 @@
 // Package keyspace stores the keys of a database: their values, deadlines and access times.
 //
-// Find looks up a key and returns a Ref, which tells the key's type, deadline and access time. Methods such as HashAt and ListAt
-// return the value as a type of package value, which commands read and change. Methods such as PutHash and PutList store the
+// Find looks up a key and returns a Ref, which gives the key's type, deadline and access time. Methods such as HashAt and ListAt
+// return the value as a type from package value, which commands read and change. Methods such as PutHash and PutList store the
 // changed value:
 //
 //	ref, found := db.Find(key)
@@ -12,13 +12,13 @@
 // # Order
 //
 // Keys have a canonical order: by hash slot, then by a seeded hash, then by their bytes. It depends on the keys and the seed
-// alone, so replicas that have the same keys scan them, draw the n-th of them and write them to a snapshot alike.
+// alone, so replicas with the same keys agree when they scan them, pick the n-th key or write a snapshot.
 //
 // # Storage
 //
-// A key and its value are a record, one cell of an arena that the garbage collector does not look into (record.go). The
-// value of a record that would be too large is an object beside the arena (objects.go). A table for each hash slot leads
-// from a key to its record.
+// A key and its value form a record, one cell of an arena that the garbage collector does not scan (record.go). The value of a
+// record that would be too large is an object outside the arena (objects.go). A table for each hash slot maps a key to its
+// record.
 //
 // # Time
 //

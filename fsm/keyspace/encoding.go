@@ -14,7 +14,7 @@ const (
 	TypeStream Type = 6
 )
 
-// String returns the word that TYPE answers with, except for TypeModule; see Database.TypeName.
+// String returns the word that TYPE returns, except for TypeModule; see Database.TypeName.
 func (t Type) String() string {
 	switch t {
 	case TypeList:
@@ -48,8 +48,8 @@ const (
 	formIntset
 	formSkiplist
 	formStream
-	formListpackEx        // a listpack with deadlines of fields
-	formExpiringHashtable // a hash table with deadlines of fields
+	formListpackEx        // a listpack with field deadlines
+	formExpiringHashtable // a hash table with field deadlines
 )
 
 const (
@@ -73,7 +73,7 @@ const (
 
 func (e Encoding) typ() Type { return Type(e >> 4) }
 
-// String returns the word that OBJECT ENCODING answers with.
+// String returns the word that OBJECT ENCODING returns.
 func (e Encoding) String() string {
 	return [16]string{
 		formInt:       "int",
@@ -91,7 +91,8 @@ func (e Encoding) String() string {
 	}[e&15]
 }
 
-// Name is String for a cluster with some limits. Without ListLimits.Listpack it calls every list a quicklist, as Redis 7.0 does.
+// Name is like String, for a cluster with the given limits. Without ListLimits.Listpack it calls every list a quicklist, as
+// Redis 7.0 does.
 func (e Encoding) Name(limits Limits) string {
 	if e == encodingListPack && !limits.List.Listpack {
 		e = encodingList
@@ -99,5 +100,5 @@ func (e Encoding) Name(limits Limits) string {
 	return e.String()
 }
 
-// expiring reports whether a value is a hash with room for deadlines of fields.
+// expiring reports whether a value is a hash with room for field deadlines.
 func (e Encoding) expiring() bool { return e == encodingExpiringPack || e == encodingExpiringHash }

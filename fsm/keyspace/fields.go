@@ -12,9 +12,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// fieldIndex is the index of hashes that have fields with deadlines: it has the earliest deadline of each. Its order is that
-// of the index of keys. A second index leads from a hash's record to its element, because the value may have changed by the
-// time the element is looked for.
+// fieldIndex is the index of hashes that have fields with deadlines: it holds the earliest deadline of each. It is ordered
+// like the index of keys. A second index maps a hash's record to its element, because the value may have changed by the time
+// the element is looked up.
 type fieldIndex struct {
 	order  *btree.BTreeG[deadline]
 	at     map[arena.Ref]int64     // the time in order, by record; never iterated
@@ -54,7 +54,7 @@ func (x *fieldIndex) count(slot uint16, n int32) {
 	}
 }
 
-// ExpiringHashes returns the number of hashes in which a field has a deadline, without those of hidden slots.
+// ExpiringHashes returns the number of hashes in which a field has a deadline, excluding those in hidden slots.
 func (db *Database) ExpiringHashes() int {
 	n := len(db.fields.at)
 	if n > 0 && db.partition != nil && db.partition.hiddenKeys > 0 {
@@ -65,7 +65,7 @@ func (db *Database) ExpiringHashes() int {
 	return n
 }
 
-// of returns the time of the record in cell, 0 if it has none.
+// of returns the time of the record in cell, or 0 if it has none.
 func (x *fieldIndex) of(cell arena.Ref) int64 {
 	if len(x.at) == 0 {
 		return 0
@@ -86,8 +86,8 @@ func (db *Database) indexFields(ref Ref) {
 	db.fields.set(ref.position, ref.cell, db.nextFieldDue(ref.record, 0))
 }
 
-// nextFieldDue returns the earliest deadline of a field of the value in a record that is later than a time, 0 if there is
-// none.
+// nextFieldDue returns the earliest deadline of a field of the value in a record that is later than a time, or 0 if there
+// is none.
 func (db *Database) nextFieldDue(r record, after int64) int64 {
 	if !r.Encoding().expiring() {
 		return 0
@@ -96,7 +96,7 @@ func (db *Database) nextFieldDue(r record, after int64) int64 {
 	return h.NextDeadline(after)
 }
 
-// fieldDueAfter returns the earliest deadline of a field that is later than now, 0 if there is none.
+// fieldDueAfter returns the earliest deadline of a field that is later than now, or 0 if there is none.
 func (db *Database) fieldDueAfter(now int64) (at int64) {
 	db.fields.order.Scan(func(d deadline) bool {
 		next := d.at
@@ -111,9 +111,9 @@ func (db *Database) fieldDueAfter(now int64) (at int64) {
 	return at
 }
 
-// ExpireFields deletes fields of hashes that have expired at the time now, at most limit of them, hash by hash. It calls
-// changed with the key of each hash, its deleted fields, and whether the key is deleted because no field is left. It returns the
-// number of fields. It passes over paused slots.
+// ExpireFields deletes fields of hashes that have expired at the time now, at most limit of them, hash by hash. It calls changed
+// with the key of each hash, its deleted fields, and whether the key is deleted because no field is left. It returns the number
+// of fields. It skips paused slots.
 func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, fields [][]byte, deleted bool)) int {
 	n := 0
 	for n < limit {
@@ -137,14 +137,14 @@ func (db *Database) ExpireFields(now int64, limit int, changed func(key []byte, 
 	return n
 }
 
-// AuxFields is the name of the auxiliary field of a snapshot that has the deadlines of fields of the hash before it.
+// AuxFields is the name of the auxiliary field of a snapshot that holds the field deadlines of the preceding hash.
 const AuxFields = "redraft-fields"
 
 // fieldsChunk is the size in bytes at which an auxiliary field of a large hash ends and the next one begins.
 const fieldsChunk = 32 << 10
 
-// writeFieldDeadlines writes the deadlines of a hash's fields, behind the hash: of each field that has one the deadline
-// in ms since the epoch, a uvarint, the length of the field, a uvarint, and the field.
+// writeFieldDeadlines writes the deadlines of a hash's fields after the hash. For each field that has a deadline, it
+// writes the deadline in ms since the epoch as a uvarint, the length of the field as a uvarint, and the field.
 func writeFieldDeadlines(out *snapshot.Writer, v content, cells value.Cells) {
 	var b []byte
 	written := false

@@ -32,7 +32,7 @@ func (db *Database) PutHash(key []byte, h value.Hash, deadline int64) {
 		return
 	}
 	if ref, found := db.Find(key); found {
-		db.indexFields(ref) // putAggregate does not if the value has changed in place
+		db.indexFields(ref) // putAggregate does not do this if the value changed in place
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// ListAt returns the list at ref. The limits are for changes of it.
+// ListAt returns the list at ref. The limits apply to later changes.
 func (db *Database) ListAt(ref Ref, limits value.ListLimits) value.List {
 	return db.listOf(db.objects.load(ref.record), limits)
 }
@@ -44,7 +44,7 @@ func readList(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions
 	return err
 }
 
-// maxZiplistElement is the size of the longest element that fits into a ziplist, whose length has 32 bits.
+// maxZiplistElement is the size of the longest element that fits into a ziplist, whose length is a 32-bit number.
 const maxZiplistElement = math.MaxUint32 - 17
 
 func writeList(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
@@ -61,8 +61,8 @@ func writeList(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 	value.EncodeSmallList(out, v.bytes)
 }
 
-// writeQuicklist writes a large list. In version 9 each node is a ziplist. If one has more than maxNode bytes, the list gets the oldest
-// type instead, which is a sequence of strings.
+// writeQuicklist writes a large list. In version 9 each node is a ziplist. If a node has more than maxNode bytes, the list gets the
+// oldest type instead, which is a sequence of strings.
 func writeQuicklist(out *snapshot.Writer, key []byte, q *value.Quicklist, maxNode int64) {
 	fits := true
 	for k := 0; out.Version() < snapshot.Version && fits && k < q.Nodes(); k++ {

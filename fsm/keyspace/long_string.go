@@ -45,7 +45,8 @@ func (db *Database) forkString(ref Ref) *value.PagedString {
 	return value.NewPagedString(s.Flat, ref.born())
 }
 
-// compactStrings does a step of value.PagedString.Compact for the strings that were stored while there were views, once there are none.
+// compactStrings runs one step of value.PagedString.Compact for the strings that were stored while there were views, once no views
+// are left.
 func (db *Database) compactStrings() (more bool) {
 	const pagesAtOnce = 64
 	last := len(db.forked) - 1

@@ -3,12 +3,12 @@ package keyspace
 import "github.com/redraftdb/redraft/fsm/value"
 
 // Memory is counted as it is allocated and freed, so the figures do not depend on garbage collections and cost nothing to
-// read. They consist of the arena's cells in use, of what large values take beside them, and of an average for each
-// element of an index. So, if nothing waits to be freed, the total is the sum of Size over all keys.
+// read. They consist of the arena's cells in use, of what large values use in addition, and of an average for each
+// element of an index. So, if nothing is waiting to be freed, the total is the sum of Size over all keys.
 
-// What a key takes beside its record, in bytes.
+// The memory that a key uses in addition to its record, in bytes.
 const (
-	tableEntrySize = 11 // of a table that is about three quarters full
+	tableEntrySize = 11 // in a table that is about three quarters full
 	deadlineSize   = 48 // an element, in tree nodes that are about half full
 	fieldIndexSize = 80 // an element, and its place in the map
 )
@@ -21,9 +21,9 @@ type MemoryUse struct {
 	Data    int64 // keys and values
 	Tables  int64 // the tables by which keys are found
 	Expires int64 // the indexes of deadlines
-	Pending int64 // deleted, but not free yet: a view sees it, or it is freed later
+	Pending int64 // deleted but not freed yet, because a view sees it or it is freed lazily
 
-	// Only for a whole machine: the number of tokens of RAFT ONCE, and their part of Data.
+	// Only for a whole machine: the number of tokens of RAFT ONCE, and their share of Data.
 	Tokens, TokenBytes int64
 }
 
@@ -56,18 +56,19 @@ func (db *Database) MemoryUse() MemoryUse {
 
 // DataBytes returns the memory of the keys, their values and their indexes. Between two commands it is the same on all nodes.
 //
-// Apply refuses writes by this count. So a change of it needs a feature level, even one of the layout of records or the sizes of cells.
-// A leaked cell makes nodes diverge, and so does a form of a value that a snapshot does not keep and that has another size.
+// Apply rejects writes based on this count. So any change that affects it needs a feature level, even a change to the layout of
+// records or the sizes of cells. A leaked cell makes nodes diverge, and so does any form of a value that a snapshot does not
+// preserve, if its size differs.
 func (db *Database) DataBytes() int64 {
 	u := db.MemoryUse()
 	return u.Data + u.Expires + tableEntrySize*int64(db.keys)
 }
 
-// cellBytes returns the size of the cells in use, without those that only a view sees.
+// cellBytes returns the size of the cells in use, excluding those that only a view sees.
 func (db *Database) cellBytes() int64 { return db.mem.Arena.Stats().Live - db.mem.RetiredBytes }
 
-// Size returns about how many bytes the key at ref takes: its record, its part of the table and of the indexes of deadlines, and
-// its object. It depends on nothing but the key and its value, so it is the same on all nodes.
+// Size returns roughly how many bytes the key at ref takes: its record, its share of the table and of the indexes of
+// deadlines, and its object. It depends on nothing but the key and its value, so it is the same on all nodes.
 func (db *Database) Size(ref Ref) int64 {
 	n := int64(len(ref.record)) + tableEntrySize
 	if ref.has(flagDeadline) {
@@ -87,7 +88,7 @@ func (db *Database) Size(ref Ref) int64 {
 	return n
 }
 
-// LargeLen returns the number of elements of a large aggregate, and 0 for a value that is a piece of memory.
+// LargeLen returns the number of elements of a large aggregate, and 0 for a value that is a single block of memory.
 func (db *Database) LargeLen(ref Ref) int {
 	if l := db.objects.load(ref.record).large; l != nil {
 		return l.Len()
@@ -103,29 +104,29 @@ func (db *Database) Resized(ref Ref) {
 	}
 }
 
-// lazyFree are large values that were deleted and whose cells are still to be freed, a few at a time.
+// lazyFree holds large values that were deleted and whose cells have yet to be freed, a few at a time.
 type lazyFree struct {
 	values []value.Large
-	cells  int   // how many there are at most
-	bytes  int64 // about how large these are
-	live   int64 // cellBytes after the last call of FreeSome
+	cells  int   // upper bound on their number
+	bytes  int64 // approximate total size
+	live   int64 // cellBytes after the last call to FreeSome
 }
 
-// FreeLater frees the cells of a value that nothing refers to any more, a few with each call of FreeSome.
+// FreeLater frees the cells of a value that nothing refers to anymore, a few with each call to FreeSome.
 func (db *Database) FreeLater(l value.Large) {
 	db.lazyFree.values = append(db.lazyFree.values, l)
 	db.lazyFree.cells += l.Len()
 	db.lazyFree.bytes += l.CellBytes()
 }
 
-// Unfreed returns the number of values that FreeSome has still to free.
+// Unfreed returns the number of values that FreeSome has yet to free.
 func (db *Database) Unfreed() int { return len(db.lazyFree.values) }
 
-// FreeSome frees at least so many cells of deleted large values. If cells were allocated since the last call, it frees twice as much
-// memory as they take, so deleted values do not pile up. All clients wait meanwhile, so it frees no more than that, however much there
-// is. It returns how many values were freed that Redis would have freed lazily: smaller ones do not count.
+// FreeSome frees at least the given number of cells of deleted large values. If cells were allocated since the last call, it frees
+// twice as much memory as they take, so deleted values do not pile up. All clients wait meanwhile, so it frees no more than that,
+// however much there is. It returns how many of the freed values Redis would have freed lazily; smaller values do not count.
 func (db *Database) FreeSome(cells int) (values int) {
-	const lazyMin = 64 // elements: Redis frees smaller values at once
+	const lazyMin = 64 // in elements; Redis frees smaller values immediately
 	f := &db.lazyFree
 	if grown := db.cellBytes() - f.live; grown > 0 && f.cells > 0 {
 		cells += int(2 * grown / max(1, f.bytes/int64(f.cells)))
@@ -155,7 +156,7 @@ func (db *Database) FreeSome(cells int) (values int) {
 	return values
 }
 
-// FreeAll frees everything that FreeSome has still to free.
+// FreeAll frees everything that FreeSome has yet to free.
 func (db *Database) FreeAll() {
 	for db.Unfreed() > 0 {
 		db.FreeSome(db.lazyFree.cells + 1)

@@ -220,7 +220,7 @@ func image(t *testing.T, v *View) []byte {
 	return b.Bytes()
 }
 
-// TestOverlappingViews begins and ends views in random order, also between the steps in which others are released.
+// TestOverlappingViews begins and ends views in random order, including between the steps in which others are released.
 func TestOverlappingViews(t *testing.T) {
 	t.Parallel()
 	seed := rand.Uint64()

@@ -30,7 +30,7 @@ func (db *Database) PutModule(key []byte, v module.Value, deadline int64) {
 	db.putObject(key, encodingModule, v, deadline)
 }
 
-// TypeName returns what TYPE answers for the key at ref.
+// TypeName returns what TYPE returns for the key at ref.
 func (db *Database) TypeName(ref Ref) string {
 	if v := db.ModuleAt(ref); v != nil {
 		return v.Codec().Name
@@ -59,7 +59,7 @@ func writeModule(out *snapshot.Writer, key []byte, c content, _ value.Cells) {
 	out.ModuleKey(key, v.Codec().ID(), v.Save)
 }
 
-// digestModule hashes the saved form of a value. Redis hashes nothing of these values, which would hide differences between nodes.
+// digestModule hashes the saved form of a value. Redis does not hash these values at all, which would hide differences between nodes.
 func digestModule(_ *Database, c content, into *Digest) {
 	h := sha1.New()
 	out := snapshot.NewWriter(h)

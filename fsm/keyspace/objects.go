@@ -9,8 +9,8 @@ import (
 // objects are the values that do not fit into a record: []byte for long strings and listpacks, value.Large for the others.
 // A record refers to one by its number.
 //
-// An object that a view sees keeps its number and its bytes until the view is released. A change is made to a copy with
-// another number.
+// An object that a view sees keeps its number and its bytes until the view is released. A change is made to a copy with a
+// different number.
 type objects struct {
 	items   []object
 	free    []uint32 // numbers without an object
@@ -18,20 +18,20 @@ type objects struct {
 
 	offered []byte // see Database.Offer
 
-	bytes        int64 // memory of the objects outside of the arena
-	retiredBytes int64 // the same of those that only a view sees
+	bytes        int64 // memory of the objects outside the arena
+	retiredBytes int64 // the same, for objects that only a view sees
 }
 
 type object struct {
 	key   []byte // the key, if it is too long for a record
 	value any
-	bytes int64 // its part of objects.bytes
+	bytes int64 // its share of objects.bytes
 }
 
 // objectSize is the memory of an object without its key and its value.
 const objectSize = 48
 
-// size returns about how many bytes an object takes outside of the arena.
+// size returns roughly how many bytes an object takes outside the arena.
 func (it *object) size() int64 {
 	n := objectSize + int64(len(it.key))
 	switch v := it.value.(type) {
@@ -71,7 +71,7 @@ func (o *objects) add(it object) uint32 {
 	return uint32(len(o.items) - 1)
 }
 
-// drop removes object n: at once if it is private, otherwise when the views that see it are released.
+// drop removes object n: immediately if it is private, otherwise when the views that see it are released.
 func (o *objects) drop(m *value.Memory, n, born uint32) {
 	o.bytes -= o.items[n].bytes
 	if !m.Private(born) {

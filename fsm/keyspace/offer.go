@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Offer lets the database keep v without a copy, if exactly these bytes are stored as a value before the next call. v may then be changed
-// in place, so nobody else may keep it. Offer(nil) withdraws the offer.
+// Offer lets the database keep v without a copy, if exactly these bytes are stored as a value before the next call. v may then be
+// changed in place, so nothing else may keep it. Offer(nil) withdraws the offer.
 func (db *Database) Offer(v []byte) { db.objects.offered = v }
 
 // own returns bytes that are equal to v and belong to the database.

@@ -14,16 +14,17 @@ import (
 //   - The keys of a hidden slot are left out by Len, Expires, Scan, Each, Nth and digests. Find finds them, and they take memory.
 //   - The keys and fields of a paused slot do not expire. Every hidden slot is paused.
 //
-// Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only then are
-// they parked in other indexes. Parking counts towards no limit and has no visible effect, so snapshots need not record it.
-// A limit would make it visible: a node that has loaded a snapshot would park again, and delete other keys in an entry than the others.
-// The size of the moves bounds the work instead, because a deadline is parked at most once while its slot is paused.
+// Changing the partition does not visit the keys. So the deadlines of paused slots stay in the indexes until they are due. Only
+// then are they parked in other indexes. Parking counts towards no limit and has no visible effect, so snapshots need not record
+// it. A limit would make it visible: a node that has loaded a snapshot would park again, and so would delete different keys in an
+// entry than the other nodes. The size of the moves bounds the work instead, because a deadline is parked at most once while its
+// slot is paused.
 type partition struct {
 	hidden, paused slots.Set
 	expires        [slotCount]int32 // the number of keys with a deadline, by slot
 	hiddenKeys     int
 	hiddenExpires  int
-	parked         *btree.BTreeG[deadline] // of keys; those of fields are in fieldIndex.parked
+	parked         *btree.BTreeG[deadline] // parked deadlines of keys; those of fields are in fieldIndex.parked
 }
 
 // Restrict hides the slots that are not visible, and pauses those that are not active. The active slots must be visible. The first
@@ -99,7 +100,7 @@ func (db *Database) pauses(slot uint16) bool {
 	return db.partition != nil && db.partition.paused.Has(int(slot))
 }
 
-// Hidden reports whether the slot of a key is hidden. ref is a result of Find, whether that has found the key or not.
+// Hidden reports whether the slot of a key is hidden. ref is a result of Find, whether or not it found the key.
 func (db *Database) Hidden(ref Ref) bool { return db.hides(int(ref.slot)) }
 
 // HiddenSlots returns the hidden slots, or nil if none of them has keys. The caller must not change the result.
@@ -110,10 +111,10 @@ func (db *Database) HiddenSlots() *slots.Set {
 	return &db.partition.hidden
 }
 
-// Paused is Hidden for paused slots.
+// Paused is like Hidden for paused slots.
 func (db *Database) Paused(ref Ref) bool { return db.pauses(ref.slot) }
 
-// Stored is Len with the hidden keys.
+// Stored is like Len, but includes hidden keys.
 func (db *Database) Stored() int { return db.keys }
 
 // StoredIn returns the number of keys in a slot, even in a hidden one.
@@ -124,7 +125,7 @@ func (db *Database) StoredIn(slot int) int {
 	return db.slots[slot].Len()
 }
 
-// ScanStored is Scan for about one key, which may be hidden.
+// ScanStored is like Scan for about one key, which may be hidden.
 func (db *Database) ScanStored(cursor uint64, visit func(Ref)) uint64 {
 	for slot, from := int(cursor>>32), uint32(cursor); slot < len(db.slots); slot, from = slot+1, 0 {
 		if db.slots[slot].Len() == 0 {
@@ -182,7 +183,7 @@ func (db *Database) parkedLen() int {
 	return db.partition.parked.Len()
 }
 
-// storedExpires is Expires with the hidden keys.
+// storedExpires is like Expires, but includes hidden keys.
 func (db *Database) storedExpires() int { return db.deadlines.Len() + db.parkedLen() }
 
 // nthDeadline returns one of the storedExpires deadlines. The parked ones come first.
@@ -195,7 +196,7 @@ func (db *Database) nthDeadline(n int) (d deadline) {
 	return d
 }
 
-// nearActive returns the first deadline from d on whose slot is not paused. It returns d if there is none nearby.
+// nearActive returns the first deadline at or after d whose slot is not paused. It returns d if there is none nearby.
 func (db *Database) nearActive(d deadline) deadline {
 	left := 1024
 	db.deadlines.Ascend(d, func(next deadline) bool {
@@ -209,10 +210,10 @@ func (db *Database) nearActive(d deadline) deadline {
 	return d
 }
 
-// Clear deletes at most limit keys of a slot, in canonical order, and returns their number.
+// Clear deletes at most limit keys of a slot, in canonical order, and returns how many it deleted.
 func (db *Database) Clear(slot, limit int) (n int) { return db.ClearEach(slot, limit, func([]byte) {}) }
 
-// ClearEach is Clear, and calls before with each key.
+// ClearEach is like Clear, but calls before with each key.
 func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) {
 	for ; n < limit && db.StoredIn(slot) > 0; n++ {
 		frag, cell := db.slots[slot].Nth(0)
@@ -223,7 +224,7 @@ func (db *Database) ClearEach(slot, limit int, before func(key []byte)) (n int) 
 	return n
 }
 
-// AddSlotTo is AddTo for the keys of one slot, even of a hidden one. Unlike AddTo it includes the times at which keys expire.
+// AddSlotTo is like AddTo for the keys of one slot, even of a hidden one. Unlike AddTo it includes the times at which keys expire.
 func (db *Database) AddSlotTo(all *Digest, slot int) {
 	db.scanStored(slot, 0, db.keys, func(ref Ref) {
 		one := db.DigestKey(ref)

@@ -5,20 +5,19 @@ import "github.com/redraftdb/redraft/fsm/arena"
 // PrefetchBatch is how many keys are prefetched together.
 const PrefetchBatch = 16
 
-// Prefetcher loads what lookups of several keys need into the processor's cache.
+// Prefetcher loads what lookups of several keys need into the CPU cache.
 //
-// A lookup waits for main memory three times: for the table, for the key's place in it, and for the record. Lookups that
-// follow each other wait one after the other. The processor can wait for many addresses at once if none depends on the
-// other, so a prefetcher takes the same step for all keys before it takes the next one. It changes nothing, and what it finds is
-// discarded. The zero value is ready to use.
+// A lookup waits for main memory three times: for the table, for the key's place in it, and for the record. Consecutive lookups
+// wait in turn. The CPU can wait for many addresses at once if none depends on another, so a prefetcher takes the same step for
+// all keys before it takes the next one. It changes nothing, and what it finds is discarded. The zero value is ready to use.
 type Prefetcher struct {
 	positions [PrefetchBatch]position
 	cells     [PrefetchBatch]uint32
 	n         int
-	sum       int // of what was read, so that the compiler does not leave out the reads
+	sum       int // sum of what was read, so that the compiler does not optimize the reads away
 }
 
-// Add adds a key, which need not exist. There is room for PrefetchBatch keys before a call of Load.
+// Add adds a key, which need not exist. There is room for PrefetchBatch keys before a call to Load.
 func (p *Prefetcher) Add(db *Database, key []byte) {
 	p.positions[p.n] = db.positionOf(key)
 	p.n++

@@ -15,14 +15,15 @@ func (db *Database) indexProducers(ref Ref) {
 	}
 }
 
-// NextProducerDeadline returns when ExpireProducers has something to do, in ms since the epoch; 0 if there is no such time.
+// NextProducerDeadline returns when ExpireProducers has something to do, in ms since the epoch, or 0 if there is no such time.
 func (db *Database) NextProducerDeadline() int64 {
 	d, _ := db.producers.order.Min()
 	return d.at
 }
 
-// ExpireProducers removes the records of idempotent producers that have expired at the time now. It works in steps of one stream, and calls
-// changed after each. It stops when it has visited limit records and groups, and returns their number. It passes over paused slots.
+// ExpireProducers removes the records of idempotent producers that have expired at the time now. It works in steps of one stream,
+// and calls changed after each. It stops when it has visited limit records and groups, and returns how many it visited. It skips
+// paused slots.
 func (db *Database) ExpireProducers(now int64, limit int, changed func(key []byte, s *stream.Stream, records int)) (n int) {
 	for n < limit {
 		d, ok := db.producers.order.Min()

@@ -46,8 +46,8 @@ func (db *Database) putAt(ref Ref, found bool, key []byte, k Encoding, o object,
 	db.indexProducers(Ref{ref.position, cell, db.recordAt(cell)})
 }
 
-// An aggregate is a value of elements that a command has made or changed: a value.Hash, List, Set or ZSet. One of Small
-// and Large is not nil, and becomes the key's value.
+// An aggregate is a value with elements that a command has made or changed: a value.Hash, List, Set or ZSet. Exactly
+// one of Small and Large is not nil, and becomes the key's value.
 type aggregate interface {
 	Len() int
 	Small() []byte
@@ -74,7 +74,7 @@ func (db *Database) putAggregate(key []byte, a aggregate, small, large Encoding,
 }
 
 // overwrite changes a record in place, if no view sees it and the new value needs a cell of the same size. It reports
-// whether it has.
+// whether it did.
 func (db *Database) overwrite(ref Ref, k Encoding, v []byte, at int64) bool {
 	r := ref.record
 	if r.has(flagObject) || r.has(flagDeadline) != (at != 0) || !db.mem.Private(r.born()) ||
@@ -92,8 +92,7 @@ func (db *Database) overwrite(ref Ref, k Encoding, v []byte, at int64) bool {
 	return true
 }
 
-// link puts a new record into the table, in the place of the one that Find found at ref, or where Find would have found
-// it.
+// link puts a new record into the table, in place of the one that Find found at ref, or where Find would have found it.
 func (db *Database) link(ref Ref, found bool, key []byte, cell arena.Ref) {
 	t := db.tableFor(ref.slot)
 	added := Ref{ref.position, cell, db.recordAt(cell)}

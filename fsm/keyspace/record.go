@@ -13,15 +13,15 @@ import (
 //	4  u8   encoding: data type and encoding of the value
 //	5  u8   flags
 //	6  u16  length of the key, keyInObject if the key is in the object
-//	8  u32  length of the value behind the key
+//	8  u32  length of the value after the key
 //	12 u32  access word
 //	16 i64  deadline in ms since the epoch, if flagDeadline is set
 //	…       the key, then the value
 //
 // With flagObject the value is a u32, the object's number. All integers are little-endian.
 //
-// A record is memory of the arena. It is valid until its database changes, and never after the lock that guards
-// the database is released.
+// A record lives in the arena. It is valid until its database changes, and never after the lock that guards the
+// database is released.
 type record []byte
 
 const (

@@ -2,8 +2,8 @@ package keyspace
 
 import "github.com/redraftdb/redraft/fsm/slots"
 
-// Rename gives the value at ref another key, which may exist already, and deletes the old one. The deadline and the access
-// word move with the value. An object stays one; see Inline.
+// Rename moves the value at ref to another key, which may already exist, and deletes the old key. The deadline and the
+// access word move with the value. An object remains an object; see Inline.
 func (db *Database) Rename(ref Ref, to []byte) {
 	at := ref.Deadline()
 	used := ref.Access()

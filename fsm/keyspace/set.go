@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// SetAt returns the set at ref. A change may give it an intset of up to limit elements.
+// SetAt returns the set at ref. A change may turn it into an intset of up to limit elements.
 func (db *Database) SetAt(ref Ref, limit int) value.Set {
 	return db.setOf(db.objects.load(ref.record), limit)
 }

@@ -11,8 +11,8 @@ import (
 
 // A codec writes, reads and digests the values of one data type.
 type codec struct {
-	// write writes a key with its value in the form that Redis 7.0 gives it. A view calls it beside changes of the database;
-	// cells are those of the view.
+	// write writes a key with its value in the form that Redis 7.0 gives it. A view calls it while the database changes;
+	// cells belongs to the view.
 	write func(out *snapshot.Writer, key []byte, v content, cells value.Cells)
 	// read reads the value of a key, in any of the forms that the type has had, and puts it into the database.
 	read func(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error
@@ -63,7 +63,7 @@ func typeInFile(t snapshot.Type) Type {
 type Limits struct {
 	Hash   value.HashLimits
 	List   value.ListLimits
-	Intset int // elements
+	Intset int // maximum number of elements
 	ZSet   value.ZSetLimits
 	Set    value.SetLimits
 
@@ -74,21 +74,21 @@ type Limits struct {
 // ReadOptions say how the values of a snapshot are encoded.
 type ReadOptions struct {
 	Limits Limits
-	// Foreign is set for a snapshot of another server: values get the encodings that Redis gives them. Those of our own
-	// snapshots keep theirs.
+	// Foreign is set for a snapshot from another server: values get the encodings that Redis gives them. Values from
+	// our own snapshots keep their encodings.
 	Foreign bool
 	// StreamExtras lets the streams of another server be read with stream.DecodeAll. It needs feature level 9.
 	StreamExtras bool
-	// Modules are the types of modules that may be read; see fsm.ModuleCodecs.
+	// Modules are the module types that may be read; see fsm.ModuleCodecs.
 	Modules module.Codecs
 }
 
-// ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and the file can be read on.
+// ErrEmpty is the error of ReadKey for a value without elements. The key is not added, and reading can continue.
 var ErrEmpty = value.ErrEmpty
 
-// ReadKey reads the value of a key from a file or a payload of any version, and adds the key. It must not be there. The deadline
-// of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its type and the
-// offset.
+// ReadKey reads the value of a key from a file or a payload of any version, and adds the key. The key must not exist yet. The
+// deadline of e may be snapshot.NoExpiry. Fields of a hash that have expired are kept, like keys. An error names the key, its
+// type and the offset.
 func (db *Database) ReadKey(rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	if e.Type == snapshot.TypeModule2 {
 		rd.AcceptModules(o.Modules.Accepts) // for a payload, whose type is checked only now
@@ -121,8 +121,8 @@ func (db *Database) ReadKeyAux(key []byte, name string, b []byte) error {
 	return db.ReadFieldDeadlines(key, b)
 }
 
-// AppendPayload appends the payload of DUMP for the value at ref, in a version that snapshot.NewWriterFor takes. Below
-// snapshot.VersionFieldDeadlines it leaves out the deadlines of fields; FieldDeadlines says how many.
+// AppendPayload appends the payload of DUMP for the value at ref, in a version that snapshot.NewWriterFor accepts.
+// Below snapshot.VersionFieldDeadlines it leaves out the field deadlines; FieldDeadlines says how many.
 func (db *Database) AppendPayload(dst []byte, ref Ref, version int) []byte {
 	return snapshot.AppendPayload(dst, version, func(out *snapshot.Writer) {
 		codecOf(ref.Type()).write(out, nil, db.objects.load(ref.record), db.mem.Arena)
@@ -136,7 +136,7 @@ func (db *Database) StreamPayload(emit func([]byte), ref Ref, version int) {
 	})
 }
 
-// FieldDeadlines returns the number of fields with a deadline in the value at ref. It is 0 for other types than hashes.
+// FieldDeadlines returns the number of fields with a deadline in the value at ref. It is 0 for types other than hashes.
 func (db *Database) FieldDeadlines(ref Ref) int {
 	if !ref.Encoding().expiring() {
 		return 0

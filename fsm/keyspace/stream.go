@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// StreamAt returns the stream at ref. Before a change the caller replaces it by its Writable form (PutStream), and calls Resized
-// afterwards.
+// StreamAt returns the stream at ref. Before a change the caller replaces it with its Writable form (PutStream), and calls
+// Resized afterwards.
 func (db *Database) StreamAt(ref Ref) *stream.Stream { return streamOf(db.objects.load(ref.record)) }
 
 func streamOf(v content) *stream.Stream { return v.large.(*stream.Stream) }
@@ -20,7 +20,7 @@ func (db *Database) PutStream(key []byte, s *stream.Stream, deadline int64) {
 	db.putObject(key, encodingStream, s, deadline)
 }
 
-// changeStream calls change with the stream at ref in a writable state, and returns that. It does not count as a use of the key.
+// changeStream calls change with the stream at ref in a writable state, and returns the stream. It does not count as a use of the key.
 func (db *Database) changeStream(key []byte, ref Ref, change func(*stream.Stream)) *stream.Stream {
 	old := db.StreamAt(ref)
 	used := ref.Access()
@@ -49,7 +49,7 @@ func readStream(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptio
 	return err
 }
 
-// AuxStream is the name of the auxiliary field of a snapshot that has a piece of the stream.Extras of the stream before it.
+// AuxStream is the name of the auxiliary field of a snapshot that holds a piece of the stream.Extras of the preceding stream.
 const AuxStream = "redraft-stream"
 
 func writeStream(out *snapshot.Writer, key []byte, v content, _ value.Cells) {

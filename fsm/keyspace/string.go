@@ -12,8 +12,8 @@ import (
 // embstrMax is the length of the longest string whose encoding Redis calls embstr.
 const embstrMax = 44
 
-// TextAt returns the string at ref. If it is stored as an integer, its digits are appended to buf; otherwise the result is
-// memory of the database.
+// TextAt returns the string at ref. If it is stored as an integer, its digits are appended to buf; otherwise the result
+// refers to the database's memory.
 func (db *Database) TextAt(ref Ref, buf []byte) value.String {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
@@ -28,7 +28,7 @@ func (v content) text() value.String {
 	return value.String{Flat: v.bytes, Paged: paged}
 }
 
-// StringAt is TextAt with the result in one slice. It may copy a long string (value.LongString).
+// StringAt is like TextAt with the result in one slice. It may copy a long string (value.LongString).
 func (db *Database) StringAt(ref Ref, buf []byte) []byte { return db.TextAt(ref, buf).Bytes() }
 
 // ValueAt returns the string at ref as a value.Value, which needs no room for the digits of an integer. It may copy a long string.
@@ -40,7 +40,7 @@ func (db *Database) ValueAt(ref Ref) value.Value {
 	return value.Text(v.text().Bytes())
 }
 
-// IntAt returns the integer that the string at ref stands for, if it does.
+// IntAt returns the integer that the string at ref stands for, if it is one.
 func (db *Database) IntAt(ref Ref) (n int64, ok bool) {
 	v := db.objects.load(ref.record)
 	if v.encoding == encodingInt {
@@ -57,8 +57,8 @@ func (ref Ref) IsInt() bool { return ref.Encoding() == encodingInt }
 // IsRaw reports whether the encoding of the value is raw.
 func (ref Ref) IsRaw() bool { return ref.Encoding() == encodingRaw }
 
-// SetRaw makes raw the encoding of a string that is not stored as an integer. It is called after a change of the bytes
-// that MutableBytes returned.
+// SetRaw sets the encoding of a string that is not stored as an integer to raw. It is called after a change to the
+// bytes that MutableBytes returned.
 func (ref Ref) SetRaw() { ref.setEncoding(encodingRaw) }
 
 // PutString makes a string the value of key, in the encoding that SET chooses: as an integer if it is one.
@@ -70,7 +70,7 @@ func (db *Database) PutString(key, v []byte, deadline int64) {
 	db.PutText(key, v, deadline)
 }
 
-// PutText is PutString for a string that must not be stored as an integer.
+// PutText is like PutString for a string that must not be stored as an integer.
 func (db *Database) PutText(key, v []byte, deadline int64) {
 	k := encodingRaw
 	if len(v) <= embstrMax {
@@ -86,11 +86,11 @@ func (db *Database) PutInt(key []byte, n, deadline int64) {
 	db.put(key, encodingInt, b[:], deadline)
 }
 
-// PutRaw makes a string the value of key, in the encoding raw, as commands do that change a part of a string. v may be part
-// of the value that it replaces.
+// PutRaw makes a string the value of key, with the raw encoding, as needed by commands that change part of a string. v may
+// be part of the value that it replaces.
 func (db *Database) PutRaw(key, v []byte, deadline int64) { db.put(key, encodingRaw, v, deadline) }
 
-// PutRawOwned is PutRaw for a v that belongs to the database from then on.
+// PutRawOwned is like PutRaw for a v that belongs to the database from then on.
 func (db *Database) PutRawOwned(key, v []byte, deadline int64) {
 	if fits(key, len(v)) {
 		db.PutRaw(key, v, deadline)
@@ -112,8 +112,8 @@ func (db *Database) MutableBytes(ref Ref) (b []byte, ok bool) {
 	return ref.inline(), true
 }
 
-// Splice writes v into the string at ref, beginning at offset, if that can be done in place, and reports whether it has. A
-// string in a record does not grow in place, and a long one only if it is in pages.
+// Splice writes v into the string at ref, beginning at offset, if that can be done in place, and reports whether it did. A
+// string in a record does not grow in place, and a long string grows only if it is in pages.
 func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	b, ok := db.MutableBytes(ref)
 	if !ok {
@@ -132,7 +132,7 @@ func (db *Database) Splice(ref Ref, offset int, v []byte) bool {
 	return true
 }
 
-// splicePages is Splice for a string that may be in pages.
+// splicePages is like Splice for a string that may be in pages.
 func (db *Database) splicePages(ref Ref, offset int, v []byte) bool {
 	p := db.objects.load(ref.record).text().Paged
 	if p == nil || !db.mem.Private(ref.born()) {
@@ -158,11 +158,11 @@ func writeString(out *snapshot.Writer, key []byte, v content, _ value.Cells) {
 	}
 }
 
-// readString reads a string. In our own snapshots its form says which encoding it has; for one of another server the encoding
-// is the one that SET chooses.
+// readString reads a string. In our own snapshots its form says which encoding it has; in a snapshot from another server, the
+// encoding is the one that SET chooses.
 func readString(db *Database, rd *snapshot.Reader, e snapshot.Entry, o ReadOptions) error {
 	v, form, err := rd.String()
-	if len(v) > 1<<20 { // a copy could take more memory than the node has needed to store the value
+	if len(v) > 1<<20 { // a copy could take more memory than the node needed to store the value
 		db.Offer(v)
 		defer db.Offer(nil)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// View is a database as it was when Freeze was called. It is read without a lock, beside changes of the database: what
-// it sees is neither written nor freed until it is released. It belongs to one goroutine.
+// View is a database as it was when Freeze was called. It is read without a lock, while the database changes: what it
+// sees is neither written nor freed until it is released. It belongs to one goroutine.
 type View struct {
 	db            *Database
 	pin           *value.Pin
@@ -39,7 +39,7 @@ func (db *Database) Freeze() *View {
 	}
 }
 
-// FreezeVisible is Freeze for a view without the hidden slots.
+// FreezeVisible is like Freeze for a view without the hidden slots.
 func (db *Database) FreezeVisible() *View {
 	v := db.Freeze()
 	if db.partition != nil {
@@ -50,8 +50,8 @@ func (db *Database) FreezeVisible() *View {
 	return v
 }
 
-// FreezeReadable is Freeze, and also returns the view as a Database for commands that only read. That is valid until the view is released.
-// It has keys, values and their counts. It cannot be changed, measure its memory, or search for deadlines.
+// FreezeReadable is like Freeze, but also returns the view as a Database for commands that only read. That Database is valid until
+// the view is released. It has keys, values and their counts. It cannot be changed, measure its memory, or search for deadlines.
 func (db *Database) FreezeReadable() (*View, *Database) {
 	v := db.Freeze()
 	frozen := &Database{mem: value.NewMemory(v.cells.Arena(), db.mem.Seed), slots: v.slots, blocks: db.blocks, keys: db.keys,
@@ -64,7 +64,7 @@ func (db *Database) FreezeReadable() (*View, *Database) {
 }
 
 // Release ends the view and frees up to limit of the cells that were kept for it. The caller repeats it until it reports that
-// there are no more. It changes the database, so nobody may read that at the same time.
+// there are no more. It changes the database, so nobody may read the database at the same time.
 func (v *View) Release(limit int) (more bool) {
 	return v.db.mem.Unpin(v.pin, limit, v.db.objects.release) || v.db.compactStrings()
 }

@@ -13,7 +13,7 @@ import (
 type Draft struct {
 	Header Header
 	Args   [][]byte // the command's name first
-	Inner  []Draft  // items that are further arguments, behind Args
+	Inner  []Draft  // items that are further arguments, after Args
 }
 
 // headerRoom is enough for most headers.
@@ -47,7 +47,8 @@ func (d *Draft) Encode() []byte {
 	return e.buf
 }
 
-// Parts yields the item in parts of size bytes. Only the last one may be shorter. A part is valid until the next one.
+// Parts yields the item in parts of size bytes. Only the last one may be shorter. A part is valid until the next one is
+// yielded.
 func (d *Draft) Parts(size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		e := encoder{buf: make([]byte, 0, size), limit: size, yield: yield}

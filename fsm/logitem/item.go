@@ -1,4 +1,4 @@
-// Package logitem encodes commands as the log carries them. An entry of the log consists of items, one for each command:
+// Package logitem encodes commands as the log carries them. A log entry consists of items, one for each command:
 //
 //	number        of the database, plus flags:
 //	              1<<32: the author follows
@@ -14,8 +14,8 @@
 //	number        of arguments, the command's name included: at least 1
 //	byte strings  the arguments
 //
-// Numbers and byte strings are those of package wire. Nothing follows the last argument. The entry around the items has a
-// checksum.
+// Numbers and byte strings are encoded by package wire. Nothing follows the last argument. The entry around the items has
+// a checksum.
 package logitem
 
 import (
@@ -40,29 +40,29 @@ const (
 	followingMost = 1 << 30
 )
 
-// ErrFormat is the error of bytes that are not in the form that this version writes.
+// ErrFormat is returned for bytes that are not in the format that this version writes.
 var ErrFormat = errors.New("an item is not in the form that this version writes")
 
-// A Header is what an item says of its command beside the arguments.
+// A Header holds everything that an item says about its command, other than the arguments.
 type Header struct {
 	DB int // the number of the database
-	// Author is the client that sent the command, nil if nobody needs to know. Clients that cache keys are told of the changes
-	// of others, and some not of their own.
+	// Author is the client that sent the command, or nil if nobody needs to know. Clients that cache keys are notified of
+	// other clients' changes, and some opt out of notifications for their own.
 	Author *Origin
 	// Tracked is set if the author caches the keys that the command reads, and has to be told when they change.
 	Tracked bool
-	// Partial is set if the author knows that the cluster is spread, and that a command on all keys covers only those of this group. It
-	// applies to the commands of a script too. FLUSHDB and FLUSHALL outside of a script then have one more argument: the slots to flush.
-	// They answer with those that they have flushed.
+	// Partial is set if the author knows that the cluster is sharded, and that a command on all keys covers only those of this
+	// group. It applies to the commands of a script too. FLUSHDB and FLUSHALL outside a script then have one more argument: the
+	// slots to flush. They reply with the slots that they flushed.
 	Partial bool
 	// Travels is set for a read that is proposed together with the writes around it.
 	Travels bool
-	// Following, if not 0, is the number of items behind this one that belong to the same pipeline. They may be refused if the pipeline is
-	// expensive. An item with Travels needs it.
+	// Following, if not 0, is the number of items after this one that belong to the same pipeline. They may be rejected if
+	// the pipeline is expensive. An item with Travels needs it.
 	Following int
 	// Imports is set if the client has sent CLIENT IMPORT-SOURCE ON. With import-mode, the command then finds expired keys.
 	Imports bool
-	// User is the client's ACL user, for a command on a search index. Only the machine knows which keys that has.
+	// User is the client's ACL user, for a command on a search index. Only the machine knows which keys the index covers.
 	User string
 }
 
@@ -78,7 +78,7 @@ func (h Header) Append(dst []byte, args [][]byte) []byte {
 	return dst
 }
 
-// AppendFollowed appends a valid item to dst, with another value of Header.Following.
+// AppendFollowed appends a valid item to dst, with a different value of Header.Following.
 func AppendFollowed(dst, item []byte, following int) []byte {
 	r := wire.NewReader(item)
 	h, args := readHeader(&r)
@@ -130,7 +130,7 @@ func Size(args [][]byte) int {
 	return n
 }
 
-// Read reads an item. It appends the arguments, which are parts of the item, to args.
+// Read reads an item. It appends the arguments, which are slices of the item, to args.
 func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
 	r := wire.NewReader(item)
 	h, n := readHeader(&r)
@@ -147,7 +147,7 @@ func Read(item []byte, args [][]byte) (Header, [][]byte, error) {
 	return h, args, nil
 }
 
-// readHeader reads the header and the number of arguments, 0 if they are not in order.
+// readHeader reads the header and the number of arguments, which is 0 if they are invalid.
 func readHeader(r *wire.Reader) (h Header, args uint64) {
 	first := r.Uvarint()
 	if first&flagAuthor != 0 {
@@ -183,7 +183,7 @@ func Name(item []byte) []byte {
 	return r.Bytes()
 }
 
-// FirstKey returns the argument behind the command's name, which is a key as a rule, or nil if there is none.
+// FirstKey returns the argument after the command's name, which is usually a key, or nil if there is none.
 func FirstKey(item []byte) []byte {
 	r := wire.NewReader(item)
 	if _, n := readHeader(&r); n < 2 {

@@ -54,8 +54,7 @@ func TestHeaders(t *testing.T) {
 	}
 }
 
-// TestFirstKey checks that FirstKey returns the first argument of a command, and does not read outside of a
-// truncated item.
+// TestFirstKey checks that FirstKey returns the first argument of a command, and does not read outside a truncated item.
 func TestFirstKey(t *testing.T) {
 	t.Parallel()
 	words := func(w ...string) []byte {

@@ -6,11 +6,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// An Origin identifies a client, or one of its blocking commands, on all nodes and for ever.
+// An Origin identifies a client, or one of its blocking commands, on all nodes and forever.
 type Origin struct {
 	Node        string // the node to which the client is connected
 	Incarnation uint64 // which start of that node
-	Session     uint64 // the client there
+	Session     uint64 // the client on that node
 	Request     uint64 // which of the client's blocking commands; 0 for the client itself
 }
 
@@ -22,7 +22,7 @@ func (o *Origin) Append(dst []byte) []byte {
 	return binary.AppendUvarint(dst, o.Request)
 }
 
-// ReadOrigin reads what Append has written.
+// ReadOrigin reads what Append wrote.
 func ReadOrigin(r *wire.Reader) Origin {
 	return Origin{Node: string(r.Bytes()), Incarnation: r.Uvarint(), Session: r.Uvarint(), Request: r.Uvarint()}
 }

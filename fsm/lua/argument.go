@@ -9,14 +9,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// Functions of libraries check their arguments with the functions in this file. The errors have the texts of Lua
-// 5.1, which scripts may compare, and its positions in the script.
+// Library functions check their arguments with the functions in this file. The errors have the same messages and script
+// positions as in Lua 5.1, because scripts may compare them.
 
-// maxLuaStack is the number of values that a C function may have on its stack in Lua 5.1. As there, it limits how
+// maxLuaStack is the number of values that a C function may have on its stack in Lua 5.1. As in Lua, it limits how
 // deeply the codecs nest and how many values they return.
 const maxLuaStack = 8000
 
-// badArgument raises the error of an invalid argument. For a method, the first argument is not counted.
+// badArgument raises the error for an invalid argument. For a method, the first argument is not counted.
 func badArgument(L *lua.LState, n int, why string) {
 	name := "?"
 	countCallInfo(L)
@@ -60,10 +60,10 @@ func isName(s string) bool {
 			return false
 		}
 	}
-	return s != "" && s != "corountine" // the interpreter's name for the function of a coroutine, with its spelling
+	return s != "" && s != "corountine" // the interpreter's name for the function of a coroutine, including its typo
 }
 
-// badType raises the error of an argument of the wrong type.
+// badType raises the error for an argument of the wrong type.
 func badType(L *lua.LState, n int, want string) {
 	got := "no value"
 	if n <= L.GetTop() {
@@ -129,7 +129,7 @@ func checkFunction(L *lua.LState, n int) *lua.LFunction {
 	return f
 }
 
-// optString does what checkString does, but returns otherwise if the argument is missing or nil.
+// optString does what checkString does, but returns the value otherwise if the argument is missing or nil.
 func optString(L *lua.LState, n int, otherwise string) string {
 	if L.Get(n) == lua.LNil {
 		return otherwise
@@ -137,7 +137,7 @@ func optString(L *lua.LState, n int, otherwise string) string {
 	return checkString(L, n)
 }
 
-// checkInt does what checkNumber does and omits the fraction.
+// checkInt does what checkNumber does and drops the fraction.
 func checkInt(L *lua.LState, n int) int { return int(clib.ToInt64(checkNumber(L, n))) }
 
 // optInt does what checkInt does, but returns fallback if the argument is missing or nil.

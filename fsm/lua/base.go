@@ -43,7 +43,7 @@ func baseAssert(e *Engine, L *lua.LState) int {
 	return L.GetTop()
 }
 
-// baseCollectGarbage accepts the options of Lua but does nothing. The count is that of allocated memory.
+// baseCollectGarbage accepts the options of Lua but does nothing. The option "count" reports the allocated memory.
 func baseCollectGarbage(e *Engine, L *lua.LState) int {
 	option := optString(L, 1, "collect")
 	e.countScanning(L, option)
@@ -73,8 +73,8 @@ func baseError(e *Engine, L *lua.LState) int {
 	return 0
 }
 
-// placePrefix returns the position of a call in the script, as it stands before errors. Level 1 is the function
-// that called the running one, level 2 its caller. The result is empty if that is not a Lua function.
+// placePrefix returns the position of a call in the script, as it appears in front of error messages. Level 1 is the
+// function that called the running one, level 2 its caller. The result is empty if that is not a Lua function.
 func placePrefix(L *lua.LState, level int) string {
 	f := vm.StateOf(L).CurrentFrame
 	for ; level > 0 && f != nil; level-- {
@@ -373,7 +373,7 @@ func baseToString(e *Engine, L *lua.LState) int {
 	return 1
 }
 
-// toString is tostring.
+// toString implements tostring.
 func (e *Engine) toString(L *lua.LState, v lua.LValue) lua.LValue {
 	if t, ok := v.(*lua.LTable); ok {
 		if mt, ok := t.Metatable.(*lua.LTable); ok {

@@ -7,7 +7,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// bitFunctions returns the functions of the library bit, which operate on 32-bit words. The results are signed.
+// bitFunctions returns the functions of the bit library, which operate on 32-bit words. The results are signed.
 func bitFunctions() map[string]function {
 	return map[string]function{
 		"tobit":   bitUnary(func(b uint32) uint32 { return b }),
@@ -25,11 +25,11 @@ func bitFunctions() map[string]function {
 	}
 }
 
-// openBit returns the library bit.
+// openBit returns the bit library.
 func openBit(e *Engine) *lua.LTable { return e.table(bitFunctions()) }
 
-// bitWord returns argument n as a word: the nearest integer, or the even one of two, modulo 2^32. Adding shift
-// moves the lowest bit of the integer to that of the mantissa. Numbers from 2^51 on lose bits.
+// bitWord returns argument n as a word: the nearest integer, with ties to even, modulo 2^32. Adding shift moves the
+// lowest bit of the integer to the lowest bit of the mantissa. Numbers of 2^51 and above lose bits.
 func bitWord(e *Engine, L *lua.LState, n int) uint32 {
 	const shift = 1<<52 + 1<<51
 	return uint32(math.Float64bits(checkNumber(L, n) + shift))
@@ -51,8 +51,8 @@ func bitShift(f func(b uint32, n int) uint32) function {
 	}
 }
 
-// bitFold returns a function of any number of arguments. It checks the first one, and then the others from the
-// last one on, which determines the error.
+// bitFold returns a function of any number of arguments. It checks the first one, and then the others from last to
+// first, which determines the error that is raised.
 func bitFold(f func(a, b uint32) uint32) function {
 	return func(e *Engine, L *lua.LState) int {
 		b := bitWord(e, L, 1)

@@ -30,8 +30,8 @@ func (s *jsonSettings) defaults() {
 	}
 }
 
-// openJSON returns the library cjson. Its settings are reset after each script, since the scripts of other nodes
-// would not know about them.
+// openJSON returns the cjson library. Its settings are reset after each script, since the scripts of other nodes would
+// not know about them.
 func openJSON(e *Engine) *lua.LTable { return e.newJSON(&e.json, e.opaque()) }
 
 // newJSON returns a library with its own settings. null represents JSON's null, since tables cannot contain nil.
@@ -58,7 +58,7 @@ func (e *Engine) newJSON(s *jsonSettings, null *lua.LUserData) *lua.LTable {
 	})
 	t.RawSetString("null", null)
 	t.RawSetString("_NAME", lua.LString("cjson"))
-	t.RawSetString("_VERSION", lua.LString("2.1.0")) // the version whose behaviour this is
+	t.RawSetString("_VERSION", lua.LString("2.1.0")) // the version whose behavior this matches
 	if e.edition.extended() {
 		t.RawSetString("decode_array_with_array_mt", e.function(jsonSwitch(&s.markArrays, "off", "on")))
 	}
@@ -104,7 +104,7 @@ func jsonSwitch(setting *int32, words ...string) function {
 	}
 }
 
-// jsonArguments checks that there are at most so many arguments, and adds nil for missing ones.
+// jsonArguments checks that there are at most the given number of arguments, and adds nil for missing ones.
 func jsonArguments(e *Engine, L *lua.LState, most int) {
 	if L.GetTop() > most {
 		badArgument(L, most+1, "found too many arguments")
@@ -112,7 +112,7 @@ func jsonArguments(e *Engine, L *lua.LState, most int) {
 	L.SetTop(most)
 }
 
-// setInteger sets an integer to argument n, unless that is nil, and pushes it. The error of a value out of range
+// setInteger sets an integer to argument n, unless that is nil, and pushes it. The error for a value out of range
 // always names the first argument.
 func setInteger(e *Engine, L *lua.LState, n int, setting *int32, least, most int32) {
 	if L.Get(n) != lua.LNil {

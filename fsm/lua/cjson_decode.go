@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// jsonDecode is cjson.decode.
+// jsonDecode implements cjson.decode.
 func jsonDecode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) int {
 	if L.GetTop() != 1 {
 		badArgument(L, 1, "expected 1 argument")
@@ -56,8 +56,8 @@ const (
 type jsonToken struct {
 	kind  jsonKind
 	name  string     // the token's name in errors; for jsonError, what is wrong
-	at    int        // index of its first byte, or of the wrong one
-	value lua.LValue // of jsonValue
+	at    int        // index of its first byte, or of the invalid byte
+	value lua.LValue // for jsonValue
 }
 
 // jsonDecoder decodes JSON.
@@ -83,7 +83,7 @@ func (d *jsonDecoder) add(v lua.LValue) {
 	d.values = vm.Append(d.values, v)
 }
 
-// expected raises the error of an unexpected token.
+// expected raises the error for an unexpected token.
 func (d *jsonDecoder) expected(what string) {
 	d.engine.fail(d.L, "Expected %s but found %s at character %d", what, d.token.name, d.token.at+1)
 }
@@ -102,7 +102,7 @@ func (d *jsonDecoder) value() lua.LValue {
 	return nil
 }
 
-// descend enters an array or object, which needs a number of slots of Lua's stack.
+// descend enters an array or object, which needs the given number of slots on Lua's stack.
 func (d *jsonDecoder) descend(slots int) {
 	d.depth++
 	if d.depth > int(d.settings.decodeDepth) || d.slots+slots > maxLuaStack {
@@ -170,7 +170,7 @@ func (d *jsonDecoder) array() lua.LValue {
 	return t
 }
 
-// leave leaves an array or object.
+// leave exits an array or object.
 func (d *jsonDecoder) leave(first, slots int) {
 	d.values = d.values[:first]
 	d.slots -= slots

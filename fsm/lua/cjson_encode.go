@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// jsonEncode is cjson.encode.
+// jsonEncode implements cjson.encode.
 func jsonEncode(e *Engine, L *lua.LState, s *jsonSettings, null *lua.LUserData) int {
 	if L.GetTop() != 1 {
 		badArgument(L, 1, "expected 1 argument")
@@ -29,7 +29,7 @@ type jsonEncoder struct {
 	slots    int // number of values that Lua 5.1 would have on its stack, which limits nesting
 }
 
-// unsupported raises the error of a value that JSON cannot represent.
+// unsupported raises the error for a value that JSON cannot represent.
 func (e *jsonEncoder) unsupported(v lua.LValue, why string) {
 	e.engine.fail(e.L, "Cannot serialise %s: %s", v.Type(), why)
 }
@@ -74,8 +74,8 @@ func (e *jsonEncoder) table(t *lua.LTable, depth int) {
 	}
 }
 
-// arrayLength returns the length of a table as an array. If it is not an array, the result is not positive. As in
-// C, indexes have 32 bits, so a greater one makes the table an object.
+// arrayLength returns the length of a table as an array. If it is not an array, the result is not positive. As in C,
+// indexes are 32 bits wide, so a larger index makes the table an object.
 func (e *jsonEncoder) arrayLength(t *lua.LTable) int32 {
 	e.engine.countTraversal(e.L, t)
 	s := e.settings

@@ -10,20 +10,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// openMsgpack returns the library cmsgpack, which encodes values as MessagePack: https://msgpack.org.
+// openMsgpack returns the cmsgpack library, which encodes values as MessagePack: https://msgpack.org.
 func openMsgpack(e *Engine) *lua.LTable {
 	t := e.table(map[string]function{
 		"pack": msgpackPack, "unpack": msgpackUnpack, "unpack_one": msgpackUnpackOne, "unpack_limit": msgpackUnpackLimit,
 	})
 	t.RawSetString("_NAME", lua.LString("cmsgpack"))
-	t.RawSetString("_VERSION", lua.LString("lua-cmsgpack 0.4.0")) // the version whose behaviour this is
+	t.RawSetString("_VERSION", lua.LString("lua-cmsgpack 0.4.0")) // the version whose behavior this matches
 	return t
 }
 
 // msgpackDepth is the maximum nesting of tables. Deeper ones are encoded as nil.
 const msgpackDepth = 16
 
-// First bytes of values. Those of short values also contain the number or length.
+// First bytes of values. For short values, they also contain the number or length.
 const (
 	msgpackFixMap     = 0x80
 	msgpackFixArray   = 0x90
@@ -98,7 +98,7 @@ func (p *packer) value(v lua.LValue, depth int) {
 	p.addBytes(msgpackNil)
 }
 
-// table encodes a table: as an array if its keys are the integers from 1 to their number, and otherwise as a map.
+// table encodes a table: as an array if its keys are the integers from 1 to n, and otherwise as a map.
 func (p *packer) table(t *lua.LTable, depth int) {
 	p.engine.countTraversal(p.L, t)
 	count, array := 0, true
@@ -142,7 +142,7 @@ func (p *packer) head(length int, fix byte, small int, b8, b16, b32 byte) {
 	}
 }
 
-// number encodes a number in the shortest exact form: as an integer, a float of 4 bytes, or one of 8.
+// number encodes a number in the shortest exact form: as an integer, a 4-byte float, or an 8-byte float.
 func (p *packer) number(f float64) {
 	n := clib.ToInt64(f)
 	switch {

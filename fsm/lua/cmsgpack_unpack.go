@@ -20,15 +20,15 @@ func msgpackUnpackOne(e *Engine, L *lua.LState) int {
 	return unpackFrom(e, L, 1, 1, offset)
 }
 
-// msgpackUnpackLimit returns the position after the last value that it returns, or -1 at the end of the string,
-// and up to limit values from an offset on.
+// msgpackUnpackLimit returns the position after the last value that it returns, or -1 at the end of the string, and up
+// to limit values starting at an offset.
 func msgpackUnpackLimit(e *Engine, L *lua.LState) int {
 	limit := checkInt(L, 2)
 	offset := optInt(L, 3, 0)
 	return unpackFrom(e, L, 1, limit, offset)
 }
 
-// unpackFrom decodes at most limit values from an offset of the first argument on. If both are 0, it decodes all
+// unpackFrom decodes at most limit values from the first argument, starting at an offset. If both are 0, it decodes all
 // and returns no position. arguments is the number of values that are already on the stack.
 func unpackFrom(e *Engine, L *lua.LState, arguments int, limit, offset int) int {
 	s := checkString(L, 1)
@@ -142,7 +142,7 @@ func (u *msgpackReader) long(head byte) lua.LValue {
 		return lua.LNumber(math.Float64frombits(u.word(8)))
 	case msgpackUint8, msgpackUint16, msgpackUint32:
 		return lua.LNumber(u.word(1 << (head - msgpackUint8)))
-	case msgpackUint64, msgpackInt64: // the C library reads both with a sign
+	case msgpackUint64, msgpackInt64: // the C library reads both as signed
 		return lua.LNumber(int64(u.word(8)))
 	case msgpackInt8:
 		return lua.LNumber(int8(u.word(1)))

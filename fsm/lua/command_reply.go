@@ -14,13 +14,13 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// commandReply converts the reply to a command to a Lua value, as Redis does. It raises no errors: its costs are
-// counted after the command has ended, and when the memory exceeds maxCost it ignores further elements.
+// commandReply converts a command's reply to a Lua value, as Redis does. It raises no errors: its costs are counted
+// after the command has ended, and when the memory exceeds maxCost it ignores further elements.
 type commandReply struct {
 	protocol  int
 	dialect   *dialect.Dialect
 	result    lua.LValue
-	failed    string // the error, if the reply is one
+	failed    string // the error, if the reply is an error
 	open      []aggregate
 	cost      int64
 	maxCost   int64
@@ -141,9 +141,8 @@ func (s *commandReply) Int(n int64)      { s.addValue(lua.LNumber(n), valueSize)
 func (s *commandReply) Bulk(b []byte)    { s.addValue(vm.NewString(b), stringSize+len(b)) }
 func (s *commandReply) Text(text string) { s.addValue(s.text(text), stringSize+len(text)) }
 
-// text returns a string of the reply. Long ones are copied. Memory is counted by the address of a string, and the
-// same name may have one address on a node that copied a stream and several on a node that read it from a
-// snapshot.
+// text returns a string of the reply. Long strings are copied. Memory is counted by the address of a string, and the
+// same name may have one address on a node that copied a stream and several on a node that read it from a snapshot.
 func (s *commandReply) text(text string) lua.LString {
 	if s.countRest && len(text) >= largeString {
 		text = vm.Copy(text)
@@ -151,7 +150,7 @@ func (s *commandReply) text(text string) lua.LString {
 	return lua.LString(text)
 }
 
-// Error adds a table with the text in the field err. If that is the whole reply, it has failed.
+// Error adds a table with the text in the field err. If that is the whole reply, the command has failed.
 func (s *commandReply) Error(text string) {
 	text = normalizeError(text)
 	if len(s.open) == 0 {
@@ -163,7 +162,7 @@ func (s *commandReply) Error(text string) {
 	s.addValue(t, tableSize+2*entrySize+len(text))
 }
 
-// Failed returns the error, if the reply is one.
+// Failed returns the error, if the reply is an error.
 func (s *commandReply) Failed() string { return s.failed }
 
 // Work counts steps.
@@ -172,11 +171,10 @@ func (s *commandReply) Work(steps int64) { s.steps += steps }
 // Left returns the number of steps that the script has left.
 func (s *commandReply) Left() int64 { return max(0, s.stepsLeft-s.steps) }
 
-// errorCountedField is a field of the table of an error. It says that the Host has already counted the error.
-// Redis has it too.
+// errorCountedField is a field of an error table. It says that the Host has already counted the error. Redis has it too.
 const errorCountedField = "ignore_error_stats_update"
 
-// normalizeError removes line ends around the text of an error and adds the code ERR if there is none.
+// normalizeError removes line endings around the text of an error and adds the code ERR if there is none.
 func normalizeError(text string) string {
 	text = strings.Trim(text, "\r\n")
 	if !strings.Contains(text, " ") {
@@ -275,8 +273,7 @@ func (s *commandReply) Set(n int) {
 
 func (s *commandReply) RESP3() bool { return s.protocol == 3 }
 
-// commandArguments returns the arguments of redis.call as those of a command. Numbers are converted with all
-// digits.
+// commandArguments returns the arguments of redis.call as command arguments. Numbers are converted with all digits.
 func (e *Engine) commandArguments(L *lua.LState) ([][]byte, bool) {
 	values := vm.StateOf(L).Arguments()
 	size := 0

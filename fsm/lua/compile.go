@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/chunk"
 )
 
-// Limits of a source. Without Limits.Large only maxSource applies.
+// Limits on source code. Without Limits.Large only maxSource applies.
 const (
 	maxSource      = 1 << 20  // bytes
 	maxLargeSource = 16 << 20 // bytes
@@ -84,7 +84,7 @@ func (w *syntaxWalk) compile(source, name string, pay func(steps int) error) (*l
 // generate runs the compiler and completes its code.
 func (w *syntaxWalk) generate(statements []ast.Stmt, name string, hidden chunk.Literals) (code *lua.FunctionProto, err error) {
 	defer func() {
-		if recover() != nil { // it would stop all nodes
+		if recover() != nil { // a panic would stop all nodes
 			code = nil
 			err = errors.New("chunk is too complex")
 		}

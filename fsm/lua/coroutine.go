@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// openCoroutine returns the library coroutine.
+// openCoroutine returns the coroutine library.
 func openCoroutine(e *Engine) *lua.LTable {
 	own := e.main.NewTable()
 	e.main.Push(e.main.NewFunction(lua.OpenCoroutine))
@@ -38,7 +38,7 @@ func openCoroutine(e *Engine) *lua.LTable {
 	return own
 }
 
-// createThread is coroutine.create. The new thread has a context of its own, which counts for the same Engine.
+// createThread implements coroutine.create. The new thread has its own context, which counts against the same Engine.
 func (e *Engine) createThread(L *lua.LState, make lua.LGFunction) int {
 	if fn, ok := L.Get(1).(*lua.LFunction); !ok || fn.IsG {
 		badArgument(L, 1, "Lua function expected")
@@ -53,7 +53,7 @@ func (e *Engine) createThread(L *lua.LState, make lua.LGFunction) int {
 	return n
 }
 
-// resume is coroutine.resume.
+// resume implements coroutine.resume.
 func (e *Engine) resume(L *lua.LState, resume lua.LGFunction) int {
 	co, ok := L.Get(1).(*lua.LState)
 	if !ok {
@@ -137,8 +137,8 @@ func coroutineStatus(_ *Engine, L *lua.LState) int {
 	return 1
 }
 
-// coroutineYield is coroutine.yield. As in Lua it fails if the interpreter has called itself since the coroutine
-// was resumed, because such a call cannot be left.
+// coroutineYield implements coroutine.yield. As in Lua it fails if the interpreter has called itself since the
+// coroutine was resumed, because such a call cannot be suspended.
 func coroutineYield(e *Engine, L *lua.LState) int {
 	if L == e.main {
 		e.fail(L, "attempt to yield from outside a coroutine")

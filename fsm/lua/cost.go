@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// This file has the costs of operations, in addition to the step of the instruction that begins them. A step stands for
+// This file defines the costs of operations, in addition to the step of the instruction that begins them. A step stands for
 // 1/StepsPerSecond. An operation that takes longer must count more steps, or a script could block all nodes for much longer
 // than lua-max-steps allows. TestEverythingCounts measures all operations.
 //
@@ -39,11 +39,11 @@ const (
 	hashedBytesPerStep   = 128 // bytes of a key, or bytes compared at once
 	scannedBytesPerStep  = 16  // bytes read one by one
 	movedValuesPerStep   = 4   // values copied in the registry
-	countedRegisters     = 16  // functions with at least so many registers count them at each call
+	countedRegisters     = 16  // functions with at least this many registers count them at each call
 	visitedValuesPerStep = 8   // values visited in a table
 )
 
-// longText is the length in bytes from which on an operand counts by its length.
+// longText is the length in bytes at or above which an operand counts by its length.
 const longText = vm.LongString
 
 // countStepsLevel1 counts n steps with Limits.CountAll. It returns only if the run may continue.
@@ -164,7 +164,7 @@ func (e *Engine) countInheritance(L *lua.LState, t *lua.LTable, key lua.LValue, 
 	}
 }
 
-// countMetatable records a metatable that was set, unless it is one of the last ones.
+// countMetatable records a metatable that was set, unless it is one of the most recent ones.
 func (e *Engine) countMetatable(mt *lua.LTable) {
 	for _, known := range e.lastMetatables {
 		if known == mt {

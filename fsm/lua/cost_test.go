@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// cpuTime returns the processor time of the current thread, which other processes on the machine do not affect.
+// cpuTime returns the CPU time of the current thread, which other processes on the machine do not affect.
 func cpuTime(t testing.TB) time.Duration {
 	var used unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &used); err != nil {
@@ -23,7 +23,7 @@ func cpuTime(t testing.TB) time.Duration {
 	return time.Duration(used.Nano())
 }
 
-// price is the processor time of an operation, and the number of steps that it counted.
+// price is the CPU time of an operation, and the number of steps that it counted.
 type price struct {
 	cpu   time.Duration
 	steps int64
@@ -65,8 +65,8 @@ func measurePrice(t testing.TB, e *Engine, limits Limits, prepare, operation str
 	}
 }
 
-// maxPriceRatio is the maximum ratio of an operation's time to the time of its steps. The aim is 3. The rest
-// allows for busy machines. An operation that counts no steps exceeds even this value by far.
+// maxPriceRatio is the maximum ratio of an operation's time to the time of its steps. The goal is 3. The rest allows
+// for busy machines. An operation that counts no steps exceeds even this value by far.
 const maxPriceRatio = 20
 
 // TestEverythingCounts measures all built-in functions and instructions with small and large operands. It fails if

@@ -129,8 +129,7 @@ const (
 	costlyMost  = 50 * costlySteps * time.Second / StepsPerSecond
 )
 
-// howCostly returns the processor time in which a script uses up its steps. It stops the script soon after
-// costlyMost.
+// howCostly returns the CPU time in which a script uses up its steps. It stops the script soon after costlyMost.
 func howCostly(t *testing.T, e *Engine, source string) time.Duration {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

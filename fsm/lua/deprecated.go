@@ -1,16 +1,16 @@
 package lua
 
-// Answer is an earlier name of a type.
+// Answer is the former name of a type.
 //
 // Deprecated: Use [CommandReply].
 type Answer = CommandReply
 
-// Answered is an earlier name of a constant.
+// Answered is the former name of a constant.
 //
 // Deprecated: Use [Replied].
 const Answered = Replied
 
-// StepsASecond is an earlier name of a constant.
+// StepsASecond is the former name of a constant.
 //
 // Deprecated: Use [StepsPerSecond].
 const StepsASecond = StepsPerSecond

@@ -1,4 +1,4 @@
-// Package lua runs scripts and functions in Lua 5.1 as Redis has it, on the interpreter github.com/yuin/gopher-lua.
+// Package lua runs scripts and functions in Redis' variant of Lua 5.1, on the interpreter github.com/yuin/gopher-lua.
 //
 //	script, err := lua.Compile([]byte("return redis.call('GET', KEYS[1])"), true)
 //	engine := lua.NewEngine()
@@ -9,23 +9,23 @@
 //
 // # Determinism
 //
-// All nodes run the same script with the same result. A run depends only on the source, the keys and arguments, the
-// Host's replies, and the Limits. The interpreter has no clock and no random numbers but those of the given seed, scripts
-// cannot see memory addresses, and pairs() returns keys in the order in which they were added. A script that exceeds its
-// limits is stopped by all nodes at the same instruction.
+// All nodes run the same script with the same result. A run depends only on the source, the keys and arguments, the Host's replies,
+// and the Limits. The interpreter has no clock and no random numbers other than those from the given seed, scripts cannot see
+// memory addresses, and pairs() returns keys in the order in which they were added. A script that exceeds its limits is stopped by
+// all nodes at the same instruction.
 //
 // # How limits work
 //
-// The main loop (execute.go) replaces that of gopher-lua. Before an instruction, thread (thread.go) counts it, looks at what it is going
-// to do, and raises an error if that exceeds a limit or changes a read-only table. Simple instructions, which count one step and cannot
-// fail, run in package vm. That package also gives access to unexported fields of the interpreter.
+// The main loop (execute.go) replaces gopher-lua's. Before an instruction, thread (thread.go) counts it, looks at what it is going
+// to do, and raises an error if that exceeds a limit or changes a read-only table. Simple instructions, which count one step and
+// cannot fail, run in package vm. That package also gives access to unexported fields of the interpreter.
 //
-// Functions in Go that loop or allocate count that themselves, in steps (Engine.countSteps) and bytes (Engine.countMemory).
-// A step is the time of an average instruction. cost.go has the costs, and TestEverythingCounts measures them. When the
-// counted memory reaches the limit, memory.go determines how much of it is still reachable.
+// Go functions that loop or allocate count that cost themselves, in steps (Engine.countSteps) and bytes (Engine.countMemory). A
+// step is the time of an average instruction. cost.go defines the costs, and TestEverythingCounts measures them. When the counted
+// memory reaches the limit, memory.go determines how much of it is still reachable.
 //
-// A cluster of mixed versions must count alike. So the costs that count only from a feature level on have
-// methods of their own: countStepsLevel1 and countStepsLevel2. What countSteps counts must never change.
+// A cluster of mixed versions must count identically. So costs that were introduced by a feature level have their own methods:
+// countStepsLevel1 and countStepsLevel2. What countSteps counts must never change.
 //
 // # Libraries
 //
@@ -49,10 +49,10 @@
 //   - Read tables with vm.Get, vm.Field and vm.All. The methods of lua.LTable do not know the hash part of small tables.
 //     Store a number as a key with rawSet, which knows the rules of the feature level.
 //     Call e.journal.BeforeChange before changing a table without e.set: it may belong to a function library.
-//   - Convert between numbers and text with formatNumber and parseNumber. Those of gopher-lua differ from Lua's.
+//   - Convert between numbers and text with formatNumber and parseNumber. The conversions of gopher-lua differ from Lua's.
 //   - A value that is not one of Lua's, such as cjson.null, is an *lua.LUserData made by e.opaque.
 //
-// An Engine has the libraries redis and cjson once for each Edition (edition.go).
+// An Engine has one copy of the redis and cjson libraries for each Edition (edition.go).
 //
 // All tables of a library are read-only after its open function has returned. A library has no other state.
 package lua

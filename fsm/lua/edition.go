@@ -7,11 +7,12 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// An Edition says what the tables redis and cjson contain, and which version of Redis a script sees. The zero Edition is that of the
-// feature levels below 9. From level 9 on there is one for each value of redis-version. The numbers are part of snapshots.
+// An Edition says what the tables redis and cjson contain, and which version of Redis a script sees. The zero Edition applies to
+// feature levels below 9. Starting at level 9, there is an Edition for each value of redis-version. The numbers are part of
+// snapshots.
 type Edition uint8
 
-// EditionOf returns the Edition for a value of redis-version, from feature level 9 on.
+// EditionOf returns the Edition for a value of redis-version, starting at feature level 9.
 func EditionOf(v dialect.Version) Edition { return Edition(v) + 1 }
 
 // Known reports whether this version has the Edition.
@@ -32,7 +33,7 @@ type editionTables struct {
 	loadingConstants map[lua.LValue]bool // the tables and functions that it can reach meanwhile
 }
 
-// useEdition puts the tables of an Edition into the globals. It creates them at their first use, which scripts cannot notice.
+// useEdition puts the tables of an Edition into the globals. It creates them on first use, which scripts cannot notice.
 func (e *Engine) useEdition(ed Edition) {
 	e.editionTables = e.editions[ed]
 	if e.editionTables == nil {

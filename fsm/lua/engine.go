@@ -12,7 +12,7 @@ type Host interface {
 	// Call runs a command for the script and writes the reply to out. If it returns false, the script is abandoned,
 	// and no reply is needed.
 	Call(args [][]byte, out CommandReply) bool
-	// ErrorRepeated tells that the script's reply is going to be an error that one of its commands has already
+	// ErrorRepeated tells the Host that the script's reply is going to be an error that one of its commands has already
 	// returned, so that statistics can count it once.
 	ErrorRepeated(text string)
 	// CheckPermission reports whether a command exists, and whether the user who runs the script may run it. steps
@@ -20,8 +20,8 @@ type Host interface {
 	CheckPermission(args [][]byte, left int64) (known, permitted bool, steps int64)
 	// Log writes to the server's log. level is from 0 (debug) to 3 (warning).
 	Log(level int, text string)
-	// Interrupted is called regularly and reports whether to stop the script. The error is that of SCRIPT KILL, unless
-	// the Host has a method Reason() string that returns another one.
+	// Interrupted is called regularly and reports whether to stop the script. The script then fails with the error of
+	// SCRIPT KILL, unless the Host has a method Reason() string that returns a different error.
 	Interrupted() bool
 }
 
@@ -57,8 +57,8 @@ type Engine struct {
 
 	// A table with one of these metatables is read-only.
 	readOnlyMark *lua.LTable
-	globalsMark  *lua.LTable // of the globals; reading one that does not exist is an error
-	libraryMark  *lua.LTable // of the globals of a function library
+	globalsMark  *lua.LTable // metatable of the globals; reading an undefined global is an error
+	libraryMark  *lua.LTable // metatable of the globals of a function library
 
 	stringMetatable   *lua.LTable    // what getmetatable("") returns
 	userdataMetatable *lua.LTable    // for values that are not Lua's, such as cjson.null
@@ -68,7 +68,7 @@ type Engine struct {
 
 	jsonArrayMetatable *lua.LTable // see jsonArrayField
 
-	*editionTables // of the current run
+	*editionTables // the tables of the current run
 	editions       map[Edition]*editionTables
 
 	functionLoader
@@ -79,8 +79,8 @@ type Engine struct {
 // reusedRoom is memory that an Engine reuses, to save allocations.
 type reusedRoom struct {
 	keys, args vm.Reusable
-	arguments  argumentRoom   // of commands
-	jsonValues [32]lua.LValue // the first room of jsonDecoder.values
+	arguments  argumentRoom   // arguments of commands
+	jsonValues [32]lua.LValue // initial storage for jsonDecoder.values
 	jsonKeys   vm.Names
 }
 
@@ -99,7 +99,7 @@ type functionLoader struct {
 // run is the part of an Engine that belongs to the current run.
 type run struct {
 	host             Host
-	runningCode      *lua.FunctionProto // of the script, or of the function's library
+	runningCode      *lua.FunctionProto // code of the script, or of the function's library
 	limits           Limits
 	steps            int64 // steps left
 	libraryStepsUsed int64 // steps that the function's library took to register its functions
@@ -113,8 +113,8 @@ type run struct {
 	temporaryBytes int64         // allocated since the last instruction; see countTemporary
 	newTables      []*lua.LTable // created since the last instruction
 
-	reply     commandReply // of the command that the Host is running
-	journal   vm.Journal   // of changes to what outlives the run
+	reply     commandReply // reply to the command that the Host is running
+	journal   vm.Journal   // records changes to whatever outlives the run
 	protocol  int          // version of RESP in which commands reply: 2 or 3
 	random    rand48
 	addresses map[lua.LValue]int // what tostring shows as the addresses of tables and others
@@ -154,7 +154,7 @@ func NewEngine() *Engine {
 	e.nextIndex = e.function(nextIndex)
 	e.removeLimits()
 	e.openLibraries()
-	for _, name := range []string{"KEYS", "ARGV"} { // now, so that pairs(_G) always has them at the same position
+	for _, name := range []string{"KEYS", "ARGV"} { // set them now, so that pairs(_G) always has them at the same position
 		e.globals.RawSetString(name, lua.LFalse)
 		e.globals.RawSetString(name, lua.LNil)
 	}
@@ -215,13 +215,13 @@ type Call struct {
 	Keys, Args [][]byte
 	Host       Host
 	Limits     Limits
-	Seed       uint64 // of math.random
+	Seed       uint64 // seed of math.random
 
 	// ReuseArgs promises that Host does not keep the slice args after its methods return. It may keep the elements.
 	ReuseArgs bool
 }
 
-// Run runs a script and writes its reply, or its error, to out. A panic of the Host passes through.
+// Run runs a script and writes its reply, or its error, to out. A panic in the Host propagates.
 func (e *Engine) Run(s *Script, c Call, out reply.Sink) Outcome {
 	e.reset(initialRegistry)
 	keys, args := e.beginCall(&c)

@@ -1,6 +1,6 @@
 package lua
 
-// Errors of scripts. Those that Redis has too have its texts.
+// Script errors. Those that also exist in Redis use its messages.
 const (
 	errReadOnly = "Attempt to modify a readonly table"
 	errKilled   = "Script killed by user with SCRIPT KILL..."

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// mainLoop replaces the main loop of gopher-lua. It runs the current call until the call base returns or the thread yields.
-// Simple instructions run in package vm, which needs no checks but that of the steps. Each other one is counted and then executed.
+// mainLoop replaces the main loop of gopher-lua. It runs the current call until the call base returns or the thread yields. Simple
+// instructions run in package vm, which checks only the step limit. Every other instruction is counted and then executed.
 func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 	e, in := t.engine, t.inside
 	if in.CurrentFrame.Function.IsG {
@@ -35,7 +35,7 @@ func (t *thread) mainLoop(L *lua.LState, base *vm.Frame) {
 }
 
 // execute executes an instruction if gopher-lua must not, and reports whether it did. gopher-lua knows neither small tables nor the
-// journal, its powers are not portable, and it copies long strings at once.
+// journal, its powers are not portable, and it copies long strings in one piece.
 func (t *thread) execute(f *vm.Frame, inst uint32) bool {
 	e := t.engine
 	L := t.L
@@ -102,7 +102,7 @@ func (t *thread) concat(f *vm.Frame, inst uint32) bool {
 	return true
 }
 
-// index returns object[key]. Values of all types but tables have the metamethods __index and __newindex (operators.go).
+// index returns object[key]. Values of all types except tables have the metamethods __index and __newindex (operators.go).
 func index(L *lua.LState, object, key lua.LValue) lua.LValue {
 	for range lua.MaxTableGetLoop {
 		if table, ok := object.(*lua.LTable); ok {

@@ -11,7 +11,7 @@ import (
 func stringFind(e *Engine, L *lua.LState) int  { return e.find(L, true) }
 func stringMatch(e *Engine, L *lua.LState) int { return e.find(L, false) }
 
-// find is string.find and, with places false, string.match.
+// find implements string.find and, with places false, string.match.
 func (e *Engine) find(L *lua.LState, places bool) int {
 	s := checkString(L, 1)
 	pattern := checkString(L, 2)
@@ -24,7 +24,7 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 		if at < 0 {
 			looked = len(s) - from
 		}
-		if len(pattern) > 1 { // the search may compare many beginnings
+		if len(pattern) > 1 { // the search may compare many prefixes
 			e.countStepsLevel1(L, looked/scannedBytesPerStep)
 		}
 		if at < 0 {
@@ -57,7 +57,7 @@ func (e *Engine) find(L *lua.LState, places bool) int {
 	return 1
 }
 
-// findPlain is strings.Index in pieces.
+// findPlain is like strings.Index, but works in pieces.
 func findPlain(s, substring string) int {
 	step := max(pieceSize, len(substring))
 	for from := 0; from <= len(s); from += step {

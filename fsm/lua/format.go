@@ -113,7 +113,7 @@ func (e *Engine) formatValue(L *lua.LState, d clib.Conversion, arg int) string {
 	return ""
 }
 
-// unsigned is a number as C makes it unsigned.
+// unsigned converts a number to unsigned as C does.
 func unsigned(f float64) uint64 {
 	if f >= math.Exp2(63) && f < math.Exp2(64) {
 		return uint64(f)
@@ -121,7 +121,7 @@ func unsigned(f float64) uint64 {
 	return uint64(clib.ToInt64(f))
 }
 
-// quote writes a string so that Lua reads it back. With Limits.Large it gives up when stringFormat will refuse the result anyway.
+// quote writes a string so that Lua reads it back. With Limits.Large it gives up when stringFormat will reject the result anyway.
 func quote(s string, limits Limits) string {
 	out := []byte{'"'}
 	for s != "" && (!limits.Large || 2*int64(len(out)) <= limits.Memory) {

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A function library is source code that registers functions with redis.register_function when it runs. It runs
-// with globals of its own, which contain little else.
+// A function library is source code that registers functions with redis.register_function when it runs. It runs with its own
+// globals, which contain little else.
 //
 // Redis runs a library once and keeps the functions that it created. Here each Engine does so too (instance.go), but undoes the changes
 // of each call. Otherwise what a call leaves in the library's variables would differ between nodes: a node that
@@ -36,7 +36,7 @@ func (l Limits) loading() Limits {
 type Header struct {
 	Name   string
 	Source string
-	body   string // the source from the end of the first line on, so that lines keep their numbers
+	body   string // the source from the end of the first line onward, so that lines keep their numbers
 }
 
 // Library is a library whose functions are known. It is immutable and can be shared by Engines.
@@ -46,7 +46,7 @@ type Library struct {
 	SHA       string     // SHA-1 of the source, in hexadecimal
 	Steps     int64      // what the caller of Load has recorded about the steps of loading; see package scripts
 	Large     bool       // whether it was loaded with Limits.Large
-	Edition   Edition    // with which it was loaded
+	Edition   Edition    // the edition with which it was loaded
 	code      compiledCode
 }
 
@@ -58,7 +58,7 @@ type Function struct {
 	Flags       Flags
 }
 
-// ParseHeader parses the first line of a library's source. The error has the text for the client, without the
+// ParseHeader parses the first line of a library's source. The error contains the message for the client, without the
 // leading code.
 func ParseHeader(source []byte) (h Header, err error) {
 	text := vm.Copy(source)
@@ -108,12 +108,12 @@ func isFunctionName(name string) bool {
 	return name != ""
 }
 
-// SetLoadLimits sets the rules by which Load counts: all fields of l but Steps and Memory, which are always the
+// SetLoadLimits sets the rules by which Load counts: all fields of l except Steps and Memory, which are always the
 // same. They stay in effect until the next call. A new Engine uses Limits{}.
 func (e *Engine) SetLoadLimits(l Limits) { e.loadLimits = l }
 
-// Load compiles a library and runs it to register its functions. log receives what the library logs; it may be
-// nil. The error has the text for the client, without the leading code.
+// Load compiles a library and runs it to register its functions. log receives what the library logs; it may be nil. The
+// error contains the message for the client, without the leading code.
 func (e *Engine) Load(h Header, log func(level int, text string)) (*Library, error) {
 	pay := compileCounter(e.loadLimits, func(steps int64) { e.compileSteps = steps })
 	code, err := compile(h.body, "user_function", e.loadLimits.Large, pay)
@@ -214,7 +214,7 @@ func (l loadingHost) Log(level int, text string) {
 }
 
 // openLoadingGlobals creates the globals of libraries that register their functions: a table redis with
-// register_function and what belongs to redis.log.
+// register_function and everything related to redis.log.
 func (e *Engine) openLoadingGlobals() {
 	api := e.table(map[string]function{"register_function": registerFunction})
 	for _, name := range []string{
@@ -241,8 +241,7 @@ func (e *Engine) openFunctions() {
 	e.setLibraryGlobals(e.globals)
 }
 
-// registerFunction is redis.register_function. Its arguments are a name and a function, or a table of named
-// arguments.
+// registerFunction implements redis.register_function. Its arguments are a name and a function, or a table of named arguments.
 func registerFunction(e *Engine, L *lua.LState) int {
 	if !e.registering {
 		e.failReply(L, "ERR "+errRegisterOutside)

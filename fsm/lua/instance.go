@@ -6,8 +6,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// instance is the result of running a library on one Engine. A call that uses it must not differ from one that runs the library first,
-// so it also has all that the run leaves in the Engine, and each call counts the steps of the run.
+// instance is the result of running a library on one Engine. A call that uses it must behave exactly like a call that runs the
+// library first. So the instance also holds everything that the run leaves in the Engine, and each call counts the steps of the
+// run.
 type instance struct {
 	library   *Library
 	limits    Limits
@@ -25,8 +26,8 @@ type instanceCache struct {
 }
 
 const (
-	maxInstanceBytes = 64 << 20 // of all instances of an Engine, unless there is only one
-	codePerByte      = 8        // about the size of a Library for each byte of its source
+	maxInstanceBytes = 64 << 20 // total for all instances of an Engine, unless there is only one
+	codePerByte      = 8        // approximate size of a Library per byte of its source
 )
 
 // add adds an instance. If there is no room, it removes all others, and with them those of deleted libraries.

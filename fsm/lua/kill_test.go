@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// killer is a Host that stops a script when the thread has used a given processor time.
+// killer is a Host that stops a script when the thread has used a given CPU time.
 type killer struct {
 	quietHost
 	t     *testing.T
-	after time.Duration // processor time of the thread, see cpuTime
+	after time.Duration // CPU time of the thread, see cpuTime
 }
 
 func (k *killer) Interrupted() bool { return cpuTime(k.t) > k.after }

@@ -15,7 +15,7 @@ type scriptLibrary struct {
 	open func(*Engine) *lua.LTable
 }
 
-// libraries returns all libraries. Their order is that of pairs(_G), so it must not change.
+// libraries returns all libraries. Their order determines the order of pairs(_G), so it must not change.
 func libraries() []scriptLibrary {
 	return []scriptLibrary{
 		{"string", openString},
@@ -50,7 +50,7 @@ func (e *Engine) openLibraries() {
 	e.useEdition(0)
 }
 
-// missingGlobal raises the error of reading a global that does not exist. With Limits.Lenient, server stands for redis.
+// missingGlobal raises the error for reading a global that does not exist. With Limits.Lenient, server stands for redis.
 func missingGlobal(e *Engine, L *lua.LState) int {
 	name, _ := textOf(L.Get(2))
 	if globals, ok := L.Get(1).(*lua.LTable); ok && name == "server" && e.limits.Lenient {
@@ -112,8 +112,8 @@ func (e *Engine) newConcatIdentity() lua.LValue {
 	return &lua.LUserData{Env: e.globals, Metatable: mt}
 }
 
-// openOS returns the library os. It only has clock, which returns the seconds since the start of the script,
-// computed from its steps.
+// openOS returns the os library. It has only clock, which returns the seconds since the start of the script, computed
+// from its steps.
 func openOS(e *Engine) *lua.LTable {
 	return e.table(map[string]function{
 		"clock": func(e *Engine, L *lua.LState) int {

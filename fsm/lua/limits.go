@@ -8,29 +8,29 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// Limits are the limits of a run, and the rules by which it is counted. They are replicated, since all nodes must
+// Limits are the limits of a run, and the rules by which its cost is counted. They are replicated, since all nodes must
 // stop a script at the same instruction.
 type Limits struct {
 	Steps  int64
 	Memory int64 // bytes
 
-	// CountAll counts everything that a script does by its actual cost, from feature level 1 on. Without it, much
+	// CountAll counts everything that a script does by its actual cost, starting at feature level 1. Without it, much
 	// of what functions and operators do with long operands is not counted.
 	CountAll bool
 
-	// Portable computes powers, logarithms, sines and so on with package elementary, from feature level 2 on. Its
-	// results are the same on every processor. Without it, package math is used.
+	// Portable computes powers, logarithms, sines and so on with package elementary, starting at feature level 2. Its
+	// results are the same on every CPU. Without it, package math is used.
 	Portable bool
 
-	// CountRest also counts what CountAll omits, from feature level 2 on: copies for errors, long patterns, and
+	// CountRest also counts what CountAll omits, starting at feature level 2: copies for errors, long patterns, and
 	// others. It requires CountAll.
 	CountRest bool
 
-	// Lenient accepts two things that are errors without it, from feature level 4 on: strings that contain numbers in a numeric for
-	// loop, as Lua does, and the name server for the table redis, as Valkey does.
+	// Lenient accepts two things that are errors without it, starting at feature level 4: strings that contain numbers in a numeric
+	// for loop, as Lua does, and the name server for the table redis, as Valkey does.
 	Lenient bool
 
-	// Large has the rules for large values and sources, from feature level 8 on. It requires all fields above.
+	// Large enables the rules for large values and sources, starting at feature level 8. It requires all fields above.
 	//   - Sources may be longer, and are checked before they are parsed (compile.go).
 	//   - Only Memory limits the length of a sequence. Sparse integer keys are in the hash part (vm.Put).
 	//   - Errors for limits name the limit and the size.
@@ -40,14 +40,14 @@ type Limits struct {
 	//   - Missing results of coroutine.yield are nil.
 	Large bool
 
-	// Edition chooses the libraries and the version of Redis, from feature level 9 on.
+	// Edition chooses the libraries and the version of Redis, starting at feature level 9.
 	Edition Edition
 
 	// Spent is the part of the configured limit that was used before the run, and is not in Steps. It only appears in errors.
 	Spent int64
 }
 
-// Sizes in bytes, about what the interpreter allocates.
+// Sizes in bytes, roughly what the interpreter allocates.
 const (
 	valueSize   = 16  // a value in an array or a register
 	tableSize   = 144 // an empty table
@@ -67,9 +67,9 @@ const (
 	variableSize    = 40  // debug information about a variable or a call
 )
 
-// Amounts that count as one step, for functions in Go.
+// Amounts that count as one step, for Go functions.
 const (
-	bytesPerStep   = 64 // that are copied or compared
+	bytesPerStep   = 64 // bytes that are copied or compared
 	valuesPerStep  = 8
 	stepsOfCommand = 50 // a call of redis.call, in addition to what the command counts
 
@@ -83,7 +83,7 @@ const (
 	maxCalls        = 16000   // maximum number of open calls
 	maxRegistry     = 1 << 18 // maximum number of values in the registry of a thread
 	initialRegistry = 512     // size of the registry when a run begins
-	checkInterval   = 1 << 12 // steps between two calls of checkpointReached
+	checkInterval   = 1 << 12 // steps between two calls to checkpointReached
 )
 
 // maxArrayIndex is the first integer key in the hash part of a table, without Limits.Large.
@@ -108,7 +108,7 @@ func (e *Engine) checkpointReached(L *lua.LState) {
 	}
 }
 
-// mayContinue reports whether the run may continue. If so it sets the next checkpoint, and otherwise halted.
+// mayContinue reports whether the run may continue. If so it sets the next checkpoint, and otherwise it sets halted.
 func (e *Engine) mayContinue() bool {
 	switch {
 	case e.halted != running:
@@ -122,7 +122,7 @@ func (e *Engine) mayContinue() bool {
 	return e.halted == running
 }
 
-// unwind ends a run that was stopped, by an error that passes through all calls.
+// unwind ends a run that was stopped, with an error that propagates through all calls.
 func (e *Engine) unwind(L *lua.LState) {
 	e.checkpoint = 1<<63 - 1
 	L.Error(lua.LString(e.haltText()), 0)

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// TestMemoryCounts checks that memory counts that earlier feature levels did not count. Level 1 added texts of
-// errors, and replies that contain the same text many times. Level 2 added code, and tables to which tostring has
+// TestMemoryCounts checks memory that is counted now but was not counted at earlier feature levels. Level 1 added texts
+// of errors, and replies that contain the same text many times. Level 2 added code, and tables to which tostring has
 // given an address.
 func TestMemoryCounts(t *testing.T) {
 	t.Parallel()
@@ -112,8 +112,7 @@ func TestMixedConcatenation(t *testing.T) {
 	}
 }
 
-// TestCompilerIsBounded checks that Compile refuses sources whose many names and constants would take minutes to
-// compile.
+// TestCompilerIsBounded checks that Compile rejects sources whose many names and constants would take minutes to compile.
 func TestCompilerIsBounded(t *testing.T) {
 	t.Parallel()
 	var constants, nested strings.Builder

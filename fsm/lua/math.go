@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/clib"
 )
 
-// openMath returns the library math.
+// openMath returns the math library.
 func openMath(e *Engine) *lua.LTable {
 	functions := map[string]function{
 		"atan2": binary(math.Atan2, elementary.Atan2), "fmod": mathMod, "mod": mathMod, "pow": binary(math.Pow, elementary.Pow),
@@ -108,7 +108,7 @@ func mathModf(_ *Engine, L *lua.LState) int {
 	return 2
 }
 
-// mathRandom is math.random of Redis. After math.randomseed it returns the same numbers.
+// mathRandom implements Redis' math.random. After math.randomseed it returns the same numbers as Redis.
 func mathRandom(e *Engine, L *lua.LState) int {
 	const most = 1<<31 - 1
 	r := float64(e.random.next()%most) / most

@@ -18,17 +18,17 @@ type memoryWalk struct {
 	engine *Engine
 	L      *lua.LState
 	seen   addressSet
-	queue  []lua.LValue // tables, functions and threads that are still to be visited
+	queue  []lua.LValue // tables, functions and threads that have yet to be visited
 	bytes  int64
 	steps  int64
 }
 
-// largeString is the length in bytes from which on a string counts only once if it is referenced several times.
+// largeString is the length in bytes at or above which a string counts only once if it is referenced several times.
 // Shorter ones count for each reference, since remembering them would cost more.
 const largeString = vm.LongString
 
-// copySubstring returns a copy of a part of a string. Without Limits.CountRest a large part is not copied: below
-// feature level 2 it counts once, however often it is taken.
+// copySubstring returns a copy of a substring. Without Limits.CountRest a large substring is not copied: below feature
+// level 2 it counts once, however often it is taken.
 func (e *Engine) copySubstring(s string) lua.LValue {
 	if len(s) < largeString || e.limits.CountRest {
 		return vm.NewString(s)
@@ -86,7 +86,7 @@ func (s *memoryWalk) addEngineState(e *Engine) {
 	s.add(e.ownError)
 }
 
-// addCode adds the compiled code of a function and of the functions inside of it.
+// addCode adds the compiled code of a function and of the functions inside it.
 func (s *memoryWalk) addCode(p *lua.FunctionProto) {
 	if !s.seen.add(unsafe.Pointer(p)) {
 		return
@@ -187,7 +187,7 @@ func (s *memoryWalk) visit(object lua.LValue) {
 func (s *memoryWalk) visitTable(t *lua.LTable) {
 	e := s.engine
 	in := vm.TableOf(t)
-	// Libraries do not belong to the script. But it can give the metatable of the globals to a table of its own.
+	// Libraries do not belong to the script. But a script can give the metatable of the globals to one of its own tables.
 	disguised := e.limits.Large && t != e.globals && t.Metatable == e.globalsMark
 	if e.isReadOnly(t) && !disguised {
 		return

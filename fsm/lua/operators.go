@@ -10,10 +10,11 @@ import (
 )
 
 // This file defines what operators do to operands of the wrong type: raise Lua's errors, and convert strings to
-// numbers. gopher-lua has other error texts, some with memory addresses, and converts other strings. But it first
-// asks the metatables of such operands. So all types have metatables here, which scripts cannot see.
+// numbers. gopher-lua has different error messages, some with memory addresses, and converts a different set of
+// strings. But it first consults the metatables of such operands. So all types have metatables here, which scripts
+// cannot see.
 
-// openOperators sets the metatables of all types but tables.
+// openOperators sets the metatables of all types except tables.
 func (e *Engine) openOperators() {
 	e.stringMetatable = e.main.NewTable()
 	text := vm.Field(e.globals, "string")

@@ -34,7 +34,7 @@ type matcher struct {
 	depth    int
 }
 
-// match matches the pattern from p on against the subject from s on. It returns the end of the match, or -1.
+// match matches the pattern starting at p against the subject starting at s. It returns the end of the match, or -1.
 func (m *matcher) match(s, p int) int {
 	m.depth++
 	if m.depth > maxMatchDepth {
@@ -162,7 +162,7 @@ func (m *matcher) classEnd(p int) int {
 	return p + 1
 }
 
-// setEnd returns the index of the bracket that ends the set from p on, or one after the end of the pattern.
+// setEnd returns the index of the bracket that ends the set starting at p, or one after the end of the pattern.
 func (m *matcher) setEnd(p int) int {
 	if m.patternByte(p) == '^' {
 		p++
@@ -335,7 +335,7 @@ func (m *matcher) capture(i, s, end int) lua.LValue {
 	return lua.LNil
 }
 
-// copySubstring returns a copy of a part of the subject. A substring would keep the whole subject in memory.
+// copySubstring returns a copy of part of the subject. A substring would keep the whole subject in memory.
 func (m *matcher) copySubstring(from, to int) lua.LString {
 	m.e.countMemory(m.L, stringSize+to-from)
 	m.e.countSteps(m.L, (to-from)/bytesPerStep)

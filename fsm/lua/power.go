@@ -29,8 +29,8 @@ func (c compiledCode) forLimits(l Limits) *lua.FunctionProto {
 	return c.plain
 }
 
-// foldPower computes a power of constants. It replaces the expression by a product of the result and 1, which the
-// compiler computes at once. It does not use the number itself, because the compiler generates different code for
+// foldPower computes a power of constants. It replaces the expression with a product of the result and 1, which the
+// compiler computes immediately. It does not use the number itself, because the compiler generates different code for
 // an if whose condition is a number.
 func (w *syntaxWalk) foldPower(e *ast.ArithmeticOpExpr) {
 	a, ok1 := constantOf(e.Lhs)
@@ -80,7 +80,7 @@ func constantOf(e ast.Expr) (float64, bool) {
 // stepsOfPower is the cost of elementary.Pow.
 const stepsOfPower = 10
 
-// power executes an instruction ^ with Limits.Portable, and reports whether it did. Operands that are not numbers are left to metatables.
+// power executes a ^ instruction with Limits.Portable, and reports whether it did. Operands that are not numbers are left to metatables.
 func (t *thread) power(f *vm.Frame, inst uint32) bool {
 	a, ok1 := t.operand(f, operandB(inst)).(lua.LNumber)
 	b, ok2 := t.operand(f, operandC(inst)).(lua.LNumber)

@@ -10,8 +10,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// powers returns uses of the operator ^ and of math.pow, with their results as "%.17g". The results are the
-// doubles nearest to the exact ones. Those of package math differ in some cases, depending on the processor.
+// powers returns uses of the operator ^ and of math.pow, with their results as "%.17g". The results are the doubles
+// nearest to the exact ones. Those of package math differ in some cases, depending on the CPU.
 func powers() [][2]string {
 	return [][2]string{
 		{`return 2 ^ 0.8`, "1.7411011265922482"},

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// protect calls a function that is on L below its nargs arguments. It replaces them by the results, or returns the
-// error that was raised. The error of a run that was stopped passes through.
+// protect calls a function that is on L below its nargs arguments. It replaces them with the results, or returns the
+// error that was raised. The error of a run that was stopped propagates.
 //
 // It replaces PCall of gopher-lua. When an error is raised, PCall closes all open upvalues, including those of
 // calls that continue, whose closures then no longer share them. callProtected closes only those of the calls that
@@ -78,8 +78,8 @@ func omitStackTrace() {
 	}
 }
 
-// errorObject returns the value of an error: the one that the script raised, or the text of the interpreter's
-// error as Lua has it.
+// errorObject returns the value of an error: the one that the script raised, or the text of the interpreter's error in
+// Lua's wording.
 func (e *Engine) errorObject(object lua.LValue) lua.LValue {
 	text, ok := object.(lua.LString)
 	if !ok || e.ownError == object {
@@ -88,7 +88,7 @@ func (e *Engine) errorObject(object lua.LValue) lua.LValue {
 	return lua.LString(translateError(string(text)))
 }
 
-// currentPlace returns the line that is being executed: that of the innermost call of a Lua function.
+// currentPlace returns the line that is being executed in the innermost call to a Lua function.
 func currentPlace(L *lua.LState) codePlace {
 	for f := vm.StateOf(L).CurrentFrame; f != nil; f = f.Parent {
 		if !f.Function.IsG && f.PC > 0 {
@@ -113,8 +113,8 @@ func callValue(L *lua.LState, fn lua.LValue, results int, args ...lua.LValue) {
 	L.Call(len(args), results)
 }
 
-// fail raises an error. Its text begins with the position in the script that runs or that has called the running
-// function. If pcall has called that, there is no position.
+// fail raises an error. Its text begins with the position in the script that is running or that called the running
+// function. If pcall called that function, there is no position.
 func (e *Engine) fail(L *lua.LState, format string, args ...any) { fail(L, format, args...) }
 
 // fail does what Engine.fail does.
@@ -144,7 +144,7 @@ func (e *Engine) errorReply(L *lua.LState, text string) *lua.LTable {
 	return t
 }
 
-// newTable returns an empty table with room for a number of values, and counts its memory.
+// newTable returns an empty table with room for the given number of values, and counts its memory.
 func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
 	e.countMemory(L, e.newTableBytes(array, hash))
 	e.countStepsLevel1(L, stepsOfKey)
@@ -153,7 +153,7 @@ func (e *Engine) newTable(L *lua.LState, array, hash int) *lua.LTable {
 	return t
 }
 
-// failReadOnly raises the error of a function that would change a read-only table. As in Redis it has no position.
+// failReadOnly raises the error for a function that would change a read-only table. As in Redis it has no position.
 func (e *Engine) failReadOnly(L *lua.LState) { L.Error(lua.LString(errReadOnly), 0) }
 
 // set stores a value in a table of the script, which may be read-only.

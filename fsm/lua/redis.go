@@ -27,7 +27,7 @@ const (
 	replReplica = 2
 )
 
-// openRedis returns the library redis.
+// openRedis returns the redis library.
 func openRedis(e *Engine) *lua.LTable {
 	t := e.table(map[string]function{
 		"call":               redisCall,
@@ -107,8 +107,7 @@ func (e *Engine) callCommand(L *lua.LState, raise bool) int {
 	return 1
 }
 
-// callHost lets the Host run a command. It records a panic of the Host, since the interpreter recovers from all
-// panics.
+// callHost lets the Host run a command. It records a panic in the Host, since the interpreter recovers from all panics.
 func (e *Engine) callHost(words [][]byte, out *commandReply) (goOn bool) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -156,7 +155,7 @@ func redisSHA1(e *Engine, L *lua.LState) int {
 	sum := sha1.New()
 	e.countStepsLevel1(L, stepsOfKey)
 	e.countSteps(L, len(text)/bytesPerStep)
-	for len(text) > 0 { // in parts, so that the run can be stopped
+	for len(text) > 0 { // in pieces, so that the run can be stopped
 		n := min(len(text), 1<<20)
 		e.countStepsLevel1(L, n/bytesPerStep)
 		_, _ = io.WriteString(sum, text[:n]) // never fails
@@ -264,7 +263,7 @@ func textOf(v lua.LValue) (string, bool) {
 	return "", false
 }
 
-// numberOf returns a number, or the one that a string contains.
+// numberOf returns a number, or the number that a string contains.
 func numberOf(v lua.LValue) (float64, bool) {
 	switch v := v.(type) {
 	case lua.LNumber:

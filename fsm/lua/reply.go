@@ -16,8 +16,8 @@ const maxReplyDepth = 7990
 
 const errDepth = "ERR reached lua stack limit"
 
-// writeReply writes the value that a script returned. It counts the whole reply first, so that a table that
-// contains itself is not written in part.
+// writeReply writes the value that a script returned. It counts the whole reply first, so that a table that contains
+// itself is not written partially.
 func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	e.temporaryBytes = 0
 	if e.countReply(v, 0) {
@@ -27,7 +27,7 @@ func (e *Engine) writeReply(v lua.LValue, out reply.Sink) {
 	}
 }
 
-// countReplyElement counts a part of a reply, and reports whether the run may continue.
+// countReplyElement counts an element of a reply, and reports whether the run may continue.
 func (e *Engine) countReplyElement(steps, bytes int) bool {
 	e.steps -= int64(steps)
 	e.temporaryBytes += int64(bytes)
@@ -39,7 +39,7 @@ func (e *Engine) countReplyElement(steps, bytes int) bool {
 	return e.steps >= e.checkpoint || e.mayContinue()
 }
 
-// countReplyString is countReplyElement for a string. A reply may contain the same one many times.
+// countReplyString is like countReplyElement for a string. A reply may contain the same string many times.
 func (e *Engine) countReplyString(s string) bool {
 	if !e.limits.CountAll {
 		return e.countReplyElement(0, 0)
@@ -208,14 +208,14 @@ func countKeys(t *lua.LTable) (n int) {
 	return n
 }
 
-// replaceLineEnds replaces CR and LF by spaces.
+// replaceLineEnds replaces CR and LF with spaces.
 func replaceLineEnds(s string) string {
 	return lineEnds.Replace(s)
 }
 
 var lineEnds = strings.NewReplacer("\r", " ", "\n", " ")
 
-// errorText returns the error reply for a script that has raised an error. name is that of the script or function.
+// errorText returns the error reply for a script that has raised an error. name is the name of the script or function.
 func (e *Engine) errorText(object lua.LValue, name string) string {
 	text := "ERR unknown error"
 	switch v := object.(type) {

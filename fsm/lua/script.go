@@ -43,8 +43,8 @@ func Digest(source []byte) string {
 	return hex.EncodeToString(sum.Sum(make([]byte, 0, sha1.Size)))
 }
 
-// Compile compiles a script. The error has the text for the client, without the leading code. If bounded is true,
-// it refuses a source that the compiler would take too long for.
+// Compile compiles a script. The error contains the message for the client, without the leading code. If bounded is
+// true, it rejects a source that the compiler would take too long to compile.
 func Compile(source []byte, bounded bool) (*Script, error) {
 	return CompileCounted(source, bounded, func(int64) {})
 }
@@ -85,8 +85,8 @@ func compileCounter(rules Limits, spend func(steps int64)) func(steps int) error
 	}
 }
 
-// ParseFlags parses the first line of a source if it begins with "#!". body is the source from the end of that
-// line on, so that lines keep their numbers.
+// ParseFlags parses the first line of a source if it begins with "#!". body is the source from the end of that line
+// onward, so that lines keep their numbers.
 func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 	if !bytes.HasPrefix(source, []byte("#!")) {
 		return f, source, nil
@@ -117,7 +117,7 @@ func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 	return f, source[end:], nil
 }
 
-// Set sets the flag with a name and reports whether it exists.
+// Set sets the flag with a name and reports whether such a flag exists.
 func (f *Flags) Set(name string) bool {
 	switch name {
 	case "no-writes":

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// sorter sorts a table with the algorithm of Lua: quicksort with the median of three, smaller part first. So
+// sorter sorts a table with the algorithm of Lua: quicksort with the median of three, smaller partition first. So
 // elements that compare as equal get the same order as in Redis, and the same on all nodes.
 type sorter struct {
 	e    *Engine
@@ -80,8 +80,8 @@ func (s *sorter) sort(low, high int) {
 	}
 }
 
-// partition moves the elements that come before the pivot, the middle element, to its left and the others to its
-// right, and returns its index. The first and the last element are on the correct sides already.
+// partition moves the elements that come before the pivot, the middle element, to its left and the others to its right,
+// and returns its index. The first and the last element are already on the correct sides.
 func (s *sorter) partition(low, high, middle int) int {
 	pivot := s.at(middle)
 	s.swap(middle, high-1)

@@ -30,7 +30,7 @@ func TestStepsOfLevelZero(t *testing.T) {
 	})
 }
 
-// TestStepsOfLevelOne is TestStepsOfLevelZero for Limits.CountAll without CountRest, as in the versions with
+// TestStepsOfLevelOne is like TestStepsOfLevelZero for Limits.CountAll without CountRest, as in the versions with
 // feature level 1.
 func TestStepsOfLevelOne(t *testing.T) {
 	t.Parallel()
@@ -38,7 +38,7 @@ func TestStepsOfLevelOne(t *testing.T) {
 	compareSteps(t, "testdata/steps-of-level-1", func(c stepCase) string { return tightStepsOf(e, Limits{CountAll: true}, c) })
 }
 
-// TestStepsOfLevelSeven is TestStepsOfLevelZero for the rules of the feature levels 4 to 7.
+// TestStepsOfLevelSeven is like TestStepsOfLevelZero for the rules of the feature levels 4 to 7.
 func TestStepsOfLevelSeven(t *testing.T) {
 	t.Parallel()
 	e := NewEngine()
@@ -110,7 +110,7 @@ func stepsOf(e *Engine, limits Limits, c stepCase) string {
 	return fmt.Sprintf("%d steps, %d bytes", limits.Steps-e.steps, limits.Memory-e.memory)
 }
 
-// tightStepsOf is stepsOf with a small limit on memory, which makes the Engine search for garbage.
+// tightStepsOf is like stepsOf with a small limit on memory, which makes the Engine search for garbage.
 func tightStepsOf(e *Engine, rules Limits, c stepCase) string {
 	rules.Steps, rules.Memory = 200_000, 4<<20
 	return stepsOf(e, rules, c)

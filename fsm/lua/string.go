@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// openString returns the library string.
+// openString returns the string library.
 func openString(e *Engine) *lua.LTable {
 	return e.table(map[string]function{
 		"byte": stringByte, "char": stringChar, "find": stringFind, "format": stringFormat,
@@ -134,10 +134,10 @@ func stringRep(e *Engine, L *lua.LState) int {
 	return 1
 }
 
-// pieceSize is the number of bytes that a function of Go's library gets at a time, if it cannot be preempted. See package bigcopy.
+// pieceSize is the number of bytes that a function of Go's library is given at a time, if it cannot be preempted. See package bigcopy.
 const pieceSize = 1 << 20
 
-// repeatString is strings.Repeat in pieces.
+// repeatString is like strings.Repeat, but works in pieces.
 func repeatString(s string, n int) string {
 	size := n * len(s)
 	if size <= pieceSize || n == 1 {

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// The library struct encodes values like a C compiler for x86-64. A format is read from left to right. Each letter
+// The struct library encodes values like a C compiler for x86-64. A format is read from left to right. Each letter
 // encodes an element or changes the layout of the following ones:
 //
 //	> < !N   big endian, little endian, alignment of at most N (a power of 2; 8 if missing)
@@ -24,7 +24,7 @@ import (
 //	s        a string and a terminating zero byte
 //	x        a byte of padding
 
-// openStruct returns the library struct.
+// openStruct returns the struct library.
 func openStruct(e *Engine) *lua.LTable {
 	return e.table(map[string]function{"pack": structPack, "unpack": structUnpack, "size": structSize})
 }
@@ -71,7 +71,7 @@ func (l *structLayout) next() (letter byte, size uint64) {
 	return letter, size
 }
 
-// number reads a number, or returns otherwise if there is none.
+// number reads a number, or returns the value otherwise if there is none.
 func (l *structLayout) number(otherwise uint64) uint64 {
 	if l.format == "" || !clib.IsDigit(l.format[0]) {
 		return otherwise
@@ -117,7 +117,7 @@ func (l *structLayout) control(letter byte) {
 	}
 }
 
-// put appends the lowest bytes of a word, with zeros from the ninth byte on.
+// put appends the lowest bytes of a word, padded with zeros beyond the eighth byte.
 func (l *structLayout) put(to []byte, word uint64, size uint64) []byte {
 	from := len(to)
 	for ; size > 0; size-- {
@@ -143,7 +143,7 @@ func (l *structLayout) get(from string) uint64 {
 	return word
 }
 
-// structPack is struct.pack.
+// structPack implements struct.pack.
 func structPack(e *Engine, L *lua.LState) int {
 	l := newLayout(e, L, checkString(L, 1))
 	defer l.release()
@@ -186,7 +186,7 @@ func structPack(e *Engine, L *lua.LState) int {
 	return e.push(L, vm.Copy(out))
 }
 
-// integerWord converts a number to a word of 64 bits.
+// integerWord converts a number to a 64-bit word.
 func integerWord(f float64) uint64 {
 	if f < 0 {
 		return uint64(clib.ToInt64(f))
@@ -194,7 +194,7 @@ func integerWord(f float64) uint64 {
 	return clib.ToUint64(f)
 }
 
-// structUnpack is struct.unpack. It returns the decoded values and the position after them.
+// structUnpack implements struct.unpack. It returns the decoded values and the position after them.
 func structUnpack(e *Engine, L *lua.LState) int {
 	l := newLayout(e, L, checkString(L, 1))
 	u := unpacker{structLayout: l, data: checkString(L, 2), arguments: L.GetTop()}
@@ -283,8 +283,8 @@ func (u *unpacker) previous() uint64 {
 	return 0
 }
 
-// integer decodes an integer. If its size is not a multiple of 8 bytes, the position of the sign bit is taken
-// modulo 64, as the processor does for the C library.
+// integer decodes an integer. If its size is not a multiple of 8 bytes, the position of the sign bit is taken modulo
+// 64, as the CPU does for the C library.
 func (u *unpacker) integer(letter byte, size uint64) float64 {
 	word := u.get(u.data[u.at : u.at+size])
 	if letter < 'a' {
@@ -296,7 +296,7 @@ func (u *unpacker) integer(letter byte, size uint64) float64 {
 	return float64(int64(word))
 }
 
-// structSize is struct.size: the size of a format's result.
+// structSize implements struct.size: the size of a format's result.
 func structSize(e *Engine, L *lua.LState) int {
 	l := newLayout(e, L, checkString(L, 1))
 	at := uint64(0)

@@ -17,7 +17,7 @@ const maxSyntaxDepth = 1000
 //
 //   - It determines the depth of the tree.
 //   - It rewrites numbers that the compiler would read differently from Lua: 010 is ten.
-//   - It estimates how long the compiler will take to look up names and constants. For each use of one, the compiler searches the
+//   - It estimates how long the compiler will take to look up names and constants. For each use, the compiler searches the
 //     visible variables, including those of the enclosing functions, and the constants of the function. Without a limit, a source of
 //     one MiB can take a minute.
 //
@@ -30,9 +30,9 @@ type syntaxWalk struct {
 	functionWalk
 	locals    int // upper limit of the number of visible variables
 	lookups   int
-	operators int // arithmetic operators directly above the current expression; for each the compiler tries to fold it
+	operators int // arithmetic operators directly above the current expression; the compiler tries to fold it once for each
 
-	costlyLiterals []*ast.Expr // of the functions that have many
+	costlyLiterals []*ast.Expr // literals of the functions that have many
 	nodes          int         // statements and expressions so far
 	longLoop       bool        // a jump backwards may be too long
 
@@ -50,7 +50,7 @@ type functionWalk struct {
 
 const (
 	lookupsPerStep = 4
-	maxLookups     = 100_000_000 // half of it allows 10,000 different constants in one function
+	maxLookups     = 100_000_000 // half of this allows 10,000 different constants in one function
 	fewConstants   = 32          // hiding them would save little
 
 	instructionsPerNode = 6 // upper limit
@@ -87,7 +87,7 @@ func (w *syntaxWalk) function(f *ast.FunctionExpr) {
 	w.locals = locals
 }
 
-// body walks the statements of a function or of the chunk, which have constants of their own.
+// body walks the statements of a function or of the chunk, which have their own constants.
 func (w *syntaxWalk) body(list *[]ast.Stmt) {
 	outer := w.functionWalk
 	w.functionWalk = functionWalk{constants: map[string]struct{}{}}
@@ -210,7 +210,7 @@ func (w *syntaxWalk) expression(list ...*ast.Expr) {
 	}
 }
 
-// countNode counts what only Limits.Large needs to know of an expression.
+// countNode counts what only Limits.Large needs to know about an expression.
 func (w *syntaxWalk) countNode(e *ast.Expr) {
 	operators := w.operators
 	w.nodes++

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// openTable returns the library table.
+// openTable returns the table library.
 func openTable(e *Engine) *lua.LTable {
 	return e.table(map[string]function{
 		"concat": tableConcat, "foreach": tableForEach, "foreachi": tableForEachI, "getn": tableGetN,

@@ -7,8 +7,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// temporaryMemory counts the memory that a function in Go uses until it returns, and that the script cannot reach
-// before.
+// temporaryMemory counts the memory that a Go function uses until it returns, and that the script cannot reach until then.
 type temporaryMemory struct {
 	engine *Engine
 	L      *lua.LState
@@ -26,7 +25,7 @@ func (h *temporaryMemory) count(n int) {
 // release ends the counting. It is deferred, since errors unwind the stack.
 func (h *temporaryMemory) release() { h.engine.heldBytes -= h.bytes }
 
-// copySubstring returns a copy of a part of a string that the function reads. Without the copy the whole string would
+// copySubstring returns a copy of part of a string that the function reads. Without the copy the whole string would
 // stay in memory.
 func (h *temporaryMemory) copySubstring(s string) lua.LValue {
 	if h.engine.limits.CountRest {
@@ -62,7 +61,7 @@ func (o *output) push() int {
 	if !o.engine.limits.Large || len(o.text) < 1<<10 {
 		return o.engine.push(o.L, vm.Copy(o.text))
 	}
-	o.L.Push(lua.LString(vm.StringOf(o.text))) // the buffer is counted already
+	o.L.Push(lua.LString(vm.StringOf(o.text))) // the buffer is already counted
 	return 1
 }
 

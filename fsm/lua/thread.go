@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// thread is the main thread or a coroutine. It counts and checks instructions before they are executed. It is also the context of its
-// lua.LState, where functions in Go find it.
+// thread is the main thread or a coroutine. It counts and checks instructions before they are executed. It is also the context of
+// its lua.LState, where Go functions find it.
 type thread struct {
 	engine           *Engine
 	L                *lua.LState
@@ -19,8 +19,8 @@ type thread struct {
 	countedRegisters int // size of the registry that has been counted
 
 	numbers    vm.Numbers
-	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, for a current call of a function in Go
-	singleStep bool                         // treat no instruction as simple; tests compare both ways
+	callGo     func(*lua.LState, *vm.Frame) // gopher-lua's main loop, for a current call of a Go function
+	singleStep bool                         // treat no instruction as simple; tests compare both modes
 }
 
 // newThread makes L a thread of the Engine.
@@ -41,7 +41,7 @@ func (t *thread) attach() {
 // threadOf returns the thread that runs on L.
 func threadOf(L *lua.LState) *thread { return L.Context().(*thread) }
 
-// Deadline returns that there is no deadline.
+// Deadline reports that there is no deadline.
 func (t *thread) Deadline() (time.Time, bool) { return time.Time{}, false }
 
 // Done returns nil.
@@ -187,7 +187,7 @@ func (t *thread) beforeSetTable(f *vm.Frame, inst uint32) {
 }
 
 // beforeLoop converts the initial value, the limit and the step of a numeric for loop if they are strings that contain numbers.
-// gopher-lua refuses all strings there.
+// gopher-lua rejects all strings there.
 func (t *thread) beforeLoop(f *vm.Frame, inst uint32) {
 	first := f.LocalBase + int(operandA(inst))
 	for i := first; i < first+3 && t.engine.limits.Lenient; i++ {
@@ -213,7 +213,7 @@ func (t *thread) beforeSetList(f *vm.Frame, inst uint32) {
 	t.engine.countSteps(t.L, n)
 }
 
-// listLength returns the number of values that an instruction SETLIST stores.
+// listLength returns the number of values that a SETLIST instruction stores.
 func (t *thread) listLength(f *vm.Frame, inst uint32) int {
 	if n := operandB(inst); n > 0 {
 		return int(n)
@@ -249,7 +249,7 @@ func (t *thread) operand(f *vm.Frame, n uint32) lua.LValue {
 	return t.inside.Registry.Array[f.LocalBase+int(n)]
 }
 
-// beforeConcat counts the string that the operator .. creates. It replaces numbers by their text in Lua's format,
+// beforeConcat counts the string that the operator .. creates. It replaces numbers with their text in Lua's format,
 // since gopher-lua's differs.
 func (t *thread) beforeConcat(f *vm.Frame, inst uint32) {
 	from, to := f.LocalBase+int(inst&0x1ff), f.LocalBase+int(inst>>9&0x1ff)

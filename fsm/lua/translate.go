@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/lua/internal/vm"
 )
 
-// translateError converts the text of an error of gopher-lua to that of Lua.
+// translateError converts an error message of gopher-lua to Lua's wording.
 func translateError(text string) string {
 	place, message := "", text
 	if i := strings.Index(text, ": "); i >= 0 {

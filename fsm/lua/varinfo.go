@@ -9,8 +9,8 @@ import (
 // The errors of Lua 5.1 name the variable or field that a wrong operand came from, if the preceding instructions
 // show it.
 
-// typeError raises the error of an operator that cannot be applied to a value, such as "attempt to index local 'x'
-// (a nil value)". pick returns the operand that contains the value, given the operator's instruction.
+// typeError raises the error for an operator that cannot be applied to a value, such as "attempt to index local 'x' (a
+// nil value)". pick returns the operand that contains the value, given the operator's instruction.
 func (e *Engine) typeError(L *lua.LState, doing string, v lua.LValue, pick func(inst uint32) (operand uint32, ok bool)) {
 	if f := vm.StateOf(L).CurrentFrame.Parent; f != nil && !f.Function.IsG && f.PC > 0 {
 		if operand, ok := pick(f.Function.Proto.Code[f.PC-1]); ok && operand&constantBit == 0 {
@@ -103,7 +103,7 @@ func setsA(op int) bool {
 	return true
 }
 
-// variableSetBy is variableOf for the instruction that has set the register.
+// variableSetBy is like variableOf for the instruction that has set the register.
 func (e *Engine) variableSetBy(L *lua.LState, fn *lua.LFunction, pc int, inst uint32) string {
 	key := func(at uint32) (string, bool) {
 		if int(at) >= len(fn.Proto.Constants) {

@@ -28,7 +28,7 @@ func splitWords(line string) (words []string, ok bool) {
 	}
 }
 
-// unquoteWord reads a quoted part at the beginning of a line.
+// unquoteWord reads a quoted section at the beginning of a line.
 func unquoteWord(line string) (unquoted []byte, rest string, closed bool) {
 	quote := line[0]
 	for i := 1; i < len(line); i++ {

@@ -9,14 +9,14 @@ import (
 // An Answer is the result of a step.
 type Answer uint8
 
-// The answers. The numbers of Pending, Taken and Refused are in snapshots.
+// The answers. The numbers of Pending, Taken and Refused are stored in snapshots.
 const (
 	Invalid  Answer = iota // the step is damaged, or meant for another group
 	Pending                // an arrival is not decided yet, or keys are left to drop
 	Taken                  // the target has taken the slots
 	Refused                // the step is not possible
 	OK                     // the step is done, now or earlier
-	Busy                   // the step is not possible yet; repeat it later
+	Busy                   // the step is not possible yet; retry it later
 	Outdated               // the attempt has ended, or a newer one has begun
 )
 
@@ -27,7 +27,7 @@ func answerNames() []string {
 // String returns the name of the answer in upper case.
 func (a Answer) String() string { return answerNames()[a] }
 
-// Status returns the status reply of an item. For Taken it includes index, which is that of the entry that has taken the slots.
+// Status returns the status reply of an item. For Taken it includes index, which is the index of the entry that took the slots.
 func (a Answer) Status(index uint64) string {
 	if a == Taken {
 		return a.String() + " " + strconv.FormatUint(index, 10)
@@ -35,7 +35,7 @@ func (a Answer) Status(index uint64) string {
 	return a.String()
 }
 
-// ParseStatus reads what Status has returned. For any other text the answer is Invalid.
+// ParseStatus reads what Status returned. For any other text the answer is Invalid.
 func ParseStatus(status string) (a Answer, index uint64) {
 	name, number, _ := strings.Cut(status, " ")
 	a = Answer(max(0, slices.Index(answerNames(), name)))

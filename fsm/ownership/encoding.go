@@ -33,7 +33,7 @@ func appendReceipt(b []byte, r Receipt) []byte {
 // EncodeStep returns the argument of an item. Steps without a receipt have the zero value.
 func EncodeStep(a Attempt, r Receipt) []byte { return appendReceipt(appendAttempt(nil, a), r) }
 
-// DecodeStep reads what EncodeStep has returned. ok is false if it is damaged.
+// DecodeStep reads what EncodeStep returned. ok is false if it is damaged.
 func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	d := decoder{Reader: wire.NewReader(b)}
 	a = d.attempt()
@@ -41,10 +41,10 @@ func DecodeStep(b []byte) (a Attempt, r Receipt, ok bool) {
 	return a, r, d.Done() && !d.invalid && a.valid()
 }
 
-// sealedStage stands in the place of the stage of a sealed group, which is None.
+// sealedStage is stored in place of the stage of a sealed group, which is None.
 const sealedStage = Dropping + 1
 
-// Encode returns the state as snapshots have it.
+// Encode returns the state as snapshots store it.
 func (s *State) Encode() []byte {
 	stage := s.Stage
 	if s.Sealed {
@@ -60,7 +60,7 @@ func (s *State) Encode() []byte {
 	return b
 }
 
-// Decode reads what Encode has returned. It returns an error if that is damaged.
+// Decode reads what Encode returned. It returns an error if the input is damaged.
 func Decode(b []byte) (*State, error) {
 	d := decoder{Reader: wire.NewReader(b)}
 	s := &State{Group: d.group(), Stage: Stage(d.atMost(uint64(sealedStage))), LastAttempt: d.Uvarint(), Owned: d.set(),

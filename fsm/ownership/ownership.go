@@ -1,17 +1,17 @@
-// Package ownership is the state machine by which groups hand slots to each other. It knows nothing of keys.
+// Package ownership is the state machine by which groups hand slots to each other. It knows nothing about keys.
 //
 // Each group has a State, which only the items of its own log change. An attempt moves slots from a source to a target:
 //
-//  1. Source: Leave. It goes on serving the slots.
+//  1. Source: Leave. It keeps serving the slots.
 //  2. Target: Arrive, then Receive for each item with keys. It does not serve the slots yet.
 //  3. Source: Freeze. It refuses writes. The last keys follow.
-//  4. Source: Give, with a Receipt for all that was sent. Now no group owns the slots.
+//  4. Source: Give, with a Receipt for everything that was sent. Now no group owns the slots.
 //  5. Target: Take. It decides once, and repeats its answer from then on.
 //  6. Source: Drop after Taken, or Retake after Refused.
 //
 // Before Give the source may Abort. Every step is harmless if it comes late or twice. No slot has two owners as long as the caller
-// keeps two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone for ever.
-// A group that clients may still reach calls Seal before it goes, so that it has no slots then.
+// follows two rules: Take only with the Receipt of an applied Give, and Retake only if the target has refused or is gone forever.
+// A group that clients may still reach calls Seal before it is removed, so that it has no slots then.
 package ownership
 
 import (
@@ -21,10 +21,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// An Attempt is one try to move slots from the group From to the group To. From and Number identify it.
+// An Attempt is one attempt to move slots from the group From to the group To. From and Number identify it.
 type Attempt struct {
 	From, To int
-	Number   uint64 // grows with each attempt of the source, from 1
+	Number   uint64 // increases with each attempt of the source, starting at 1
 	Slots    slots.Set
 }
 
@@ -35,15 +35,15 @@ func (a *Attempt) valid() bool {
 // A Receipt says what the target must have before it takes the slots.
 type Receipt struct {
 	Items  uint64 // the number of items with keys
-	Digest uint64 // of these items, in their order
+	Digest uint64 // digest of these items, in order
 	Keys   uint64 // the number of keys that the source has in the slots
 	Clock  int64  // the source's clock at Give, in ms since the epoch
 }
 
-// A Stage says how far the source has come with its attempt.
+// A Stage says how far the source has progressed with its attempt.
 type Stage uint8
 
-// The stages. Their numbers are in snapshots.
+// The stages. Their numbers are stored in snapshots.
 const (
 	None     Stage = iota // there is no attempt
 	Leaving               // the source serves the slots
@@ -57,13 +57,13 @@ func (s Stage) String() string {
 	return [...]string{"none", "leaving", "frozen", "given", "dropping"}[s]
 }
 
-// An Arrival is what a target knows of the last attempt of one source.
+// An Arrival is what a target knows about the last attempt of one source.
 type Arrival struct {
 	Attempt
 	Outcome Answer // Pending, Taken or Refused
 	Items   uint64 // the number of items that were received
-	Digest  uint64 // of these items
-	Index   uint64 // of the entry that has taken the slots; 0 for other outcomes
+	Digest  uint64 // digest of these items
+	Index   uint64 // index of the entry that took the slots; 0 for other outcomes
 }
 
 // State is the ownership of one group. Its methods change it in place. The encodings of two states are equal if the states are.
@@ -72,14 +72,14 @@ type State struct {
 	Owned       slots.Set // frozen slots included
 	Outgoing    Attempt   // the zero value in the stage None
 	Stage       Stage
-	Receipt     Receipt   // of Give; the zero value in earlier stages
+	Receipt     Receipt   // the receipt of Give; the zero value in earlier stages
 	LastAttempt uint64    // the number of the newest attempt that has begun here
 	Arrivals    []Arrival // one for each source that has sent something, in the order of the sources
-	Leftover    slots.Set // slots that are not owned, and whose keys are still to be deleted
-	Sealed      bool      // the group owns no slots, has no attempt, and refuses all arrivals for ever
+	Leftover    slots.Set // slots that are not owned, and whose keys have yet to be deleted
+	Sealed      bool      // the group owns no slots, has no attempt, and refuses all arrivals forever
 }
 
-// New returns the first state of a group. Group 0 owns all slots, and the others none.
+// New returns the initial state of a group. Group 0 owns all slots, and the others none.
 func New(group int) *State {
 	s := &State{Group: group}
 	if group == 0 {
@@ -112,7 +112,7 @@ func (s *State) Writable() slots.Set {
 	return s.Owned
 }
 
-// Complete returns the slots of which the group has all keys: those that it owns, and those that it has given and not begun to drop.
+// Complete returns the slots for which the group has all keys: those that it owns, and those that it has given and not begun to drop.
 func (s *State) Complete() slots.Set {
 	if s.Stage == Given {
 		return s.Owned.Union(s.Outgoing.Slots)
@@ -167,7 +167,7 @@ func (s *State) Flush() bool {
 	return true
 }
 
-// Swept is called when slots of Leftover have no keys any more. The stage Dropping ends with its last slot.
+// Swept is called when slots of Leftover no longer have keys. The stage Dropping ends with its last slot.
 func (s *State) Swept(empty slots.Set) {
 	s.Leftover = s.Leftover.Minus(empty)
 	if s.Stage == Dropping && !overlap(s.Leftover, s.Outgoing.Slots) {

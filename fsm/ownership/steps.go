@@ -48,7 +48,7 @@ func (s *State) Abort(a Attempt) Answer {
 	return OK
 }
 
-// Give ends the source's ownership of the slots. The answer is Refused unless they are frozen. The first receipt stays.
+// Give ends the source's ownership of the slots. The answer is Refused unless they are frozen. The first receipt is kept.
 func (s *State) Give(a Attempt, r Receipt) Answer {
 	switch {
 	case s.at(a, Given, Dropping):
@@ -131,9 +131,9 @@ func (s *State) Arrive(a Attempt) Answer {
 	return OK
 }
 
-// Receive counts an item with keys. sequence is its place among the items of the attempt, from 1. before and after are the digests
-// without and with it. fresh is set if the caller must store the keys; it is not for an item that was received before. The answer
-// is Refused if the arrival was cancelled, or if the item does not follow the last one.
+// Receive counts an item with keys. sequence is its place among the items of the attempt, starting at 1. before and after are the
+// digests before and after the item. fresh is set if the caller must store the keys; it is not set for an item that was received
+// before. The answer is Refused if the arrival was cancelled, or if the item does not follow the last one.
 func (s *State) Receive(source int, number, sequence, before, after uint64) (answer Answer, fresh bool) {
 	last := s.ArrivalFrom(source)
 	switch {
@@ -153,8 +153,9 @@ func (s *State) Receive(source int, number, sequence, before, after uint64) (ans
 	return OK, true
 }
 
-// Take decides an attempt: Taken if all that the receipt names has arrived, otherwise Refused. keys is the number of keys that the
-// target has in the slots, and index that of the entry. A later call gets the same answer, or Outdated after a newer attempt.
+// Take decides an attempt: Taken if everything that the receipt names has arrived, otherwise Refused. keys is the number of keys
+// that the target has in the slots, and index is the index of the entry. A later call gets the same answer, or Outdated after a
+// newer attempt.
 func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
 	last, problem := s.incoming(a)
 	if problem == OK && last != nil && last.Outcome == Pending && last.Items == r.Items && last.Digest == r.Digest && keys == r.Keys {
@@ -165,7 +166,7 @@ func (s *State) Take(a Attempt, r Receipt, keys, index uint64) Answer {
 	return s.CancelArrival(a)
 }
 
-// CancelArrival refuses an attempt for ever, even one that has not arrived yet. The answer is Refused, or Taken if it is too late.
+// CancelArrival refuses an attempt forever, even one that has not arrived yet. The answer is Refused, or Taken if it is too late.
 func (s *State) CancelArrival(a Attempt) Answer {
 	last, problem := s.incoming(a)
 	switch {
@@ -179,8 +180,8 @@ func (s *State) CancelArrival(a Attempt) Answer {
 	return last.Outcome
 }
 
-// Seal makes a data group refuse all slots for ever, also those that are arriving. The answer is Refused if it owns a slot, and Busy while
-// it has an attempt, because it may retake those slots.
+// Seal makes a data group refuse all slots forever, including those that are arriving. The answer is Refused if it owns a slot,
+// and Busy while it has an attempt, because it may retake those slots.
 func (s *State) Seal() Answer {
 	switch {
 	case s.Group == 0:
@@ -197,7 +198,7 @@ func (s *State) Seal() Answer {
 	return OK
 }
 
-// Fenced is above the number of any attempt that a source makes itself. Higher numbers are for attempts that are made in its place.
+// Fenced is above the number of any attempt that a source makes itself. Higher numbers are for attempts that are made on its behalf.
 const Fenced = 1 << 62
 
 // Fence refuses the pending arrival of a source, and all attempts with numbers up to Fenced. It returns the source's last arrival. known is

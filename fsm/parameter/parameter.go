@@ -1,7 +1,7 @@
 // Package parameter describes configuration parameters and checks their values.
 //
-// A Spec declares one parameter. Everything that deals with the parameter reads it there: the configuration file,
-// the command line, CONFIG GET and SET, help, documentation and the replicated state. There are two tables of Specs.
+// A Spec declares one parameter. Everything that deals with the parameter reads that Spec: the configuration file, the
+// command line, CONFIG GET and SET, help, documentation and the replicated state. There are two tables of Specs.
 // Package fsm lists the replicated parameters, which commands read as they are applied; package server/config adds
 // those of a single node.
 //
@@ -26,7 +26,7 @@ const (
 	Bool               // yes or no
 	Int                // a decimal integer from Min to Max
 	Memory             // a number of bytes from Min to Max, with an optional unit; see ParseMemory
-	Enum               // one of Values, in any case
+	Enum               // one of Values, ignoring case
 	Octal              // file permissions, up to 777
 )
 
@@ -49,19 +49,19 @@ const (
 	Hidden
 	// Internal parameters are not part of the configuration: DEBUG sets them, for tests.
 	Internal
-	// MultiArg values are lists of words. Several lines of a file, or several flags, add up to one list.
+	// MultiArg values are lists of words. Several lines of a file, or several flags, are combined into one list.
 	MultiArg
 	// AliasMultiArg values may be several words under an alias, though not under the name: "replicaof host port".
 	AliasMultiArg
-	// OwnFirst parameters are replicated, but were parameters of each node before the feature level Level. Each node uses its own
-	// value until the cluster has one: from its creation, or from a CONFIG SET at that level.
+	// OwnFirst parameters are replicated, but were per-node parameters before the feature level Level. Each node uses its own
+	// value until the cluster has one: either since its creation, or from a CONFIG SET at that level.
 	OwnFirst
 	// Partial values change the parts of the parameter that they name, and keep the others.
 	Partial
-	// LastWins marks a MultiArg parameter whose lines do not add up: the last line or flag replaces the others.
+	// LastWins marks a MultiArg parameter whose lines are not combined: the last line or flag replaces the others.
 	LastWins
-	// Explicit parameters are replicated, and have another effect once they were set, even to their default. A new cluster gets one
-	// only if the file or the command line has it.
+	// Explicit parameters are replicated, and have a different effect once they have been set, even to their default. A new cluster
+	// gets such a parameter only if the file or the command line sets it.
 	Explicit
 )
 
@@ -73,7 +73,7 @@ type Settings interface {
 
 // Refusal names the values of a parameter that a node must not ignore, because that would lose data or lift a restriction.
 type Refusal struct {
-	When    string                              // the values, in words for the documentation
+	When    string                              // describes the values for the documentation
 	Applies func(value string, s Settings) bool // if nil, every value but the actual one is refused
 	Advice  string                              // why, and what to write instead
 }
@@ -81,19 +81,19 @@ type Refusal struct {
 // Spec declares a parameter. Nothing changes it afterwards, so goroutines may share it.
 type Spec struct {
 	Name    string   // in lower case
-	Aliases []string // older names, which CONFIG and the command line know as well
+	Aliases []string // older names, which CONFIG and the command line also accept
 	Group   string   // the heading in help and documentation
 	Flags   Flags
 	Kind    Kind   // how values are written; Memory for a number of bytes
 	Default string // in canonical form
-	Min     int64  // of Int and Memory, inclusive
-	Max     int64  // of Int and Memory, inclusive
+	Min     int64  // for Int and Memory, inclusive
+	Max     int64  // for Int and Memory, inclusive
 	Values  []string
 
 	// Accepted, if set, lists the only values that redraft supports; CONFIG SET refuses any other with Reason. Such a
-	// parameter exists so that files written for Redis work, and CONFIG GET reports what is true. In a file or a flag, another
-	// value has no effect, unless Refusal applies to it. A parameter with a Reason and without Accepted accepts every value,
-	// and ignores it.
+	// parameter exists so that files written for Redis work, and CONFIG GET reports the actual behavior. In a file or a flag,
+	// any other value has no effect, unless Refusal applies to it. A parameter with a Reason and without Accepted accepts
+	// every value, and ignores it.
 	Accepted []string
 	Reason   string
 	Refusal  *Refusal
@@ -105,22 +105,22 @@ type Spec struct {
 	// Level is the feature level that introduced a replicated parameter. Versions below it do not know the parameter.
 	Level uint64
 
-	// ValueLevels has the feature levels of those Values that came later than the parameter; see At.
+	// ValueLevels holds the feature levels of those Values that came later than the parameter; see At.
 	ValueLevels map[string]uint64
 
 	// Check, if set, checks a value beyond its Kind and returns its canonical form.
 	Check func(value string) (string, error)
 
-	// EarlierCheck replaces Check below the feature level CheckLevel, which has allowed more values; see At.
+	// EarlierCheck replaces Check below the feature level CheckLevel, which allowed more values; see At.
 	EarlierCheck func(value string) (string, error)
 	CheckLevel   uint64
 
-	// Line, if set, turns the words of one line of the file into a value. The lines of such a parameter are kept
-	// apart by newlines.
+	// Line, if set, turns the words of one line of the file into a value. The lines of such a parameter are separated
+	// by newlines.
 	Line func(words []string) string
 
 	Usage string // what help calls the value, such as "port" or "seconds"; empty for a word that follows from Kind
-	Help  string // one line without a full stop
+	Help  string // one line without a period
 }
 
 var (
@@ -136,12 +136,12 @@ func (s *Spec) Is(f Flags) bool { return s.Flags&f == f }
 // Names returns the name and the aliases.
 func (s *Spec) Names() []string { return append([]string{s.Name}, s.Aliases...) }
 
-// Named reports whether name is the name or an alias, in any case.
+// Named reports whether name is the name or an alias, ignoring case.
 func (s *Spec) Named(name string) bool {
 	return slices.ContainsFunc(s.Names(), func(n string) bool { return strings.EqualFold(n, name) })
 }
 
-// At returns the parameter as the versions with a feature level know it: without the values of higher levels.
+// At returns the parameter as versions at the given feature level know it: without the values of higher levels.
 func (s *Spec) At(level uint64) *Spec {
 	earlier := *s
 	earlier.Values = slices.DeleteFunc(slices.Clone(s.Values), func(v string) bool { return s.ValueLevels[v] > level })
@@ -151,7 +151,7 @@ func (s *Spec) At(level uint64) *Spec {
 	return &earlier
 }
 
-// LevelOf returns the feature level from which the parameter can be set to a canonical value.
+// LevelOf returns the feature level at which the parameter can be set to a canonical value.
 func (s *Spec) LevelOf(value string) uint64 {
 	if s.EarlierCheck != nil {
 		if _, err := s.EarlierCheck(value); err != nil {
@@ -161,10 +161,10 @@ func (s *Spec) LevelOf(value string) uint64 {
 	return max(s.Level, s.ValueLevels[value])
 }
 
-// Normalize returns the canonical form of a value, or an error in the words of CONFIG SET.
+// Normalize returns the canonical form of a value, or an error with the wording of CONFIG SET.
 func (s *Spec) Normalize(value string) (string, error) { return s.Update(s.Default, value) }
 
-// Update is Normalize for a parameter whose value is old. The two differ only for Partial parameters and those with Derive.
+// Update is like Normalize for a parameter whose value is old. The two differ only for Partial parameters and those with Derive.
 func (s *Spec) Update(old, value string) (string, error) {
 	value, err := s.Parse(old, value)
 	if err != nil || s.Accepted == nil {
@@ -180,7 +180,7 @@ func (s *Spec) Update(old, value string) (string, error) {
 	return value, err
 }
 
-// Parse is Update without the check against Accepted.
+// Parse is like Update without the check against Accepted.
 func (s *Spec) Parse(old, value string) (string, error) {
 	if s.Is(Partial) {
 		value = old + " " + value
@@ -235,8 +235,8 @@ func (s *Spec) inRange(n int64) (string, error) {
 	return strconv.FormatInt(n, 10), nil
 }
 
-// ParseMemory reads a number of bytes as redis.conf writes it: an integer and a unit in any case. k, m and g are powers of
-// 1000; kb, mb and gb are powers of 1024; b and no unit are bytes.
+// ParseMemory reads a number of bytes as redis.conf writes it: an integer and a case-insensitive unit. k, m and g are
+// powers of 1000; kb, mb and gb are powers of 1024; b and no unit are bytes.
 func ParseMemory(s string) (int64, bool) {
 	digits := strings.TrimRight(s, "kmgbKMGB")
 	unit, ok := map[string]int64{

@@ -65,7 +65,7 @@ func TestNormalize(t *testing.T) {
 	}
 }
 
-// TestNamed checks that names and aliases match in upper and lower case, but not in part.
+// TestNamed checks that names and aliases match in upper and lower case, but not partially.
 func TestNamed(t *testing.T) {
 	t.Parallel()
 	s := Spec{Name: "join", Aliases: []string{"replicaof"}, Flags: Immutable | AliasMultiArg}

@@ -1,7 +1,8 @@
-// Package random generates numbers that depend on nothing but a seed, so that all nodes draw the same ones.
+// Package random generates numbers that depend on nothing but a seed, so that all nodes draw the same numbers.
 package random
 
-// Source is a sequence of random numbers that its first value determines (splitmix64). It is not safe against prediction.
+// Source is a sequence of random numbers that is determined by its initial value (splitmix64). It is not
+// cryptographically secure.
 type Source uint64
 
 // Uint64 returns the next number.
@@ -23,17 +24,18 @@ func (s *Source) IntN(n int) int {
 	}
 }
 
-// What is cheaper for Sample: to find each element by its number, or to visit all.
+// These decide which is cheaper for Sample: finding each element by its number, or visiting all elements.
 const (
-	sparse = 16   // one element in so many, at most, is found by its number
-	few    = 4096 // and so many elements at most, because the cost of finding one grows with n
+	sparse = 16   // at most one element in this many is found by its number
+	few    = 4096 // and at most this many elements, because the cost of finding one grows with n
 )
 
 // FindsEach reports whether Sample finds each of count elements by its number, rather than visiting all n.
 func FindsEach(n, count int) bool { return count <= min(n/sparse, few) }
 
 // Sample returns count of the n elements of a value, each subset with the same probability. count must not be greater than n.
-// nth returns an element by its number in canonical order, each visits all elements in that order until visit returns false.
+// nth returns an element by its number in canonical order, and each visits all elements in that order until visit returns
+// false.
 func Sample[T any](s *Source, n, count int, nth func(i int) T, each func(visit func(T) bool)) []T {
 	list := make([]T, 0, count)
 	if FindsEach(n, count) {

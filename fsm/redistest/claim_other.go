@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// claim claims a port until fd is closed. A claim is the lock of an empty file, and ends with its process.
+// claim claims a port until fd is closed. A claim is a lock on an empty file, and ends when its process exits.
 func claim(port int) (fd int, err error) {
 	path := filepath.Join(os.TempDir(), "redraft-test-port-"+strconv.Itoa(port))
 	fd, err = syscall.Open(path, syscall.O_CREAT|syscall.O_RDONLY|syscall.O_CLOEXEC, 0o600)

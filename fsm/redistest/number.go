@@ -28,7 +28,7 @@ func Numerals() []string {
 }
 
 // RandomNumeral returns a text that is a number or nearly one: one of Numerals, an ordinary number, one with random
-// digits and exponent, or one on or near the middle between two neighbouring doubles or long doubles.
+// digits and exponent, or one on or near the midpoint between two neighbouring doubles or long doubles.
 func RandomNumeral(r *rand.Rand) string {
 	sign := []string{"", "-", "+"}[r.IntN(3)]
 	switch r.IntN(9) {

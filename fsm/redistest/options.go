@@ -7,25 +7,25 @@ import (
 	"strings"
 )
 
-// optionsAfter70 has the options that Redis has added after 7.0, by command.
+// optionsAfter70 lists the options that Redis added after 7.0, by command.
 var optionsAfter70 = map[string]string{
 	"bitop": "DIFF DIFF1 ANDOR ONE", "hscan": "NOVALUES", "set": "IFEQ IFNE IFDEQ IFDNE", "xadd": "KEEPREF DELREF ACKED IDMP IDMPAUTO",
 	"xread": "+", "xreadgroup": "CLAIM", "xtrim": "KEEPREF DELREF ACKED", "zrank": "WITHSCORE", "zrevrank": "WITHSCORE",
 }
 
-// valkeyOptions has the options that only Valkey has, by command.
+// valkeyOptions lists the options that only Valkey has, by command.
 var valkeyOptions = map[string]string{"geosearch": "BYPOLYGON", "geosearchstore": "BYPOLYGON", "hsetex": "NX XX", "zscan": "NOSCORES"}
 
-// UnknownTo70 reports whether a command on the data may have an option that Redis 7.0 lacks.
+// UnknownTo70 reports whether a data command may have an option that Redis 7.0 lacks.
 func UnknownTo70(words []string) bool { return hasOption(optionsAfter70, words) || UnknownTo86(words) }
 
-// UnknownTo86 reports whether a command on the data may have an option that Redis 8.6 lacks.
+// UnknownTo86 reports whether a data command may have an option that Redis 8.6 lacks.
 func UnknownTo86(words []string) bool {
 	withoutEnd := strings.EqualFold(words[0], "bitcount") && len(words) == 3
 	return withoutEnd || hasOption(valkeyOptions, words)
 }
 
-// Breaks86 reports whether a command may meet a bug of Redis 8.6.3 after which a test cannot go on.
+// Breaks86 reports whether a command may hit a bug in Redis 8.6.3 after which a test cannot continue.
 func Breaks86(words []string) bool { return answersTwice(words) || mayCrash(words) || cutsIndex(words) }
 
 // cutsIndex reports whether a command is an LSET with an index of which Redis 8.6.3 uses only the lower 32 bits.
@@ -37,7 +37,7 @@ func cutsIndex(words []string) bool {
 	return errors.Is(err, strconv.ErrRange)
 }
 
-// answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of a wrong length.
+// answersTwice reports whether Redis 8.6.3 may send two replies to a command: a SET with GET, and a digest of the wrong length.
 func answersTwice(words []string) bool {
 	var get, wrong bool
 	for i := 3; i < len(words) && strings.EqualFold(words[0], "set"); i++ {
@@ -47,7 +47,7 @@ func answersTwice(words []string) bool {
 	return get && wrong
 }
 
-// mayCrash reports whether Redis 8.6.3 may fail an assertion at a command: HSETEX with a field that it names twice.
+// mayCrash reports whether Redis 8.6.3 may fail an assertion on a command: HSETEX with a field that it names twice.
 func mayCrash(words []string) bool {
 	at := slices.IndexFunc(words, func(w string) bool { return strings.EqualFold(w, "FIELDS") })
 	if at < 0 || !strings.EqualFold(words[0], "hsetex") {

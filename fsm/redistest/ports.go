@@ -16,8 +16,9 @@ const (
 	clusterPortOffset   = 10000 // from the port of a node or a redis-server to its default cluster port
 )
 
-// ClaimPorts returns the first of count consecutive TCP ports that are free at all addresses, as are the ports 10000 above them. Until
-// release is called or the process ends, no process gets one of them from ClaimPorts. So a server may stop and come back at its port.
+// ClaimPorts returns the first of count consecutive TCP ports that are free on all addresses, as are the ports 10000 above them.
+// Until release is called or the process exits, no process gets one of them from ClaimPorts. So a server may stop and restart on
+// the same port.
 //
 // A test needs this for a port that is not open all the time. A listener that stays open can use port 0.
 func ClaimPorts(count int) (first int, release func(), err error) {
@@ -31,7 +32,7 @@ func ClaimPorts(count int) (first int, release func(), err error) {
 	return 0, nil, fmt.Errorf("found no %d free ports between %d and %d", count, firstPort, lastPort)
 }
 
-// FreePorts is ClaimPorts for the duration of a test.
+// FreePorts is like ClaimPorts for the duration of a test.
 func FreePorts(t testing.TB, count int) (first int) {
 	t.Helper()
 	first, release, err := ClaimPorts(count)
@@ -48,7 +49,7 @@ func FreeAddr(t testing.TB) string {
 	return "127.0.0.1:" + strconv.Itoa(FreePorts(t, 1))
 }
 
-// claimRange claims all of some ports or none. The error is EADDRINUSE if one is claimed or in use.
+// claimRange claims either all ports of a range or none. The error is EADDRINUSE if one is claimed or in use.
 func claimRange(first, count int) (release func(), err error) {
 	var claims []int
 	release = func() {
@@ -71,8 +72,8 @@ func claimRange(first, count int) (release func(), err error) {
 	return release, nil
 }
 
-// probe returns an error if a server could not listen at a port. It does not listen itself: a child process that is being started has a
-// copy of the socket for a moment, and would keep the port busy.
+// probe returns an error if a server could not listen on a port. It does not listen itself: a child process that is being started
+// has a copy of the socket for a moment, and would keep the port busy.
 func probe(port int) error {
 	fd, err := bind(syscall.AF_INET, &syscall.SockaddrInet4{Port: port})
 	if err != nil {

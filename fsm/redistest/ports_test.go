@@ -41,7 +41,7 @@ func TestClaimHoldsAcrossProcesses(t *testing.T) {
 	}
 }
 
-// TestBusyPortIsNotClaimed: a listener at any address, also at the cluster port, must be noticed.
+// TestBusyPortIsNotClaimed: a listener at any address, including at the cluster port, must be noticed.
 func TestBusyPortIsNotClaimed(t *testing.T) {
 	for _, offset := range []int{0, clusterPortOffset} {
 		port, release, err := ClaimPorts(1)

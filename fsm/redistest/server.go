@@ -1,6 +1,6 @@
-// Package redistest helps tests that compare with redis-server. It starts one, talks to it, and generates
-// numbers in all spellings that C's parsers accept or refuse. It also gives all tests their TCP ports ([ClaimPorts]). Only
-// tests and their harnesses import it.
+// Package redistest helps tests that compare against redis-server. It starts one, talks to it, and generates numbers in
+// all spellings that C's parsers accept or reject. It also gives all tests their TCP ports ([ClaimPorts]). Only tests and
+// their harnesses import it.
 //
 //	server := redistest.Start(t)
 //	server.Do("SET", "key", "10")
@@ -21,10 +21,10 @@ import (
 	"time"
 )
 
-// startTimeout is how long a redis-server may take until it accepts connections.
+// startTimeout is how long a redis-server may take before it accepts connections.
 const startTimeout = 30 * time.Second
 
-// Server is a running redis-server and a connection to it. It ends with the test.
+// Server is a running redis-server and a connection to it. It is stopped when the test ends.
 type Server struct {
 	// Socket is the path of the Unix socket that the server listens on.
 	Socket string
@@ -93,7 +93,7 @@ func (s *Server) Do(args ...string) string {
 	return s.Receive()
 }
 
-// Send sends a command without waiting for its reply, which is the next but those still outstanding.
+// Send sends a command without waiting for its reply. That reply arrives after any that are still outstanding.
 func (s *Server) Send(args ...string) {
 	s.t.Helper()
 	b := fmt.Appendf(nil, "*%d\r\n", len(args))
@@ -134,8 +134,8 @@ func (s *Server) Receive() string {
 	return ""
 }
 
-// Dump returns a key's value as DUMP writes it: the type byte of the RDB format, and the value without the
-// version and the checksum behind it.
+// Dump returns a key's value as DUMP writes it: the type byte of the RDB format, and the value without the version and
+// the checksum that follow it.
 func (s *Server) Dump(key string) (typ byte, value []byte) {
 	s.t.Helper()
 	b := []byte(s.Do("DUMP", key))
@@ -145,7 +145,7 @@ func (s *Server) Dump(key string) (typ byte, value []byte) {
 	return b[0], b[1 : len(b)-10]
 }
 
-// SplitString splits the string off that a dumped value begins with. The server runs with "--rdbcompression no".
+// SplitString splits off the string at the start of a dumped value. The server runs with "--rdbcompression no".
 func SplitString(t testing.TB, value []byte) (s, rest []byte) {
 	t.Helper()
 	n, rest := 0, value

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-const attempts = 5 // a program that is no test may take a free port before redis-server does
+const attempts = 5 // a program other than a test may take a free port before redis-server does
 
 // StartTCP starts a redis-server on a TCP port and returns its address. It is otherwise like Start.
 func StartTCP(t testing.TB, args ...string) (addr string) {
@@ -32,7 +32,7 @@ func startTCP(t testing.TB, path string, args []string) (addr string) {
 	return ""
 }
 
-// StartTLS is StartTCP with a second port for TLS. args name the certificate and its key.
+// StartTLS is like StartTCP with a second port for TLS. args name the certificate and its key.
 func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	t.Helper()
 	for range attempts {
@@ -46,8 +46,8 @@ func StartTLS(t testing.TB, args ...string) (addr, tlsAddr string) {
 	return "", ""
 }
 
-// tryTCP starts a redis-server on a free port and returns its address once that and others accept connections, or "" if the
-// server exits instead.
+// tryTCP starts a redis-server on a free port and returns its address once that address and those in others accept
+// connections, or "" if the server exits instead.
 func tryTCP(t testing.TB, path string, args []string, others ...string) string {
 	t.Helper()
 	addr := FreeAddr(t)

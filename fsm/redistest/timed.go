@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Only an idle machine keeps a limit on wall time. So these limits apply only with REDRAFT_NIGHTLY=1, and every test that has one checks it
-// with TooSlow. A timeout for something that must happen at all is no such limit, and neither is a limit on processor time.
+// Only an idle machine can meet a limit on wall time. So these limits apply only with REDRAFT_NIGHTLY=1, and every test that has
+// one checks it with TooSlow. A timeout for something that must happen at all is not such a limit, and neither is a limit on CPU
+// time.
 
 // TimeIsLimited reports whether the limits apply. REDRAFT_TIMED=0 lifts them, for long forms that run side by side.
 func TimeIsLimited() bool {

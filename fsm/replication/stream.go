@@ -1,8 +1,8 @@
 // Package replication builds the replication stream of Redis: the commands that a master sends to its replicas, in RESP.
 //
-// A replica counts the bytes that it gets. After a broken connection it names the id of the stream and its offset, and expects the
-// bytes that follow. It may ask any node of the cluster for them, so all nodes must produce the same bytes from the same entries.
-// That is why a Stream is replicated state, and why no node adds bytes of its own.
+// A replica counts the bytes that it receives. After a broken connection it names the id of the stream and its offset, and expects
+// the bytes that follow. It may ask any node of the cluster for them, so all nodes must produce the same bytes from the same
+// entries. That is why a Stream is replicated state, and why no node adds bytes of its own.
 //
 // The machine uses a Stream like this:
 //
@@ -28,7 +28,7 @@ import (
 // size, by default.
 const MaxEntryBytes = 256 << 20
 
-// keptBytes is the size of the largest buffer that is used again for the next entry.
+// keptBytes is the size of the largest buffer that is reused for the next entry.
 const keptBytes = 1 << 20
 
 // AnyDB is the database of a command that does not depend on one.
@@ -40,19 +40,19 @@ type Position struct {
 	Offset int64  // the number of bytes before the place
 }
 
-// A Stream is the state of the replication stream, and the bytes that the present entry has added. The zero value is a stream that is
-// off. It is not synchronized.
+// A Stream is the state of the replication stream, and the bytes that the current entry has added. The zero value is a stream that
+// is off. It is not synchronized.
 type Stream struct {
 	// PingedAt is the time of the last PING, and NeededAt the last time at which a node had a replica. Both are in ms since the epoch.
 	PingedAt, NeededAt int64
 
-	at       Position // of the first byte of pending
+	at       Position // position of the first byte of pending
 	selected int      // the database that the replicas have selected; AnyDB if they must be told
 
 	pending     []byte
-	itemStart   int  // where the first command of the present item begins in pending
+	itemStart   int  // where the first command of the current item begins in pending
 	selectStart int  // where the SELECT in front of that command begins; itemStart if there is none
-	effects     int  // commands of the present item
+	effects     int  // number of commands of the current item
 	overflowed  bool // the entry has exceeded MaxEntryBytes
 }
 
@@ -62,7 +62,7 @@ func (s *Stream) On() bool { return s.at.ID != "" }
 // Open reports whether commands are added to the stream. If it is false, the caller need not prepare any.
 func (s *Stream) Open() bool { return s.On() && !s.overflowed }
 
-// Position returns the end of the stream as of the last call of Take.
+// Position returns the end of the stream as of the last call to Take.
 func (s *Stream) Position() Position { return s.at }
 
 // Selected returns the database that a replica has selected at Position, or AnyDB if SELECT precedes the next command on a key.
@@ -80,7 +80,7 @@ func (s *Stream) Start(seed uint64) {
 // Stop switches the stream off.
 func (s *Stream) Stop() { *s = Stream{at: Position{Offset: s.at.Offset}} }
 
-// Break gives the stream a new id, if it is on, so that no replica can go on with it. The id depends only on the old one and on reason.
+// Break gives the stream a new id, if it is on, so that no replica can continue it. The id depends only on the old one and on reason.
 func (s *Stream) Break(reason string) {
 	if s.On() {
 		s.at.ID = idOf(s.at.ID + reason)
@@ -121,7 +121,7 @@ func (s *Stream) Begin(db int, name string, arguments int) {
 	s.pending = appendBulk(appendHeader(s.pending, '*', 1+arguments), name)
 }
 
-// Argument adds an argument of the command that Begin has begun.
+// Argument adds an argument of the command that Begin started.
 func (s *Stream) Argument(b []byte) {
 	if s.Fits(int64(len(b))) {
 		s.pending = appendBulk(s.pending, b)
@@ -147,7 +147,7 @@ func (s *Stream) EndItem() {
 	s.effects = 0
 }
 
-// EndItemWithSelect is EndItem, but the SELECT of the first command belongs to the group, as since Redis 7.2.
+// EndItemWithSelect is like EndItem, but the SELECT of the first command belongs to the group, as in Redis 7.2 and later.
 func (s *Stream) EndItemWithSelect() {
 	s.itemStart = s.selectStart
 	s.EndItem()
@@ -183,7 +183,7 @@ func (s *Stream) Encode() string {
 	return fmt.Sprintf("%d %d %d %d %q", s.at.Offset, s.selected, s.PingedAt, s.NeededAt, s.at.ID)
 }
 
-// Decode returns the stream for which Encode has returned text.
+// Decode returns the stream that Encode encoded as text.
 func Decode(text string) (Stream, error) {
 	var s Stream
 	_, err := fmt.Sscanf(text, "%d %d %d %d %q", &s.at.Offset, &s.selected, &s.PingedAt, &s.NeededAt, &s.at.ID)

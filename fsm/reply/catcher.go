@@ -4,7 +4,7 @@ package reply
 // count. The zero value is ready for one reply.
 type ErrorCatcher struct {
 	discard
-	Caught string // the text of the error; empty if the reply was none
+	Caught string // the text of the error; empty if the reply was not an error
 	nested bool   // an aggregate has begun
 }
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Recorder is a Sink that records replies as text, the format of transcripts (see package transcript). Each part
-// is a line; the elements of an aggregate follow it, indented by two spaces:
+// Recorder is a Sink that records replies as text, the format of transcripts (see package transcript). Each element is
+// a line; the elements of an aggregate follow it, indented by two spaces:
 //
 //	+OK            a status
 //	-ERR …         an error

@@ -1,7 +1,8 @@
 // Package reply defines how command handlers write their replies.
 //
-// A handler does not build its reply as a value, and it does not know the connection. It writes the reply to a Sink, part
-// by part. An aggregate is announced with its length and followed by as many elements, as in the protocol itself:
+// A handler does not build its reply as a value, and it does not know the connection. It writes the reply to a Sink,
+// element by element. An aggregate is announced with its length and followed by that many elements, as in the protocol
+// itself:
 //
 //	out.Array(2)
 //	out.Bulk(name)
@@ -11,11 +12,11 @@
 // of a script, record text for a test (Recorder), or do nothing on a node that no client is waiting for (Discard).
 package reply
 
-// Sink receives one reply, part by part. Methods copy the bytes before they return, so a handler may pass slices
+// Sink receives one reply, element by element. Methods copy the bytes before they return, so a handler may pass slices
 // that are valid only while it holds the machine's lock. A Sink is used by one goroutine at a time.
 //
-// The parts are those of RESP3. For RESP2 a Sink converts them as Redis does: a map becomes an array of twice the
-// length, a double or a verbatim string a bulk string, and a boolean the integer 1 or 0.
+// The element types are those of RESP3. For RESP2 a Sink converts them as Redis does: a map becomes an array of twice
+// the length, a double or a verbatim string a bulk string, and a boolean the integer 1 or 0.
 type Sink interface {
 	// Status writes a simple string such as OK. It must not contain CR or LF.
 	Status(s string)
@@ -35,7 +36,7 @@ type Sink interface {
 	BigNumber(digits string)
 	// Bool writes a boolean.
 	Bool(b bool)
-	// Verbatim writes text with its format of three letters, "txt" or "mkd".
+	// Verbatim writes text with its three-letter format, "txt" or "mkd".
 	Verbatim(format, text string)
 	// Null writes a null.
 	Null()

@@ -10,8 +10,8 @@ import (
 
 const (
 	maxCompileSteps   = 2 * lua.StepsPerSecond // to compile all loaded scripts, and again for all evaluated ones
-	maxLoadedBytes    = 16 << 20               // of the sources of loaded scripts
-	maxEvaluatedBytes = 4 << 20                // of the sources of evaluated scripts
+	maxLoadedBytes    = 16 << 20               // total size of the sources of loaded scripts
+	maxEvaluatedBytes = 4 << 20                // total size of the sources of evaluated scripts
 	maxEvaluated      = 500                    // evaluated scripts
 )
 
@@ -41,7 +41,7 @@ type cachedScript struct {
 // scriptList contains scripts in the order in which they were added or touched.
 type scriptList struct {
 	all          []*lua.Script
-	bytes        int   // of their sources
+	bytes        int   // total size of their sources
 	compileSteps int64 // instructions that compiling all of them takes
 }
 
@@ -59,7 +59,7 @@ func (l *scriptList) remove(i int) *lua.Script {
 	return s
 }
 
-// Find returns the script with a digest, which may be in upper or lower case, or nil if there is none.
+// Find returns the script with the given digest, which may be in upper or lower case, or nil if there is none.
 func (c *Cache) Find(digest []byte) *lua.Script {
 	const length = 40
 	if len(digest) != length {
@@ -95,7 +95,7 @@ func (c *Cache) AddLoaded(s *lua.Script, limitSteps bool) bool {
 	return true
 }
 
-// Excess names the limit for which AddLoaded has refused a script, and the size that the loaded scripts would have with it.
+// Excess names the limit because of which AddLoaded rejected a script, and the size that the loaded scripts would have with it.
 func (c *Cache) Excess(s *lua.Script) string {
 	if most, _ := byteLimits(s); c.loaded.bytes+len(s.Source) > most {
 		return fmt.Sprintf("%d bytes, and the limit is %d", c.loaded.bytes+len(s.Source), most)
@@ -103,7 +103,7 @@ func (c *Cache) Excess(s *lua.Script) string {
 	return fmt.Sprintf("%d steps to compile, and the limit is %d", c.loaded.compileSteps+s.CompileSteps, maxCompileSteps)
 }
 
-// AddEvaluated adds an evaluated script, unless the cache contains it already. It removes the oldest evaluated scripts if there
+// AddEvaluated adds an evaluated script, unless the cache already contains it. It removes the oldest evaluated scripts if there
 // is no room.
 func (c *Cache) AddEvaluated(s *lua.Script, limitSteps bool) {
 	if c.byDigest[s.SHA].Script != nil {

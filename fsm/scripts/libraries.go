@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxLibraryBytes = 64 << 20               // of the sources of all libraries
+	maxLibraryBytes = 64 << 20               // total size of the sources of all libraries
 	maxLibrarySteps = 2 * lua.StepsPerSecond // to compile and run all libraries
 
 	// largeFlag is set in Library.Steps, and so in snapshots and items, if the library was loaded with Limits.Large.
@@ -26,12 +26,12 @@ var (
 )
 
 // Libraries is a set of function libraries. It is immutable: the methods that change a set return a new one. The zero Libraries
-// is empty. Errors have the texts for clients, without the leading code.
+// is empty. Errors contain the messages for clients, without the leading code.
 type Libraries struct {
 	all       *tree[*lua.Library] // by name
 	functions *tree[Function]     // by name in lower case
 	steps     int64               // to load all; libraries that were loaded without limitSteps count as 0
-	bytes     int                 // of the sources
+	bytes     int                 // total size of the sources
 }
 
 // Function is a function and the library to which it belongs.
@@ -58,16 +58,16 @@ func (ls *Libraries) Counts() (libraries, functions int) { return ls.all.len(), 
 // Bytes returns the size of all sources.
 func (ls *Libraries) Bytes() int { return ls.bytes }
 
-// Named returns the library with a name, or nil.
+// Named returns the library with the given name, or nil.
 func (ls *Libraries) Named(name string) *lua.Library {
 	l, _ := ls.all.get(name)
 	return l
 }
 
-// Has reports whether there is a library with a name.
+// Has reports whether there is a library with the given name.
 func (ls *Libraries) Has(name string) bool { return ls.Named(name) != nil }
 
-// Identical returns the library that has a source, or nil.
+// Identical returns the library that has the given source, or nil.
 func (ls *Libraries) Identical(source []byte) *lua.Library {
 	h, err := lua.ParseHeader(source)
 	if l := ls.Named(h.Name); err == nil && l != nil && l.Source == h.Source {
@@ -76,13 +76,13 @@ func (ls *Libraries) Identical(source []byte) *lua.Library {
 	return nil
 }
 
-// Find returns the function with a name, ignoring case.
+// Find returns the function with the given name, ignoring case.
 func (ls *Libraries) Find(name []byte) (f Function, found bool) {
 	return ls.functions.get(strings.ToLower(string(name)))
 }
 
-// With returns the set with another library, whose name must be new. It fails if the set has a function with the same name as one
-// of the library, or if the set would exceed a limit.
+// With returns the set with one more library, whose name must be new. It fails if the set has a function with the same name as
+// one of the library's functions, or if the set would exceed a limit.
 func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 	for i := range l.Functions {
 		name := l.Functions[i].Name
@@ -100,7 +100,7 @@ func (ls *Libraries) With(l *lua.Library) (*Libraries, error) {
 	return next, nil
 }
 
-// withTotal adds the size to the error for a limit, from feature level 8 on.
+// withTotal adds the size to the error for a limit, starting at feature level 8.
 func withTotal(err error, l *lua.Library, total int64) error {
 	if !l.Large {
 		return err
@@ -155,12 +155,12 @@ func (ls *Libraries) Load(e *lua.Engine, source []byte, replace, limitSteps bool
 	return with, l, err
 }
 
-// Reload is Load for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
+// Reload is like Load for a library of a snapshot. steps contains Library.Steps, by the name of the library, for those that have it.
 //
-// The names of functions can be the result of a calculation, and some calculations have other results since feature level 2. So
-// a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8 with
-// largeFlag. Otherwise Reload tries the rules of level 0, those of level 1, and for a large library from Redis those of level 8.
-// The library also keeps its lua.Edition.
+// The names of functions can be the result of a calculation, and some calculations give different results since feature level 2.
+// So a library is loaded by the rules of the level at which it was first loaded. If it has steps, that is level 2, or level 8
+// with largeFlag. Otherwise Reload tries the rules of level 0, those of level 1, and for a large library from Redis those of
+// level 8. The library also keeps its lua.Edition.
 func (ls *Libraries) Reload(e *lua.Engine, source []byte, steps map[string]int64) (*Libraries, error) {
 	h, err := lua.ParseHeader(source)
 	if err != nil {
@@ -228,7 +228,7 @@ func (ls *Libraries) Replace(e *lua.Engine, stored []Stored) (*Libraries, error)
 	return next, nil
 }
 
-// changedTo returns the set of other libraries. It shares with ls what both have.
+// changedTo returns a set with the given libraries. It shares with ls whatever both have in common.
 func (ls *Libraries) changedTo(all []*lua.Library) *Libraries {
 	wanted := map[*lua.Library]bool{}
 	for _, l := range all {

@@ -2,7 +2,7 @@ package scripts
 
 import "strings"
 
-// tree is an immutable map that is sorted by its keys: an AVL tree, of which a change copies one path. nil is the empty tree.
+// tree is an immutable map that is sorted by its keys: an AVL tree, in which a change copies one path. nil is the empty tree.
 type tree[V any] struct {
 	key          string
 	value        V
@@ -46,7 +46,7 @@ func (t *tree[V]) appendValues(values []V) []V {
 	return t.right.appendValues(append(t.left.appendValues(values), t.value))
 }
 
-// with returns the tree with another key. If it has the key already, the old value stays.
+// with returns the tree with one more key. If it already has the key, the old value stays.
 func (t *tree[V]) with(key string, value V) *tree[V] {
 	switch {
 	case t == nil:
@@ -78,7 +78,7 @@ func (t *tree[V]) without(key string) *tree[V] {
 	return next.balanced(t.left, t.right.without(next.key))
 }
 
-// above returns a copy of a node with other children.
+// above returns a copy of a node with different children.
 func (t *tree[V]) above(l, r *tree[V]) *tree[V] {
 	return &tree[V]{t.key, t.value, l, r, 1 + max(l.depth(), r.depth()), int32(1 + l.len() + r.len())}
 }

@@ -1,4 +1,4 @@
-// Package slots has sets of hash slots.
+// Package slots implements sets of hash slots.
 package slots
 
 import (
@@ -14,7 +14,7 @@ const Count = 16384
 
 // A Set is a set of slots. The zero value is the empty set. Sets can be copied, and compared with ==.
 //
-// As text, a set is its ranges in ascending order, separated by commas: "0-5460,6000". The empty set is the empty text.
+// As text, a set is its ranges in ascending order, separated by commas: "0-5460,6000". The empty set is the empty string.
 type Set [Count / 64]uint64
 
 // Range returns the slots from first to last, both included.

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// randomSet returns a set and the same slots as a map. Many of its ranges begin or end near the border of a word.
+// randomSet returns a set and the same slots as a map. Many of its ranges begin or end near the boundary of a word.
 func randomSet(r *rand.Rand) (s Set, model map[int]bool) {
 	model = map[int]bool{}
 	for range r.IntN(6) {

@@ -16,7 +16,7 @@ const (
 	// split.
 	mergeEntries = maxPlaces * 7 / 16
 
-	// branchBytes is the size of a branch without its places, as the Go heap rounds it.
+	// branchBytes is the size of a branch without its places, as rounded up by the Go heap.
 	branchBytes = 48
 )
 
@@ -31,13 +31,13 @@ type branch struct {
 type directory struct {
 	slots   []*branch // 1<<depth of them
 	depth   uint8
-	epoch   uint32               // in which slots was allocated
+	epoch   uint32               // the epoch in which slots was allocated
 	byDepth [maxDepth + 1]uint32 // number of branches of each depth
 }
 
 func (d *directory) at(frag uint32) *branch { return d.slots[frag>>(32-d.depth)] }
 
-// set replaces the branch of a fragment by b, in all of its slots.
+// set replaces the branch of a fragment with b, in all of its slots.
 func (d *directory) set(frag uint32, b *branch) {
 	shared := d.depth - b.depth
 	first := frag >> (32 - b.depth) << shared
@@ -66,7 +66,7 @@ func (d *directory) halve() {
 
 func (d *directory) bytes() int { return len(d.slots)*8 + 4*len(d.byDepth) + 40 }
 
-// writableDirectory replaces the directory by a copy if it is older than epoch.
+// writableDirectory replaces the directory with a copy if it is older than epoch.
 func (t *Table) writableDirectory(epoch uint32) {
 	if t.dir.epoch >= epoch {
 		return
@@ -77,7 +77,7 @@ func (t *Table) writableDirectory(epoch uint32) {
 	t.dir = &d
 }
 
-// canSplit reports whether an overloaded segment is to be split instead of enlarged.
+// canSplit reports whether an overloaded segment should be split instead of enlarged.
 func (t *Table) canSplit(s *segment, depth uint8) bool {
 	if placesFor(int(s.count)+1) <= maxPlaces || depth == maxDepth {
 		return false
@@ -85,7 +85,7 @@ func (t *Table) canSplit(s *segment, depth uint8) bool {
 	return t.dir != nil && depth < t.dir.depth || t.Len()>>(depth+1) >= minEntriesPerSlot
 }
 
-// split replaces the segment of a fragment by two branches, each with room for another entry.
+// split replaces the segment of a fragment with two branches, each with room for another entry.
 func (t *Table) split(frag uint32, epoch uint32) {
 	s, depth := t.segment(frag)
 	bit := uint32(1) << (31 - depth)
@@ -132,8 +132,8 @@ func (t *Table) shrink(frag uint32, epoch uint32) {
 	}
 }
 
-// merge replaces two branches, which share all but the last of their leading bits with a fragment, by one. It
-// removes the part of the directory that is no longer needed.
+// merge replaces two branches, which share all but the last of their leading bits with the given fragment, with a
+// single branch. It removes the part of the directory that is no longer needed.
 func (t *Table) merge(frag uint32, left, right *branch, epoch uint32) {
 	depth := left.depth - 1
 	s := build(depth, epoch, 0, left.all(), right.all())

@@ -24,18 +24,18 @@ const (
 type segment struct {
 	places []uint64
 	count  uint32 // entries
-	epoch  uint32 // in which places was allocated
+	epoch  uint32 // the epoch in which places was allocated
 }
 
 func place(frag, ref uint32) uint64 { return uint64(frag)<<32 | uint64(ref) }
 
-// holds reports whether a place contains an entry with a fragment.
+// holds reports whether a place contains an entry with the given fragment.
 func holds(p uint64, frag uint32) bool { return p != 0 && uint32(p>>32) == frag }
 
 // all returns all places, including those after the last home.
 func (s *segment) all() []uint64 { return s.places[:cap(s.places)] }
 
-// home returns the home of a fragment in a segment with a number of homes and a depth.
+// home returns the home of a fragment in a segment with the given number of homes and depth.
 func home(frag uint32, depth uint8, homes int) int {
 	return int(uint64(frag<<depth) * uint64(homes) >> 32)
 }
@@ -44,7 +44,7 @@ func home(frag uint32, depth uint8, homes int) int {
 func (s *segment) seek(depth uint8, frag uint32) int {
 	p := s.all()
 	i := home(frag, depth, len(s.places))
-	// A ref is not 0, so an entry minus one is less than bound exactly if its fragment is less. A gap minus one is
+	// A ref is not 0, so an entry minus one is less than bound if and only if its fragment is less. A gap minus one is
 	// greater than every bound.
 	bound := place(frag, 0)
 	for step := 0; i < len(p) && p[i]-1 < bound; step++ {
@@ -81,7 +81,7 @@ func (s *segment) index(depth uint8, frag, ref uint32) int {
 	return -1
 }
 
-// gap returns the first gap from a place on, or the number of places if there is none.
+// gap returns the first gap at or after a place, or the number of places if there is none.
 func (s *segment) gap(i int) int {
 	p := s.all()
 	for i < len(p) && p[i] != 0 {
@@ -90,7 +90,7 @@ func (s *segment) gap(i int) int {
 	return i
 }
 
-// remove replaces an entry by a gap and moves back the entries that it had pushed away from their homes.
+// remove replaces an entry with a gap and moves back the entries that it had pushed away from their homes.
 func (s *segment) remove(depth uint8, i int) {
 	p := s.all()
 	end := i + 1
@@ -125,7 +125,7 @@ func (s *segment) overloaded() bool {
 	return (int(s.count)+1)*8 > n*7
 }
 
-// underused reports whether less than a third of the places is used.
+// underused reports whether less than a third of the places are used.
 func (s *segment) underused() bool {
 	n := cap(s.places)
 	return s.count == 0 || n > 4 && int(s.count)*3 < n
@@ -137,7 +137,7 @@ func (s *segment) copy(epoch uint32) segment {
 	return segment{p[:len(s.places)], s.count, epoch}
 }
 
-// mapped is copy with other refs.
+// mapped is like copy, but replaces the refs.
 func (s *segment) mapped(replace func(ref uint32) uint32, epoch uint32) segment {
 	c := s.copy(epoch)
 	for i, v := range c.all() {
@@ -164,7 +164,7 @@ func placesFor(n int) int {
 	return n * 10 / 7
 }
 
-// homesOf returns the number of homes in a segment with a number of places.
+// homesOf returns the number of homes in a segment with the given number of places.
 func homesOf(places int) int {
 	if places <= densePlaces {
 		return 1
@@ -172,8 +172,8 @@ func homesOf(places int) int {
 	return places - 4 - places/32
 }
 
-// build returns a new segment with the entries in parts, which are in order and may contain gaps, and with room
-// for more entries. It does not change the parts.
+// build returns a new segment with the entries in sources, which are in order and may contain gaps, and with room for
+// more entries. It does not change the sources.
 func build(depth uint8, epoch uint32, more int, sources ...[]uint64) segment {
 	count := 0
 	for _, source := range sources {
@@ -199,7 +199,7 @@ func build(depth uint8, epoch uint32, more int, sources ...[]uint64) segment {
 	return segment{p[:homes], uint32(count), epoch}
 }
 
-// layOut writes the entries of all parts to p, unless p is nil, and returns the place after the last one.
+// layOut writes the entries of all sources to p, unless p is nil, and returns the place after the last one.
 func layOut(p []uint64, depth uint8, homes int, sources [][]uint64) (end int) {
 	for _, source := range sources {
 		for _, v := range source {
@@ -226,7 +226,7 @@ func entries(places []uint64) int {
 	return n
 }
 
-// gaps returns n empty places, and those that the Go heap adds to a slice of this size anyway.
+// gaps returns n empty places, plus any that the Go heap adds to a slice of this size anyway.
 func gaps(n int) []uint64 {
 	p := slices.Grow([]uint64(nil), n)
 	p = p[:cap(p)]

@@ -10,7 +10,7 @@
 // # Layout
 //
 // A segment is a sorted array of places with gaps in it. The home of a fragment is the place that is proportional to
-// it. An entry lies at its home or, if that is taken, as little after it as the order allows, so a search takes a few
+// it. An entry lies at its home or, if that is taken, as soon after it as the order allows, so a search takes a few
 // steps from the home:
 //
 //	place       0     1     2     3     4     5     6     7     8
@@ -18,14 +18,14 @@
 //	its home    0           2     2     2     5           7
 //
 // A small Table is a single segment. A segment that outgrows maxPlaces is split by the leading bits of the fragments,
-// and a directory leads to the parts (extendible hashing). Each change of the structure affects one or two segments, so
-// growing never blocks the caller for long. This is fast if the fragments are evenly distributed. If they are not,
+// and a directory leads to the halves (extendible hashing). Each change to the structure affects one or two segments,
+// so growing never blocks the caller for long. This is fast if the fragments are evenly distributed. If they are not,
 // segments become long and changes slow, but everything still works.
 //
 // # Epochs
 //
 // Clone returns a second Table that shares all segments. Each segment, and the directory, records the epoch in which it
-// was created. A change in a later epoch copies the segment first. So the caller has a counter, increments it after
+// was created. A change in a later epoch copies the segment first. So the caller keeps a counter, increments it after
 // each Clone, and passes it to every change. Then nothing that the clone refers to is modified, and another goroutine
 // may read the clone without a lock. Assignment clones a Table as well.
 //
@@ -56,7 +56,7 @@ func (t *Table) Find(frag uint32, match func(ref uint32) bool) (uint32, bool) {
 	return 0, false
 }
 
-// First returns the first ref with a fragment, or 0 if there is none.
+// First returns the first ref with the given fragment, or 0 if there is none.
 func (t *Table) First(frag uint32) uint32 {
 	s, depth := t.segment(frag)
 	p := s.all()
@@ -90,7 +90,7 @@ func (t *Table) Insert(frag, ref uint32, before func(other uint32) bool, epoch u
 	}
 }
 
-// Replace replaces the ref old by next, at the same position. It panics if old does not exist.
+// Replace replaces the ref old with next, at the same position. It panics if old does not exist.
 func (t *Table) Replace(frag, old, next uint32, epoch uint32) {
 	s, depth := t.segment(frag)
 	i := s.index(depth, frag, old)
@@ -119,8 +119,8 @@ func (t *Table) Delete(frag, ref uint32, epoch uint32) bool {
 	return true
 }
 
-// Clone returns a Table with the same contents. It copies nothing but the Table itself. All later changes of
-// either must have a greater epoch than all earlier ones.
+// Clone returns a Table with the same contents. It copies nothing but the Table itself. All later changes to either
+// must have a greater epoch than all earlier ones.
 func (t *Table) Clone() *Table {
 	c := *t
 	return &c

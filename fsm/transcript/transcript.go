@@ -24,11 +24,11 @@ import (
 
 // Step is a command with its expected reply, an advance of the clock, or other text.
 type Step struct {
-	Line    int           // where it stands in its file, from 1
-	Text    string        // of a comment or a blank line
-	Args    []string      // of a command
+	Line    int           // line number in its file, starting at 1
+	Text    string        // for a comment or a blank line
+	Args    []string      // for a command
 	Want    string        // its reply, each line ended by a newline
-	Advance time.Duration // how much time goes by, if it is neither
+	Advance time.Duration // how much time passes, if the step is neither text nor a command
 }
 
 // Parse parses a transcript.

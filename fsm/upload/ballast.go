@@ -1,7 +1,7 @@
 package upload
 
 const (
-	ballastFrom = 16 << 20 // bytes of the smallest upload with a ballast
+	ballastFrom = 16 << 20 // size of the smallest upload that gets a ballast
 	blockBytes  = 1 << 20
 	pageBytes   = 4 << 10
 )
@@ -22,7 +22,7 @@ func newBallast(first Part) *ballast {
 	return new(ballast)
 }
 
-// update is called after each part, with the bytes of the upload so far and in all.
+// update is called after each part, with the number of bytes received so far and the total size.
 func (b *ballast) update(received, size int64) {
 	if b == nil {
 		return

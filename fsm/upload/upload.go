@@ -1,8 +1,8 @@
-// Package upload collects the parts of items that are too large for one entry of the log.
+// Package upload collects the parts of items that are too large for one log entry.
 //
-// An upload has an id and a size, and grows by parts that say where they belong. Whoever sends the parts cannot always know whether one
-// was applied. So a part that comes twice changes nothing, and one that would leave a gap is refused. An upload that gets no part for
-// Patience is abandoned, and is dropped.
+// An upload has an id and a size, and grows by parts that say where they belong. Whoever sends the parts cannot always know whether
+// a part was applied. So a part that arrives twice changes nothing, and one that would leave a gap is rejected. An upload that
+// receives no part for Patience is abandoned, and is dropped.
 //
 // Uploads are replicated state. All times are those of the machine's clock, in ms since the epoch.
 package upload
@@ -26,7 +26,7 @@ const (
 	MaxID = 256
 )
 
-// The errors of a Set. After any of them the Set is unchanged.
+// The errors that a Set returns. After any of them the Set is unchanged.
 var (
 	ErrInvalid  = errors.New("a part does not fit its upload")
 	ErrMissing  = errors.New("earlier parts of an upload are missing")
@@ -37,8 +37,8 @@ var (
 // A Part is a piece of an upload.
 type Part struct {
 	ID     string
-	Size   int64 // of the whole upload, in bytes
-	Offset int64 // of Data in the upload
+	Size   int64 // size of the whole upload, in bytes
+	Offset int64 // offset of Data in the upload
 	Data   []byte
 	// Ballast, in the first part, asks to prepare memory for a copy of the upload. It may differ between nodes.
 	Ballast bool
@@ -51,17 +51,18 @@ func (p Part) valid() bool {
 
 type upload struct {
 	id       string
-	size     int64  // when it is complete
+	size     int64  // size when complete
 	deadline int64  // when it is dropped
 	data     []byte // the parts so far. Only appending changes it, so a View can use it without a copy
-	checksum uint32 // of data
-	views    int    // that use data
+	checksum uint32 // checksum of data
+	views    int    // number of views that use data
 	ballast  *ballast
 }
 
 func (u *upload) received() int64 { return int64(len(u.data)) }
 
-// append adds bytes. Usually the first part reserves room for all, so that the last item need not join them while everybody waits.
+// append adds bytes. Usually the first part reserves room for the whole upload, so that the last item need not join the parts
+// while all clients wait.
 func (u *upload) append(b []byte) {
 	const ahead = 4096 // limits what a short part with a wrong size can reserve
 	if need := len(u.data) + len(b); need > cap(u.data) {
@@ -154,20 +155,20 @@ func (s *Set) Finish(id string) Whole {
 	return Whole{Data: u.data, Checksum: u.checksum, Shared: u.views > 0}
 }
 
-// Take is Finish for a caller that only reads the bytes.
+// Take is like Finish for a caller that only reads the bytes.
 func (s *Set) Take(id string) []byte { return s.Finish(id).Data }
 
-// Drop removes an upload, if it is there.
+// Drop removes an upload, if it exists.
 func (s *Set) Drop(id string) {
 	s.uploads = slices.DeleteFunc(s.uploads, func(u *upload) bool { return u.id == id })
 }
 
-// Expire removes the uploads that are abandoned at a time.
+// Expire removes the uploads that are abandoned at the time now.
 func (s *Set) Expire(now int64) {
 	s.uploads = slices.DeleteFunc(s.uploads, func(u *upload) bool { return u.deadline <= now })
 }
 
-// NextDeadline returns the earliest time at which an upload counts as abandoned; 0 if there is no upload.
+// NextDeadline returns the earliest time at which an upload counts as abandoned, or 0 if there is no upload.
 func (s *Set) NextDeadline() (at int64) {
 	for _, u := range s.uploads {
 		if at == 0 || u.deadline < at {
@@ -201,10 +202,10 @@ func (s *Set) Freeze() View {
 	return v
 }
 
-// Encode is Set.Encode.
+// Encode is like Set.Encode.
 func (v *View) Encode(head, part func(text string)) { v.frozen.Encode(head, part) }
 
-// Release ends the View. It counts as a change of the Set.
+// Release ends the View. It counts as a change to the Set.
 func (v *View) Release() {
 	for _, u := range v.originals {
 		u.views--

@@ -13,7 +13,7 @@ const (
 	BitAnd BitOp = iota
 	BitOr
 	BitXor
-	BitNot   // of one string
+	BitNot   // takes a single string
 	BitDiff  // the bits of the first string that are in no other
 	BitDiff1 // the bits of the other strings that are not in the first
 	BitAndOr // the bits of the first string that are in any other
@@ -30,7 +30,7 @@ func (op BitOp) Combine(sources [][]byte) []byte {
 	return op.CombineStrings(all)
 }
 
-// CombineStrings is Combine for strings in either form.
+// CombineStrings is like Combine for strings in either form.
 func (op BitOp) CombineStrings(sources []String) []byte {
 	longest := 0
 	shortest := sources[0].Len()
@@ -61,7 +61,8 @@ func (op BitOp) CombineStrings(sources []String) []byte {
 	return out
 }
 
-// fold combines the sources one after the other into out, which has only zeros. It ignores their bytes beyond the length of out.
+// fold combines the sources one after the other into out, which must contain only zeros. It ignores their bytes beyond the
+// length of out.
 func (op BitOp) fold(out []byte, sources []String) {
 	if len(sources) == 0 {
 		return
@@ -75,7 +76,7 @@ func (op BitOp) fold(out []byte, sources []String) {
 	}
 }
 
-// combineString is combineInto for the bytes that both out and s have.
+// combineString is like combineInto for the bytes that both out and s have.
 func (op BitOp) combineString(out []byte, s String) {
 	for piece := range s.Pieces(0, min(len(out), s.Len())) {
 		op.combineInto(out[:len(piece)], piece)
@@ -103,7 +104,7 @@ func keepUnique(out []byte, sources []String) {
 	}
 }
 
-// markBits adds the bits of s to seen, and those that were there already to repeated.
+// markBits adds the bits of s to seen, and those that were already there to repeated.
 func markBits(seen, repeated, s []byte) {
 	word := binary.LittleEndian
 	i := 0
@@ -131,7 +132,8 @@ func (op BitOp) combineInto(out, s []byte) {
 	}
 }
 
-// combineWord combines the result so far with a source. For BitDiff, BitDiff1 and BitAndOr, b is the first source, and a all others.
+// combineWord combines the result so far with a source. For BitDiff, BitDiff1 and BitAndOr, b is the first source, and a combines
+// all the others.
 func (op BitOp) combineWord(a, b uint64) uint64 {
 	switch op {
 	case BitAnd, BitAndOr:

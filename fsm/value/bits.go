@@ -17,7 +17,7 @@ func Bit(b []byte, at uint64) uint64 {
 	return uint64(b[at>>3]>>(7-at&7)) & 1
 }
 
-// setBit sets the bit at a position, which must be inside of b, to the lowest bit of v.
+// setBit sets the bit at a position, which must be inside b, to the lowest bit of v.
 func setBit(b []byte, at, v uint64) {
 	mask := byte(1) << (7 - at&7)
 	b[at>>3] &^= mask
@@ -26,8 +26,7 @@ func setBit(b []byte, at, v uint64) {
 	}
 }
 
-// CountBits returns the number of one bits from a position up to, but not including, another. Both must be inside
-// of b.
+// CountBits returns the number of one bits from a position up to, but not including, another. Both must be inside b.
 func CountBits(b []byte, from, to uint64) int {
 	if from >= to {
 		return 0
@@ -49,8 +48,8 @@ func bitRange(b []byte, from, to uint64) (covered []byte, head, tail byte) {
 	return b[from>>3 : (to+7)>>3], 0xff >> (from & 7), 0xff << (-to & 7)
 }
 
-// FindBit returns the position of the first bit that equals want, 0 or 1, from a position up to, but not
-// including, another. Both must be inside of b. ok is false if there is no such bit.
+// FindBit returns the position of the first bit that equals want, 0 or 1, from a position up to, but not including,
+// another. Both must be inside b. ok is false if there is no such bit.
 func FindBit(b []byte, want byte, from, to uint64) (at uint64, ok bool) {
 	if from >= to {
 		return 0, false
@@ -91,8 +90,7 @@ const (
 	Fail                     // write nothing
 )
 
-// BitField is a type of integers inside a string: 1 to 64 bits if signed, 1 to 63 if not. The highest bit comes
-// first.
+// BitField is an integer type inside a string: 1 to 64 bits if signed, 1 to 63 if not. The highest bit comes first.
 type BitField struct {
 	Signed bool
 	Bits   uint64
@@ -133,15 +131,15 @@ func (f BitField) truncate(n uint64) int64 {
 	return int64(n << unused >> unused)
 }
 
-// Put writes the lowest bits of n to the field at an offset in bits, which must be inside of b.
+// Put writes the lowest bits of n to the field at an offset in bits, which must be inside b.
 func (f BitField) Put(b []byte, offset uint64, n int64) {
 	for i := range f.Bits {
 		setBit(b, offset+i, uint64(n)>>(f.Bits-1-i))
 	}
 }
 
-// Add returns n + by as the field can hold it. n may be outside of the field's range. fits is false if the sum is;
-// then how determines the result, which is meaningless for Fail.
+// Add returns n + by as the field can hold it. n may be outside the field's range. fits is false if the sum is out of
+// range. In that case the argument how determines the result, which is meaningless for Fail.
 func (f BitField) Add(n, by int64, how Overflow) (result int64, fits bool) {
 	least, most := int64(0), int64(math.MaxInt64)>>(63-f.Bits)
 	if f.Signed {

@@ -8,37 +8,37 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// Listpack is an earlier name of a type.
+// Listpack is the former name of a type.
 //
 // Deprecated: Use [listpack.Listpack].
 type Listpack = listpack.Listpack
 
-// Element is an earlier name of a type.
+// Element is the former name of a type.
 //
 // Deprecated: Use [listpack.Element].
 type Element = listpack.Element
 
-// LongDouble is an earlier name of a type.
+// LongDouble is the former name of a type.
 //
 // Deprecated: Use [number.LongDouble].
 type LongDouble = number.LongDouble
 
-// Ranked is an earlier name of a type.
+// Ranked is the former name of a type.
 //
 // Deprecated: Use [SortedDict].
 type Ranked = SortedDict
 
-// Timed is an earlier name of a type.
+// Timed is the former name of a type.
 //
 // Deprecated: Use [ExpiringDict].
 type Timed = ExpiringDict
 
-// StreamID is an earlier name of a type.
+// StreamID is the former name of a type.
 //
 // Deprecated: Use [snapshot.StreamID].
 type StreamID = snapshot.StreamID
 
-// MaxListpack is an earlier name of a constant.
+// MaxListpack is the former name of a constant.
 //
 // Deprecated: Use [listpack.MaxSize].
 const MaxListpack = listpack.MaxSize
@@ -126,7 +126,7 @@ func (h *Hash) Live() int { return h.LiveLen() }
 // Deprecated: Use [Hash.NextDeadline].
 func (h *Hash) NextDue(after int64) int64 { return h.NextDeadline(after) }
 
-// RemoveDue removes up to limit expired fields, and returns their number.
+// RemoveDue removes up to limit expired fields, and returns how many it removed.
 //
 // Deprecated: Use [Hash.RemoveExpired].
 func (h *Hash) RemoveDue(now int64, limit int) int { return len(h.RemoveExpired(now, limit)) }

@@ -7,25 +7,23 @@ import (
 	"github.com/redraftdb/redraft/fsm/table"
 )
 
-// Dict maps fields to values. It is the large form of a hash, and of a set, whose members are fields without
-// values. Each field lies with its value in one cell of the arena; a table sorts the cells by the hashes of the
-// fields.
+// Dict maps fields to values. It is the large form of a hash, and of a set, whose members are fields without values.
+// Each field is stored with its value in one cell of the arena; a table sorts the cells by the hashes of the fields.
 //
-// The order is that of the hashes and, where their 32-bit fragments are equal, of the fields' bytes. It follows
-// from the fields and the cluster's seed alone, not from the history of changes, so it is the same on every node,
-// and after a restart.
+// Fields are ordered by hash and, where their 32-bit fragments are equal, by their bytes. The order depends only on the
+// fields and the cluster's seed, not on the history of changes, so it is the same on every node, and after a restart.
 //
-// A Dict that a view can see must not be changed. Writable or Clone return one for changes. All methods need the
-// Memory in which the Dict was created. Slices that they return or pass to visit refer to the Dict's memory. They
-// are valid until the next change, and only while the lock is held.
+// A Dict that a view can see must not be changed. Writable and Clone return a Dict that may be changed. All methods
+// need the Memory in which the Dict was created. Slices that they return or pass to visit refer to the Dict's memory.
+// They are valid until the next change, and only while the lock is held.
 type Dict struct {
 	table     table.Table
 	long      longStrings
 	cellBytes int64  // total size of the cells
-	seed      uint64 // of the hash by which the table is ordered
+	seed      uint64 // seed of the hash by which the table is ordered
 	born      uint32 // epoch in which the Dict was created; segments and cells have their own
 
-	// These may be written although a view reads the Dict:
+	// These may be written even while a view reads the Dict:
 
 	freeNext      uint32 // fragment at which FreeSome continues
 	cellsReleased bool   // the cells were freed, or belong to a clone
@@ -67,7 +65,7 @@ func (d *Dict) Writable(m *Memory) *Dict {
 // it. It takes constant time: both share the table's segments and the cells, and the clone copies what it changes.
 // The clone takes over the cells, so freeing d does nothing from then on.
 //
-// Clone is only for a Dict that a view sees. Copy makes a second one that lives on beside the first.
+// Clone is only for a Dict that a view sees. Copy makes a second Dict that lives on alongside the first.
 func (d *Dict) Clone(m *Memory) *Dict {
 	c := *d
 	c.born = m.Epoch
@@ -150,7 +148,7 @@ func (d *Dict) Nth(m *Memory, n int) (field, v []byte) {
 }
 
 // Scan calls visit for about count fields, in order, beginning at a cursor, and returns the next cursor. Cursor 0
-// is the beginning, and as a result the end. It visits at least one field if there is one.
+// starts an iteration, and a result of 0 ends it. It visits at least one field if there is one.
 //
 // A cursor is a position in the order of hashes. So it is valid on every node, and a field that exists during the
 // whole iteration is visited, whatever is added or removed meanwhile.
@@ -166,8 +164,8 @@ func (d *Dict) Scan(m *Memory, cursor uint32, count int, visit func(field, v []b
 	return next
 }
 
-// Each calls visit for all fields, in order, until it returns false, and reports whether it never did. It may be
-// called on a view, with the view's cells.
+// Each calls visit for all fields, in order, until it returns false, and reports whether it visited all of them. It may
+// be called on a view, with the view's cells.
 func (d *Dict) Each(cells Cells, visit func(field, v []byte) bool) bool {
 	going := true
 	_, more := d.table.Scan(0, func(_, ref uint32) bool {

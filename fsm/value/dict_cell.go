@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/arena"
 )
 
-// A field and its value lie in one cell:
+// A field and its value are stored in one cell:
 //
 //	0  u32      epoch in which the cell was created (see Memory)
 //	4  uvarint  code of the field
@@ -16,11 +16,11 @@ import (
 //	   field
 //	   value
 //
-// The code of a string that lies in the cell is twice its length. A string that is too long for a cell lies on the
-// Go heap; its code is 1, and the cell contains its index in Dict.long, as a u32. Numbers are little-endian. The
+// The code of a string that is stored in the cell is twice its length. A string that is too long for a cell is stored
+// on the Go heap; its code is 1, and the cell contains its index in Dict.long, as a u32. Numbers are little-endian. The
 // cell may be larger than its contents.
 const (
-	// maxInCell is the longest field or value in bytes that lies in the cell. Two of them, with codes of three
+	// maxInCell is the longest field or value in bytes that is stored in the cell. Two of them, with codes of three
 	// bytes, fill the largest cell of the arena.
 	maxInCell = (arena.MaxCell - 4 - 2*3) / 2
 
@@ -65,7 +65,7 @@ func (d *Dict) pair(cell []byte) (field, v []byte) {
 	return field, v
 }
 
-// part returns the string with a code that begins at an offset, and the offset after it.
+// stringAt returns the string with the given code that begins at an offset, and the offset after it.
 func (d *Dict) stringAt(cell []byte, code, at int) (b []byte, next int) {
 	if code == codeLong {
 		return d.long.strings[longIndex(cell, at)], at + 4

@@ -306,7 +306,7 @@ func TestDictOrder(t *testing.T) {
 	}
 }
 
-// TestDictDefragment deletes nine of ten fields. Defragment must then release at least half of the memory.
+// TestDictDefragment deletes nine out of ten fields. Defragment must then release at least half of the memory.
 func TestDictDefragment(t *testing.T) {
 	t.Parallel()
 	r := newRand(t)

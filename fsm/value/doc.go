@@ -1,6 +1,6 @@
-// Package value implements the collections of Redis: hashes, sets, lists and sorted sets. It says how they are laid
-// out in memory and in a snapshot, and what can be done with them. It knows nothing of keys, commands, replies and
-// clocks. Streams are in package stream, below this one.
+// Package value implements Redis' collections: hashes, sets, lists and sorted sets. It defines how they are laid out in
+// memory and in a snapshot, and what can be done with them. It knows nothing about keys, commands, replies or clocks.
+// Streams are in package stream, below this one.
 //
 // Each collection has a small form, which is one slice of bytes in Redis' own format, and a large form, which is a
 // structure that implements Large:
@@ -31,7 +31,7 @@
 //
 // # Views
 //
-// A snapshot is written by another goroutine, without a lock, from a view: the values as they were at one moment.
-// What a view can see is not changed but copied first, part by part, when it has to change. Memory keeps the
-// epochs that decide this.
+// A snapshot is written by another goroutine, without a lock, from a view: the values as they were at one moment. What
+// a view can see is never changed in place. It is copied first, piece by piece. Memory keeps the epochs that decide
+// this.
 package value

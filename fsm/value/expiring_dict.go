@@ -2,8 +2,8 @@ package value
 
 import "github.com/redraftdb/redraft/snapshot/bigcopy"
 
-// ExpiringDict is the large form of a hash with deadlines of fields: a Dict with all fields, and a SortedDict with
-// those that have a deadline, sorted by it. A hash that never had deadlines is only a Dict.
+// ExpiringDict is the large form of a hash with field deadlines: a Dict with all fields, and a SortedDict with those
+// that have a deadline, sorted by it. A hash that never had deadlines is only a Dict.
 //
 // Deadlines are the scores of the SortedDict, in ms since the epoch. As integers below 2^53 they are exact.
 type ExpiringDict struct {
@@ -41,7 +41,7 @@ func (t *ExpiringDict) clone(m *Memory) *ExpiringDict {
 	return &ExpiringDict{t.dict.Clone(m), t.deadlines.Clone(m)}
 }
 
-// Fork returns an ExpiringDict for changes: see Large.
+// Fork returns a writable ExpiringDict: see Large.
 func (t *ExpiringDict) Fork(m *Memory) Large { return t.clone(m) }
 
 // CopyTo returns an independent copy with the same fields and deadlines.
@@ -49,8 +49,8 @@ func (t *ExpiringDict) CopyTo(to *Memory, from Cells) Large {
 	return &ExpiringDict{t.dict.Copy(from, to), t.deadlines.CopyTo(to, from).(*SortedDict)}
 }
 
-// FreeSome frees up to limit cells of fields, and as many of deadlines. It counts only those of fields, so that
-// the total is Len.
+// FreeSome frees up to limit cells of fields, and as many cells of deadlines. It counts only the cells of fields, so
+// that the total is Len.
 func (t *ExpiringDict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 	freed, done = t.dict.FreeSome(m, limit)
 	_, too := t.deadlines.FreeSome(m, limit)
@@ -58,7 +58,7 @@ func (t *ExpiringDict) FreeSome(m *Memory, limit int) (freed int, done bool) {
 }
 
 // Defragment does what Dict.Defragment does, for fields and deadlines. Both are in the order of the fields' hashes, so
-// one position serves both: that of the one that is behind.
+// one position serves both: the position of whichever is behind.
 func (t *ExpiringDict) Defragment(m *Memory, from uint32, limit int) (next uint32, more bool) {
 	next, more = t.dict.Defragment(m, from, limit)
 	other, too := t.deadlines.Defragment(m, from, limit)

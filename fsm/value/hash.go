@@ -11,24 +11,23 @@ import (
 // empty.
 var ErrEmpty = errors.New("a value without elements")
 
-// HashLimits are the limits of a small hash: hash-max-listpack-entries and hash-max-listpack-value. All nodes of
-// the cluster have the same.
+// HashLimits are the limits of a small hash: hash-max-listpack-entries and hash-max-listpack-value. All nodes of the
+// cluster have the same limits.
 type HashLimits struct {
-	Entries int // fields
-	Value   int // bytes of a field or a value
+	Entries int // maximum number of fields
+	Value   int // maximum size in bytes of a field or a value
 }
 
-// Hash is a hash in either form, for command handlers. The small form is a listpack of fields and values in turn;
-// the large form is a Dict. Set converts a hash to the large form when it exceeds the limits. It never becomes
-// small again.
+// Hash is a hash in either form, for command handlers. The small form is a listpack of alternating fields and values;
+// the large form is a Dict. Set converts a hash to the large form when it exceeds the limits. It never becomes small
+// again.
 //
 // Fields may have deadlines (see hash_expire.go). Then the forms are a listpack of fields, values and deadlines,
 // and an ExpiringDict.
 //
-// A Hash does not know its key, and changing it stores nothing. After a change the caller must store Small or
-// Large, whichever is not nil: a small value lies in a scratch buffer of the Memory, which the second next change
-// of a value overwrites; a large one may have been replaced by a clone. Methods that only read may run in
-// parallel. The zero Hash is not valid.
+// A Hash does not know its key, and changing it stores nothing. After a change the caller must store Small or Large,
+// whichever is not nil: a small value lies in a scratch buffer of the Memory, which is overwritten two changes later; a
+// large one may have been replaced by a clone. Methods that only read may run in parallel. The zero Hash is not valid.
 type Hash struct {
 	m    *Memory
 	pack listpack.Listpack // nil in the large form
@@ -53,16 +52,16 @@ func SmallHash(m *Memory, pack listpack.Listpack) Hash { return Hash{m: m, pack:
 // LargeHash returns the hash whose fields are in a Dict.
 func LargeHash(m *Memory, d *Dict) Hash { return Hash{m: m, dict: d} }
 
-// Pack returns the listpack of a small hash; nil when the hash is large.
+// Pack returns the listpack of a small hash, or nil if the hash is large.
 func (h *Hash) Pack() listpack.Listpack { return h.pack }
 
-// Dict returns the Dict of a large hash; nil when the hash is small.
+// Dict returns the Dict of a large hash, or nil if the hash is small.
 func (h *Hash) Dict() *Dict { return h.dict }
 
-// Small returns the bytes of a small hash; nil when the hash is large.
+// Small returns the bytes of a small hash, or nil if the hash is large.
 func (h *Hash) Small() []byte { return h.pack }
 
-// Large returns the structure of a large hash; nil when the hash is small.
+// Large returns the structure of a large hash, or nil if the hash is small.
 func (h *Hash) Large() Large {
 	switch {
 	case h.expiring != nil:
@@ -73,7 +72,7 @@ func (h *Hash) Large() Large {
 	return nil // not h.dict: a nil *Dict in an interface is not nil
 }
 
-// Encoding returns what OBJECT ENCODING answers.
+// Encoding returns what OBJECT ENCODING returns.
 func (h *Hash) Encoding() string {
 	if h.dict != nil {
 		return "hashtable"
@@ -122,8 +121,8 @@ func (h *Hash) Exists(field []byte) bool {
 	return ok
 }
 
-// Each calls visit for the fields until it returns false. Fields of a small hash come in the order in which they
-// were added (but see SortByDeadline), those of a large one in the order of the Dict.
+// Each calls visit for the fields until it returns false. Fields of a small hash come in the order in which they were
+// added (but see SortByDeadline), and fields of a large hash in the order of the Dict.
 func (h *Hash) Each(visit func(field, v Value) bool) {
 	if h.dict != nil {
 		h.dict.Each(h.m.Arena, func(field, v []byte) bool {
@@ -160,8 +159,8 @@ func (h *Hash) Nth(n int) (field, v Value) {
 	return e.Value, next.Value
 }
 
-// Scan calls visit for about count fields, beginning at a cursor, and returns the next cursor. Cursor 0 is the
-// beginning, and as a result the end. A small hash is always visited completely, whatever the cursor is.
+// Scan calls visit for about count fields, beginning at a cursor, and returns the next cursor. Cursor 0 starts an
+// iteration, and a result of 0 ends it. A small hash is always visited completely, whatever the cursor is.
 func (h *Hash) Scan(cursor uint32, count int, visit func(field, v Value)) (next uint32) {
 	if h.dict != nil {
 		return h.dict.Scan(h.m, cursor, count, func(field, v []byte) {
@@ -199,7 +198,7 @@ func (h *Hash) Update(field, v []byte, limits HashLimits) (added bool) {
 	return h.setKeepingDeadline(field, v, limits)
 }
 
-// makeWritable replaces the structure of a large hash by a clone if a view sees it.
+// makeWritable replaces the structure of a large hash with a clone if a view sees it.
 func (h *Hash) makeWritable() {
 	if h.expiring == nil {
 		h.dict = h.dict.Writable(h.m)
@@ -248,7 +247,7 @@ func (h *Hash) Delete(field []byte) bool {
 	}
 	if h.dict != nil {
 		if _, ok := h.dict.Get(h.m, field); !ok {
-			return false // without a clone that the caller would have to store
+			return false // this avoids a clone that the caller would have to store
 		}
 		h.makeWritable()
 		if h.expiring != nil {
@@ -353,8 +352,8 @@ func (h *Hash) Encode(w *snapshot.Writer) {
 	}
 }
 
-// Encode writes the Dict as the value of a key of type snapshot.TypeHash: the number of fields, then fields and
-// values in turn. It may be called on a view, with the view's cells.
+// Encode writes the Dict as the value of a key of type snapshot.TypeHash: the number of fields, then alternating fields
+// and values. It may be called on a view, with the view's cells.
 func (d *Dict) Encode(w *snapshot.Writer, cells Cells) {
 	w.Length(uint64(d.Len()))
 	d.Each(cells, func(field, v []byte) bool {

@@ -9,13 +9,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The deadlines of a hash's fields, in ms since the epoch. A hash has room for them from the first one on and
-// for good: a small one then is a listpack of field, value and deadline in turn, 0 for none, and a large one a
-// Timed. A hash that never had one pays nothing.
-
-// Fields of a hash may have deadlines, in ms since the epoch. The first one changes the hash to a form with room
-// for deadlines, which it keeps: a small hash becomes a listpack of fields, values and deadlines in turn, where 0
-// means none; a large one becomes an ExpiringDict. A hash that never had a deadline has no overhead.
+// Fields of a hash may have deadlines, in ms since the epoch. The first deadline changes the hash to a form with room
+// for deadlines, which it keeps: a small hash becomes a listpack of (field, value, deadline) triples, where 0 means
+// none; a large one becomes an ExpiringDict. A hash that never had a deadline has no overhead.
 const (
 	pairElements   = 2 // elements of a listpack for each field, without deadlines
 	tripleElements = 3 // and with deadlines
@@ -43,8 +39,7 @@ func (h *Hash) stride() int {
 	return pairElements
 }
 
-// HideExpired makes the other methods treat fields as absent whose deadline is not later than now. Len still
-// counts them.
+// HideExpired makes the other methods treat a field as absent if its deadline is not later than now. Len still counts them.
 func (h *Hash) HideExpired(now int64) {
 	if next := h.NextDeadline(0); next != 0 && next <= now {
 		h.now = now
@@ -60,14 +55,15 @@ func (h *Hash) Hides() bool { return h.now != 0 }
 // Hidden reports whether the hash has a field that HideExpired hides.
 func (h *Hash) Hidden(field []byte) bool { return h.now != 0 && h.isExpired(h.deadlineOf(field)) }
 
-// SortByDeadline says whether a field of a small hash moves when its deadline changes: before the first one that does not expire earlier,
-// or without a deadline to the end. The choice is not stored with the value, so no method relies on the order.
+// SortByDeadline says whether a field of a small hash moves when its deadline changes. It moves in front of the first field that
+// does not expire earlier, or to the end if it has no deadline. The choice is not stored with the value, so no method relies on the
+// order.
 func (h *Hash) SortByDeadline(sorts bool) { h.sorts = sorts }
 
 // isExpired reports whether HideExpired hides a field with a deadline.
 func (h *Hash) isExpired(at int64) bool { return at != 0 && at <= h.now }
 
-// LiveLen returns the number of fields without those that HideExpired hides.
+// LiveLen returns the number of fields excluding those that HideExpired hides.
 func (h *Hash) LiveLen() int {
 	switch n := h.Len(); {
 	case h.now == 0:
@@ -160,7 +156,7 @@ func (h *Hash) SetDeadline(field []byte, at int64) {
 
 // offsetFor returns the offset at which SortByDeadline inserts a field with a deadline.
 func (h *Hash) offsetFor(at int64) int {
-	offset := len(h.pack) - 1 // of the end mark
+	offset := len(h.pack) - 1 // offset of the end mark
 	eachTriple(h.pack, func(field, _, d listpack.Element) bool {
 		if other := deadlineIn(d); at != 0 && (other == 0 || other >= at) {
 			offset = field.Offset
@@ -174,8 +170,8 @@ func (h *Hash) offsetFor(at int64) int {
 // MakeExpiring converts the hash to the form with room for deadlines. The caller stores it afterwards.
 func (h *Hash) MakeExpiring() { h.makeExpiring(nil) }
 
-// makeExpiring converts the hash to the form with room for deadlines. A small hash gets those in all, which are in
-// the order of its fields.
+// makeExpiring converts the hash to the form with room for deadlines. A small hash gets the deadlines in the slice all,
+// which are in the order of its fields.
 func (h *Hash) makeExpiring(all []FieldDeadline) {
 	if h.pack != nil && !h.pack.Fits(listpack.Room(nil)*h.Len()) {
 		h.convertToLarge()
@@ -250,8 +246,7 @@ func PackPairs(pack listpack.Listpack) listpack.Listpack {
 	return slices.Clone(pack).RemoveInPlace(thirds)
 }
 
-// EachPackDeadline calls visit, until it returns false, for those fields of a listpack with deadlines that have
-// one.
+// EachPackDeadline calls visit, until it returns false, for each field in a listpack that has a deadline.
 func EachPackDeadline(pack listpack.Listpack, visit func(field []byte, at int64) bool) {
 	var digits [20]byte
 	eachTriple(pack, func(field, _, d listpack.Element) bool {
@@ -265,8 +260,8 @@ type FieldDeadline struct {
 	At    int64
 }
 
-// SetDeadlines sets the deadlines of a hash that was read from a snapshot. For a small hash they must be in the
-// order of its fields. The hash gets the form with room for deadlines even if all is empty. The error is
+// SetDeadlines sets the deadlines of a hash that was read from a snapshot. For a small hash they must be in the order
+// of its fields. The hash gets the form with room for deadlines even if the slice all is empty. The error is
 // snapshot.ErrFormat if the deadlines do not match the hash.
 func (h *Hash) SetDeadlines(all []FieldDeadline) error {
 	wrong := func(what string, f FieldDeadline) error {

@@ -241,8 +241,7 @@ func freeExpiringDict(t *testing.T, m *Memory, z *ExpiringDict) {
 	}
 }
 
-// TestSetDeadlinesRefuses checks that SetDeadlines refuses invalid deadlines, and those of fields that do not
-// exist.
+// TestSetDeadlinesRefuses checks that SetDeadlines rejects invalid deadlines, and those of fields that do not exist.
 func TestSetDeadlinesRefuses(t *testing.T) {
 	t.Parallel()
 	for _, large := range []bool{false, true} {

@@ -14,7 +14,7 @@ func duplicateField() error {
 	return fmt.Errorf("%w: a hash with a duplicate field", snapshot.ErrFormat)
 }
 
-// readPairs reads the listpack of a hash or a sorted set. It returns ErrEmpty if that has no elements.
+// readPairs reads the listpack of a hash or a sorted set. It returns ErrEmpty if the listpack has no elements.
 func readPairs(r *snapshot.Reader) (listpack.Listpack, error) {
 	pack, err := r.PairListpack()
 	if err != nil {
@@ -26,7 +26,7 @@ func readPairs(r *snapshot.Reader) (listpack.Listpack, error) {
 	return pack, nil
 }
 
-// decodeFields is DecodeHash for the types that came after version 10. A small hash keeps the order of the file.
+// decodeFields is like DecodeHash for the types that came after version 10. A small hash keeps the order of the file.
 // Fields that have expired are kept. A deadline after MaxDeadline, which is in the year 4199, becomes MaxDeadline.
 func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimits) (Hash, error) {
 	b := hashBuilder{h: NewHash(m), limits: limits, names: map[string]bool{}}
@@ -44,7 +44,7 @@ func decodeFields(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLim
 	return b.h, err
 }
 
-// hashBuilder builds a hash from fields that must differ. Unlike Hash.Set, it does not search the listpack for each.
+// hashBuilder builds a hash from fields that must differ. Unlike Hash.Set, it does not search the listpack for each field.
 type hashBuilder struct {
 	h      Hash
 	limits HashLimits
@@ -117,7 +117,7 @@ func EncodeExpiringPack(w *snapshot.Writer, key []byte, pack listpack.Listpack) 
 	return true
 }
 
-// EncodeKey is EncodeExpiringPack for the large form. It may be called on a view, with the view's cells.
+// EncodeKey is like EncodeExpiringPack for the large form. It may be called on a view, with the view's cells.
 func (t *ExpiringDict) EncodeKey(w *snapshot.Writer, key []byte, cells Cells) bool {
 	h := snapshot.ExpiringHash{Fields: t.Len(), Deadlines: t.deadlines.Len()}
 	if h.Deadlines == 0 {

@@ -155,8 +155,8 @@ func TestHashModel(t *testing.T) {
 	}
 }
 
-// TestHashesChangedInTurn changes two hashes alternately. They use the same Memory, and a change of one must not
-// affect the other.
+// TestHashesChangedInTurn changes two hashes alternately. They use the same Memory, and a change to one must not affect
+// the other.
 func TestHashesChangedInTurn(t *testing.T) {
 	t.Parallel()
 	m, limits := NewMemory(arena.New(), testSeed), HashLimits{100, 100}

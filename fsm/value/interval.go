@@ -23,7 +23,7 @@ type ScoreInterval struct {
 }
 
 // ParseScoreInterval reads the bounds of ZRANGEBYSCORE: numbers as number.Strtod reads them, with an opening
-// parenthesis before one that is exclusive.
+// parenthesis before an exclusive bound.
 func ParseScoreInterval(low, high []byte) (in ScoreInterval, ok bool) {
 	in.Min, in.MinExclusive, ok = parseScoreBound(low)
 	if !ok {

@@ -7,12 +7,12 @@ import (
 	"sort"
 )
 
-// Intset is a sorted set of 64-bit integers in one slice of bytes. The format is that of Redis' intset.c, so that
-// a snapshot contains the bytes as they are:
+// Intset is a sorted set of 64-bit integers in one slice of bytes. The format comes from Redis' intset.c, so that a
+// snapshot contains the bytes as they are:
 //
 //	bytes of an integer u32, 2, 4 or 8 | count u32 | integers in increasing order
 //
-// All numbers are little-endian. All integers have the same width, which grows with the first one that needs more
+// All numbers are little-endian. All integers have the same width, which grows with the first integer that needs more
 // and never shrinks. An Intset is never modified: a snapshot may be reading it.
 type Intset []byte
 

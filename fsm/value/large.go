@@ -1,12 +1,12 @@
 package value
 
-// Large is the large form of a value: a structure of its own instead of bytes in a cell. What a view can see of it
-// is not modified but copied first. For this purpose each part records the epoch in which it was created.
+// Large is the large form of a value: a separate structure instead of bytes in a cell. What a view can see of it is
+// copied before it is modified. For this purpose each part records the epoch in which it was created.
 type Large interface {
 	// Len returns the number of elements.
 	Len() int
 	// Bytes estimates the memory that the value takes. The result depends on the contents alone, so that all nodes
-	// agree. Apply depends on it, so another estimate needs a feature level.
+	// agree. Apply depends on it, so a different estimate needs a feature level.
 	Bytes() int64
 	// CellBytes returns how many of these bytes lie in cells that the value owns.
 	CellBytes() int64
@@ -20,16 +20,15 @@ type Large interface {
 	// FreeSome frees up to limit of the value's cells after the value was deleted, and reports whether it is done.
 	// It bounds how long deleting a huge value blocks others.
 	FreeSome(m *Memory, limit int) (freed int, done bool)
-	// Defragment moves cells out of sparsely used slabs, so that the arena can release these. It looks at about
-	// limit elements, beginning at a position that is 0 at first, and returns the next position. more is false at
-	// the end.
+	// Defragment moves cells out of sparsely used slabs, so that the arena can release them. It looks at about limit
+	// elements, beginning at a position that is 0 at first, and returns the next position. more is false at the end.
 	Defragment(m *Memory, from uint32, limit int) (next uint32, more bool)
 }
 
 var _ Large = (*Dict)(nil)
 
-// Fork is Clone with the signature that Large requires.
+// Fork is like Clone with the signature that Large requires.
 func (d *Dict) Fork(m *Memory) Large { return d.Clone(m) }
 
-// CopyTo is Copy with the signature that Large requires.
+// CopyTo is like Copy with the signature that Large requires.
 func (d *Dict) CopyTo(to *Memory, from Cells) Large { return d.Copy(from, to) }

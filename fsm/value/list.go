@@ -6,9 +6,9 @@ import "github.com/redraftdb/redraft/fsm/value/listpack"
 // rebuilding it.
 const maxSmallList = 2 << 10
 
-// List is a list in either form, for command handlers. The small form is the listpack of its only node, as long as
-// that is short; the large form is a Quicklist. The form follows from the nodes, so a list can become small again.
-// Clients cannot see it: both forms have the same encoding and the same bytes in a snapshot.
+// List is a list in either form, for command handlers. The small form is the listpack of its only node, as long as that node is
+// short; the large form is a Quicklist. The form follows from the nodes, so a list can become small again. Clients cannot see the
+// form: both forms have the same encoding and the same bytes in a snapshot.
 //
 // That encoding is quicklist. A list with the encoding listpack has no nodes, and has the small form at any size (list_listpack.go).
 //
@@ -38,10 +38,10 @@ func LargeList(m *Memory, q *Quicklist, limits ListLimits) List {
 	return List{m: m, large: q, limits: limits}
 }
 
-// Small returns the bytes of a small list; nil when the list is large.
+// Small returns the bytes of a small list, or nil if the list is large.
 func (l *List) Small() []byte { return l.pack }
 
-// Large returns the structure of a large list; nil when the list is small.
+// Large returns the structure of a large list, or nil if the list is small.
 func (l *List) Large() Large {
 	if l.large == nil {
 		return nil // not l.large: a nil *Quicklist in an interface is not nil
@@ -57,7 +57,7 @@ func (l *List) Len() int {
 	return l.pack.Count()
 }
 
-// Each calls visit for the elements from element i on, towards the front if backwards is true, until it returns
+// Each calls visit for the elements starting at element i, towards the front if backwards is true, until it returns
 // false. An element is valid until the list changes.
 func (l *List) Each(i int, backwards bool, visit func(v Value) bool) {
 	if l.large != nil {
@@ -140,7 +140,7 @@ func (l *List) Insert(i int, after bool, v []byte) {
 	l.convertIfSmall()
 }
 
-// Set replaces element i by v.
+// Set replaces element i with v.
 func (l *List) Set(i int, v []byte) {
 	l.Reserve(v)
 	if l.isListpack {
@@ -164,11 +164,10 @@ func (l *List) Delete(i, n int) {
 	l.convertIfSmall()
 }
 
-// Remove removes up to limit elements equal to v and returns their number. It begins at the back if backwards is
-// true.
+// Remove removes up to limit elements equal to v and returns how many it removed. It begins at the back if backwards is true.
 func (l *List) Remove(v []byte, limit int, backwards bool) (removed int) {
 	if !l.contains(v, backwards) {
-		return 0 // without a new list that the caller would have to store
+		return 0 // this avoids a new list that the caller would have to store
 	}
 	if l.isListpack {
 		gone := (&listChild{bytes: l.pack}).find(v, limit, backwards)
@@ -186,7 +185,7 @@ func (l *List) setPack(pack listpack.Listpack) {
 	l.pack = pack
 }
 
-// writableQuicklist converts the list to the large form and returns that in a writable state.
+// writableQuicklist converts the list to the large form and returns it in a writable state.
 func (l *List) writableQuicklist() *Quicklist {
 	if l.large != nil {
 		l.large = l.large.Writable(l.m)

@@ -6,9 +6,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/listpack"
 )
 
-// With ListLimits.Listpack a list changes between the encodings listpack and quicklist, at the moments at which Redis 8.6 changes it.
-// A listpack becomes a quicklist before it outgrows one node. It comes back only at half of that size, so the encoding depends on the
-// history of the list, and snapshots have to keep it.
+// With ListLimits.Listpack a list changes between the encodings listpack and quicklist, at the same moments as in Redis 8.6. A
+// listpack becomes a quicklist before it outgrows one node. It converts back only at half of that size, so the encoding depends on
+// the history of the list, and snapshots have to keep it.
 
 // maxListpackList is the size in bytes above which no quicklist becomes a listpack, because each change copies a listpack.
 const maxListpackList = 256 << 10
@@ -31,7 +31,7 @@ func (l *List) Reserve(elements ...[]byte) (converted bool) {
 	for _, v := range elements {
 		size += len(v)
 	}
-	size = max(size, len(elements)) // or any number of empty elements would fit
+	size = max(size, len(elements)) // otherwise any number of empty elements would fit
 	if l.limits.Listpack && l.limits.allow(size, l.Len()+len(elements)) {
 		return false
 	}
@@ -45,7 +45,7 @@ func (l *List) convertToQuicklist() {
 	l.convertIfSmall()
 }
 
-// PushAll is Push for several elements. It chooses the encoding once for all of them.
+// PushAll is like Push for several elements. It chooses the encoding once for all of them.
 func (l *List) PushAll(elements [][]byte, front bool) {
 	l.Reserve(elements...)
 	if l.isListpack {

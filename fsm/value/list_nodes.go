@@ -8,7 +8,7 @@ func (q *Quicklist) Node(k int) snapshot.ListNode {
 	return snapshot.ListNode{Plain: p.plain, Elements: p.elements, Bytes: p.bytes}
 }
 
-// AppendNode adds a well-formed node that is not empty at the back. Its bytes belong to the list from then on.
+// AppendNode adds a well-formed, non-empty node at the back. Its bytes belong to the list from then on.
 func (l *List) AppendNode(n snapshot.ListNode) {
 	q := l.writableQuicklist()
 	q.addNode(l.m, q.Nodes(), listChild{elements: n.Elements, plain: n.Plain, bytes: n.Bytes})

@@ -20,14 +20,14 @@ import (
 // does not use the Memory but an arena.Reader.
 type Memory struct {
 	Arena  *arena.Arena
-	Seed   uint64 // of the hash that orders keys and fields; the same on every node of a cluster
-	Epoch  uint32 // the current one
+	Seed   uint64 // seed of the hash that orders keys and fields; the same on every node of a cluster
+	Epoch  uint32 // the current epoch
 	Frozen bool   // whether there is a view
 
 	RetiredBytes int64       // size of the cells that are no longer part of a value, and are kept for views
 	Retired      []arena.Ref // those cells, but only for a view that Freeze has begun
 
-	pins        []*Pin // of all views, the oldest first
+	pins        []*Pin // the pins of all views, oldest first
 	privateFrom uint32 // the epoch of the newest view; 0 if there is none
 	only        *Pin   // see Freeze
 
@@ -43,7 +43,7 @@ type Cells interface {
 	Bytes(r arena.Ref) []byte
 }
 
-// NewMemory returns a Memory for an empty arena. seed is that of the hash, the same on every node of a cluster.
+// NewMemory returns a Memory for an empty arena. seed is the hash seed, which is the same on every node of a cluster.
 func NewMemory(a *arena.Arena, seed uint64) Memory { return Memory{Arena: a, Seed: seed} }
 
 // Fragment returns the 32 bits of b's hash by which tables are ordered.
@@ -83,7 +83,7 @@ func (m *Memory) setScratch(b []byte) {
 	m.scratch[m.last] = b
 }
 
-// isLastScratch reports whether b lies in the scratch buffer that was written last. Then it may grow in place.
+// isLastScratch reports whether b lies in the scratch buffer that was written last. If so, it may grow in place.
 func (m *Memory) isLastScratch(b []byte) bool { return sameMemory(m.scratch[m.last], b) }
 
 // updateScratch records the result of growing the buffer that was written last.

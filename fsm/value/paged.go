@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// LongString is the length in bytes from which on a change of a string must not copy all of it.
+	// LongString is the length in bytes at or above which a change to a string must not copy all of it.
 	LongString = 4 << 20
 
 	pageSize = 32 << 10
@@ -15,7 +15,8 @@ const (
 
 // PagedString is a long string that has grown, or was changed while a view saw it. A change copies only the pages that it writes.
 //
-// The bytes of a page are in pages if it has a copy there, and otherwise in base. Those beyond both are zero, and take no memory.
+// The bytes of a page are in the field pages if the page has been copied, and otherwise in base. Bytes beyond both are zero, and
+// take no memory.
 //
 // Views differ between nodes, and so does the form of a string. Replies and counts of work must not depend on it.
 type PagedString struct {
@@ -32,7 +33,7 @@ type page struct {
 
 var _ Large = (*PagedString)(nil)
 
-// NewPagedString returns a string that takes over base, which was created in the epoch born. Views may go on reading base.
+// NewPagedString returns a string that takes over base, which was created in the epoch born. Views may keep reading base.
 func NewPagedString(base []byte, born uint32) *PagedString {
 	p := &PagedString{base: base, baseBorn: born}
 	p.grow(len(base))
@@ -49,7 +50,7 @@ func (p *PagedString) basePage(i int) []byte {
 	return p.base[min(i*pageSize, len(p.base)):min((i+1)*pageSize, len(p.base))]
 }
 
-// stored returns the bytes of page i. If they are fewer than a page, zeros follow.
+// stored returns the bytes of page i. If there is less than a full page, zeros follow.
 func (p *PagedString) stored(i int) []byte {
 	if own := p.pages[i].bytes; own != nil {
 		return own[:]

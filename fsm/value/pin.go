@@ -10,8 +10,8 @@ import (
 
 // A Pin protects what one view sees: everything that existed when Memory.Pin was called. Pins may end in any order.
 //
-// What is freed while a view sees it goes to the newest Pin. When that ends, it goes to the next older one if that sees it too, and is
-// freed otherwise. So nothing waits for a view that does not see it, and views may overlap for ever.
+// What is freed while a view sees it goes to the newest Pin. When that Pin ends, it goes to the next older Pin if that one sees it
+// too, and is freed otherwise. So nothing waits for a view that does not see it, and views may overlap forever.
 type Pin struct {
 	epoch uint32      // the view sees what was created in an earlier epoch
 	kept  [][]retired // in blocks, so that adding never copies much; no block is empty
@@ -58,8 +58,8 @@ func (m *Memory) Pin() *Pin {
 	return p
 }
 
-// RetireObject records that the caller keeps an object only for the views that see it. Unpin reports when there is none left. born must
-// not be Private.
+// RetireObject records that the caller keeps an object only for the views that see it. Unpin reports when no such view is left.
+// born must not be Private.
 func (m *Memory) RetireObject(id, born uint32) { m.pins[len(m.pins)-1].push(retired{id, born, true}) }
 
 // Unpin ends a view, and goes through up to limit of the cells and objects that were kept for it. It frees those that no other view sees;
@@ -88,8 +88,8 @@ func (m *Memory) Unpin(p *Pin, limit int, free func(object uint32)) (more bool) 
 	return len(p.kept) > 0
 }
 
-// Freeze is Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next may begin
-// only after Release has returned false.
+// Freeze is like Pin for a caller that has one view at a time, and no objects. It returns the reader of the view's cells. The next
+// view may begin only after Release has returned false.
 func (m *Memory) Freeze() arena.Reader {
 	if m.only != nil {
 		panic("value: a view begins before the last one is released")
@@ -98,7 +98,7 @@ func (m *Memory) Freeze() arena.Reader {
 	return m.Arena.Frozen()
 }
 
-// Release is Unpin for the view that Freeze has begun.
+// Release is like Unpin for the view that Freeze has begun.
 func (m *Memory) Release(limit int) (more bool) {
 	if m.only != nil && m.Unpin(m.only, limit, nil) {
 		m.Retired = m.Retired[:max(0, len(m.Retired)-max(0, limit))]

@@ -8,27 +8,27 @@ import (
 // Quicklist is the large form of a list: a sequence of nodes. A node is a listpack of elements or, if it is
 // "plain", one element that is too long for a listpack. Finding an element by its index takes logarithmic time.
 //
-// The division into nodes follows from the history of changes and is part of a snapshot, so all nodes of the
-// cluster must agree on it. The rules are those of Redis.
+// The division into nodes follows from the history of changes and is part of a snapshot, so all nodes of the cluster
+// must agree on it. The rules are the same as in Redis.
 //
-// A Quicklist that a view can see must not be changed; Writable returns another one for changes, which shares the
-// nodes and copies each before its first change. Methods that change a Quicklist need the Memory in which it was
-// created, and panic if a view sees it.
+// A Quicklist that a view can see must not be changed; Writable returns a writable Quicklist, which shares the nodes
+// and copies each before its first change. Methods that change a Quicklist need the Memory in which it was created, and
+// panic if a view sees it.
 type Quicklist struct {
 	root  *listBranch
 	bytes int64 // total size of the nodes
 	born  uint32
 }
 
-// ListLimits determine how elements are divided into nodes. All nodes of the cluster have the same.
+// ListLimits determine how elements are divided into nodes. All nodes of the cluster have the same limits.
 type ListLimits struct {
 	// Fill is list-max-listpack-size. If it is positive, it is the maximum number of elements in a node. If it is
 	// negative, it selects the maximum size of a node, from -1 for 4 KiB to -5 for 64 KiB.
 	Fill int
-	// Packed is the length in bytes from which on an element becomes a plain node.
+	// Packed is the length in bytes at or above which an element becomes a plain node.
 	Packed int
-	// Listpack selects the rules of Redis 8.6: a list that fits into one node has the encoding listpack, and an element that fits into
-	// none is a plain node.
+	// Listpack selects the rules of Redis 8.6: a list that fits into one node has the encoding listpack, and an element that does
+	// not fit into any node is a plain node.
 	Listpack bool
 }
 
@@ -61,7 +61,7 @@ func (l ListLimits) nodeBytes() int {
 	return maxCountedNode
 }
 
-// allow reports whether a node may have a size in bytes and a number of elements.
+// allow reports whether a node may have the given size in bytes and number of elements.
 func (l ListLimits) allow(bytes, elements int) bool {
 	return bytes <= l.nodeBytes() && (l.Fill < 0 || elements <= min(max(l.Fill, 1), maxFill))
 }
@@ -112,7 +112,7 @@ func (q *Quicklist) Writable(m *Memory) *Quicklist {
 	return &c
 }
 
-// Fork is Writable with the signature that Large requires.
+// Fork is like Writable with the signature that Large requires.
 func (q *Quicklist) Fork(m *Memory) Large { return q.Writable(m) }
 
 // CopyTo returns an independent copy with equal nodes.
@@ -177,8 +177,8 @@ func (q *Quicklist) removeNode(m *Memory, k int) {
 	}
 }
 
-// editNode changes the listpack of node k. elements is by how much the number of its elements grows. change may
-// overwrite the listpack that it is given.
+// editNode changes the listpack of node k. elements is the change in its number of elements. change may overwrite the
+// listpack that it is given.
 func (q *Quicklist) editNode(m *Memory, k, elements int, change func(lp listpack.Listpack) listpack.Listpack) {
 	p := q.writableRoot(m).writableNode(m, k, elements)
 	q.bytes -= int64(len(p.bytes))

@@ -92,7 +92,7 @@ func (q *Quicklist) splitNode(m *Memory, k, at int) {
 	q.addNode(m, k+1, listChild{elements: n - at, bytes: right})
 }
 
-// mergeAround merges, as far as the limits allow, the two nodes before node k, the two nodes after it, and it with
+// mergeAround merges, as far as the limits allow, the two nodes before node k, the two nodes after it, and node k with
 // its neighbours. Redis merges in this order too.
 func (q *Quicklist) mergeAround(m *Memory, k int, limits ListLimits) {
 	if q.mergeNext(m, k-2, limits) {
@@ -119,7 +119,7 @@ func (q *Quicklist) mergeNext(m *Memory, k int, limits ListLimits) bool {
 	return true
 }
 
-// Set replaces element i by v.
+// Set replaces element i with v.
 func (q *Quicklist) Set(m *Memory, i int, v []byte, limits ListLimits) {
 	k, at := q.root.find(i)
 	p := q.root.at(k)
@@ -152,8 +152,7 @@ func (q *Quicklist) Delete(m *Memory, i, n int) {
 	}
 }
 
-// Remove removes up to limit elements equal to v and returns their number. It begins at the back if backwards is
-// true.
+// Remove removes up to limit elements equal to v and returns how many it removed. It begins at the back if backwards is true.
 func (q *Quicklist) Remove(m *Memory, v []byte, limit int, backwards bool) (removed int) {
 	k, step := 0, 1
 	if backwards {
@@ -168,7 +167,7 @@ func (q *Quicklist) Remove(m *Memory, v []byte, limit int, backwards bool) (remo
 		case len(gone) == q.root.at(k).elements:
 			q.removeNode(m, k)
 			if !backwards {
-				continue // with the next node, which has index k now
+				continue // continue with the next node, which now has index k
 			}
 		default:
 			q.editNode(m, k, -len(gone), func(lp listpack.Listpack) listpack.Listpack { return lp.RemoveInPlace(gone) })
@@ -194,8 +193,8 @@ func (p *listChild) find(v []byte, limit int, backwards bool) (found []listpack.
 	return found
 }
 
-// each calls visit for the elements of a node until it returns false, and reports whether it never did. from is
-// the number of elements to skip at the end at which it begins.
+// each calls visit for the elements of a node until it returns false, and reports whether it visited all of them. from
+// is the number of elements to skip at the starting end.
 func (p *listChild) each(from int, backwards bool, visit func(e listpack.Element) bool) bool {
 	if p.plain {
 		return from > 0 || visit(listpack.Element{Value: Text(p.bytes)})
@@ -215,8 +214,7 @@ func (p *listChild) each(from int, backwards bool, visit func(e listpack.Element
 	return true
 }
 
-// Each calls visit for the elements from element i on, towards the front if backwards is true, until it returns
-// false.
+// Each calls visit for the elements starting at element i, towards the front if backwards is true, until it returns false.
 func (q *Quicklist) Each(i int, backwards bool, visit func(v Value) bool) {
 	if i < 0 || i >= q.Len() {
 		return

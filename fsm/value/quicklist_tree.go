@@ -25,8 +25,8 @@ type listChild struct {
 // pack returns the listpack of a node that is not plain.
 func (p *listChild) pack() listpack.Listpack { return listpack.Listpack(p.bytes) }
 
-// listBranch is an inner node of the tree whose leaves are the nodes of a Quicklist. It is a B-tree without keys:
-// a leaf is found by its own index or by that of an element. The shape of the branches depends on the history of
+// listBranch is an inner node of the tree whose leaves are the nodes of a Quicklist. It is a B-tree without keys: a
+// leaf is found by its own index or by the index of an element. The shape of the branches depends on the history of
 // changes, but nothing that a client sees depends on the shape.
 type listBranch struct {
 	children []listChild
@@ -89,8 +89,8 @@ func (b *listBranch) find(i int) (k, at int) {
 	}
 }
 
-// writableNode returns node k for a change that adds a number of elements. The branch must be writable. The node's
-// bytes are not copied yet, so a view may still see them.
+// writableNode returns node k for a change that adds the given number of elements. The branch must be writable. The
+// node's bytes are not copied yet, so a view may still see them.
 func (b *listBranch) writableNode(m *Memory, k, elements int) *listChild {
 	for {
 		i, rest := b.childWith(k)

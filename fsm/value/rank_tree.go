@@ -33,8 +33,8 @@ const (
 
 type rankNode struct {
 	born     uint32
-	entries  []rankEntry // of a leaf
-	children []rankChild // of an inner node
+	entries  []rankEntry // for a leaf
+	children []rankChild // for an inner node
 }
 
 type rankChild struct {
@@ -79,7 +79,7 @@ func partition[E any](s []E, holds func(*E) bool) int {
 	return low
 }
 
-// at returns the entry with a rank, 0 ≤ i < len().
+// at returns the entry with the given rank, 0 ≤ i < len().
 func (r *rankTree) at(i int) rankEntry {
 	n := r.root
 	for n.children != nil {
@@ -90,13 +90,13 @@ func (r *rankTree) at(i int) rankEntry {
 	return n.entries[i]
 }
 
-// walk calls visit, until it returns false, for the entries with ranks from one number up to, but not including,
-// another, or in reverse order. It reports whether visit never returned false.
+// walk calls visit, until it returns false, for the entries with ranks in [from, to), in ascending or reverse order. It
+// reports whether visit never returned false.
 func (r *rankTree) walk(from, to int, reverse bool, visit func(rankEntry) bool) bool {
 	return r.root == nil || r.root.walk(from, to, reverse, visit)
 }
 
-// insert adds an entry that gets a rank.
+// insert adds an entry at the given rank.
 func (r *rankTree) insert(m *Memory, i int, e rankEntry) {
 	if r.root == nil {
 		r.root = &rankNode{born: m.Epoch, entries: []rankEntry{e}}
@@ -108,7 +108,7 @@ func (r *rankTree) insert(m *Memory, i int, e rankEntry) {
 	}
 }
 
-// remove removes the entry with a rank.
+// remove removes the entry with the given rank.
 func (r *rankTree) remove(m *Memory, i int) {
 	r.root = r.root.writable(m)
 	r.root.remove(m, i)
@@ -120,7 +120,7 @@ func (r *rankTree) remove(m *Memory, i int) {
 	}
 }
 
-// replace replaces the entry with a rank.
+// replace replaces the entry with the given rank.
 func (r *rankTree) replace(m *Memory, i int, e rankEntry) {
 	r.root = r.root.writable(m)
 	r.root.replace(m, i, e)
@@ -234,8 +234,7 @@ func (n *rankNode) insert(m *Memory, i int, e rankEntry, last bool) (right *rank
 }
 
 // split splits a full node, in which i was the last insertion, and returns its upper part. Normally both parts are
-// halves. Where a set grows at one of its ends, the new entry gets a node of its own and the others stay in a full
-// one.
+// halves. Where a set grows at one of its ends, the new entry gets its own node and the others stay in a full one.
 func (n *rankNode) split(m *Memory, i int, last bool) (right *rankNode) {
 	full := n.width()
 	if full < rankWidth {

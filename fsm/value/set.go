@@ -37,7 +37,7 @@ func SmallSet(m *Memory, ints Intset, limit int) Set { return Set{m: m, ints: in
 // LargeSet returns the set whose members are the fields of a Dict.
 func LargeSet(m *Memory, d *Dict, limit int) Set { return Set{m: m, dict: d, limit: limit} }
 
-// Small returns the bytes of a small set; nil when the set is large.
+// Small returns the bytes of a small set, or nil if the set is large.
 func (s *Set) Small() []byte {
 	if s.pack != nil {
 		return s.pack
@@ -45,7 +45,7 @@ func (s *Set) Small() []byte {
 	return s.ints
 }
 
-// Large returns the structure of a large set; nil when the set is small.
+// Large returns the structure of a large set, or nil if the set is small.
 func (s *Set) Large() Large {
 	if s.dict == nil {
 		return nil // not s.dict: a nil *Dict in an interface is not nil
@@ -114,8 +114,8 @@ func (s *Set) Nth(n int) Value {
 	return Number(s.ints.At(n))
 }
 
-// Scan calls visit for about count members, beginning at a cursor, and returns the next cursor. Cursor 0 is the
-// beginning, and as a result the end. A small set is always visited completely, whatever the cursor is.
+// Scan calls visit for about count members, beginning at a cursor, and returns the next cursor. Cursor 0 starts an
+// iteration, and a result of 0 ends it. A small set is always visited completely, whatever the cursor is.
 func (s *Set) Scan(cursor uint32, count int, visit func(v Value)) (next uint32) {
 	if s.dict != nil {
 		return s.dict.Scan(s.m, cursor, count, func(member, _ []byte) { visit(Text(member)) })
@@ -131,12 +131,12 @@ func (s *Set) Scan(cursor uint32, count int, visit func(v Value)) (next uint32) 
 // before its first change.
 func (s *Set) Add(v Value) (added bool) {
 	if s.ints == nil && s.Has(v) {
-		return false // without a clone that the caller would have to store
+		return false // this avoids a clone that the caller would have to store
 	}
 	return s.addNew(v)
 }
 
-// addNew is Add without the search in a listpack, which must not have the member.
+// addNew is like Add, but does not search a listpack, which must not contain the member.
 func (s *Set) addNew(v Value) (added bool) {
 	if s.ints != nil {
 		if n, ok := v.ParseInt(); ok {
@@ -173,7 +173,7 @@ func (s *Set) addInt(n int64) bool {
 func (s *Set) Remove(v Value) bool {
 	if s.dict != nil {
 		if !s.Has(v) {
-			return false // without a clone that the caller would have to store
+			return false // this avoids a clone that the caller would have to store
 		}
 		var digits [20]byte
 		s.dict = s.dict.Writable(s.m)

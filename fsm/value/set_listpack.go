@@ -5,15 +5,16 @@ import "github.com/redraftdb/redraft/fsm/value/listpack"
 // maxListpackSet is the maximum length of a set in a listpack, whatever the limits are. The header of a listpack cannot count more.
 const maxListpackSet = 1<<16 - 2
 
-// SetLimits say up to which size a set is a listpack. All nodes of the cluster have the same.
+// SetLimits say up to which size a set is a listpack. All nodes of the cluster have the same limits.
 type SetLimits struct {
 	Entries int // set-max-listpack-entries
 	Value   int // set-max-listpack-value, in bytes
-	// Listpack selects the rules of Redis 8.6. Without it no set becomes a listpack, but a listpack stays one within the limits.
+	// Listpack selects the rules of Redis 8.6. Without it no set becomes a listpack, but a listpack remains a listpack while it
+	// is within the limits.
 	Listpack bool
 }
 
-// allow reports whether a listpack may have a number of members, and one of size bytes among them.
+// allow reports whether a listpack may have the given number of members, including one of size bytes.
 func (l SetLimits) allow(members, size int) bool {
 	return members <= min(l.Entries, maxListpackSet) && size <= l.Value
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// EncodeSet writes the fields as the value of a key of type snapshot.TypeSet: the number of members, then these in
-// order. It may be called on a view, with the view's cells.
+// EncodeSet writes the fields as the value of a key of type snapshot.TypeSet: the number of members, then the members
+// in order. It may be called on a view, with the view's cells.
 func (d *Dict) EncodeSet(w *snapshot.Writer, cells Cells) {
 	w.Length(uint64(d.Len()))
 	d.Each(cells, func(member, _ []byte) bool {
@@ -37,8 +37,8 @@ func EncodeListpackSet(w *snapshot.Writer, key []byte, pack listpack.Listpack) {
 	}
 }
 
-// DecodeSet reads the value of a key of one of the set types. A set of one of Raft's snapshots gets the form and the order that it had.
-// These have no snapshot.TypeSetListpack, which gives a Dict. An Intset is valid until the reader is used again.
+// DecodeSet reads the value of a key of one of the set types. A set from a Raft snapshot gets the form and the order that it had.
+// Raft snapshots never contain snapshot.TypeSetListpack, which yields a Dict. An Intset is valid until the reader is used again.
 // Errors are the reader's, ErrEmpty, or snapshot.ErrFormat for a duplicate member.
 func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, error) {
 	d := setDecoder{set: Set{m: m, limit: limit}}
@@ -46,14 +46,14 @@ func DecodeSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int) (Set, 
 	return d.decode(r, t)
 }
 
-// DecodeForeignSet is DecodeSet for a payload, or a file of another server. With limits.Listpack, the set gets the form that Redis 8.6
-// gives it. Otherwise all sets but an Intset are large.
+// DecodeForeignSet is like DecodeSet for a payload, or a file from another server. With limits.Listpack, the set gets the form
+// that Redis 8.6 gives it. Otherwise all sets except an Intset are large.
 func DecodeForeignSet(r *snapshot.Reader, t snapshot.Type, m *Memory, limit int, limits SetLimits) (Set, error) {
 	d := setDecoder{set: Set{m: m, limit: limit, packLimits: limits}, converts: limits.Listpack}
 	return d.decode(r, t)
 }
 
-// A setDecoder reads one set. It takes no quadratic time, however large the limits of the small forms are.
+// A setDecoder reads one set. It never takes quadratic time, however large the limits of the small forms are.
 type setDecoder struct {
 	set      Set  // has no form while the members are collected in numbers
 	converts bool // the limits decide the form, not only the file

@@ -9,10 +9,10 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// SortedDict is the large form of a sorted set: a Dict that maps members to scores of eight bytes, and a rankTree
-// of the Dict's cells in the order of the sorted set. The bytes of a member are stored only once, in its cell.
+// SortedDict is the large form of a sorted set: a Dict that maps members to eight-byte scores, and a rankTree of the
+// Dict's cells in the order of the sorted set. The bytes of a member are stored only once, in its cell.
 //
-// As with Dict, one that a view can see must not be changed; Writable or Clone return another for changes.
+// As with Dict, a SortedDict that a view can see must not be changed; Writable and Clone return one that may be changed.
 type SortedDict struct {
 	dict  *Dict
 	ranks rankTree
@@ -50,7 +50,7 @@ func (z *SortedDict) Writable(m *Memory) *SortedDict {
 // Clone does what Dict.Clone does.
 func (z *SortedDict) Clone(m *Memory) *SortedDict { return &SortedDict{z.dict.Clone(m), z.ranks} }
 
-// Fork is Clone with the signature that Large requires.
+// Fork is like Clone with the signature that Large requires.
 func (z *SortedDict) Fork(m *Memory) Large { return z.Clone(m) }
 
 // CopyTo returns an independent copy.
@@ -116,7 +116,7 @@ func (z *SortedDict) Delete(m *Memory, member []byte) bool {
 	return ok
 }
 
-// DeleteRange removes the members with ranks from one number up to, but not including, another.
+// DeleteRange removes the members with ranks in [from, to).
 func (z *SortedDict) DeleteRange(m *Memory, from, to int) {
 	for range to - from {
 		member := z.dict.field(m.Arena.Bytes(z.ranks.at(from).ref))
@@ -157,14 +157,14 @@ func (z *SortedDict) Find(m *Memory, in Interval) (from, to int) {
 	return from, max(from, to)
 }
 
-// Nth returns the member with a rank, 0 ≤ n < Len().
+// Nth returns the member with the given rank, 0 ≤ n < Len().
 func (z *SortedDict) Nth(m *Memory, n int) (member []byte, score float64) {
 	e := z.ranks.at(n)
 	return z.dict.field(m.Arena.Bytes(e.ref)), e.score
 }
 
-// Range calls visit, until it returns false, for the members with ranks from one number up to, but not including,
-// another, or in reverse order. It may be called on a view, with the view's cells.
+// Range calls visit, until it returns false, for the members with ranks in [from, to), in ascending or reverse order.
+// It may be called on a view, with the view's cells.
 func (z *SortedDict) Range(cells Cells, from, to int, reverse bool, visit func(member []byte, score float64) bool) {
 	z.ranks.walk(from, to, reverse, func(e rankEntry) bool {
 		return visit(z.dict.field(cells.Bytes(e.ref)), e.score)
@@ -177,7 +177,7 @@ func (z *SortedDict) Scan(m *Memory, cursor uint32, count int, visit func(member
 }
 
 // Encode writes the SortedDict as the value of a key of type snapshot.TypeZSet2: the number of members, then
-// members and scores in turn, the highest first. It may be called on a view, with the view's cells.
+// alternating members and scores, the highest first. It may be called on a view, with the view's cells.
 func (z *SortedDict) Encode(w *snapshot.Writer, cells Cells) {
 	w.Length(uint64(z.Len()))
 	z.Range(cells, 0, z.Len(), true, func(member []byte, score float64) bool {

@@ -48,7 +48,7 @@ func (s String) join(from, to int) []byte {
 	return b
 }
 
-// Pieces yields the bytes of a range, which must be inside of the string, in pieces of at most a page.
+// Pieces yields the bytes of a range, which must be inside the string, in pieces of at most a page.
 func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		var zeros []byte
@@ -70,7 +70,7 @@ func (s String) Pieces(from, to int) iter.Seq[[]byte] {
 	}
 }
 
-// storedAt returns bytes from an offset on. If there are none, the rest of the page is zero.
+// storedAt returns bytes starting at an offset. If there are none, the rest of the page is zero.
 func (s String) storedAt(offset int) []byte {
 	if s.Paged == nil {
 		return s.Flat[offset:]

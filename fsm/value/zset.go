@@ -9,19 +9,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// ZSetLimits are the limits of a small sorted set: zset-max-listpack-entries and zset-max-listpack-value. All
-// nodes of the cluster have the same.
+// ZSetLimits are the limits of a small sorted set: zset-max-listpack-entries and zset-max-listpack-value. All nodes of
+// the cluster have the same limits.
 type ZSetLimits struct {
-	Entries int // members
-	Value   int // bytes of a member
+	Entries int // maximum number of members
+	Value   int // maximum size in bytes of a member
 }
 
-// ZSet is a sorted set in either form, for command handlers. The small form is a listpack of members and scores in
-// turn, sorted; the large form is a SortedDict. Set converts a sorted set to the large form when it exceeds the
+// ZSet is a sorted set in either form, for command handlers. The small form is a listpack of alternating members and
+// scores, in order; the large form is a SortedDict. Set converts a sorted set to the large form when it exceeds the
 // limits. It never becomes small again.
 //
-// Members are sorted by score and, where scores are equal, by their bytes. A rank is a position in this order,
-// from 0.
+// Members are sorted by score and, where scores are equal, by their bytes. A rank is a position in this order, starting at 0.
 //
 // As with Hash, the caller must store Small or Large after a change.
 type ZSet struct {
@@ -48,10 +47,10 @@ func SmallZSet(m *Memory, pack listpack.Listpack) ZSet { return ZSet{m: m, pack:
 // LargeZSet returns the sorted set whose members are in a SortedDict.
 func LargeZSet(m *Memory, r *SortedDict) ZSet { return ZSet{m: m, sorted: r} }
 
-// Small returns the listpack of a small sorted set; nil when it is large.
+// Small returns the listpack of a small sorted set, or nil if it is large.
 func (z *ZSet) Small() []byte { return z.pack }
 
-// Large returns the structure of a large sorted set; nil when it is small.
+// Large returns the structure of a large sorted set, or nil if it is small.
 func (z *ZSet) Large() Large {
 	if z.sorted == nil {
 		return nil // not z.sorted: a nil pointer in an interface is not nil
@@ -59,7 +58,7 @@ func (z *ZSet) Large() Large {
 	return z.sorted
 }
 
-// Encoding returns what OBJECT ENCODING answers.
+// Encoding returns what OBJECT ENCODING returns.
 func (z *ZSet) Encoding() string {
 	if z.sorted != nil {
 		return "skiplist"
@@ -103,7 +102,7 @@ func (z *ZSet) Set(member []byte, score float64, limits ZSetLimits) (added bool)
 	}
 	if !z.sorted.Private(z.m) {
 		if old, found := z.sorted.Score(z.m, member); found && old == score {
-			return false // without a clone that the caller would have to store
+			return false // this avoids a clone that the caller would have to store
 		}
 		z.sorted = z.sorted.Clone(z.m)
 	}
@@ -126,9 +125,8 @@ func (z *ZSet) Delete(member []byte) bool {
 	return ok
 }
 
-// DeleteRange removes the members with ranks from one number up to, but not including, another. If these are all,
-// it leaves a large sorted set as it is and replaces it by an empty small one, so that the owner can free it in
-// steps.
+// DeleteRange removes the members with ranks in [from, to). If that is all of them, it leaves a large sorted set as it
+// is and replaces it with an empty small one, so that the owner can free it in steps.
 func (z *ZSet) DeleteRange(from, to int) {
 	switch {
 	case from >= to:
@@ -182,7 +180,7 @@ func (z *ZSet) Find(in Interval) (from, to int) {
 	return from, to
 }
 
-// Nth returns the member with a rank, 0 ≤ n < Len().
+// Nth returns the member with the given rank, 0 ≤ n < Len().
 func (z *ZSet) Nth(n int) (member Value, score float64) {
 	if z.sorted != nil {
 		m, score := z.sorted.Nth(z.m, n)
@@ -195,8 +193,7 @@ func (z *ZSet) Nth(n int) (member Value, score float64) {
 	return e.Value, scoreIn(z.pack.At(e.End))
 }
 
-// Range calls visit, until it returns false, for the members with ranks from one number up to, but not including,
-// another, or in reverse order.
+// Range calls visit, until it returns false, for the members with ranks in [from, to), in ascending or reverse order.
 func (z *ZSet) Range(from, to int, reverse bool, visit func(member Value, score float64) bool) {
 	switch {
 	case from >= to:
@@ -228,9 +225,9 @@ func (z *ZSet) Range(from, to int, reverse bool, visit func(member Value, score 
 // Each calls visit for all members, in order, until it returns false.
 func (z *ZSet) Each(visit func(member Value, score float64) bool) { z.Range(0, z.Len(), false, visit) }
 
-// Scan calls visit for about count members and the text of their scores, beginning at a cursor, and returns the
-// next cursor. Cursor 0 is the beginning, and as a result the end. A small sorted set is always visited
-// completely, whatever the cursor is. Its scores have the text that the listpack has, with all digits of integers.
+// Scan calls visit for about count members and the text of their scores, beginning at a cursor, and returns the next
+// cursor. Cursor 0 starts an iteration, and a result of 0 ends it. A small sorted set is always visited completely,
+// whatever the cursor is. Its scores have the text stored in the listpack, with all digits of integers.
 func (z *ZSet) Scan(cursor uint32, count int, visit func(member, score Value)) (next uint32) {
 	if z.sorted != nil {
 		return z.sorted.Scan(z.m, cursor, count, func(member []byte, score float64) {
@@ -245,7 +242,7 @@ func (z *ZSet) Scan(cursor uint32, count int, visit func(member, score Value)) (
 	return 0
 }
 
-// scoreRoom is the most bytes that an element with a score takes.
+// scoreRoom is the maximum number of bytes that an element with a score takes.
 const scoreRoom = 24 + 10
 
 // scoreIn returns the score in an element of a listpack.
@@ -257,8 +254,8 @@ func scoreIn(e listpack.Element) float64 {
 	return f
 }
 
-// appendScore appends the text of a score as a listpack contains it. Integral scores up to a limit, which is
-// Redis', have the text of an integer, so -0 becomes 0.
+// appendScore appends the text of a score as a listpack contains it. Integral scores up to the same limit as in Redis
+// have the text of an integer, so -0 becomes 0.
 func (z *ZSet) appendScore(dst []byte, score float64) []byte {
 	const whole = 1 << 62
 	if score >= -whole && score <= whole && score == math.Trunc(score) {

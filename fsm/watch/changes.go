@@ -14,10 +14,10 @@ import (
 // a transaction does.
 const Capacity = 1 << 16
 
-// Changes are the latest changes of keys and databases, in the order in which they happened. They are replicated state.
+// Changes are the latest changes to keys and databases, in the order in which they happened. They are replicated state.
 type Changes struct {
 	ring   []indexed
-	oldest int    // its place, once the ring is full
+	oldest int    // position of the oldest change, once the ring is full
 	lost   uint64 // the index of the newest change that is no longer kept
 }
 
@@ -33,9 +33,9 @@ type change uint64
 // The kinds of changes.
 const (
 	keyChanged      = iota // by a command
-	keyExpired             // and was deleted for that
+	keyExpired             // and was deleted as a result
 	databaseFlushed        // all keys were deleted
-	databaseSwapped        // the keys are those of another database
+	databaseSwapped        // the keys were swapped with another database
 	kinds
 )
 
@@ -44,29 +44,29 @@ func (c change) isOfKey() bool    { return c.kind() <= keyExpired }
 func (c change) hash() uint64     { return uint64(c &^ (kinds - 1)) }
 func (c change) database() uint64 { return uint64(c / kinds) }
 
-// hashOf returns the hash of a key, without the bits of the kind. Two keys with the same hash make a transaction fail that need
-// not. That is harmless, and very unlikely but for keys of the same name in databases whose numbers differ by less than 4: most of
-// these share a hash. All nodes must calculate it alike, so it stays as it is.
+// hashOf returns the hash of a key, without the bits of the kind. Two keys with the same hash can make a transaction fail
+// unnecessarily. That is harmless, and very unlikely except for keys of the same name in databases whose numbers differ by less
+// than 4: most of these share a hash. All nodes must calculate the same hash, so it cannot be changed.
 func hashOf(seed uint64, db int, name []byte) uint64 {
 	return (xxh3.HashSeed(name, seed) + uint64(db)) &^ (kinds - 1)
 }
 
-// KeyChanged adds that the entry at index has changed a key. seed is that of the state's hashes.
+// KeyChanged records that the entry at index has changed a key. seed is the state's hash seed.
 func (c *Changes) KeyChanged(index, seed uint64, db int, name []byte) {
 	c.add(index, change(hashOf(seed, db, name))+keyChanged)
 }
 
-// KeyExpired is KeyChanged for a key that is deleted because it has expired.
+// KeyExpired is like KeyChanged for a key that is deleted because it has expired.
 func (c *Changes) KeyExpired(index, seed uint64, db int, name []byte) {
 	c.add(index, change(hashOf(seed, db, name))+keyExpired)
 }
 
-// DatabaseFlushed adds that the entry at index has deleted all keys of a database.
+// DatabaseFlushed records that the entry at index has deleted all keys of a database.
 func (c *Changes) DatabaseFlushed(index uint64, db int) {
 	c.add(index, change(db)*kinds+databaseFlushed)
 }
 
-// DatabaseSwapped adds that the entry at index has given a database the keys of another.
+// DatabaseSwapped records that the entry at index has given a database the keys of another.
 func (c *Changes) DatabaseSwapped(index uint64, db int) {
 	c.add(index, change(db)*kinds+databaseSwapped)
 }
@@ -82,7 +82,7 @@ func (c *Changes) add(index uint64, what change) {
 	c.oldest = (c.oldest + 1) % Capacity
 }
 
-// Repeat adds the newest change n times more.
+// Repeat adds the newest change n more times.
 func (c *Changes) Repeat(n int) {
 	newest := c.at(len(c.ring) - 1)
 	for range n {
@@ -108,10 +108,10 @@ func (c *Changes) since(index uint64, visit func(change) bool) {
 // Clone returns a copy.
 func (c *Changes) Clone() Changes { return Changes{slices.Clone(c.ring), c.oldest, c.lost} }
 
-// Append appends the changes in the form that snapshots have:
+// Append appends the changes in the snapshot format:
 //
 //	number           the index of the newest change that is no longer kept
-//	for each change  a number, its index less that of the one before it (of the first: less the number above);
+//	for each change  a number, its index minus the previous index (for the first change, minus the number above);
 //	                 8 bytes, the lowest first
 func (c *Changes) Append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, c.lost)
@@ -127,7 +127,7 @@ func (c *Changes) Append(dst []byte) []byte {
 
 var errChanges = errors.New("it does not hold recent changes in the form that this version writes")
 
-// Read replaces c by what Append has written.
+// Read replaces c with what Append has written.
 func (c *Changes) Read(b []byte) error {
 	r := wire.NewReader(b)
 	*c = Changes{lost: r.Uvarint()}

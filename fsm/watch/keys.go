@@ -66,8 +66,8 @@ func CountKeys(b []byte) (n int) {
 	return n
 }
 
-// ReadKeys reads what AppendKeys has written. ok is false if it is not in order, or names a database that is not below databases.
-// seed is that of the state's hashes.
+// ReadKeys reads what AppendKeys wrote. ok is false if it is malformed, or names a database that is not below databases. seed
+// is the state's hash seed.
 func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
 	if len(b) == 0 {
 		return k, true
@@ -91,7 +91,7 @@ func ReadKeys(b []byte, databases int, seed uint64) (k Keys, ok bool) {
 	return k, !r.Failed()
 }
 
-// Unchanged reports whether the keys are still as they were. It is false as well if that is unknown, because more has happened
+// Unchanged reports whether the keys are still as they were. It is also false if that is unknown, because more has happened
 // since than changes has kept.
 func (k *Keys) Unchanged(changes *Changes, lookup Lookup) bool {
 	if len(k.keys) == 0 {
@@ -121,7 +121,7 @@ func (k *Keys) Each(visit func(Key)) {
 	}
 }
 
-// hasChanged reports whether a change of a key is one of these.
+// hasChanged reports whether a change to a key affects one of the watched keys.
 func (k *Keys) hasChanged(c change) bool {
 	i, found := slices.BinarySearchFunc(k.keys, c.hash(), func(k hashedKey, hash uint64) int { return cmp.Compare(k.hash, hash) })
 	for ; found && i < len(k.keys) && k.keys[i].hash == c.hash(); i++ {
@@ -132,7 +132,7 @@ func (k *Keys) hasChanged(c change) bool {
 	return false
 }
 
-// wasReplaced reports whether a change of a database is one of the key.
+// wasReplaced reports whether a change to a database affects the key.
 func (k *hashedKey) wasReplaced(c change) bool {
 	existed := !k.expired && !k.absent
 	return c.database() == uint64(k.DB) && (c.kind() == databaseSwapped || existed)

@@ -1,9 +1,9 @@
 // Package watch finds out whether keys have changed since a client named them in WATCH.
 //
-// WATCH costs no entry of the log:
+// WATCH does not need a log entry:
 //
 //  1. The client's node has a [Watcher] for the client. When an entry changes one of the watched keys, the node marks the Watcher.
-//  2. EXEC fails at once if the Watcher is marked. Otherwise the node proposes the transaction. Its item contains the watched keys
+//  2. EXEC fails immediately if the Watcher is marked. Otherwise the node proposes the transaction. Its item contains the watched keys
 //     and the index of the last entry that the node has applied ([Keys]).
 //  3. Other entries may come between that index and the transaction. When the transaction is applied, each node checks whether they
 //     have changed a watched key. For this, the latest changes are replicated state ([Changes]).
@@ -23,16 +23,16 @@ type Key struct {
 	Name string
 }
 
-// A Lookup looks up a key. An expired key exists until it is deleted. In a database that there is not, no key exists.
+// A Lookup looks up a key. An expired key exists until it is deleted. A database that does not exist has no keys.
 type Lookup func(db int, name []byte) (exists, expired bool)
 
-// A Watcher has the keys that one client watches. It belongs to the client, and may be used under the machine's lock alone. The
-// zero Watcher watches nothing.
+// A Watcher holds the keys that one client watches. It belongs to the client, and may be used only under the machine's lock.
+// The zero Watcher watches nothing.
 type Watcher struct {
 	keys   []*watching
 	names  map[Key]bool // the same keys, once there are many
 	marked bool
-	place  int // in Watchers.unmarked, while it is there
+	place  int // index in Watchers.unmarked, while it is there
 }
 
 // A watchedKey is a key as it was when it was watched.
@@ -41,7 +41,7 @@ type watchedKey struct {
 	expired bool // it had expired, and was not deleted yet
 }
 
-// hasExpired reports whether the key has expired since it was watched, and is still there.
+// hasExpired reports whether the key has expired since it was watched, and still exists.
 func (k *watchedKey) hasExpired(lookup Lookup) bool {
 	if k.expired {
 		return false
@@ -50,10 +50,10 @@ func (k *watchedKey) hasExpired(lookup Lookup) bool {
 	return exists && expired
 }
 
-// A watching is one key of one Watcher, in the list of all that watch the key.
+// A watching is one key of one Watcher, in the list of all Watchers of the key.
 type watching struct {
 	watchedKey
-	by         *Watcher // nil once the key has changed: it is in no list any more
+	by         *Watcher // nil once the key has changed and it is no longer in any list
 	next, prev *watching
 }
 
@@ -76,7 +76,7 @@ func (w *Watcher) watches(key Key) bool {
 	return slices.ContainsFunc(w.keys, func(k *watching) bool { return k.Key == key })
 }
 
-// fewKeys is how many keys a Watcher has before they are in a map as well.
+// fewKeys is how many keys a Watcher has before they are also stored in a map.
 const fewKeys = 16
 
 // Watchers are the Watchers of this node that watch something.
@@ -97,7 +97,7 @@ func (l *Watchers) Len() int { return len(l.byKey) }
 // Any reports whether there is an unmarked Watcher.
 func (l *Watchers) Any() bool { return len(l.unmarked) > 0 }
 
-// Add has w watch a key from now on, unless it does already or is marked.
+// Add makes w watch a key from now on, unless w already watches it or is marked.
 func (l *Watchers) Add(w *Watcher, key Key, lookup Lookup) {
 	if w.marked || w.watches(key) {
 		return
@@ -126,7 +126,7 @@ func (l *Watchers) Add(w *Watcher, key Key, lookup Lookup) {
 	}
 }
 
-// Remove has w watch nothing, and no longer be marked.
+// Remove makes w stop watching all keys, and clears its mark.
 func (l *Watchers) Remove(w *Watcher) {
 	if len(w.keys) > 0 && !w.marked {
 		l.removeUnmarked(w)
@@ -183,7 +183,8 @@ func (l *Watchers) KeyChanged(key Key) {
 	}
 }
 
-// KeyExpired marks the Watchers of a key that is deleted because it has expired, except for those that have watched it since.
+// KeyExpired marks the Watchers of a key that is deleted because it has expired, except for those that began to watch it
+// after it expired.
 func (l *Watchers) KeyExpired(key Key) {
 	for k := l.byKey[key]; k != nil; {
 		next := k.next
@@ -198,7 +199,7 @@ func (l *Watchers) KeyExpired(key Key) {
 }
 
 // DatabaseReplaced marks the Watchers of keys that differ between a database and the one that takes its place. before looks keys
-// up in the old one, after in the new one. When Budget is spent, all keys count as different.
+// up in the old database, and after in the new one. When Budget is spent, all keys count as different.
 func (l *Watchers) DatabaseReplaced(db int, before, after Lookup) {
 	for i := len(l.unmarked) - 1; i >= 0; i-- {
 		w := l.unmarked[i] // mark moves the last one to its place, which was visited before

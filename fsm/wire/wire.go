@@ -1,5 +1,5 @@
-// Package wire reads and writes the two basic types of commands in the log, of fields in snapshots and of messages between nodes.
-// A number is a uvarint as in encoding/binary. A byte string is its length, as a number, and the bytes.
+// Package wire reads and writes the two basic types that make up commands in the log, fields in snapshots and messages between
+// nodes. A number is a uvarint as in encoding/binary. A byte string is its length, as a number, followed by the bytes.
 package wire
 
 import (
@@ -14,15 +14,15 @@ func AppendBytes[T string | []byte](dst []byte, s T) []byte {
 	return bigcopy.Append(dst, s)
 }
 
-// A Reader reads one part after the other. When a part is missing or incomplete the Reader has failed: from then on nothing is
-// left, and each method returns the zero value. So a caller may read everything first and ask once, with Done, whether it was
-// there.
+// A Reader reads one value after another. When a value is missing or incomplete, the Reader has failed: from then on nothing
+// is left, and each method returns the zero value. So a caller may read everything first and ask once, with Done, whether it
+// was all there.
 type Reader struct {
 	rest   []byte
 	failed bool
 }
 
-// NewReader returns a Reader of b. Byte strings that it returns are parts of b.
+// NewReader returns a Reader for b. Byte strings that it returns are slices of b.
 func NewReader(b []byte) Reader { return Reader{rest: b} }
 
 // Uvarint reads a number.

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Type is the type of an argument, in the words of COMMAND DOCS.
+// Type is the type of an argument, as COMMAND DOCS names it.
 type Type string
 
 // The types of arguments. A PureToken is a word that is written as it is. A OneOf has alternatives and a Block has
@@ -24,7 +24,7 @@ const (
 
 // Argument is a node of the argument tree that COMMAND DOCS shows.
 type Argument struct {
-	// Name is the name in COMMAND DOCS. The names of groups are derived, and not always those that Redis has.
+	// Name is the name in COMMAND DOCS. The names of groups are derived, and do not always match Redis.
 	Name string
 	Type Type
 	// Token is the word before the argument, or the argument itself if Type is PureToken; see HasToken.

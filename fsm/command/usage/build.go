@@ -99,7 +99,7 @@ func single(args []*Argument) *Argument {
 	return block(args)
 }
 
-// block combines several arguments to one.
+// block combines several arguments into one.
 func block(args []*Argument) *Argument {
 	return &Argument{Name: blockName(args, ""), Type: Block, KeySpec: -1, Args: args}
 }

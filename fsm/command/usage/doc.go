@@ -2,7 +2,7 @@
 //
 //	line, err := usage.Parse("key [NX | XX] [COUNT count] member [member ...]")
 //
-// The result is the argument tree that COMMAND DOCS shows. It also tells how many arguments a command takes
+// The result is the argument tree that COMMAND DOCS shows. It also determines how many arguments a command takes
 // (WordCount), and it is enough to generate random invocations for tests (Random).
 //
 // # Notation
@@ -15,7 +15,7 @@
 //	[NX | XX]  <NX | XX>         one of these; alternatives need brackets around them
 //	AGGREGATE <SUM | MAX>        a token belongs to a < > that follows it directly; without the
 //	                             < > the first alternative would include the token
-//	key [key ...]                the brackets repeat what stands before them
+//	key [key ...]                the brackets repeat what comes before them
 //	field value [field value ...]
 //	GET pattern [GET pattern ...]
 //	[A x | B y [A x | B y ...]]  the same for all alternatives

@@ -10,12 +10,11 @@ type node struct {
 	at    int      // offset in the line
 	text  string   // the word; empty for a group
 	label string   // the annotated name
-	typ   Type     // the annotated type, of a word
+	typ   Type     // the annotated type of a word
 	open  byte     // '[' or '<' for a group, 0 for a word, '*' for a sequence of nodes that is repeated as a whole
 	alts  [][]node // the alternatives of a group; there is at least one, and none is empty
 
-	// written is the node as it stands in the line, with single spaces and without annotations. Folding does not
-	// change it.
+	// written is the node as it appears in the line, with single spaces and without annotations. Folding does not change it.
 	written string
 
 	repeat   bool // the group ends with "..."

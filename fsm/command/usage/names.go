@@ -2,8 +2,8 @@ package usage
 
 import "strings"
 
-// typeOf returns the type that a word of a usage line has by default. Where a word has different types in
-// different commands, this is the most frequent one, and other usage lines have an annotation.
+// typeOf returns the type that a word of a usage line has by default. Where a word has different types in different
+// commands, this is the most common type, and other usage lines have an annotation.
 func typeOf(word string) Type {
 	switch word {
 	case "key", "key1", "key2", "newkey", "source", "src", "destination", "dst", "destkey", "sourcekey":

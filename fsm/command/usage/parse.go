@@ -54,8 +54,8 @@ func (n *node) fold() error {
 	return nil
 }
 
-// choice returns the text of a group's alternatives, without a group with "..." at the very end. That group has to
-// have the same text to repeat all alternatives.
+// choice returns the text of a group's alternatives, without a group with "..." at the very end. That group must have
+// the same text in order to repeat all alternatives.
 func (n *node) choice() string {
 	if len(n.alts) == 0 {
 		return ""
@@ -68,7 +68,7 @@ func (n *node) choice() string {
 	return writtenAll(alts)
 }
 
-// endsWith reports whether the last k nodes of a row have a text and are not marked as repeated yet.
+// endsWith reports whether the last k nodes of a row have the given text and are not marked as repeated yet.
 func endsWith(row []node, text string, k int) bool {
 	if k > len(row) {
 		return false
@@ -82,8 +82,8 @@ func endsWith(row []node, text string, k int) bool {
 	return written(end) == text
 }
 
-// repeated marks the last k nodes of a row as repeated. Several nodes are combined to one. A token at their
-// beginning is repeated with them.
+// repeated marks the last k nodes of a row as repeated. Several nodes are combined into one. A token at their beginning
+// is repeated with them.
 func repeated(row []node, k int) []node {
 	at := len(row) - k
 	if k == 1 {

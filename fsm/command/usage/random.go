@@ -2,9 +2,9 @@ package usage
 
 import "strings"
 
-// Random generates arguments that match a usage line. It omits and reorders options, varies the length of lists,
-// and makes counts such as numkeys agree with what they count. A server may still refuse the invocation for its
-// meaning.
+// Random generates arguments that match a usage line. It omits and reorders options, varies the length of lists, and
+// makes counts such as numkeys agree with what they count. A server may still reject the invocation because of what it
+// means.
 //
 // pick(n) returns a number from 0 to n-1. It is the only source of randomness, so the same numbers give the same
 // result. value returns a value for an argument that is not a token, or nil to have one chosen by type. If value
@@ -61,8 +61,7 @@ func (g *generator) row(args []*Argument, listing bool) {
 	}
 }
 
-// movable reports whether the argument is an option that can be recognized and whose end is known, wherever it
-// stands.
+// movable reports whether the argument is an option that can be recognized and whose end is known, wherever it appears.
 func (a *Argument) movable() bool {
 	_, most := a.words()
 	if !a.Optional || !a.announced() {

@@ -1,11 +1,11 @@
 package dialect
 
-// ACL has the differences in the commands about users.
+// ACL lists the differences in the ACL commands.
 type ACL struct {
 	// RulesAsGiven makes ACL GETUSER, LIST and SAVE show the rules about commands instead of a summary (acl.Notation).
 	RulesAsGiven bool
 
-	// DenialsNameUser chooses the texts of NOPERM, of ACL DRYRUN and of denials in scripts (acl.Wording).
+	// DenialsNameUser chooses the messages of NOPERM, ACL DRYRUN and denials in scripts (acl.Wording).
 	DenialsNameUser bool
 
 	// LogHasIDs adds entry-id and two timestamps to the entries of ACL LOG.

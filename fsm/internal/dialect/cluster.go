@@ -1,8 +1,8 @@
 package dialect
 
-// Cluster has the differences in cluster mode.
+// Cluster lists the differences in cluster mode.
 type Cluster struct {
-	// InvalidPort is the error of CLUSTER MEET, with verbs for "base" or "bus", and for the argument.
+	// InvalidPort is the error of CLUSTER MEET, with formatting verbs for "base" or "bus", and for the argument.
 	InvalidPort string
 	// MigrationInfo adds the fields cluster_slot_migration_* to CLUSTER INFO.
 	MigrationInfo bool

@@ -1,14 +1,15 @@
-// Package dialect lists the ways in which Redis 8.6 answers differently from Redis 7.0. The parameter redis-version chooses one of the two.
+// Package dialect lists the ways in which Redis 8.6 behaves differently from Redis 7.0. The parameter redis-version chooses one of the two.
 //
-// A Dialect is a table. Each field is one difference: the text of an error, a function that formats a value, or a switch. Handlers read
-// fields, and never compare versions. A command or an option that Redis 7.0 lacks is no difference: it works in both dialects.
+// A Dialect is a table. Each field is one difference: the text of an error, a function that formats a value, or a switch. Handlers
+// read fields, and never compare versions. A command or an option that Redis 7.0 lacks does not count as a difference: it works in
+// both dialects.
 //
-// Scripts can store replies, so the tables are part of what Apply does. A change of them needs a feature level.
+// Scripts can store replies, so the tables are part of what Apply does. Changing them requires a feature level.
 package dialect
 
 import "github.com/redraftdb/redraft/fsm/value/number"
 
-// A Version identifies a Dialect. The numbers are a format: they travel with the keys of slots that move.
+// A Version identifies a Dialect. The numbers are part of a format: they travel with the keys of slots that move.
 type Version int
 
 // The versions. The zero value is that of a cluster without redis-version.
@@ -17,11 +18,11 @@ const (
 	Redis86
 )
 
-// A Dialect says how one version of Redis answers. It never changes, so goroutines may share it.
+// A Dialect says how one version of Redis behaves. It never changes, so goroutines may share it.
 type Dialect struct {
 	Name          string // the value of redis-version
 	Release       string // what HELLO, INFO and scripts report
-	ReleaseNumber int    // the same, with a byte for each part
+	ReleaseNumber int    // the same as a number, with one byte per component
 
 	// Defaults replaces the defaults of parameters, by their names. These must have the flag parameter.Explicit.
 	Defaults map[string]string

@@ -2,11 +2,11 @@ package dialect
 
 import "math"
 
-// Keys has the differences in the commands on strings, bitmaps and keys of any type.
+// Keys lists the differences in the commands on strings, bitmaps and keys of any type.
 type Keys struct {
-	// BitRangeCheckedFirst makes BITCOUNT and BITPOS refuse an invalid range before they look at the key.
+	// BitRangeCheckedFirst makes BITCOUNT and BITPOS reject an invalid range before they look at the key.
 	BitRangeCheckedFirst bool
-	// EmbstrWithKey is the most bytes that a key and its string have together if the encoding is called embstr.
+	// EmbstrWithKey is the maximum combined size in bytes of a key and its string for the encoding to be reported as embstr.
 	EmbstrWithKey int
 	// ScanExpiresOnlyMatches makes SCAN leave an expired key that does not match the pattern.
 	ScanExpiresOnlyMatches bool
@@ -16,15 +16,15 @@ type Keys struct {
 	ExpiresUnnamedSingly bool
 	// PatternDepth is the greatest glob.Depth of a pattern of KEYS or a scan. A deeper pattern matches nothing.
 	PatternDepth int
-	// RestoreCountsExpired makes a RESTORE whose deadline has passed count for expired_keys of INFO.
+	// RestoreCountsExpired makes a RESTORE whose deadline has passed count toward expired_keys of INFO.
 	RestoreCountsExpired bool
-	// OptionalChecksum lets RESTORE take a payload whose checksum is 0.
+	// OptionalChecksum lets RESTORE accept a payload whose checksum is 0.
 	OptionalChecksum bool
-	// SortsDecimals makes SORT refuse hexadecimal numbers and leading spaces, and take numbers beyond the range of a double.
+	// SortsDecimals makes SORT reject hexadecimal numbers and leading spaces, and accept numbers beyond the range of a double.
 	SortsDecimals bool
-	// SortsWithinSlot allows patterns of SORT that stay in the slot of its key, in cluster mode and in a spread cluster.
+	// SortsWithinSlot allows patterns of SORT that stay in the slot of its key, in cluster mode and in a sharded cluster.
 	SortsWithinSlot bool
-	// SortDenied follows "BY" or "GET" in the error for a pattern that cluster mode refuses.
+	// SortDenied follows "BY" or "GET" in the error for a pattern that cluster mode rejects.
 	SortDenied string
 }
 

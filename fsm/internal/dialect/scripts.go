@@ -1,30 +1,30 @@
 package dialect
 
-// Scripts has the differences in scripts, functions, transactions and subscriptions.
+// Scripts lists the differences in scripts, functions, transactions and subscriptions.
 type Scripts struct {
-	// ShortNumbers formats the numbers of arguments and replies with Dialect.AppendDouble, and not as C's "%.17g".
+	// ShortNumbers formats the numbers of arguments and replies with Dialect.AppendDouble, instead of C's "%.17g".
 	ShortNumbers bool
-	// CallsBlocking lets scripts call all commands that can wait, such as BLPOP, XREAD BLOCK and WAIT. They answer at once.
+	// CallsBlocking lets scripts call all commands that can wait, such as BLPOP, XREAD BLOCK and WAIT. They reply immediately.
 	CallsBlocking bool
-	// TracksCalls makes client-side caching track the keys that the commands of a script read, and not those that the script declares.
+	// TracksCalls makes client-side caching track the keys that the commands of a script read, rather than those that the script declares.
 	TracksCalls bool
-	// KeepsUsed evicts the script of EVAL that was used least recently, and not the one that was added first.
+	// KeepsUsed evicts the least recently used EVAL script, rather than the oldest.
 	KeepsUsed bool
 	// ValkeyConstants adds SERVER_NAME, VALKEY_VERSION and VALKEY_VERSION_NUM to the table redis.
 	ValkeyConstants bool
 	// NamesServer says "server.log" in place of "redis.log" in errors, as Valkey does, once a script has used the name server.
 	NamesServer bool
-	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, and not before it.
+	// SelectInMulti sends replicas the first SELECT of a transaction after MULTI, rather than before it.
 	SelectInMulti bool
-	// FollowersAsMasters lets a follower that forwards writes act more like a master of Redis. It tries scripts as reads, which SCRIPT KILL
-	// can stop, and it refuses to queue commands while memory is full.
+	// FollowersAsMasters lets a follower that forwards writes act more like a Redis master. It tries scripts as reads, which SCRIPT
+	// KILL can stop, and it refuses to queue commands while memory is full.
 	FollowersAsMasters bool
-	// SubscribeNeedsMemory refuses SUBSCRIBE and its variants beyond maxmemory.
+	// SubscribeNeedsMemory rejects SUBSCRIBE and its variants when maxmemory is exceeded.
 	SubscribeNeedsMemory bool
 
-	ErrLogLevel     string // redis.log has got an unknown level
-	ErrSetReplArity string // redis.set_repl has not got one argument
-	ErrCheckArity   string // the command in redis.acl_check_cmd has a wrong number of arguments; empty if that is no error
+	ErrLogLevel     string // redis.log was given an unknown level
+	ErrSetReplArity string // redis.set_repl was not given exactly one argument
+	ErrCheckArity   string // the command in redis.acl_check_cmd has the wrong number of arguments; empty if that is not an error
 }
 
 var scripts70 = Scripts{

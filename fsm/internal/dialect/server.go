@@ -1,9 +1,9 @@
 package dialect
 
-// Server has the differences in the commands about connections and the node.
+// Server lists the differences in the commands about connections and the node.
 type Server struct {
 	ClientTotals    bool // CLIENT LIST has the fields watch, io-thread, tot-net-in, tot-net-out and tot-cmds
-	ShowsReadOnly   bool // READONLY sets the flag r of CLIENT LIST also outside of cluster mode, as in Valkey
+	ShowsReadOnly   bool // READONLY sets the flag r of CLIENT LIST even outside cluster mode, as in Valkey
 	LaterInfo       bool // INFO has the fields and sections that came after Redis 7.0
 	LaterCatalog    bool // COMMAND DOCS has display_text, and COMMAND INFO has the flags and tips of Redis 8.6
 	BareGetKeys     bool // COMMAND GETKEYS accepts a command without arguments

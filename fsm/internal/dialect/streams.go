@@ -1,9 +1,9 @@
 package dialect
 
-// Streams has the differences in the commands on streams.
+// Streams lists the differences in the commands on streams.
 type Streams struct {
-	// ActiveTimes lets every attempt to read or to claim create the consumer, and set the time at which it was seen. The time of its last
-	// success is kept apart, and XINFO shows both. Otherwise only a success has an effect.
+	// ActiveTimes lets every attempt to read or to claim create the consumer, and set the time at which it was seen. The time of
+	// its last success is kept separately, and XINFO shows both. Otherwise only a success has an effect.
 	ActiveTimes bool
 	// ShowsProducers adds the fields about idempotent producers to XINFO STREAM.
 	ShowsProducers bool
@@ -11,17 +11,17 @@ type Streams struct {
 	LagOverGaps bool
 	// LimitsEntriesRead reduces ENTRIESREAD to the number of entries that were ever added.
 	LimitsEntriesRead bool
-	// CountsRereads counts it as a change in INFO that a consumer reads its pending entries again.
+	// CountsRereads makes INFO count a change when a consumer rereads its pending entries.
 	CountsRereads bool
-	// RerunsBlocked lets a read that has waited answer as if it had just come: from all its streams, and with the same errors.
+	// RerunsBlocked lets a read that has waited reply as if it had just arrived: from all its streams, and with the same errors.
 	RerunsBlocked bool
 
 	ErrSequenceUsedUp      string // XADD with "ms-*" finds no sequence number
-	ErrSetIDBelowDeleted   string // XSETID goes back before a deleted entry; empty if that is no error
-	ErrReadUnbalanced      string // XREAD has not got an ID for each key
+	ErrSetIDBelowDeleted   string // XSETID goes back before a deleted entry; empty if that is not an error
+	ErrReadUnbalanced      string // XREAD was not given an ID for each key
 	ErrReadGroupUnbalanced string // the same for XREADGROUP
-	ErrReadGroupNewest     string // XREADGROUP has got the ID "+"
-	ErrReadClaim           string // XREAD has got the option CLAIM
+	ErrReadGroupNewest     string // XREADGROUP was given the ID "+"
+	ErrReadClaim           string // XREAD was given the option CLAIM
 }
 
 const errReadUnbalanced70 = "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."

@@ -2,15 +2,15 @@ package idempotence
 
 import "github.com/tidwall/btree"
 
-// queues are the records of all producers, in B-trees that are copied on write. A change of a queue begins with detach and ends with
-// attach.
+// queues are the records of all producers, in B-trees that are copied on write. A change to a queue begins with detach and ends
+// with attach.
 type queues struct {
-	byName    *btree.BTreeG[producer] // those that have records
+	byName    *btree.BTreeG[producer] // the producers that have records
 	byAge     *btree.BTreeG[producer]
 	byMessage *btree.BTreeG[*record]
 	inOrder   *btree.BTreeG[*record]
 	pushed    uint64 // gives records and producers their numbers, which differ between nodes
-	nameBytes int64  // of producers and messages
+	nameBytes int64  // total size of the names of producers and messages
 }
 
 type producer struct {
@@ -65,7 +65,7 @@ func fill[T any](to, from *btree.BTreeG[T]) {
 	})
 }
 
-// producer returns the producer with a name. If there is none, it returns one without records.
+// producer returns the producer with the given name. If there is none, it returns one without records.
 func (q *queues) producer(name string) producer {
 	if p, found := q.byName.Get(producer{name: name}); found {
 		return p
@@ -96,7 +96,7 @@ func (q *queues) find(p producer, message string) *record {
 	return r
 }
 
-// oldest returns the first record of a producer that has some.
+// oldest returns the first record of a producer that has at least one.
 func (q *queues) oldest(p producer) (first *record) {
 	q.inOrder.Ascend(&record{producer: p.number}, func(r *record) bool {
 		first = r

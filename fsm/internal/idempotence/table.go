@@ -1,8 +1,8 @@
-// Package idempotence remembers which messages a stream has taken from which producers, so that XADD can recognise one that comes again.
+// Package idempotence remembers which messages a stream has accepted from which producers, so that XADD can recognise a duplicate.
 //
-// A producer gives each message a name, which Redis calls its idempotent ID. A Record leads from that name to the message's entry. The
-// records of a producer are a queue: the oldest one leaves when the queue is full, or when the time in its entry's ID is too long ago.
-// A record counts until it is removed, even if its entry is deleted.
+// A producer gives each message a name, which Redis calls its idempotent ID. A Record maps that name to the message's entry. The
+// records of a producer form a queue: the oldest is removed when the queue is full, or when the time in its entry's ID is too far
+// in the past. A record counts until it is removed, even if its entry is deleted.
 package idempotence
 
 import (
@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The default and the limits of the fields of a Retention. The least value is 1.
+// The default and the limits of the fields of a Retention. The minimum is 1.
 const (
 	Default    = 100
 	MaxSeconds = 86_400
@@ -22,7 +22,7 @@ const (
 // Retention says how many records a stream keeps, and for how long.
 type Retention struct {
 	Seconds int
-	Records int // of each producer
+	Records int // per producer
 }
 
 // NewRetention returns a Retention for numbers from a file. ok is false if they are out of range.
@@ -33,23 +33,23 @@ func NewRetention(seconds, records uint64) (r Retention, ok bool) {
 // IsDefault reports whether r is the retention of a zero Table.
 func (r Retention) IsDefault() bool { return r == Retention{} || r == Retention{Default, Default} }
 
-// A Record says which entry a message has become.
+// A Record says which stream entry was created for a message.
 type Record struct {
 	Message string
 	ID      snapshot.StreamID
 }
 
-// A Table is what one stream knows of its producers. The zero value has the default retention, and takes no further memory.
-// Copies are made with Fork or Clone.
+// A Table is what one stream knows about its producers. The zero value has the default retention, and takes no further
+// memory. Copies are made with Fork or Clone.
 type Table struct {
 	Added      uint64 // records that were ever added
-	Duplicates uint64 // messages that came again
+	Duplicates uint64 // duplicate messages seen
 
 	retention Retention // zero for the default
 	queues    *queues   // nil without records
 }
 
-// IsZero reports whether the table is that of a new stream with the default retention.
+// IsZero reports whether the table equals the table of a new stream with the default retention.
 func (t *Table) IsZero() bool { return *t == Table{} }
 
 // Retention returns the retention in force.
@@ -86,7 +86,7 @@ func (t *Table) Bytes() int64 {
 	return trees + producer*int64(producers) + record*int64(records) + t.queues.nameBytes
 }
 
-// Fork returns a table with the same contents for changes, and leaves t to the view that sees it. It takes constant time.
+// Fork returns a writable table with the same contents, and leaves t unchanged for the view that sees it. It takes constant time.
 func (t *Table) Fork() Table {
 	c := *t
 	if t.queues != nil {
@@ -104,7 +104,7 @@ func (t *Table) Clone() Table {
 	return c
 }
 
-// Find returns the ID of the entry that a producer's message has become.
+// Find returns the ID of the entry that was created for a producer's message.
 func (t *Table) Find(producer, message string) (id snapshot.StreamID, found bool) {
 	if t.queues != nil {
 		if r := t.queues.find(t.queues.producer(producer), message); r != nil {
@@ -138,13 +138,13 @@ func (t *Table) Append(producer string, records ...Record) {
 	q.attach(p)
 }
 
-// deadline returns when a record expires whose ID has the time ms. It is a whole second, so that expiry needs few entries of the log.
+// deadline returns the expiry time of a record whose ID has the time ms. It is a whole second, so that expiry needs few log entries.
 func (t *Table) deadline(ms uint64) int64 {
 	const never = math.MaxInt64 / 2
 	return ((int64(min(ms, never))+999)/1000 + int64(t.Retention().Seconds)) * 1000
 }
 
-// NextDeadline returns when Expire has something to remove, in ms since the epoch; 0 without records.
+// NextDeadline returns when Expire has something to remove, in ms since the epoch; it returns 0 if there are no records.
 func (t *Table) NextDeadline() int64 {
 	if t.queues == nil {
 		return 0
@@ -153,10 +153,10 @@ func (t *Table) NextDeadline() int64 {
 	return t.deadline(p.since)
 }
 
-// ExpireStep is the most records that one call of Expire removes.
+// ExpireStep is the maximum number of records that one call to Expire removes.
 const ExpireStep = 250
 
-// Expire removes records that have expired at the time now, and returns their number.
+// Expire removes records that have expired at the time now, and returns how many it removed.
 func (t *Table) Expire(now int64) (n int) {
 	for n < ExpireStep && t.queues != nil && t.NextDeadline() <= now {
 		q := t.queues
@@ -173,7 +173,7 @@ func (t *Table) Expire(now int64) (n int) {
 	return n
 }
 
-// Next returns the first producer whose name is not smaller than from, with its records from the oldest on. There are no records if there
+// Next returns the first producer whose name is not smaller than from, with its records oldest first. There are no records if there
 // is no such producer.
 func (t *Table) Next(from string) (name string, records []Record) {
 	if t.queues == nil {

@@ -1,6 +1,7 @@
-// Package module says what the keyspace needs of the values that Redis has as modules, such as JSON documents and Bloom filters.
+// Package module defines what the keyspace needs from the value types that Redis provides as modules, such as JSON documents and
+// Bloom filters.
 //
-// All of them are one type for package keyspace, and one for package snapshot. The value itself says what it is. So neither package
+// Packages keyspace and snapshot each treat all of them as a single type. Each value identifies its own type, so neither package
 // changes when a type is added. Package datatype joins a Codec with its commands.
 package module
 
@@ -32,28 +33,29 @@ type Creatable interface {
 
 // A Cutter divides a large value into pieces for the move of a slot. It reads the value of a view, while a fork of it changes.
 type Cutter interface {
-	// Next appends the next piece to dst, and estimates the work of Codec.AddPiece for it. Its bytes and its work add up to about room,
-	// but it makes progress with any room. more is false for the last piece.
+	// Next appends the next piece to dst, and estimates the work of Codec.AddPiece for it. The size and the work of the piece add
+	// up to about room, but Next makes progress however small room is. more is false for the last piece.
 	Next(dst []byte, room int64) (_ []byte, work int64, more bool)
 }
 
 // A Codec describes how the values of a type are stored in RDB files and in the payloads of DUMP.
 type Codec struct {
-	Name    string // 9 characters; TYPE answers with it
-	Version int    // that Value.Save writes
+	Name    string // 9 characters; the reply of TYPE
+	Version int    // the version that Value.Save writes
 	Newest  int    // the highest version that Load reads, if that is not Version
-	// Load reads a value of the version r.ID().Version. It must not trust the input. The work of RESTORE is counted for each item and byte
-	// that it reads. For anything more, r is a Meter.
+	// Load reads a value of the version r.ID().Version. It must not trust the input. The work of RESTORE is counted for each item
+	// and byte that it reads. To count any further work, use r as a Meter.
 	Load func(r *snapshot.ModuleReader, m *value.Memory) (Value, error)
-	// AddPiece adds a piece from a Cutter to v, and returns v. For the first piece v is nil, and it returns a new value. It must neither trust
-	// nor keep the piece, and leaves v valid even if ok is false. Pieces are in the log, so their format changes only with a feature level.
+	// AddPiece adds a piece from a Cutter to v, and returns v. For the first piece v is nil, and it returns a new value. It must
+	// neither trust nor keep the piece, and leaves v valid even if ok is false. Pieces are in the log, so their format may change
+	// only with a feature level.
 	AddPiece func(v Value, piece []byte, m *value.Memory, work Meter) (_ Value, ok bool)
 }
 
 // ID returns what precedes a saved value.
 func (c Codec) ID() snapshot.ModuleID { return snapshot.ModuleID{Name: c.Name, Version: c.Version} }
 
-// Codecs are the types that may be read. The zero value has none.
+// Codecs are the types that may be read. The zero value contains no types.
 type Codecs struct{ list *[]Codec } // a pointer, so that keyspace.ReadOptions can be compared
 
 // NewCodecs returns a set of codecs.
@@ -76,7 +78,7 @@ func (cs Codecs) Accepts(id snapshot.ModuleID) bool {
 	return ok
 }
 
-// Heap has the methods of value.Large that concern cells, for a value that has none and is left to the garbage collector.
+// Heap implements the cell-related methods of value.Large for a value that has no cells and is left to the garbage collector.
 type Heap struct{}
 
 // CellBytes returns 0.

@@ -1,5 +1,5 @@
-// Package murmur implements two forms of Austin Appleby's MurmurHash2, which is in the public domain. They are part of Redis' formats for
-// HyperLogLogs and Bloom filters. Collisions are easy to make, so hash tables must not use them.
+// Package murmur implements two forms of Austin Appleby's MurmurHash2, which is in the public domain. They are part of Redis'
+// formats for HyperLogLogs and Bloom filters. Collisions are easy to construct, so hash tables must not use them.
 package murmur
 
 import "encoding/binary"

@@ -2,5 +2,5 @@
 
 package seeded
 
-// Bug is the mistake that this process makes on purpose: none.
+// Bug is the bug that this build contains on purpose: none.
 const Bug = ""

@@ -4,5 +4,5 @@ package seeded
 
 import "os"
 
-// Bug is the mistake that this process makes on purpose.
+// Bug is the bug that this process has on purpose.
 var Bug = os.Getenv("REDRAFT_SEEDED_BUG")

@@ -6,9 +6,10 @@ import (
 	"testing"
 )
 
-// RunWithHeadroom runs the tests of a package, and lets them make at least megabytes of garbage between two collections. It is for tests
-// that make much garbage and keep little. The runtime would collect it very often, and return pages that it needs again at once. A higher
-// GOGC would also multiply the heap of the tests that keep much. Benchmarks get no headroom.
+// RunWithHeadroom runs the tests of a package, and lets them produce at least the given megabytes of garbage between two
+// collections. It is for tests that produce a lot of garbage and keep little. Otherwise the runtime would collect very often, and
+// return pages that it needs again right away. A higher GOGC would also multiply the heap of the tests that keep a lot. Benchmarks
+// get no headroom.
 func RunWithHeadroom(m *testing.M, megabytes int) {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() != "" {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// WithinSecond fails t if the process uses a second of processor time before t ends. It is for the inputs of a fuzz test, which run one at
-// a time. Unlike wall time, that does not depend on what else the machine does.
+// WithinSecond fails t if the process uses a second of CPU time before t ends. It is for the inputs of a fuzz test, which run one
+// at a time. Unlike wall time, CPU time does not depend on what else the machine does.
 func WithinSecond(t *testing.T) {
 	began := processorTime(t)
 	t.Cleanup(func() {

@@ -1,4 +1,4 @@
-// Package turns decides which long reads run. That bounds the processors and the memory that they take.
+// Package turns decides which long reads run. That bounds the CPU and memory that they use.
 //
 //  1. There is one turn. Reads wait for it in the order of their arrival.
 //  2. A read that proves slow passes on the turn, and runs beside the next one. At most MostSlow reads do so; a further one keeps the turn.
@@ -21,23 +21,23 @@ import (
 	"time"
 )
 
-// MostSlow is the number of reads that may run beside the one with the turn.
+// MostSlow is the number of reads that may run alongside the one with the turn.
 const MostSlow = 4
 
 // ticks is the number of steps in which a wait counts up to the timeout.
 const ticks = 10
 
-// A Queue has the places of long reads. Any goroutine may use it.
+// A Queue manages the places of long reads. Any goroutine may use it.
 type Queue struct {
 	// After returns a channel that receives when a fraction of the timeout has passed. By default there is no timeout. It must not change
 	// while the Queue is in use.
 	After func(fraction float64) <-chan time.Time
 
-	mu       Locker  // guards the following fields, and those of the reads
-	started  uint64  // number of reads that have got the turn
+	mu       Locker  // guards the following fields and the fields of the reads
+	started  uint64  // number of reads that have been given the turn
 	withTurn *read   // nil while the turn is free
 	kept     bool    // withTurn is slow
-	slow     []*read // have passed on the turn; oldest first
+	slow     []*read // reads that have passed on the turn, oldest first
 	waiting  []*read // oldest first
 }
 
@@ -102,7 +102,7 @@ func (q *Queue) join() *read {
 	return r
 }
 
-// tick counts a step of a wait. At the timeout it removes r from the queue, unless r has just got the turn.
+// tick counts a step of a wait. At the timeout it removes r from the queue, unless r has just been given the turn.
 func (q *Queue) tick(r *read) (expired bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -121,7 +121,8 @@ func (q *Queue) tick(r *read) (expired bool) {
 	return i >= 0
 }
 
-// displace applies rule 3. The stopped read learns of it at its next Yield, which on a busy node may come after the timeout. q.mu is locked.
+// displace applies rule 3. The stopped read learns of it at its next Yield, which on a busy node may come after the timeout. q.mu
+// must be held.
 func (q *Queue) displace() {
 	urgent := slices.IndexFunc(q.waiting, (*read).urgent)
 	if !q.kept || len(q.slow) < MostSlow || urgent < 0 {
@@ -139,7 +140,7 @@ func (q *Queue) displace() {
 	q.passTurn()
 }
 
-// passTurn gives the turn to the oldest waiting read, or frees it. q.mu is locked.
+// passTurn gives the turn to the oldest waiting read, or frees it. q.mu must be held.
 func (q *Queue) passTurn() {
 	q.kept = false
 	if len(q.waiting) == 0 {
@@ -165,7 +166,7 @@ type Place struct {
 	read  *read
 }
 
-// Held reports whether the read has the turn, or runs beside it.
+// Held reports whether the read has the turn, or runs alongside the read that does.
 func (p *Place) Held() bool { return p.queue != nil }
 
 // Yield passes on the turn if the rules allow it. A slow read calls it from time to time. If it returns true, the read has lost its place.

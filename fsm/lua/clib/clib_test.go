@@ -25,7 +25,7 @@ func TestStrtod(t *testing.T) {
 	}
 }
 
-// TestIntegers checks that floats are converted to integers as C does on amd64, also if they are out of range.
+// TestIntegers checks that floats are converted to integers as C does on amd64, even if they are out of range.
 func TestIntegers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -2,6 +2,6 @@
 // classes, strtod, conversions of printf, and conversions between doubles and integers.
 //
 // Redis' Lua is a C program, so scripts depend on how C behaves. For example, tonumber accepts "0x10" and "nan". Where the C
-// standard leaves a result undefined, this package returns what x86-64 processors do, so the results are the same on any
-// processor.
+// standard leaves a result undefined, this package returns what x86-64 CPUs return, so the results are the same on every
+// CPU.
 package clib

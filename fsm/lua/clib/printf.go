@@ -88,7 +88,7 @@ func (d Conversion) Float(f float64) string {
 		word := "inf"
 		if math.IsNaN(f) {
 			word = "nan"
-			negative = true // as FormatG
+			negative = true // as in FormatG
 		}
 		if d.Letter < 'a' {
 			word = strings.ToUpper(word)
@@ -118,7 +118,7 @@ func (d Conversion) Float(f float64) string {
 	return d.padNumber(d.sign(negative), digits, d.Zero)
 }
 
-// formatAlternateG formats a number that is not negative as %g, or as %#g, which keeps trailing zeros.
+// formatAlternateG formats a non-negative number as %g, or as %#g, which keeps trailing zeros.
 func formatAlternateG(f float64, digits int, alternate bool) string {
 	if !alternate {
 		return strconv.FormatFloat(f, 'g', digits, 64)

@@ -46,7 +46,7 @@ func scanInteger(s string) (float64, int) {
 	return float64(value), n
 }
 
-// scanInfNaN reads inf, infinity, nan or nan(…), in any case.
+// scanInfNaN reads inf, infinity, nan or nan(…), ignoring case.
 func scanInfNaN(s string) (float64, int) {
 	switch {
 	case HasPrefixFold(s, "infinity"):

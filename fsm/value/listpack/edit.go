@@ -30,7 +30,7 @@ func (lp Listpack) Insert(dst []byte, offset int, vs ...[]byte) Listpack {
 	return lp.splice(dst, offset, offset, len(vs), vs)
 }
 
-// Replace replaces the element at an offset by v.
+// Replace replaces the element at an offset with v.
 func (lp Listpack) Replace(dst []byte, offset int, v []byte) Listpack {
 	end := lp.Skip(offset)
 	dst = append(slices.Grow(dst[:0], len(lp)+Room(v)), lp[:offset]...)
@@ -46,7 +46,7 @@ func (lp Listpack) Delete(dst []byte, offset, n int) Listpack {
 	return lp.splice(dst, offset, end, -deleted, nil)
 }
 
-// splice replaces the elements from one offset up to another by vs, which changes their number by added.
+// splice replaces the elements from one offset up to another with vs, which changes their number by added.
 func (lp Listpack) splice(dst []byte, from, to, added int, vs [][]byte) Listpack {
 	dst = append(slices.Grow(dst[:0], len(lp)+roomFor(vs)), lp[:from]...)
 	for _, v := range vs {
@@ -55,7 +55,7 @@ func (lp Listpack) splice(dst []byte, from, to, added int, vs [][]byte) Listpack
 	return seal(append(dst, lp[to:]...), added)
 }
 
-// Room returns the most bytes that an element with the text v takes.
+// Room returns the maximum number of bytes that an element with the text v takes.
 func Room(v []byte) int { return len(v) + 10 }
 
 func roomFor(vs [][]byte) int {

@@ -75,8 +75,8 @@ func AppendInt(dst []byte, n int64) []byte {
 	return append(dst, 9)
 }
 
-// appendBackLength appends the size of an element so that it can be read backwards: seven bits a byte, the high
-// bits first, and the top bit set in all bytes but the first.
+// appendBackLength appends the size of an element so that it can be read backwards: seven bits per byte, the high bits
+// first, and the top bit set in all bytes but the first.
 func appendBackLength(dst []byte, size int) []byte {
 	last := backSize(size) - 1
 	dst = append(dst, byte(size>>(7*last))&0x7F)

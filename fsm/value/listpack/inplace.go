@@ -9,7 +9,7 @@ import (
 // The methods in this file overwrite the listpack and return the result, which may have moved to other memory. The
 // caller must be its only owner.
 
-// SpliceInPlace replaces the elements from one offset up to another by vs. added is by how much that changes the
+// SpliceInPlace replaces the elements from one offset up to another with vs. added is the resulting change in the
 // number of elements.
 func (lp Listpack) SpliceInPlace(from, to, added int, vs ...[]byte) Listpack {
 	var room [128]byte
@@ -20,7 +20,7 @@ func (lp Listpack) SpliceInPlace(from, to, added int, vs ...[]byte) Listpack {
 	return seal(bigcopy.Replace(lp, from, to, elements), added)
 }
 
-// RemoveInPlace removes elements, at least one, given in their order.
+// RemoveInPlace removes one or more elements, which must be given in order.
 func (lp Listpack) RemoveInPlace(elements []Element) Listpack {
 	to := elements[0].Offset
 	for i, e := range elements {

@@ -1,6 +1,6 @@
-// Package listpack implements Redis' listpack: a sequence of strings and integers in one slice of bytes.
-// Small hashes, sorted sets and lists are listpacks, and so are the nodes of large lists and of streams. The
-// bytes are those of Redis, so that a snapshot contains them as they are.
+// Package listpack implements Redis' listpack: a sequence of strings and integers in one slice of bytes. Small hashes,
+// sorted sets and lists are listpacks, and so are the nodes of large lists and of streams. The bytes are the same as in
+// Redis, so that a snapshot contains them as they are.
 //
 // A listpack is a header, elements, and an end mark:
 //
@@ -23,8 +23,8 @@
 //
 //	0d 00 00 00 | 02 00 | 81 61 02 | 07 01 | ff
 //
-// Positions inside of a listpack are offsets in bytes. Offsets handed to a method must be those of an element, or
-// of the end mark where the method says so.
+// Positions inside a listpack are offsets in bytes. Offsets handed to a method must be those of an element, or of the
+// end mark where the method says so.
 package listpack
 
 import (
@@ -36,8 +36,8 @@ import (
 // Listpack is a well-formed listpack. Reading one does not check it: snapshot.ValidateListpack does, for bytes that come
 // from a file or a client.
 //
-// The methods that take dst do not change it but build another one, since a snapshot may be reading the old one
-// at the same time. The methods whose names end in InPlace overwrite it; only its sole owner may call them.
+// The methods that take dst do not change it but build a new listpack, since a snapshot may be reading the old one at
+// the same time. The methods whose names end in InPlace overwrite it; only its sole owner may call them.
 type Listpack []byte
 
 const (
@@ -62,8 +62,8 @@ const (
 	encInt64  = 0xF4
 )
 
-// Element is one element of a listpack: its value, the offset at which it begins, and the offset at which the
-// next element or the end mark does.
+// Element is one element of a listpack: its value, the offset at which it begins, and the offset at which the next
+// element or the end mark begins.
 type Element struct {
 	Value
 	Offset, End int
@@ -149,7 +149,7 @@ func (lp Listpack) OffsetOf(i int) int {
 func (lp Listpack) Find(v []byte, skip int) (e Element, ok bool) {
 	n, isInt := number.ParseInt(v)
 	// Most elements are short strings. They are compared by their encoding byte, which contains the length, and by
-	// their last byte, before all bytes are. The last byte of an empty string is the encoding byte itself.
+	// their last byte, before all bytes are compared. The last byte of an empty string is the encoding byte itself.
 	encoding, last := 0, byte(encText6)
 	if len(v) < 64 {
 		encoding = encText6 | len(v)
@@ -207,7 +207,7 @@ func (lp Listpack) IntAt(offset int) (n int64, end int) {
 	return e.number, e.End
 }
 
-// wideAt is At for the encodings whose first byte contains no part of the value or its length.
+// wideAt is like At for the encodings whose first byte contains no part of the value or its length.
 func (lp Listpack) wideAt(offset int) Element {
 	p := lp[offset+1:]
 	switch lp[offset] {
@@ -244,7 +244,7 @@ func (lp Listpack) Skip(offset int) int {
 	return lp.At(offset).End
 }
 
-// Back returns the offset of the element before the one, or the end mark, at an offset. There must be one.
+// Back returns the offset of the element that precedes the element or end mark at an offset. There must be such an element.
 func (lp Listpack) Back(offset int) int {
 	size := 0
 	for shift := 0; ; shift += 7 {
@@ -256,8 +256,8 @@ func (lp Listpack) Back(offset int) int {
 	}
 }
 
-// backSize returns the number of bytes that the backward length of an element of size bytes takes. From two
-// bytes on, the limits are one less than what seven bits a byte could hold, as they are in Redis.
+// backSize returns the number of bytes that the backward length of an element of size bytes takes. For two bytes or
+// more, the limits are one less than what seven bits per byte could hold, as they are in Redis.
 func backSize(size int) int {
 	switch {
 	case size <= 127:

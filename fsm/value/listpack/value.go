@@ -12,7 +12,7 @@ import (
 // the canonical decimal form of a 64-bit integer as that integer; a Value keeps it that way, so that reading
 // one neither formats nor allocates. Both forms stand for the same text, and no caller has to tell them apart.
 //
-// The bytes are a view of the memory that the value was read from. They are valid until that changes. The zero
+// The bytes are a view of the memory that the value was read from. They are valid until that memory changes. The zero
 // Value is the number 0.
 type Value struct {
 	text   []byte // nil: the value is number
@@ -34,7 +34,7 @@ func Number(n int64) Value { return Value{number: n} }
 // are digits.
 func (v Value) Int() (n int64, ok bool) { return v.number, v.text == nil }
 
-// ParseInt returns the integer whose canonical decimal form the value's text is, however the value is held.
+// ParseInt returns the integer of which the value's text is the canonical decimal form, however the value is held.
 func (v Value) ParseInt() (n int64, ok bool) {
 	if v.text == nil {
 		return v.number, true

@@ -9,9 +9,9 @@ import (
 
 // grisu returns n and power such that n × 10^power reads back as f, which must be positive and finite.
 //
-// It uses Florian Loitsch's algorithm Grisu2, as Redis does. Package strconv finds the shortest digits, and of these the nearest.
-// Grisu2 calculates with only 64 bits, and misses them for about one double in 700: 1e23 becomes 99999999999999990000000.
-// Scripts store such texts, so the digits must be those of Redis.
+// It uses Florian Loitsch's algorithm Grisu2, as Redis does. Package strconv finds the shortest digits, and among those the
+// nearest. Grisu2 calculates with only 64 bits, and misses them for about one double in 700: 1e23 becomes
+// 99999999999999990000000. Scripts store such texts, so the digits must match Redis.
 //
 //  1. Take the interval of the real numbers that round to f.
 //  2. Multiply it by a power of ten, so that its ends are fixed-point numbers. Shrink it by the possible error.
@@ -40,7 +40,7 @@ func roundingInterval(f float64) (low, exact, high uint64, exponent int) {
 	return exact - below, exact, exact + above, exponent - shift
 }
 
-// coarsestDecimal is step 3 of grisu, for numbers with so many binary places.
+// coarsestDecimal is step 3 of grisu, for numbers with the given number of binary places.
 func coarsestDecimal(low, exact, high uint64, places int) (n uint64, power int) {
 	// The candidate is n × 10^power. gap, target and width are the distances from high down to it, to exact and to low.
 	spacing := uint64(1) << places
@@ -81,7 +81,7 @@ func (s scale) times(x uint64) uint64 {
 	return high + low>>63
 }
 
-// scales has every eighth power of ten, in ascending order. Other powers would give other digits.
+// scales holds every eighth power of ten, in ascending order. Other powers would give other digits.
 var scales = func() (all []scale) {
 	for decimal := -308; decimal <= 324; decimal += 8 {
 		exact := new(big.Rat).SetInt(new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(decimal, -decimal))), nil))

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// LongDouble is a number in the 80-bit extended format of x86, in which Redis computes INCRBYFLOAT and
-// HINCRBYFLOAT: 64 bits of precision, rounded to nearest, ties to even. It is computed in software, so that
-// all nodes get the same digits whatever their processor. It is never NaN.
+// LongDouble is a number in the 80-bit extended format of x86, in which Redis computes INCRBYFLOAT and HINCRBYFLOAT: 64
+// bits of precision, rounded to nearest, ties to even. It is computed in software, so that all nodes get the same
+// digits whatever their CPU. It is never NaN.
 //
 // The format loses precision gradually below 2^-16382, which this type does not imitate: Append writes 17
 // decimals and cannot show the difference.
@@ -21,7 +21,7 @@ const (
 	longMax       = 16384  // every finite number is less than 2^longMax
 	longMin       = -16446 // every number up to 2^longMin rounds to zero
 
-	// maxLongText is the size of Redis' buffer for the text of a long double. Longer text is refused.
+	// maxLongText is the size of Redis' buffer for the text of a long double. Longer text is rejected.
 	maxLongText = 5 * 1024
 )
 
@@ -32,8 +32,8 @@ func NewLongDouble(n int64) *LongDouble {
 	return x
 }
 
-// ParseLongDouble reads a number as C's strtold does. It accepts and refuses the same texts as ParseFloat,
-// with the larger range of a long double, and refuses a text of 5 KiB or more.
+// ParseLongDouble reads a number as C's strtold does. It accepts and rejects the same texts as ParseFloat, with the
+// larger range of a long double, and rejects a text of 5 KiB or more.
 func ParseLongDouble(b []byte) (x *LongDouble, ok bool) {
 	if len(b) >= maxLongText {
 		return nil, false

@@ -2,9 +2,9 @@
 //
 // Redis has three kinds of numbers, and each has its own rules for what is accepted:
 //
-//   - Integers of 64 bits (INCR, lengths, indexes): ParseInt.
+//   - 64-bit integers (INCR, lengths, indexes): ParseInt.
 //   - Doubles (scores of sorted sets): ParseFloat, or Strtod for the bounds of a range.
-//   - Long doubles of 80 bits (INCRBYFLOAT): LongDouble, computed in software, so that every processor
+//   - 80-bit long doubles (INCRBYFLOAT): LongDouble, computed in software, so that every CPU
 //     gives the same digits.
 package number
 
@@ -45,10 +45,10 @@ func ParseInt(b []byte) (n int64, ok bool) {
 	return 0, false
 }
 
-// ParseFloat reads a double as Redis reads a score. It accepts what C's strtod accepts if it consumes the
-// whole text: decimal and hexadecimal numbers with or without exponent, and "inf" or "infinity" in any
-// case. It refuses leading spaces, NaN, numbers that are too large for a double, and numbers that are so
-// small that they would become zero.
+// ParseFloat reads a double as Redis reads a score. It accepts what C's strtod accepts if it consumes the whole text:
+// decimal and hexadecimal numbers with or without exponent, and "inf" or "infinity" in upper or lower case. It rejects
+// leading spaces, NaN, numbers that are too large for a double, and numbers that are so small that they would become
+// zero.
 func ParseFloat(b []byte) (f float64, ok bool) {
 	n, ok := scan(b)
 	if !ok {

@@ -36,7 +36,7 @@ func randomInteger(r *rand.Rand) string {
 	return string(b)
 }
 
-// TestParseInt checks that ParseInt accepts exactly the text as which strconv formats an integer.
+// TestParseInt checks that ParseInt accepts exactly the text that strconv produces for an integer.
 func TestParseInt(t *testing.T) {
 	t.Parallel()
 	r := newRand(t)
@@ -50,7 +50,7 @@ func TestParseInt(t *testing.T) {
 	}
 }
 
-// TestParseFloat checks which numbers ParseFloat accepts, and that others such as "1_0" are refused.
+// TestParseFloat checks which numbers ParseFloat accepts, and that others such as "1_0" are rejected.
 func TestParseFloat(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

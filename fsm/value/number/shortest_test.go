@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestShortest has texts of Redis 8.6.3.
+// TestShortest uses texts from Redis 8.6.3.
 func TestShortest(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

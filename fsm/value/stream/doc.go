@@ -1,8 +1,8 @@
 // Package stream implements Redis' streams: entries in the order of their IDs, and consumer groups that read them.
 //
 //	Stream
-//	├── nodes, by ID                 listpacks of up to some hundred entries
-//	├── idempotent producers         the messages that XADD recognises when they come again
+//	├── nodes, by ID                 listpacks of up to about a hundred entries
+//	├── idempotent producers         the messages that XADD recognises as duplicates
 //	└── groups, by name              what a group has read, and
 //	    ├── pending entries, by ID   delivered but not acknowledged, each with its consumer
 //	    └── consumers, by name       each with the IDs of its pending entries

@@ -9,20 +9,20 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Extras encodes, a piece at a time, what version 10 of RDB has no place for: the idempotent producers of a stream, and the active times of
-// its consumers. Snapshots and slots that move carry the pieces behind the stream. The stream must not change meanwhile.
+// Extras encodes, a piece at a time, what version 10 of RDB has no place for: the idempotent producers of a stream, and the active
+// times of its consumers. Snapshots and slots that move carry the pieces after the stream. The stream must not change meanwhile.
 //
 // A piece is a sequence of sections, each with a kind, a name and a body. docs/internals/formats/snapshot.md describes them.
 type Extras struct {
 	s        *Stream
 	totals   bool // sectionTotals is still to come
 	producer string
-	records  []idempotence.Record // of the producer, that are still to come
+	records  []idempotence.Record // records of the producer that are still to come
 	group    *Group
-	consumer *Consumer // the next one with an active time of its own; nil if there is none
+	consumer *Consumer // the next consumer with its own active time; nil if there is none
 }
 
-// The kinds of sections. The numbers are a format.
+// The kinds of sections. The numbers are part of the format.
 const (
 	sectionTotals = iota + 1
 	sectionRecords
@@ -99,7 +99,7 @@ func (x *Extras) appendActiveTimes(dst []byte, size int) []byte {
 	return dst
 }
 
-// ReadExtras adds a piece that Extras has encoded. After an error the stream is valid, but may have a part of the piece.
+// ReadExtras adds a piece that Extras has encoded. After an error the stream is valid, but may contain part of the piece.
 func (s *Stream) ReadExtras(m *value.Memory, piece []byte) error {
 	for r := wire.NewReader(piece); r.Len() > 0; {
 		kind := r.Byte()

@@ -7,9 +7,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Group is a consumer group of a stream. It records what was read, the consumers, and the entries that were
-// delivered to them and not yet acknowledged ("pending"). A group from Stream.Group is only for reading;
-// Stream.WritableGroup returns one for changes.
+// Group is a consumer group of a stream. It records what was read, the consumers, and the entries that were delivered
+// to them and not yet acknowledged ("pending"). A group from Stream.Group is only for reading; Stream.WritableGroup
+// returns a group that may be changed.
 type Group struct {
 	name      string
 	pending   index[Pending]
@@ -42,7 +42,7 @@ type Consumer struct {
 // Pending is an entry that was delivered to a consumer and not acknowledged. The entry itself may be deleted.
 type Pending struct {
 	ID            ID
-	DeliveryTime  int64 // of the last delivery, in ms since the epoch
+	DeliveryTime  int64 // time of the last delivery, in ms since the epoch
 	DeliveryCount uint64
 	owner         *string // the consumer's name
 }
@@ -79,7 +79,7 @@ func (s *Stream) Group(name []byte) *Group {
 	return g
 }
 
-// WritableGroup returns a group for changes, or nil if there is none with that name.
+// WritableGroup returns a writable group, or nil if there is none with that name.
 func (s *Stream) WritableGroup(m *value.Memory, name []byte) *Group {
 	g := s.Group(name)
 	if g == nil || m.Private(g.born) {
@@ -137,10 +137,10 @@ func (g *Group) Name() string { return g.name }
 // PendingCount returns the number of pending entries.
 func (g *Group) PendingCount() int { return g.pending.len }
 
-// PendingEntry returns the pending entry with an ID.
+// PendingEntry returns the pending entry with the given ID.
 func (g *Group) PendingEntry(id ID) (p Pending, ok bool) { return g.pending.get(Pending{ID: id}) }
 
-// EachPending calls visit for the pending entries from an ID on, until it returns false. With a consumer it visits
+// EachPending calls visit for the pending entries starting at an ID, until it returns false. With a consumer it visits
 // only that consumer's entries. visit must not change the group.
 func (g *Group) EachPending(c *Consumer, from ID, visit func(p Pending) bool) {
 	if c == nil {
@@ -162,7 +162,7 @@ func (g *Group) NextPending(from ID) (p Pending, ok bool) {
 	return p, ok
 }
 
-// LastPendingID returns the ID of the last pending entry, 0-0 if there is none.
+// LastPendingID returns the ID of the last pending entry, or 0-0 if there is none.
 func (g *Group) LastPendingID() ID {
 	p, _ := g.pending.last()
 	return p.ID
@@ -192,8 +192,7 @@ func (g *Group) Consumer(name []byte) *Consumer {
 	return c
 }
 
-// EnsureConsumer returns a consumer for changes. It creates the consumer if necessary, and sets its SeenTime to
-// now.
+// EnsureConsumer returns a writable consumer. It creates the consumer if necessary, and sets its SeenTime to now.
 func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Consumer, created bool) {
 	c = g.Consumer(name)
 	if c != nil {
@@ -214,7 +213,7 @@ func (g *Group) EnsureConsumer(m *value.Memory, name []byte, now int64) (c *Cons
 	return c, created
 }
 
-// writableConsumer returns c itself if no view sees it. Otherwise it replaces c by a copy and returns that.
+// writableConsumer returns c itself if no view sees it. Otherwise it replaces c with a copy and returns the copy.
 func (g *Group) writableConsumer(m *value.Memory, c *Consumer) *Consumer {
 	if m.Private(c.born) {
 		return c
@@ -224,8 +223,7 @@ func (g *Group) writableConsumer(m *value.Memory, c *Consumer) *Consumer {
 	return c
 }
 
-// Assign makes an entry pending for a consumer that EnsureConsumer returned, and takes it from the one that had it
-// before.
+// Assign makes an entry pending for a consumer that EnsureConsumer returned, and takes it from the consumer that had it before.
 func (g *Group) Assign(m *value.Memory, c *Consumer, p Pending) {
 	p.owner = c.name
 	old, found := g.pending.set(m, p)
@@ -258,8 +256,8 @@ func (g *Group) Ack(m *value.Memory, id ID) bool {
 	return ok
 }
 
-// DeleteConsumer removes a consumer with its pending entries and returns their number. ok is false if there was no
-// such consumer.
+// DeleteConsumer removes a consumer with its pending entries and returns how many there were. ok is false if there was
+// no such consumer.
 func (g *Group) DeleteConsumer(m *value.Memory, name []byte) (pending int, ok bool) {
 	c := g.Consumer(name)
 	if c == nil {

@@ -46,8 +46,8 @@ func AppendID(dst []byte, id ID) []byte {
 // maxIDText is the longest text in bytes that ParseID accepts.
 const maxIDText = 127
 
-// ParseID reads an ID. Where the text has only the first number, the second one is missing. If auto is not nil,
-// the second number may be an asterisk; *auto is then set to true, and the number is 0. As in Redis, the text ends
+// ParseID reads an ID. If the text has only the first number, the argument missing supplies the second. If auto is not
+// nil, the second number may be an asterisk; *auto is then set to true, and the number is 0. As in Redis, the text ends
 // at a zero byte.
 func ParseID(b []byte, missing uint64, auto *bool) (id ID, ok bool) {
 	if len(b) > maxIDText {

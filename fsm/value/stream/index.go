@@ -12,9 +12,9 @@ import (
 // blockItems is the maximum number of items in a block.
 const blockItems = 64
 
-// index is a sorted sequence of items, each with an ID. The items lie in blocks, and the blocks in a B-tree by
-// their first items. A fork shares the blocks with the original; a block is copied before its first change. Blocks
-// that are filled in the order of IDs become full.
+// index is a sorted sequence of items, each with the given ID. The items lie in blocks, and the blocks in a B-tree by
+// their first items. A fork shares the blocks with the original; a block is copied before its first change. Blocks that
+// are filled in the order of IDs become full.
 type index[T any] struct {
 	blocks *btree.BTreeG[*block[T]] // by their first items; no block is empty, and they do not overlap
 	id     func(item *T) ID
@@ -31,7 +31,7 @@ func newIndex[T any](id func(item *T) ID) index[T] {
 	return index[T]{blocks: btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}), id: id}
 }
 
-// fork returns an index with the same items for changes, and leaves x to the view that sees it.
+// fork returns a writable index with the same items, and leaves x to the view that sees it.
 func (x *index[T]) fork() index[T] {
 	return index[T]{blocks: x.blocks.Copy(), id: x.id, len: x.len}
 }
@@ -65,7 +65,7 @@ func (x *index[T]) search(b *block[T], id ID) (i int, found bool) {
 	return i, i < len(b.items) && x.id(&b.items[i]) == id
 }
 
-// writableBlock returns b itself if no view sees it. Otherwise it replaces b by a copy and returns that.
+// writableBlock returns b itself if no view sees it. Otherwise it replaces b with a copy and returns the copy.
 func (x *index[T]) writableBlock(m *value.Memory, b *block[T]) *block[T] {
 	if m.Private(b.born) {
 		return b
@@ -85,7 +85,7 @@ func (x *index[T]) get(key T) (item T, ok bool) {
 	return item, false
 }
 
-// set adds an item, or replaces the one with the same ID and returns that.
+// set adds an item, or replaces the one with the same ID and returns the old item.
 func (x *index[T]) set(m *value.Memory, item T) (old T, replaced bool) {
 	b := x.blockOf(&item)
 	if b == nil {
@@ -160,7 +160,7 @@ func (x *index[T]) mergeNext(m *value.Memory, b *block[T]) {
 	}
 }
 
-// ascend calls visit for the items from key's ID on, until it returns false.
+// ascend calls visit for the items starting at key's ID, until it returns false.
 func (x *index[T]) ascend(key T, visit func(item T) bool) {
 	first := x.blockOf(&key)
 	if first == nil {

@@ -15,8 +15,7 @@ func (s *Stream) Advance(g *Group, id ID) {
 	g.LastID = id
 }
 
-// hasDeletedSince reports whether an entry from an ID on was deleted by XDEL, except for entries that were trimmed
-// later.
+// hasDeletedSince reports whether an entry at or after an ID was deleted by XDEL, except for entries that were trimmed later.
 func (s *Stream) hasDeletedSince(from ID) bool {
 	return s.length > 0 && s.MaxDeletedID != ID{} && s.FirstID.Compare(s.MaxDeletedID) <= 0 && from.Compare(s.MaxDeletedID) <= 0
 }
@@ -91,7 +90,7 @@ func (g *Group) countsOn(s *Stream) bool {
 	return g.EntriesRead != ReadUnknown && passedDeleted
 }
 
-// positionAfterGaps is Position for a stream with entries, but gives up for every ID before a deleted entry.
+// positionAfterGaps is like Position for a stream with entries, but gives up for every ID before a deleted entry.
 func (s *Stream) positionAfterGaps(id ID) int64 {
 	if id != (ID{}) && id.Compare(s.MaxDeletedID) < 0 {
 		return ReadUnknown

@@ -9,8 +9,8 @@ type Limits struct {
 	Entries int64
 }
 
-// TrimWork returns how many entries an approximate trim removes at most unless the client gives a LIMIT: those of a
-// hundred nodes.
+// TrimWork returns how many entries an approximate trim removes at most unless the client gives a LIMIT: the entries of
+// a hundred nodes.
 func (l Limits) TrimWork() int64 {
 	const nodes, unlimited, most = 100, 10_000, 1_000_000
 	if l.Entries > math.MaxInt64/nodes {

@@ -6,13 +6,12 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// node is a listpack with up to some hundred entries of a stream, in the format of Redis' stream.h. It begins
-// with its own head, which contains the field names of the first entry. Entries with the same fields do not
-// repeat them:
+// node is a listpack with up to about a hundred entries of a stream, in the format of Redis' stream.h. It begins with
+// its own head, which contains the field names of the first entry. Entries with the same fields do not repeat them:
 //
 //	live deleted fields name … 0         the head: numbers of live entries, deleted entries, and fields
 //	flags ms seq value … n               an entry with the head's fields
-//	flags ms seq fields name value … n   an entry with fields of its own
+//	flags ms seq fields name value … n   an entry with its own fields
 //
 // ms and seq are the entry's ID minus the node's ID. n is the number of elements of the entry before n itself, for
 // walking backwards. A deleted entry stays in place and gets a flag.
@@ -21,7 +20,7 @@ import (
 // order, since XSETID can set the stream's last ID back to before them. A node that a view can see is copied before
 // it is changed.
 type node struct {
-	id       ID // of the first entry, deleted or not
+	id       ID // ID of the first entry, deleted or not
 	pack     listpack.Listpack
 	elements uint32 // number of elements in pack
 	born     uint32 // the epoch in which it was made (see value.Memory)
@@ -33,7 +32,7 @@ const (
 	flagSameFields = 1 << 1
 )
 
-// newNode returns a node without entries, whose head has the fields of its first entry. The caller appends that.
+// newNode returns a node without entries, whose head has the fields of its first entry. The caller appends that entry.
 func newNode(id ID, pairs [][]byte, born uint32) *node {
 	n := &node{id: id, born: born, elements: uint32(4 + len(pairs)/2)}
 	b := listpack.New(nil).Open()
@@ -60,7 +59,7 @@ func (n *node) clone(born uint32) *node {
 // nodeHead is a node with its head decoded.
 type nodeHead struct {
 	*node
-	live, deleted int64 // entries
+	live, deleted int64 // numbers of entries
 	fields        int64
 	names         int // offset of the first field name
 	first         int // offset of the first entry
@@ -72,7 +71,7 @@ func (n *node) head() nodeHead {
 	return h
 }
 
-// counts is head without the offset of the first entry, which takes a step for each field name to find.
+// counts is like head, but omits the offset of the first entry, which takes a step for each field name to find.
 func (n *node) counts() nodeHead {
 	h := nodeHead{node: n}
 	at := listpack.HeaderSize
@@ -162,7 +161,7 @@ func (h *nodeHead) entryBefore(at int) (e Entry, ok bool) {
 	return h.entryAt(at)
 }
 
-// each calls visit for the entries, deleted ones included, until it returns false. It reports whether it never did.
+// each calls visit for the entries, deleted ones included, until it returns false. It reports whether it visited all of them.
 func (h *nodeHead) each(reverse bool, visit func(e *Entry) bool) bool {
 	var e Entry // one for all calls, since it escapes to the heap
 	var ok bool
@@ -236,7 +235,7 @@ func (h *nodeHead) delete(e *Entry) {
 	h.pack[e.at] = byte(e.flags | flagDeleted) // an integer up to 127 is encoded as one byte, so nothing moves
 }
 
-// fits reports whether an entry whose names and values have so many bytes in total may go into the node.
+// fits reports whether an entry whose names and values have the given total size may go into the node.
 func (h *nodeHead) fits(bytes int, limits Limits) bool {
 	most := limits.Bytes
 	if most == 0 || most > listpack.MaxSize {

@@ -4,8 +4,9 @@ import "github.com/redraftdb/redraft/fsm/value"
 
 // The methods in this file let a stream be copied a piece at a time.
 
-// Slice returns a stream without groups that has the IDs and counters of s, and its nodes from an ID on. It ends with the node that reaches
-// size bytes. The result shares the nodes, so it is only for Encode. If more is set, the following slice begins at next.
+// Slice returns a stream without groups that has the IDs and counters of s, and its nodes starting at an ID. It ends with the node
+// that reaches size bytes. The result shares the nodes, so it is only for Encode. If more is set, the following slice begins at
+// next.
 func (s *Stream) Slice(from ID, size int) (slice *Stream, next ID, more bool) {
 	slice = New(new(value.Memory))
 	slice.LastID = s.LastID
@@ -37,7 +38,7 @@ func (s *Stream) AppendSlice(slice *Stream) error {
 	return nil
 }
 
-// appendNode adds a node after the others. It returns true, so that an iteration goes on.
+// appendNode adds a node after the others. It returns true, so that an iteration continues.
 func (s *Stream) appendNode(n *node) bool {
 	s.nodes.Set(n)
 	s.length += uint64(n.counts().live)

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a
-// view. Version 9 has no place for the numbers of entries added and read, and for the first and the newest deleted id.
+// Encode writes the stream as the value of a key of type snapshot.TypeStreamListpacks2. It may be called on a view.
+// Version 9 has no place for the numbers of entries added and read, or for the first and the newest deleted id.
 func (s *Stream) Encode(w *snapshot.Writer) { s.encode(w, snapshot.TypeStreamListpacks2) }
 
 // encode writes the stream up to the end of its groups, for a key of type t.
@@ -142,8 +142,8 @@ func (b *builder) Owned(id ID) error {
 	return nil
 }
 
-// Released gives a pending entry without a consumer to the consumer with the empty name, because here every pending entry has one.
-// XCLAIM and XAUTOCLAIM find it there.
+// Released gives a pending entry without a consumer to the consumer with the empty name, because here every pending entry has a
+// consumer. XCLAIM and XAUTOCLAIM find it there.
 func (b *builder) Released(id ID) error {
 	b.last = b.group.Consumer(nil)
 	if b.last == nil {

@@ -45,7 +45,7 @@ func DecodeAll(r *snapshot.Reader, t snapshot.Type, m *value.Memory, retention i
 type laterBuilder struct {
 	builder
 	producer string
-	records  []idempotence.Record // of the producer; not stored yet
+	records  []idempotence.Record // records of the producer that are not stored yet
 }
 
 var _ snapshot.LaterStreamParts = (*laterBuilder)(nil)

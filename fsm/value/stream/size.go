@@ -1,12 +1,12 @@
 package stream
 
-// NodeSize says how large a node of a stream is. A node has some hundred entries, or one entry with any number of
+// NodeSize says how large a node of a stream is. A node has about a hundred entries, or one entry with any number of
 // fields, so the time that it takes to read one node says nothing about the others.
 type NodeSize struct {
-	ID       ID    // of the first entry, which may be deleted
-	Entries  int64 // without deleted ones
-	Elements int64 // of the listpack: names, values and numbers
-	Bytes    int64 // of the listpack
+	ID       ID    // ID of the first entry, which may be deleted
+	Entries  int64 // excludes deleted entries
+	Elements int64 // elements of the listpack: names, values and numbers
+	Bytes    int64 // size of the listpack
 }
 
 func (n *node) size() NodeSize {

@@ -20,10 +20,10 @@ var (
 	ErrTooLarge = errors.New("the entry is too large for a stream")
 )
 
-// Stream is a stream. It has one form whatever its size, and may be without entries.
+// Stream is a stream. It has one form whatever its size, and may be empty.
 //
-// It implements value.Large. Methods that change a stream require one that is writable: Writable or Fork return
-// it. A change copies the nodes, groups and consumers that a view can see before it modifies them.
+// It implements value.Large. Methods that change a stream require a writable stream, which Writable and Fork return. A
+// change copies the nodes, groups and consumers that a view can see before it modifies them.
 type Stream struct {
 	nodes       *btree.BTreeG[*node]
 	groups      *btree.BTreeG[*Group]
@@ -39,7 +39,7 @@ type Stream struct {
 	MaxDeletedID ID
 	// EntriesAdded is the number of entries that were ever added.
 	EntriesAdded uint64
-	// Producers are the messages that XADD recognises when they come again.
+	// Producers are the messages that XADD recognises as duplicates.
 	Producers idempotence.Table
 }
 
@@ -136,8 +136,8 @@ func (s *Stream) NextID(now int64) (id ID, ok bool) {
 	return NextID(s.LastID)
 }
 
-// NextIDIn returns the ID that XADD generates for "ms-*". ok is false if the sequence numbers of that ms are used
-// up. The ID may be smaller than LastID, which Add then refuses.
+// NextIDIn returns the ID that XADD generates for "ms-*". ok is false if the sequence numbers of that ms are exhausted.
+// The ID may be smaller than LastID, which Add then rejects.
 func (s *Stream) NextIDIn(ms uint64) (id ID, ok bool) {
 	if ms != s.LastID.MS {
 		return ID{MS: ms}, true
@@ -145,8 +145,8 @@ func (s *Stream) NextIDIn(ms uint64) (id ID, ok bool) {
 	return ID{MS: ms, Seq: s.LastID.Seq + 1}, s.LastID.Seq < math.MaxUint64
 }
 
-// Add adds an entry with fields and values, given in turn, at least one pair. The error is ErrIDTooSmall or
-// ErrTooLarge.
+// Add adds an entry with alternating fields and values, of which there must be at least one pair. The error is
+// ErrIDTooSmall or ErrTooLarge.
 func (s *Stream) Add(m *value.Memory, id ID, pairs [][]byte, limits Limits) error {
 	bytes := 0
 	for _, p := range pairs {
@@ -190,7 +190,7 @@ func (s *Stream) nodeForAppend(m *value.Memory, id ID, bytes int, pairs [][]byte
 	return n
 }
 
-// writableNode returns n itself if no view sees it. Otherwise it replaces n by a copy and returns that.
+// writableNode returns n itself if no view sees it. Otherwise it replaces n with a copy and returns the copy.
 func (s *Stream) writableNode(m *value.Memory, n *node) *node {
 	w := n.writable(m)
 	if w != n {
@@ -199,7 +199,7 @@ func (s *Stream) writableNode(m *value.Memory, n *node) *node {
 	return w
 }
 
-// Range calls visit for the entries with IDs from one to another, both included, until it returns false.
+// Range calls visit for the entries with IDs in [from, to], until it returns false.
 func (s *Stream) Range(from, to ID, reverse bool, visit func(e *Entry) bool) {
 	if !s.mayContain(from, to) {
 		return
@@ -247,8 +247,8 @@ func (s *Stream) nodeOf(id ID) *node {
 	return at
 }
 
-// Count returns the number of entries with IDs from one to another, both included, but at most limit unless that
-// is 0. It reads only the head of a node that lies completely inside of the range.
+// Count returns the number of entries with IDs in [from, to], but at most limit unless that is 0. It reads only the
+// head of a node that lies completely inside the range.
 func (s *Stream) Count(from, to ID, limit int) int {
 	if !s.mayContain(from, to) {
 		return 0
@@ -285,7 +285,7 @@ func (s *Stream) Count(from, to ID, limit int) int {
 	return min(total, limit)
 }
 
-// Entry returns the entry with an ID.
+// Entry returns the entry with the given ID.
 func (s *Stream) Entry(id ID) (entry Entry, ok bool) {
 	_, entry, ok = s.find(id)
 	return entry, ok
@@ -361,15 +361,15 @@ func (s *Stream) dropNode(n *node) {
 	s.packedBytes -= int64(len(n.pack))
 }
 
-// countDeleted moves a number of entries from the live to the deleted ones in the head of their node.
+// countDeleted moves the given number of entries from the live count to the deleted count in the head of their node.
 func (s *Stream) countDeleted(h *nodeHead, deleted int64) {
 	s.packedBytes -= int64(len(h.pack))
 	h.setCounts(h.live-deleted, h.deleted+deleted)
 	s.packedBytes += int64(len(h.pack))
 }
 
-// SetLastID sets LastID. id must not be smaller than the ID of an entry. SetLastID removes the nodes that begin
-// after it and contain only deleted entries, because entries added later would have to stand before them.
+// SetLastID sets LastID. id must not be smaller than the ID of an entry. SetLastID removes the nodes that begin after
+// it and contain only deleted entries, because entries added later would have to come before them.
 func (s *Stream) SetLastID(id ID) {
 	s.LastID = id
 	for n, ok := s.nodes.Max(); ok && n.id.Compare(id) > 0; n, ok = s.nodes.Max() {

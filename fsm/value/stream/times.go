@@ -2,17 +2,18 @@ package stream
 
 import "github.com/tidwall/btree"
 
-// NeverActive is the active time of a consumer that has not got an entry yet.
+// NeverActive is the active time of a consumer that has not received an entry yet.
 const NeverActive = -1
 
-// activeTime is when a consumer last got an entry. The zero value follows the consumer's SeenTime, because Redis 7.0 has one time for both.
+// activeTime is when a consumer last received an entry. The zero value follows the consumer's SeenTime, because Redis 7.0 has one
+// time for both.
 type activeTime struct {
 	own bool // at is valid, and differs from SeenTime
 	at  int64
 }
 
-// ActiveTime returns when the consumer last got an entry, in ms since the epoch, or NeverActive. It is SeenTime unless SetActiveTime has
-// set another time.
+// ActiveTime returns when the consumer last received an entry, in ms since the epoch, or NeverActive. It is SeenTime unless
+// SetActiveTime has set a different time.
 func (c *Consumer) ActiveTime() int64 {
 	if c.active.own {
 		return c.active.at
@@ -29,7 +30,8 @@ func (s *Stream) HasActiveTimes() bool {
 	return c != nil
 }
 
-// nextWithActiveTime returns the first consumer with an active time of its own, in the groups from a name on. c is nil if there is none.
+// nextWithActiveTime returns the first consumer that has its own active time, searching the groups from the given name onward. c is
+// nil if there is none.
 func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
 	s.groups.Ascend(&Group{name: from}, func(next *Group) bool {
 		g = next
@@ -39,7 +41,7 @@ func (s *Stream) nextWithActiveTime(from string) (g *Group, c *Consumer) {
 	return g, c
 }
 
-// nextWithActiveTime returns the first consumer from a name on that has an active time of its own, or nil.
+// nextWithActiveTime returns the first consumer at or after a name that has its own active time, or nil.
 func (g *Group) nextWithActiveTime(from string) (next *Consumer) {
 	g.consumers.Ascend(&Consumer{name: &from}, func(c *Consumer) bool {
 		if c.active.own {
@@ -50,8 +52,8 @@ func (g *Group) nextWithActiveTime(from string) (next *Consumer) {
 	return next
 }
 
-// deliveries orders the pending entries of a group by the times of their last deliveries, and then by ID. Few groups need that, so it is
-// built at its first use. It is a cache: a node that has loaded a snapshot lacks it, so it counts neither as memory nor as work.
+// deliveries orders the pending entries of a group by the times of their last deliveries, and then by ID. Few groups need that, so
+// it is built on first use. It is a cache: a node that has loaded a snapshot lacks it, so it counts neither as memory nor as work.
 type deliveries struct {
 	tree *btree.BTreeG[delivery] // nil until it is built
 }
@@ -80,7 +82,7 @@ func (d deliveries) remove(p *Pending) {
 	}
 }
 
-// EachIdle calls visit for the pending entries until it returns false, beginning with the one whose last delivery is longest ago. The group
+// EachIdle calls visit for the pending entries until it returns false, beginning with the one that has been idle longest. The group
 // must be writable, but visit must not change it.
 func (g *Group) EachIdle(visit func(id ID, delivered int64) bool) {
 	if g.byTime.tree == nil {

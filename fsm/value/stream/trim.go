@@ -11,7 +11,7 @@ type TrimOptions struct {
 	Limit  int64 // remove at most this many entries; 0 means no limit
 }
 
-// Trim removes entries from the beginning of the stream and returns their number.
+// Trim removes entries from the beginning of the stream and returns how many it removed.
 func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 	var removed int64
 	for {
@@ -40,9 +40,9 @@ func (s *Stream) Trim(m *value.Memory, t TrimOptions) int64 {
 	return removed
 }
 
-// TrimEach is like Trim, but asks remove about each entry, and keeps those for which it returns false. remove may change the groups.
-// TrimEach looks at no node that begins after last. As in Redis, it ignores t.Approx, and ends with the first node that t does not
-// cover as a whole, even if the stream is still too long.
+// TrimEach is like Trim, but asks remove about each entry, and keeps those for which it returns false. remove may change the
+// groups. TrimEach does not look at any node that begins after last. As in Redis, it ignores t.Approx, and ends with the first node
+// that t does not cover as a whole, even if the stream is still too long.
 func (s *Stream) TrimEach(m *value.Memory, t TrimOptions, last ID, remove func(ID) bool) (removed int64) {
 	n, _ := s.nodes.Min()
 	for ; n != nil && n.id.Compare(last) <= 0 && (t.ByID || s.length > uint64(t.Max)); n = s.nodeAfter(n) {
@@ -88,7 +88,7 @@ func (s *Stream) trimsWhole(h *nodeHead, t *TrimOptions) bool {
 	return e.ID.Compare(t.Min) < 0
 }
 
-// trimInside deletes single entries of a node: those that remove agrees to, or all if it is nil.
+// trimInside deletes single entries of a node: those for which remove returns true, or all if it is nil.
 func (s *Stream) trimInside(m *value.Memory, n *node, t *TrimOptions, remove func(ID) bool) (removed int64) {
 	h := s.writableNode(m, n).head()
 	h.each(false, func(e *Entry) bool {

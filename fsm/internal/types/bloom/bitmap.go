@@ -7,11 +7,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// pageSize is the size of a page in bytes. An item changes about ten pages, and the list of pages takes 0.4 % of a bitmap.
+// pageSize is the size of a page in bytes. An item changes about ten pages, and the list of pages takes 0.4% of a bitmap.
 const pageSize = 8 << 10
 
 // A bitmap is a fixed number of bytes in copy-on-write pages. Copies of the struct share the list of pages and the pages. Before a
-// change, the bitmap copies those of them that a view can see.
+// change, the bitmap copies whichever of them a view can see.
 type bitmap struct {
 	size  uint64 // bytes
 	pages []page // nil while all bytes are zero
@@ -23,7 +23,7 @@ type page struct {
 	born  uint32
 }
 
-// page returns the page with a number, or nil if it was never written.
+// page returns the page with the given number, or nil if it was never written.
 func (b *bitmap) page(number uint64) []byte {
 	if b.pages == nil {
 		return nil
@@ -31,7 +31,7 @@ func (b *bitmap) page(number uint64) []byte {
 	return b.pages[number].bytes
 }
 
-// writablePage returns the page with a number. No view sees it.
+// writablePage returns the page with the given number. The page is not shared with any view.
 func (b *bitmap) writablePage(m *value.Memory, number uint64) []byte {
 	if b.pages == nil {
 		b.pages = make([]page, (b.size+pageSize-1)/pageSize)
@@ -60,7 +60,7 @@ func (b *bitmap) set(m *value.Memory, bit uint64) {
 	}
 }
 
-// write overwrites the bytes from an offset on. They must be inside of the bitmap.
+// write overwrites the bytes starting at an offset. They must be inside the bitmap.
 func (b *bitmap) write(m *value.Memory, offset uint64, data []byte) {
 	for len(data) > 0 {
 		n := copy(b.writablePage(m, offset/pageSize)[offset%pageSize:], data)

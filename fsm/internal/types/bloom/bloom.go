@@ -1,10 +1,11 @@
 // Package bloom implements scalable Bloom filters: the BF commands of Redis 8.
 //
-// A filter is a list of layers. Each layer is a classic Bloom filter: a bitmap in which an item sets a few bits. New items go to the last
-// layer. When that is full, the filter gets a larger one with half the error rate, so the sum of the rates stays below the one that the
-// client has asked for. Sizes, hashes and formats are those of RedisBloom, bit for bit, so a filter can move between the servers.
+// A filter is a list of layers. Each layer is a classic Bloom filter: a bitmap in which an item sets a few bits. New items go to
+// the last layer. When that is full, the filter gets a larger one with half the error rate, so the sum of the rates stays below the
+// rate that the client asked for. Sizes, hashes and formats match RedisBloom bit for bit, so a filter can move between the two
+// servers.
 //
-// The package is also the example of a data type (package datatype):
+// The package also serves as the example of a data type (package datatype):
 //
 //   - bloom.go declares the type and its commands.
 //   - filter.go, layer.go and bitmap.go are the value. They know nothing of keys and replies.

@@ -9,7 +9,7 @@ const (
 	maxChunk      = 16 << 20
 )
 
-// A filterHeader begins a header, and a layerHeader follows for each layer. They are little-endian, without padding.
+// A header consists of a filterHeader, followed by a layerHeader for each layer. They are little-endian, without padding.
 type filterHeader struct {
 	Items                      int64
 	Layers, Options, Expansion uint32
@@ -23,7 +23,7 @@ type layerHeader struct {
 	Power                  uint8
 }
 
-// header returns all of the filter but the contents of its bitmaps.
+// header returns the whole filter except the contents of its bitmaps.
 func (f *filter) header() []byte {
 	// Append fails only for types without a fixed size.
 	b, _ := binary.Append(nil, binary.LittleEndian,

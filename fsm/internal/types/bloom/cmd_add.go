@@ -26,7 +26,7 @@ func reserveCommand(ctx *call.Context) {
 	}
 }
 
-// create stores a new filter at the command's key, and answers OK.
+// create stores a new filter at the command's key, and replies OK.
 func create(ctx *call.Context, f *filter) {
 	spendLayers(ctx, f.layers)
 	datatype.Put(ctx, ctx.Args[1], f)
@@ -58,7 +58,7 @@ func insertCommand(ctx *call.Context) {
 
 // An insertion is a command that adds items.
 type insertion struct {
-	settings // for the case that the key does not exist
+	settings // used if the key does not exist
 	items    [][]byte
 	noCreate bool
 	single   bool // the reply is not an array

@@ -9,13 +9,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// Redis reads the options of these commands loosely, and replicates them as they were written. So they are read in the same way here:
-// otherwise a migration or a replica would get another filter.
+// Redis reads the options of these commands loosely, and replicates them as they were written. So they are read in the same way
+// here: otherwise a migration or a replica would get a different filter.
 
 const (
 	maxCapacity  = 1 << 30
 	maxExpansion = 1 << 15
-	maxErrorRate = 0.25 // a higher one is lowered to this
+	maxErrorRate = 0.25 // higher rates are reduced to this
 )
 
 func defaultSettings() settings { return settings{capacity: 100, errorRate: 0.01, expansion: 2} }
@@ -122,5 +122,5 @@ func parseInsert(ctx *call.Context) (in insertion, problem string) {
 	return in, call.ErrArity(ctx.Name())
 }
 
-// hasLetter reports whether a word has a letter at a position, in either case.
+// hasLetter reports whether a word has the given letter at a position, in either case.
 func hasLetter(word []byte, at int, lower byte) bool { return at < len(word) && word[at]|0x20 == lower }

@@ -26,7 +26,7 @@ func mexistsCommand(ctx *call.Context) {
 	answerExists(ctx, f)
 }
 
-// lookupItems returns the command's filter or nil, and counts the work for its items. As in Redis, a key of another type is no error.
+// lookupItems returns the command's filter or nil, and counts the work for its items. As in Redis, a key of another type is not an error.
 func lookupItems(ctx *call.Context) *filter {
 	ref, _ := ctx.Lookup(ctx.Args[1])
 	f, ok := datatype.At[*filter](ctx.DB, ref)
@@ -51,7 +51,7 @@ func cardCommand(ctx *call.Context) {
 	}
 }
 
-// lookupExisting returns the command's filter, and counts a visit of its layers. If there is none, it answers with an error.
+// lookupExisting returns the command's filter, and counts a visit to its layers. If there is none, it replies with an error.
 func lookupExisting(ctx *call.Context) (f *filter, ok bool) {
 	f, found, ok := datatype.Read[*filter](ctx, ctx.Args[1])
 	if ok && found {
@@ -62,7 +62,7 @@ func lookupExisting(ctx *call.Context) (f *filter, ok bool) {
 	return f, ok && found
 }
 
-// An infoField is a part of the reply to BF.INFO.
+// An infoField is one field of the reply to BF.INFO.
 type infoField struct {
 	option, label string
 	value         int64

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The limits of a filter. Commands can reach only the first: an error rate is 0 after it was halved 1075 times. The others protect
-// against forged values.
+// The limits of a filter. Commands can reach only the first: an error rate is 0 after it has been halved 1075 times. The others
+// protect against forged values.
 const (
 	maxBytes  = 8 << 30
 	maxLayers = 1100
@@ -18,7 +18,7 @@ const (
 	maxItems  = 1 << 48 // of a layer
 )
 
-// What a filter and a layer count in bytes, apart from bitmaps. With these numbers BF.INFO reports the same size as Redis.
+// The bytes that a filter and a layer account for, apart from bitmaps. With these numbers, BF.INFO reports the same size as Redis.
 const filterBytes, layerBytes = 32, 64
 
 // options are flags of a filter. The values are part of the formats.
@@ -35,7 +35,7 @@ type filter struct {
 	module.Heap
 	layers    []layer // at least one
 	options   options
-	expansion uint64 // the capacity of a new layer, as a multiple of that of the last one
+	expansion uint64 // the capacity of a new layer, as a multiple of the last layer's
 }
 
 // settings say how to create a filter.
@@ -132,14 +132,14 @@ func (f *filter) plan(items [][]byte) (planned []layer) {
 	return planned
 }
 
-// An outcome says what add has done with an item.
+// An outcome says what add did with an item.
 type outcome uint8
 
 const (
-	present  outcome = iota // nothing, because the filter may have it
+	present  outcome = iota // not added, because the filter may already contain it
 	added                   // it is new
-	full                    // nothing, because the filter does not scale
-	tooLarge                // nothing, because another layer would exceed a limit
+	full                    // not added, because the filter does not scale
+	tooLarge                // not added, because another layer would exceed a limit
 )
 
 // add adds items, and appends their outcomes to dst. It stops after the outcome full. planned is the result of plan for these items.

@@ -7,19 +7,19 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// RedisBloom calculates with these 15 digits. With more digits, some layers would get another size.
+// RedisBloom calculates with these 15 digits. With more digits, some layers would get a different size.
 const (
 	ln2        = 0.693147180559945
 	ln2Squared = 0.480453013918201
 )
 
-// A layer is a Bloom filter of a fixed size. The formats have all of its fields.
+// A layer is a Bloom filter of a fixed size. The formats store all of its fields.
 type layer struct {
 	capacity, items uint64
-	errorRate       float64 // when it is full
+	errorRate       float64 // the error rate when the layer is full
 	bitsPerItem     float64
 	hashes          uint64 // how many bits an item sets
-	bits            uint64 // in use
+	bits            uint64 // number of bits in use
 	power           uint64 // unless it is 0, only 2^power bits are in use; early versions of RedisBloom made such layers
 	bitmap          bitmap
 }
@@ -44,7 +44,7 @@ func newLayer(capacity uint64, errorRate float64, o options) (l layer, ok bool) 
 	return l, l.valid()
 }
 
-// valid reports whether the fields agree, and are within the limits. Then every position is inside of the bitmap.
+// valid reports whether the fields agree, and are within the limits. Then every position is inside the bitmap.
 func (l *layer) valid() bool {
 	return 0 < l.capacity && l.capacity <= maxItems && l.items <= maxItems &&
 		0 < l.errorRate && l.errorRate < 1 &&
@@ -53,7 +53,7 @@ func (l *layer) valid() bool {
 		l.bits>>l.power > 0
 }
 
-// room returns how many more items the layer takes.
+// room returns how many more items the layer can hold.
 func (l *layer) room() uint64 { return l.capacity - min(l.items, l.capacity) }
 
 // A hash stands for an item. Its bits are at first, first+step, first+2*step and so on.

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The versions of the encoding, by what they have added.
+// The versions of the encoding, named for what they added.
 const (
 	versionBits      = 1
 	versionOptions   = 2
@@ -69,7 +69,7 @@ func loadLayer(r *snapshot.ModuleReader, m *value.Memory) layer {
 	if r.ID().Version >= versionBits {
 		l.bits = r.Unsigned()
 		l.power = r.Unsigned()
-	} else if bits := float64(l.capacity) * l.bitsPerItem; 0 < bits && bits <= 8*maxBytes { // processors convert other numbers differently
+	} else if bits := float64(l.capacity) * l.bitsPerItem; 0 < bits && bits <= 8*maxBytes { // CPUs differ in how they convert other numbers
 		l.bits = uint64(bits)
 	}
 	data := r.String()

@@ -1,4 +1,4 @@
-// Package hash has the commands on hashes, and on the deadlines of their fields.
+// Package hash implements the commands on hashes, and on the deadlines of their fields.
 package hash
 
 import (

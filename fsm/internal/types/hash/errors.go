@@ -37,12 +37,12 @@ const (
 	errUnknown      = "ERR unknown argument"
 )
 
-// errUnknownArgument is the error for an argument that is no option.
+// errUnknownArgument is the error for an argument that is not an option.
 func errUnknownArgument(arg []byte) string {
 	return bigcopy.Concat(errUnknown+": ", bigcopy.String(arg))
 }
 
-// errUnknownWord is errUnknownArgument as Redis quotes: up to a zero byte, and without line ends at the end.
+// errUnknownWord is like errUnknownArgument, but quotes as Redis does: up to a zero byte, and without trailing line endings.
 func errUnknownWord(arg []byte) string {
 	arg, _, _ = bytes.Cut(arg, []byte{0})
 	return errUnknownArgument(bytes.TrimRight(arg, "\r\n"))

@@ -65,11 +65,11 @@ func hashCommands() []*command.Spec {
 			Complexity: "O(1) for a call, O(N) for all N fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
 			Summary: "Iterate over the fields of a hash",
 			Handler: call.Handler(hscanCommand),
-			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 		{Name: "hrandfield", Usage: "key [count [WITHVALUES]]", Group: "hash", Since: "6.2.0", Complexity: "O(N) for N fields returned",
 			Summary: "Return random fields", Flags: r, Keys: read, Tips: []string{"nondeterministic_output"},
 			Handler: call.Handler(hrandfieldCommand),
-			Differs: "A count below -16777216 is out of range, so that the reply cannot take any amount of memory."},
+			Differs: "A count below -16777216 is out of range, so that the reply cannot use unbounded memory."},
 	}
 }
 
@@ -85,7 +85,7 @@ func hmsetCommand(ctx *call.Context) {
 	}
 }
 
-// setFields executes HSET and HMSET up to the answer. If ok is false, it has answered with an error.
+// setFields executes HSET and HMSET except for the reply. If ok is false, it has replied with an error.
 func setFields(ctx *call.Context) (added int, ok bool) {
 	if len(ctx.Args)%2 != 0 {
 		ctx.Out.Error(call.ErrArity(ctx.Name()))
@@ -131,7 +131,7 @@ func setField(ctx *call.Context, key []byte, h value.Hash, ref keyspace.Ref, fie
 	ctx.Event(call.EventHash, event, key)
 }
 
-// valueOrNull answers with the value of a field, or null if it does not exist.
+// valueOrNull replies with the value of a field, or null if it does not exist.
 func valueOrNull(ctx *call.Context, h *value.Hash, ref keyspace.Ref, field []byte) {
 	if ref.Found() {
 		if v, ok := h.Get(field); ok {
@@ -188,7 +188,7 @@ func hkeysCommand(ctx *call.Context) {
 }
 func hvalsCommand(ctx *call.Context) { listHash(ctx, func(_, v value.Value) value.Value { return v }) }
 
-// listHash answers with the fields, the values, or both.
+// listHash replies with the fields, the values, or both.
 func listHash(ctx *call.Context, choose func(field, v value.Value) value.Value) {
 	h, ref, ok := lookupHash(ctx, ctx.Args[1])
 	if !ok {
@@ -243,7 +243,7 @@ func hlenCommand(ctx *call.Context) {
 	}
 }
 
-// lookupField returns the value of a field of the command's hash. If ok is false, it has answered.
+// lookupField returns the value of a field of the command's hash. If ok is false, it has replied.
 func lookupField(ctx *call.Context) (v value.Value, found, ok bool) {
 	h, ref, ok := lookupValues(ctx, ctx.Args[2:3])
 	if ok && ref.Found() {

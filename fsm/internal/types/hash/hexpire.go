@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// hexpireCommands returns the commands for the deadlines of fields, which Redis has from 7.4 on.
+// hexpireCommands returns the commands for the field deadlines, which Redis added in 7.4.
 func hexpireCommands() []*command.Spec {
 	const (
 		w      = command.Write | command.DenyOOM | command.Fast
@@ -50,10 +50,10 @@ func hexpireCommands() []*command.Spec {
 	}
 }
 
-// namedFields is the end of the usage lines of commands on named fields.
+// namedFields is the end of the usage lines of commands that take a list of fields.
 const namedFields = " fields=FIELDS numfields field [field ...]"
 
-// The answers of commands on deadlines, for each field.
+// The per-field replies of the commands on deadlines.
 const (
 	fieldMissing = -2
 	fieldNever   = -1 // it has no deadline
@@ -62,8 +62,8 @@ const (
 	fieldDeleted = 2 // the time has passed
 )
 
-// fieldsOf parses the arguments of a command on a hash and named fields of it, and begins an answer of one part for each
-// field. If the arguments are invalid, it answers with an error.
+// fieldsOf parses the arguments of a command on a hash and named fields of it, and begins a reply with one element per
+// field. If the arguments are invalid, it replies with an error.
 func fieldsOf(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, list [][]byte, ok bool) {
 	h, ref, ok = lookupHash(ctx, key)
 	if !ok {
@@ -114,8 +114,7 @@ func expireFields(ctx *call.Context, unit, base int64) {
 	}
 }
 
-// expireField sets the deadline of a field, or deletes the field if the time has passed. It returns the answer for the
-// field.
+// expireField sets the deadline of a field, or deletes the field if the time has passed. It returns the reply for the field.
 func expireField(ctx *call.Context, h *value.Hash, field []byte, at int64, o call.ExpireOptions) int {
 	old, found := h.Deadline(field)
 	switch {
@@ -132,7 +131,7 @@ func expireField(ctx *call.Context, h *value.Hash, field []byte, at int64, o cal
 	return fieldDone
 }
 
-// expireEvent returns the event of fields whose deadline was set.
+// expireEvent returns the event for fields whose deadline was set.
 func expireEvent(ctx *call.Context, at int64) string {
 	if ctx.HasPassed(at) {
 		return "hdel"
@@ -188,7 +187,7 @@ func hpexpiretimeCommand(ctx *call.Context) {
 	answerFieldDeadlines(ctx, func(at int64) int64 { return at })
 }
 
-// answerFieldDeadlines answers with show(deadline) for each field.
+// answerFieldDeadlines replies with show(deadline) for each field.
 func answerFieldDeadlines(ctx *call.Context, show func(at int64) int64) {
 	h, ref, list, ok := fieldsOf(ctx, ctx.Args[1])
 	if !ok {

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// hgetexCommands returns commands that Redis has from 8.0 on.
+// hgetexCommands returns commands that Redis added in 8.0.
 func hgetexCommands() []*command.Spec {
 	const (
 		times  = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
@@ -59,8 +59,8 @@ func hgetdelCommand(ctx *call.Context) {
 	}
 }
 
-// checkReplySize ends a command whose answer would exceed the work that the command may do. valueOrNull counts the same bytes,
-// but only after the answer has begun. A single field needs no check, because its value is read anyway.
+// checkReplySize stops a command whose reply would exceed the work that the command may do. valueOrNull counts the same bytes,
+// but only after the reply has begun. A single field needs no check, because its value is read anyway.
 func checkReplySize(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][]byte) {
 	if len(fields) == 1 || !ref.Found() || !ctx.CountsAll() {
 		return
@@ -142,7 +142,7 @@ func hsetexCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// conditionsHold reports whether HSETEX may set its fields. NX and XX are about the key, FNX and FXX about all fields.
+// conditionsHold reports whether HSETEX may set its fields. NX and XX apply to the key, and FNX and FXX to all fields.
 func conditionsHold(r *request, h *value.Hash, keyExists bool) bool {
 	for i := 0; i < len(r.fields) && r.has(optFNX|optFXX); i += 2 {
 		if h.Exists(r.fields[i]) != r.has(optFXX) {
@@ -152,8 +152,8 @@ func conditionsHold(r *request, h *value.Hash, keyExists bool) bool {
 	return !r.has(optNX|optXX) || keyExists == r.has(optXX)
 }
 
-// setPairs sets the fields of HSETEX, and their deadlines. It reports whether FNX has met expired fields that must be announced. They are
-// overwritten and not deleted first, so that the key stays with its own deadline.
+// setPairs sets the fields of HSETEX, and their deadlines. It reports whether FNX encountered expired fields that must be
+// announced. They are overwritten rather than deleted first, so that the key and its deadline survive.
 func setPairs(ctx *call.Context, r *request, h *value.Hash) (expired bool) {
 	prepareForFields(ctx, h, len(r.fields)/2)
 	if r.has(optTime) {
@@ -179,7 +179,7 @@ func setPairs(ctx *call.Context, r *request, h *value.Hash) (expired bool) {
 	return expired
 }
 
-// namesOf returns the fields of a list of fields and values.
+// namesOf returns the fields from a list of fields and values.
 func namesOf(pairs [][]byte) [][]byte {
 	fields := make([][]byte, len(pairs)/2)
 	for i := range fields {

@@ -27,7 +27,7 @@ func hrandfieldCommand(ctx *call.Context) {
 }
 
 // liveFields are the fields of a hash that have not expired, with their values. It is nil if no field has expired, which is
-// the case unless more expire than entries can delete.
+// the case unless fields expire faster than log entries can delete them.
 type liveFields [][2]value.Value
 
 func listLive(ctx *call.Context, h *value.Hash) liveFields {
@@ -37,7 +37,7 @@ func listLive(ctx *call.Context, h *value.Hash) liveFields {
 	return listFields(ctx, h)
 }
 
-// listFields is listLive that lists the fields even if none has expired.
+// listFields is like listLive, but lists the fields even if none has expired.
 func listFields(ctx *call.Context, h *value.Hash) liveFields {
 	ctx.Spend(int64(h.Len()) * call.WorkVisit)
 	live := make(liveFields, 0, h.LiveLen())
@@ -56,7 +56,7 @@ func (l liveFields) nth(h *value.Hash, n int) (field, v value.Value) {
 	return l[n][0], l[n][1]
 }
 
-// randomFields is HRANDFIELD with a count.
+// randomFields implements HRANDFIELD with a count.
 func randomFields(ctx *call.Context) {
 	count, with, ok := call.ParseDraw(ctx, "WITHVALUES")
 	if !ok {
@@ -104,7 +104,7 @@ func randomFields(ctx *call.Context) {
 	}
 }
 
-// beginFields begins an answer of n fields, with or without values, and returns a function that writes each of them.
+// beginFields begins a reply of n fields, with or without values, and returns a function that writes each of them.
 func beginFields(ctx *call.Context, n int, with bool) (show func(field, v value.Value)) {
 	nested := with && ctx.Out.RESP3()
 	if with && !nested {

@@ -8,9 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// lookupHash looks up a hash, for reading or writing as the command does. For a key that does not exist it returns a new hash to
-// a command that writes. Fields that have expired are absent. If the key has another type, lookupHash answers with an error
-// and ok is false.
+// lookupHash looks up a hash, for reading or writing depending on the command. If the key does not exist, a write command gets a
+// new hash. Fields that have expired are absent. If the key has another type, lookupHash replies with an error and ok is false.
 func lookupHash(ctx *call.Context, key []byte) (h value.Hash, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeHash)
 	if ok {
@@ -34,7 +33,7 @@ func openHash(ctx *call.Context, h *value.Hash, ref keyspace.Ref, found bool) {
 	h.SortByDeadline(ctx.Dialect().Hashes.SortsByDeadline)
 }
 
-// lookupValues is lookupHash for a command that needs the values of some fields of its key. It deletes those that have expired.
+// lookupValues is like lookupHash for a command that needs the values of some fields of its key. It deletes those that have expired.
 func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspace.Ref, ok bool) {
 	h, ref, ok = lookupHash(ctx, ctx.Args[1])
 	if h.Hides() {
@@ -43,7 +42,7 @@ func lookupValues(ctx *call.Context, fields [][]byte) (h value.Hash, ref keyspac
 	return h, ref, ok
 }
 
-// lookupAll is lookupValues for all fields.
+// lookupAll is like lookupValues for all fields.
 func lookupAll(ctx *call.Context) (h value.Hash, ref keyspace.Ref, ok bool) {
 	h, ref, ok = lookupHash(ctx, ctx.Args[1])
 	switch {
@@ -58,8 +57,8 @@ func lookupAll(ctx *call.Context) (h value.Hash, ref keyspace.Ref, ok bool) {
 	return h, ref, ok
 }
 
-// expiresLazily reports whether a hash has expired fields that the command should delete. Each entry begins with active expiry, so there
-// are such fields only if that is switched off or behind.
+// expiresLazily reports whether a hash has expired fields that the command should delete. Each entry begins with active expiry, so
+// there are such fields only if that is switched off or has fallen behind.
 //
 // A write always deletes them. Its replay at the target of a move must do the same, and knows only the dialect and the clock. A read is
 // not replayed, so a move would send the whole hash again. It leaves the fields to active expiry unless that is off.
@@ -71,8 +70,8 @@ func expiresLazily(ctx *call.Context, h *value.Hash, ref keyspace.Ref) bool {
 	return call.MayChange(ctx.Spec) || !ctx.Parameters.ActiveExpire && !kept
 }
 
-// expireNamed deletes those of the fields that have expired, if expiresLazily says so. Outside an entry it asks for one instead.
-// It must be called before the command changes or answers anything. It updates h, and returns the new reference.
+// expireNamed deletes the given fields that have expired, if expiresLazily says so. Outside an entry it requests an entry
+// instead. It must be called before the command changes or replies with anything. It updates h, and returns the new reference.
 func expireNamed(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][]byte) keyspace.Ref {
 	if !expiresLazily(ctx, h, ref) || !slices.ContainsFunc(fields, h.Hidden) {
 		return ref
@@ -102,14 +101,15 @@ func storeExpired(ctx *call.Context, h *value.Hash, ref keyspace.Ref, fields [][
 	return ref
 }
 
-// prepareForFields converts a hash in which n fields are about to be set, if the dialect does so ahead.
+// prepareForFields converts a hash in which n fields are about to be set, if the dialect converts in advance.
 func prepareForFields(ctx *call.Context, h *value.Hash, n int) {
 	if n > ctx.Parameters.Limits.Hash.Entries && ctx.Dialect().Hashes.ConvertsAhead {
 		h.MakeLarge()
 	}
 }
 
-// prepareForDeadlines gives a listpack room for deadlines, if the dialect does so ahead. If it returns true, the caller must store the hash.
+// prepareForDeadlines gives a listpack room for deadlines, if the dialect converts in advance. If it returns true, the caller must
+// store the hash.
 func prepareForDeadlines(ctx *call.Context, h *value.Hash) (converted bool) {
 	if !ctx.Dialect().Hashes.ConvertsAhead || h.Expiring() || h.Large() != nil {
 		return false

@@ -21,7 +21,7 @@ func asDeletedFields(ctx *call.Context) {
 	sendMissingFields(ctx, &h, ctx.Args[2:])
 }
 
-// asFieldDeadlines sends the deadlines of the fields that the command names after FIELDS, or that the fields were deleted.
+// asFieldDeadlines sends the deadlines of the fields that the command names after FIELDS, or their deletion.
 func asFieldDeadlines(ctx *call.Context) {
 	h := storedHash(ctx)
 	fields := afterFieldCount(ctx, 1)
@@ -39,7 +39,7 @@ func asFields(ctx *call.Context) {
 	sendMissingFields(ctx, &h, fields)
 }
 
-// storedHash returns the hash at the command's key as a replica has it: with the fields that have expired and are not deleted yet.
+// storedHash returns the hash at the command's key as a replica sees it, including fields that have expired but are not deleted yet.
 func storedHash(ctx *call.Context) value.Hash {
 	if ref, found := ctx.DB.Find(ctx.Args[1]); found {
 		return ctx.DB.HashAt(ref)
@@ -47,7 +47,8 @@ func storedHash(ctx *call.Context) value.Hash {
 	return value.NewHash(ctx.DB.Memory())
 }
 
-// afterFieldCount returns the arguments that the number after FIELDS counts, so many words for each. The handler has checked them.
+// afterFieldCount returns the fields that follow FIELDS and its count, each of which has the given number of words. The handler
+// has checked them.
 func afterFieldCount(ctx *call.Context, words int64) [][]byte {
 	at := 2
 	for !command.IsWord(ctx.Args[at], "FIELDS") {
@@ -57,7 +58,7 @@ func afterFieldCount(ctx *call.Context, words int64) [][]byte {
 	return ctx.Args[at+2:][:n*words]
 }
 
-// sendFieldValues sends HSET for those of the fields that exist. That removes their deadlines.
+// sendFieldValues sends HSET for the given fields that exist. That removes their deadlines.
 func sendFieldValues(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	args := [][]byte{ctx.Args[1]}
 	for _, field := range fields {
@@ -70,7 +71,7 @@ func sendFieldValues(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	}
 }
 
-// sendMissingFields sends HDEL for those of the fields that do not exist.
+// sendMissingFields sends HDEL for the given fields that do not exist.
 func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	args := [][]byte{ctx.Args[1]}
 	for _, field := range fields {
@@ -83,10 +84,11 @@ func sendMissingFields(ctx *call.Context, h *value.Hash, fields [][]byte) {
 	}
 }
 
-// sendFieldDeadlines sends the deadlines of those of the fields that exist. With persist, it also sends that a field has none.
+// sendFieldDeadlines sends the deadlines of the given fields that exist. With persist, it also removes the deadline of a field
+// that has none here.
 //
-// Below Redis 7.4 the stream has no deadlines of fields, only HDEL when a field has expired. But a replica of a newer version may have got
-// a deadline with its full sync. With persist, HSET is sent to remove that deadline.
+// Below Redis 7.4 the stream has no field deadlines, only HDEL when a field has expired. But a replica of a newer version may
+// have received a deadline with its full sync. With persist, HSET is sent to remove that deadline.
 func sendFieldDeadlines(ctx *call.Context, h *value.Hash, fields [][]byte, persist bool) {
 	for version := range call.Receivers(ctx) {
 		sendFieldDeadlinesTo(ctx, version, h, fields, persist)
@@ -111,7 +113,7 @@ func sendFieldDeadlinesTo(ctx *call.Context, version int, h *value.Hash, fields 
 	for _, field := range fields {
 		switch at, found := h.Deadline(field); {
 		case at != 0:
-			if persist && version == call.ChangeFeed { // a Redis that gets the change late has deleted the field at its old deadline
+			if persist && version == call.ChangeFeed { // a Redis that receives the change late has already deleted the field at its old deadline
 				sendFieldValues(ctx, h, [][]byte{field})
 			}
 			ctx.Send("HPEXPIREAT", key, call.Decimal(at), []byte("FIELDS"), []byte("1"), field)

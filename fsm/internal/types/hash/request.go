@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// A request has the arguments of HEXPIRE and its kin, of HGETEX, or of HSETEX. Its methods parse them. They return the error to answer
+// A request holds the arguments of the HEXPIRE family, HGETEX or HSETEX. Its methods parse them. They return the error to reply
 // with, or an empty string.
 type request struct {
 	given  option
@@ -37,7 +37,7 @@ const (
 
 // optionOf returns the option that a word names, or 0.
 func optionOf(word []byte) option {
-	for i, name := range [...]string{"NX", "XX", "GT", "LT", "FNX", "FXX", "KEEPTTL", "PERSIST", "FIELDS"} { // as the constants
+	for i, name := range [...]string{"NX", "XX", "GT", "LT", "FNX", "FXX", "KEEPTTL", "PERSIST", "FIELDS"} { // in the order of the constants
 		if command.IsWord(word, name) {
 			return 1 << i
 		}
@@ -60,8 +60,8 @@ const (
 	ofHsetex
 )
 
-// parseRequest parses options and fields, or answers with an error. From call.LevelRedis8 on, options may follow the fields. The errors
-// are then those of the dialect, unless the command has an option that the fixed order lacks.
+// parseRequest parses options and fields, or replies with an error. Starting with call.LevelRedis8, options may follow the fields.
+// The errors are then those of the dialect, unless the command has an option that the fixed order lacks.
 func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok bool) {
 	if ctx.HasRedis8() {
 		problem := r.parseAnyOrder(ctx, s, args)
@@ -75,7 +75,7 @@ func parseRequest(ctx *call.Context, s syntax, args [][]byte) (r request, ok boo
 	return r, accepted(ctx, problem)
 }
 
-// accepted answers with a problem unless that is empty, and reports whether it is.
+// accepted reports whether problem is empty. If it is not, accepted replies with it.
 func accepted(ctx *call.Context, problem string) bool {
 	if problem != "" {
 		ctx.Out.Error(problem)
@@ -83,7 +83,7 @@ func accepted(ctx *call.Context, problem string) bool {
 	return problem == ""
 }
 
-// lenient reports whether the command may be one that Valkey has accepted, and that Redis would refuse. Valkey takes an option twice,
+// lenient reports whether the command may be one that Valkey has accepted but Redis would reject. Valkey accepts an option twice,
 // XX together with GT or LT, and deadlines after value.MaxDeadline.
 func lenient(ctx *call.Context) bool { return ctx.State.Foreign && ctx.HasRedis8() }
 
@@ -112,7 +112,7 @@ func (r *request) parseAnyOrder(ctx *call.Context, s syntax, args [][]byte) (pro
 	return ""
 }
 
-// known returns the options that parseAnyOrder reads. HGETEX and HSETEX refuse each other's only after all other errors.
+// known returns the options that parseAnyOrder reads. HGETEX and HSETEX reject each other's options only after all other errors.
 func (s syntax) known() option {
 	const shared = optTime | optKeepTTL | optPersist | optFNX | optFXX
 	return [...]option{ofHexpire: optNX | optXX | optGT | optLT, ofHgetex: shared, ofHsetex: shared | optNX | optXX}[s]
@@ -153,7 +153,7 @@ func (r *request) conflict(s syntax, o option) string {
 	return ""
 }
 
-// parseCounted parses a number and as many fields at the front of args, and returns what follows them.
+// parseCounted parses a count and that many fields at the front of args, and returns what follows them.
 func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest [][]byte, problem string) {
 	switch {
 	case r.fields != nil:
@@ -179,7 +179,8 @@ func (r *request) parseCounted(ctx *call.Context, s syntax, args [][]byte) (rest
 	return args[1+n:], ""
 }
 
-// parseFixedOrder parses options, and then fields up to the end. The arity of each command is so high that its options cannot use up args.
+// parseFixedOrder parses options, and then fields up to the end. The arity of each command is high enough that its options cannot
+// use up args.
 func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (problem string) {
 	allowed, badCount := optTime|optPersist, errNumFields
 	switch s {
@@ -199,7 +200,7 @@ func (r *request) parseFixedOrder(ctx *call.Context, s syntax, args [][]byte) (p
 	return problem
 }
 
-// parseFixedPairs is parseFixedOrder for HSETEX.
+// parseFixedPairs is like parseFixedOrder for HSETEX.
 func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem string) {
 	for len(args) > 0 && !command.IsWord(args[0], "FIELDS") {
 		o := optionOf(args[0])
@@ -221,7 +222,7 @@ func (r *request) parseFixedPairs(ctx *call.Context, args [][]byte) (problem str
 	return problem
 }
 
-// fieldList parses FIELDS, a number, and as many fields, which must end args. badCount is the error for a number that is not positive.
+// fieldList parses FIELDS, a count, and that many fields, which must end args. badCount is the error for a number that is not positive.
 func fieldList(ctx *call.Context, args [][]byte, badCount string) (list [][]byte, problem string) {
 	switch {
 	case !command.IsWord(args[0], "FIELDS"):

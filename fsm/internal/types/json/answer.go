@@ -8,9 +8,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// This file has the ways to write a value as a reply. None of them counts work, because a reply that has begun cannot be stopped.
+// This file contains the ways to write a value as a reply. None of them counts work, because a reply that has begun cannot be stopped.
 
-// workOfReply returns the work of writing a value in any of these ways. It counts the work of finding that out.
+// workOfReply returns the work of writing a value in any of these ways. It spends the work needed to determine this.
 func workOfReply(ctx *call.Context, n document.Node) int64 {
 	ctx.Spend(n.Work())
 	return n.WorkDecoding()
@@ -44,7 +44,7 @@ func answerExpanded(ctx *call.Context, n document.Node) {
 	}
 }
 
-// answerShallow is answerExpanded, but writes strings and containers as text.
+// answerShallow is like answerExpanded, but writes strings and containers as text.
 func answerShallow(ctx *call.Context, n document.Node) {
 	if isShallowText(n) {
 		answerText(ctx, n)

@@ -34,7 +34,8 @@ func arrayCommands() []*command.Spec {
 	}
 }
 
-// absolute returns the index for one that may count from the end. It may lie outside of the array.
+// absolute converts an index that may count from the end to one that counts from the start. The result may lie outside
+// the array.
 func absolute(index, length int) int {
 	if index < 0 {
 		return index + length
@@ -42,7 +43,7 @@ func absolute(index, length int) int {
 	return index
 }
 
-// nearest is absolute, but returns the nearest index of an element, and 0 for an empty array.
+// nearest is like absolute, but returns the nearest index of an element, and 0 for an empty array.
 func nearest(index, length int) int { return max(0, min(absolute(index, length), length-1)) }
 
 func answerLengths(ctx *call.Context, o outcome) error {
@@ -100,17 +101,17 @@ func popArguments(ctx *call.Context) (format []byte, rest [][]byte) {
 	return []byte("STRINGS"), ctx.Args[2:]
 }
 
-// asPlainPop leaves out FORMAT, which Redis refuses with RESP2.
+// asPlainPop omits FORMAT, which Redis rejects with RESP2.
 func asPlainPop(ctx *call.Context) {
 	_, rest := popArguments(ctx)
 	args := slices.Concat(ctx.Args[1:2], rest)
-	if path := pathIn(rest); command.IsWord(path, "FORMAT") { // the name of a member, which would be taken for the option
+	if path := pathIn(rest); command.IsWord(path, "FORMAT") { // the name of a member, which would be mistaken for the option
 		args[1] = append([]byte("."), path...)
 	}
 	ctx.Send("JSON.ARRPOP", args...)
 }
 
-// arrpopCommand accepts FORMAT with both protocols, because followers do not know the client's.
+// arrpopCommand accepts FORMAT with both protocols, because followers do not know the client's protocol.
 func arrpopCommand(ctx *call.Context) error {
 	word, args := popArguments(ctx)
 	format, err := parseReplyFormat(word, "STRINGS")
@@ -122,7 +123,7 @@ func arrpopCommand(ctx *call.Context) error {
 	case format != formatText && jsonpath.IsLegacy(path):
 		return errFormatLegacy
 	case len(args) > 1:
-		_ = indexes(args[1:2], &index) // Redis takes an invalid index for -1
+		_ = indexes(args[1:2], &index) // Redis treats an invalid index as -1
 	}
 	change := func(array document.Node, _ int) (document.Node, result, error) {
 		step := document.Step{Index: nearest(index, array.Len())}

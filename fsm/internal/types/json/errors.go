@@ -5,7 +5,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// The errors of Redis, with its spelling. Some have no code.
+// Redis' errors, with its spelling. Some have no code.
 const (
 	errSyntax     document.Error = call.ErrSyntax
 	errWrongType  document.Error = "Existing key has wrong Redis type"

@@ -49,7 +49,7 @@ type getOptions struct {
 	hasFormat bool
 }
 
-// parse appends the arguments that are no options to paths.
+// parse appends the arguments that are not options to paths.
 func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err error) {
 	var format []byte
 	for args := ctx.Args[2:]; len(args) > 0; args = args[1:] {
@@ -64,7 +64,7 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 		case command.IsWord(args[0], "FORMAT"):
 			option = &format
 			o.hasFormat = true
-		case command.IsWord(args[0], "NOESCAPE"): // asks for what is done anyway: characters beyond ASCII stay as they are
+		case command.IsWord(args[0], "NOESCAPE"): // has no effect: characters beyond ASCII are never escaped
 			continue
 		default:
 			paths = append(paths, args[0])
@@ -85,7 +85,7 @@ func (o *getOptions) parse(ctx *call.Context, paths [][]byte) (_ [][]byte, err e
 	return paths, err
 }
 
-// refusal returns the error for a reply that is ready, but cannot be sent. Work must not depend on the protocol, so it comes last.
+// refusal returns the error for a reply that is ready, but cannot be sent. Work must not depend on the protocol, so this check comes last.
 func (o *getOptions) refusal(ctx *call.Context, p *document.Printer) error {
 	switch {
 	case o.hasFormat && !ctx.Out.RESP3():
@@ -151,7 +151,7 @@ func printValues(p *document.Printer, values []document.Node, legacy bool) error
 	return nil
 }
 
-// printPaths prints an object with a member for each path. As in Redis, an invalid path has none.
+// printPaths prints an object with a member for each path. As in Redis, an invalid path gets no member.
 func printPaths(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
 	legacy := !slices.ContainsFunc(paths, func(path []byte) bool { return !jsonpath.IsLegacy(path) })
 	printed := map[string]bool{}
@@ -174,7 +174,7 @@ func printPaths(ctx *call.Context, p *document.Printer, root document.Node, path
 	return nil
 }
 
-// answerTyped answers with an array of values for each path. As in Redis, an invalid path has no values.
+// answerTyped replies with an array of values for each path. As in Redis, an invalid path has no values.
 func (o *getOptions) answerTyped(ctx *call.Context, p *document.Printer, root document.Node, paths [][]byte) error {
 	var selected [][]document.Node
 	var unprinted int64

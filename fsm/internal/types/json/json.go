@@ -1,11 +1,10 @@
-// Package json has the commands on JSON documents, as Redis 8.6 answers them. Package document stores the values, and package jsonpath
-// selects them.
+// Package json implements the JSON commands of Redis 8.6. Package document stores the values, and package jsonpath selects them.
 //
-// Most commands take a path, and have two forms of reply. For a JSONPath they answer with an array that has an element for each match, and
-// a null where the match has the wrong kind. For a legacy path they answer for one match, or with an error. A query (query.go) declares
-// such a command if it reads, and an update (update.go) if it writes.
+// Most commands take a path, and have two forms of reply. For a JSONPath they reply with an array that has an element for each
+// match, and a null where the match has the wrong kind. For a legacy path they reply for one match, or with an error. A query
+// (query.go) declares such a command if it reads, and an update (update.go) if it writes.
 //
-// A write computes a new root in a draft, and stores it when nothing can fail any more. So a command that fails changes nothing.
+// A write computes a new root in a draft, and stores it once nothing can fail. So a command that fails changes nothing.
 package json
 
 import (
@@ -41,7 +40,7 @@ const (
 	perByte  = "O(N) for N bytes in the matches"
 )
 
-// handler adapts a function that either answers, or returns the error to answer with.
+// handler adapts a function that either replies, or returns the error to reply with.
 func handler(run func(*call.Context) error) call.Handler {
 	return func(ctx *call.Context) {
 		if err := run(ctx); err != nil {
@@ -66,7 +65,7 @@ func documentAt(ctx *call.Context, ref keyspace.Ref, found bool) (*document.Docu
 	return nil, errWrongType
 }
 
-// pathIn returns the first of args, or the legacy path of the root if there is none. As in Redis, further arguments do not matter.
+// pathIn returns the first of args, or the legacy path of the root if there is none. As in Redis, further arguments are ignored.
 func pathIn(args [][]byte) []byte {
 	if len(args) == 0 {
 		return []byte(".")
@@ -74,7 +73,7 @@ func pathIn(args [][]byte) []byte {
 	return args[0]
 }
 
-// parseOperand reads a value that is not stored as it is. For these, Redis gives an error in the text a code.
+// parseOperand reads a value that is not stored as it is. For such values, Redis prefixes a parse error with an error code.
 func parseOperand(ctx *call.Context, text []byte) (document.Node, error) {
 	n, err := document.Parse(text, ctx)
 	if err != nil && !errors.Is(err, document.ErrNotUTF8) {

@@ -112,7 +112,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-// TestReplicas: replicas get only options that Redis 8.0 accepts with RESP2, and come to the same document.
+// TestReplicas: replicas get only options that Redis 8.0 accepts with RESP2, and arrive at the same document.
 func TestReplicas(t *testing.T) {
 	m, replica, stream := newMachine(), newMachine(), ""
 	m.OnReplication(func(_ fsm.ReplicationPosition, data []byte) { stream += string(data) })
@@ -157,7 +157,7 @@ func TestSimplePathsDoNotAllocate(t *testing.T) {
 	}
 }
 
-// TestLimits: short commands that would take much time or memory fail, and change nothing.
+// TestLimits: short commands that would take a lot of time or memory fail, and change nothing.
 func TestLimits(t *testing.T) {
 	m, long := withFields(1000), strings.Repeat("x", 100_000)
 	m.ask("JSON.SET d $.deep " + strings.Repeat("[", 100) + strings.Repeat("]", 100))
@@ -189,7 +189,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestMemoryOfMatches: a short path can select a value any number of times. The limit of work stops it before that takes much memory.
+// TestMemoryOfMatches: a short path can select a value any number of times. The work limit stops it before it uses a lot of memory.
 func TestMemoryOfMatches(t *testing.T) {
 	const work, levels = 2_000_000, 40
 	m := newMachine()
@@ -213,7 +213,7 @@ func TestMemoryOfMatches(t *testing.T) {
 	}
 }
 
-// BenchmarkCommands runs two commands an iteration, in documents of 1 KB and 1 MB.
+// BenchmarkCommands runs two commands per iteration, in documents of 1 KB and 1 MB.
 func BenchmarkCommands(b *testing.B) {
 	for _, fields := range []int{30, 30_000} {
 		m := withFields(fields)

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// simpleSteps is the number of steps up to which a simple path takes no memory from the heap.
+// simpleSteps is the number of steps that a simple path can have without allocating.
 const simpleSteps = 8
 
 // The bytes that a command keeps for each match and its result, and for each step of a location.
@@ -20,8 +20,8 @@ const matchBytes, stepBytes = 72, 32
 // value four times. Nor does counted work, because the budget of a long read is renewed.
 type footprint int64
 
-// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB. In an entry
-// the nodes must also have room for them.
+// grow adds bytes. It stops the command unless the budget has two units left for each byte, which by default allows 250 MB. In a
+// log entry, the cluster's nodes must also have room for them.
 func (f *footprint) grow(ctx *call.Context, bytes int) {
 	*f += footprint(bytes)
 	ctx.Afford(2 * int64(*f))
@@ -55,11 +55,11 @@ func selectValues(ctx *call.Context, room *[1]document.Node, root document.Node,
 // A match is a value that a write has selected.
 type match struct {
 	at     document.Location
-	value  document.Node // before the command
-	number int           // of the match, in the order of the path
+	value  document.Node // the value before the command
+	number int           // position of the match in the order of the path
 }
 
-// locate returns the matches of a path. If the path can have at most one, named is where that is or would be.
+// locate returns the matches of a path. If the path can have at most one match, named is where that match is or would be.
 func locate(ctx *call.Context, root document.Node, path []byte) (_ []match, named document.Location, err error) {
 	if at, ok := jsonpath.Simple(make(document.Location, 0, simpleSteps), path); ok {
 		named = append(make(document.Location, 0, len(at)), at...)
@@ -110,7 +110,7 @@ func compareShared(a, b document.Location) int {
 	})
 }
 
-// outermost sorts matches for a change, and leaves out those that repeat another one or lie within it.
+// outermost sorts matches for a change, and leaves out those that duplicate another match or lie within it.
 func outermost(ctx *call.Context, matches []match) []match {
 	sortForChange(ctx, matches)
 	kept := matches[:0]

@@ -6,17 +6,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/jsonpath"
 )
 
-// A query is a command that reads the matches of a path. For a legacy path it answers for the first match.
+// A query is a command that reads the matches of a path. For a legacy path it replies for the first match.
 type query struct {
 	accepts func(document.Node) bool                         // nil accepts all kinds
 	compute func(*call.Context, document.Node) document.Node // turns a match into its result, and counts the work; nil keeps it
 	answer  func(*call.Context, document.Node)               // writes a result, and counts no work
 
-	// The replies for what is missing. Nil stands for a null.
+	// The replies when something is missing. Nil stands for a null reply.
 	noKey, legacyNoKey, legacyNoMatch, legacyWrongKind error
 }
 
-// A result is what a command answers for a match. The zero result is a null, for a match of the wrong kind.
+// A result is a command's reply for a match. The zero result is a null, for a match of the wrong kind.
 type result struct {
 	value document.Node
 	valid bool
@@ -75,7 +75,7 @@ func (q query) runOn(ctx *call.Context, doc *document.Document, path []byte) err
 	return nil
 }
 
-// nullOr answers with a null, unless there is an error to return.
+// nullOr replies with a null, unless there is an error to return.
 func nullOr(ctx *call.Context, err error) error {
 	if err == nil {
 		ctx.Out.Null()

@@ -9,7 +9,7 @@ import (
 )
 
 func scalarCommands() []*command.Spec {
-	const overflows = "An integer that overflows is an error. In Redis 8.6 it wraps around."
+	const overflows = "Integer overflow is an error. In Redis 8.6 the value wraps around."
 	key := command.OneKey(command.RW | command.Access | command.Update)
 	asIs := call.Replicator(call.AsIs)
 	sum := arithmetic{addInts, func(a, b float64) float64 { return a + b }}
@@ -48,7 +48,7 @@ func multiplyInts(a, b int64) (int64, bool) {
 }
 
 func (op arithmetic) run(ctx *call.Context) error {
-	operand, invalid := parseOperand(ctx, ctx.Args[3]) // as in Redis, that matters only if there is a match
+	operand, invalid := parseOperand(ctx, ctx.Args[3]) // as in Redis, an invalid operand matters only if there is a match
 	if invalid == nil && !operand.IsNumber() {
 		invalid = errOperand
 	}
@@ -122,7 +122,7 @@ func answerBit(ctx *call.Context, n document.Node) {
 
 func strappendCommand(ctx *call.Context) error {
 	last := min(3, len(ctx.Args)-1)
-	suffix, invalid := parseOperand(ctx, ctx.Args[last]) // as in Redis, that matters only if there is a match
+	suffix, invalid := parseOperand(ctx, ctx.Args[last]) // as in Redis, an invalid operand matters only if there is a match
 	if invalid == nil && suffix.Kind() != document.String {
 		invalid = errExpectedString
 	}

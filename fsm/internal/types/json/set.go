@@ -15,7 +15,7 @@ func setCommands() []*command.Spec {
 	asIs := call.Replicator(call.AsIs)
 	return []*command.Spec{
 		{Name: "json.set", Usage: "key path value [NX | XX] [FORMAT format] [FPHA type]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
-			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is refused. FPHA rounds only the numbers that it sets.",
+			Summary: "Set a document, or the values at a path", Differs: "FORMAT BSON is rejected. FPHA rounds only the numbers that it sets.",
 			Keys: key, Handler: handler(setCommand), Replicate: call.Replicator(asPlainSet)},
 		{Name: "json.merge", Usage: "key path value [FORMAT format]", Since: "8.0.0", Complexity: perMatch, Flags: stores,
 			Summary: "Apply a merge patch to the values at a path",
@@ -27,7 +27,8 @@ func setCommands() []*command.Spec {
 	}
 }
 
-// An assignment stores a value at the matches of a path. If there is none, and the path names a member of an object, it adds that.
+// An assignment stores a value at the matches of a path. If there is no match and the path names a member of an object, it adds
+// that member.
 type assignment struct {
 	path   []byte
 	value  document.Node
@@ -102,8 +103,8 @@ func (a *assignment) parseValue(ctx *call.Context, m module.Meter) (err error) {
 	return err
 }
 
-// asPlainSet sends the rounded value instead of FPHA, which Redis knows only from 8.8 on. The command has succeeded, so its arguments are
-// valid, and NX and XX make no difference.
+// asPlainSet sends the rounded value instead of FPHA, which Redis supports only since 8.8. The command has succeeded, so its
+// arguments are valid, and NX and XX make no difference.
 func asPlainSet(ctx *call.Context) {
 	var a assignment
 	_ = a.parseOptions(ctx)
@@ -208,7 +209,7 @@ func msetCommand(ctx *call.Context) error {
 	return nil
 }
 
-// divideMSet refuses invalid JSON before any group has stored its part.
+// divideMSet rejects invalid JSON before any group has stored anything.
 func divideMSet(args [][]byte) command.Division {
 	for i := 3; i < len(args); i += 3 {
 		if _, err := document.Parse(args[i], new(module.Tally)); err != nil {
@@ -218,11 +219,11 @@ func divideMSet(args [][]byte) command.Division {
 	return command.Division{Keys: args[1:]}
 }
 
-// A batch has the drafts of JSON.MSET.
+// A batch holds the drafts of JSON.MSET.
 type batch struct {
 	byKey   map[string]*draft
 	drafts  []*draft // one for each key
-	changed []*draft // one for each assignment that has changed something, because each has an event
+	changed []*draft // one per assignment that changed something, because each has its own event
 }
 
 func (b *batch) assign(ctx *call.Context, key, path, text []byte) (err error) {

@@ -9,7 +9,8 @@ import (
 // An update is a command that changes each match of a suitable kind. Its event has the name of the command.
 type update struct {
 	accepts func(document.Node) bool
-	// change returns the new value for one that lies within some containers. If the result is not valid, the value stays.
+	// change returns the replacement for a value that is nested in the given number of containers. If the result is not
+	// valid, the value is unchanged.
 	change func(old document.Node, nesting int) (document.Node, result, error)
 	// answer writes the reply, and counts no work. It returns an error only if nothing was changed.
 	answer func(*call.Context, outcome) error
@@ -45,7 +46,7 @@ func (u update) run(ctx *call.Context, path []byte) error {
 		}
 	}
 	d.reserve()
-	err = u.answer(ctx, o) // first, because results may be parts of the old value
+	err = u.answer(ctx, o) // reply first, because results may refer to the old value
 	d.store(ctx.Name())
 	return err
 }
@@ -64,7 +65,7 @@ func (u update) apply(d *draft, m match, only bool) (result, error) {
 	return r, d.set(m.at, changed)
 }
 
-// answer writes all results for a JSONPath. For a legacy path it writes the chosen one, or returns none.
+// answer writes all results for a JSONPath. For a legacy path it writes the chosen one, or returns the error none.
 func (o outcome) answer(ctx *call.Context, write func(*call.Context, document.Node), chosen int, none error) error {
 	switch {
 	case !o.legacy:

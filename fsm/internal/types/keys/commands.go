@@ -1,4 +1,4 @@
-// Package keys has the commands on keys of any type: DEL, EXPIRE, SCAN, SORT, DUMP and the like.
+// Package keys implements the commands on keys of any type: DEL, EXPIRE, SCAN, SORT, DUMP and the like.
 package keys
 
 import (

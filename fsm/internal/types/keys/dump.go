@@ -23,9 +23,9 @@ func dumpCommands() []*command.Spec {
 			Summary: "Return the serialized value of a key, for RESTORE here or in Redis", Flags: command.ReadOnly,
 			Tips: []string{"nondeterministic_output"}, Keys: command.OneKey(command.RO | command.Access),
 			Handler: call.Handler(dumpCommand),
-			Differs: "Strings are not compressed. The parameter `rdb-version` chooses the version of the payload. " +
-				"While it was [never set](rdb-versions.md#what-a-version-leaves-out), that is 12 for a hash whose fields have deadlines, " +
-				"11 or 13 for a stream that needs it, and otherwise 10."},
+			Differs: "Strings are not compressed. The `rdb-version` parameter selects the payload version. " +
+				"If it was [never set](rdb-versions.md#what-a-version-leaves-out), the version is 12 for a hash with field TTLs, " +
+				"11 or 13 for a stream that needs it, and 10 otherwise."},
 		{Name: "restore", Usage: usage, Group: "generic", Since: "2.6.0", Complexity: cost,
 			Summary: "Create a key from a serialized value that DUMP returned, here or in Redis", Flags: flags,
 			Categories: command.CatDangerous,
@@ -54,20 +54,20 @@ func dumpCommand(ctx *call.Context) {
 		version = ctx.Parameters.DumpVersionOfStream(ctx.DB.StreamAt(ref))
 	}
 	if version < snapshot.Version || version >= snapshot.VersionFieldDeadlines && deadlines > 0 {
-		const bytesConverted = 8 // bytes in a unit of work, if each element gets another form
+		const bytesConverted = 8 // bytes per unit of work, if each element must be converted
 		ctx.Spend(ctx.DB.Size(ref) / bytesConverted)
 	}
 	ctx.Scratch = ctx.Host.AppendPayload(ctx.Scratch[:0], ctx.DB, ref, version)
 	ctx.Out.Bulk(ctx.Scratch)
 }
 
-// restoreOptions are the options of RESTORE.
+// restoreOptions holds the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
 	idle, freq        int64 // seconds, and the LFU counter; -1 if not given
 }
 
-// parse parses the options. If they are invalid, problem is the error to answer with.
+// parse parses the options. If they are invalid, problem is the error to reply with.
 func (o *restoreOptions) parse(args [][]byte) (problem string) {
 	o.idle, o.freq = -1, -1
 	for i := 0; i < len(args); i++ {
@@ -95,8 +95,8 @@ func (o *restoreOptions) parse(args [][]byte) (problem string) {
 	return ""
 }
 
-// checkBetween checks that an integer is from 0 to most, or any positive one if most is negative. If it is not, problem is
-// the error to answer with.
+// checkBetween checks that an integer is between 0 and most. A negative most means no upper limit. If it is not, problem
+// is the error to reply with.
 func checkBetween(arg []byte, most int64, outside string) (problem string) {
 	n, ok := number.ParseInt(arg)
 	switch {
@@ -152,8 +152,8 @@ func restoreCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// restore makes the value at ref, in a scratch database, the value of key, which expires at a time in ms since the epoch, 0 for
-// never. If that time has passed, it deletes the key.
+// restore stores the value at ref in a scratch database under key. The key expires at the given time in ms since the epoch, or
+// never if that is 0. If the time has passed, restore deletes the key.
 func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keyspace.Ref, at int64, o restoreOptions) {
 	target, found := ctx.DB.Find(key)
 	old := ctx.OldValueAt(ctx.DB, target)
@@ -182,7 +182,7 @@ func restore(ctx *call.Context, key []byte, scratch *keyspace.Database, ref keys
 }
 
 // setAccessInfo sets the access time or the LFU counter of a restored key according to the options IDLETIME and FREQ. An option
-// that does not belong to the eviction policy has no effect.
+// that does not apply to the eviction policy has no effect.
 func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
 	word := ctx.Access.Time
 	switch counts := ctx.Parameters.Eviction.Policy.LFU(); {
@@ -197,14 +197,14 @@ func setAccessInfo(ctx *call.Context, key []byte, o restoreOptions) {
 	ref.SetAccess(word)
 }
 
-// maxScratchDB is the most memory in bytes that a scratch database keeps between two payloads.
+// maxScratchDB is the maximum memory in bytes that a scratch database keeps between two payloads.
 const maxScratchDB = 1 << 20
 
-// readPayload reads the payload of a RESTORE into a scratch database, and calls use, if that is not nil, with a reference to the
-// value. The value gets the encoding that Redis would give it, like values from the file of another server. If the payload is
-// damaged, problem is the error to answer with, and nothing outside the scratch database has changed.
+// readPayload reads the payload of a RESTORE into a scratch database, and calls use, if it is not nil, with a reference to the
+// value. The value gets the encoding that Redis would give it, as do values from another server's RDB file. If the payload is
+// damaged, problem is the error to reply with, and nothing outside the scratch database has changed.
 func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.Database, ref keyspace.Ref)) (problem string) {
-	const bytesSummed = 16 // bytes of the checksum in a unit of work
+	const bytesSummed = 16 // bytes checksummed per unit of work
 	ctx.Spend(int64(len(payload) / bytesSummed))
 	in, t, ok := openPayload(ctx, payload)
 	if !ok || !ctx.AcceptsVersion(payload) {
@@ -213,7 +213,7 @@ func readPayload(ctx *call.Context, payload []byte, use func(scratch *keyspace.D
 	if ctx.State.Level >= call.LevelSizes { // only a compressed string can exceed this
 		in.AllowStrings(uint64(max(int64(len(payload)), ctx.Parameters.ProtoMaxBulk, listpack.MaxSize)))
 	}
-	const bytesParsed = 8 // bytes in a unit of work
+	const bytesParsed = 8 // bytes per unit of work
 	in.Progress(func(bytes int) { ctx.Spend(call.WorkStore + int64(bytes/bytesParsed)) })
 	in.CountModuleWork(ctx.Spend)
 	if ctx.ScratchDB == nil || ctx.ScratchDB.Memory().Seed != ctx.State.Seed {
@@ -249,8 +249,8 @@ func openPayload(ctx *call.Context, payload []byte) (*snapshot.Reader, snapshot.
 	return snapshot.OpenPayload(payload)
 }
 
-// payloadProblem returns the error to answer with for a payload whose value cannot be read. For a damaged one it is Redis' text.
-// For a type that redraft does not have, it also says which.
+// payloadProblem returns the error to reply with for a payload whose value cannot be read. For a damaged payload this is Redis'
+// message. For an unsupported type, it also names the type.
 func payloadProblem(ctx *call.Context, err error) string {
 	var unsupported *snapshot.UnsupportedError
 	if ctx.State.Level < call.LevelMigration || !errors.As(err, &unsupported) {

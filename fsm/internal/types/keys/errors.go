@@ -25,7 +25,7 @@ const (
 	errBadData  = "ERR Bad data format"
 )
 
-// errSortElements is the error for a result of n elements. Redis does not have it.
+// errSortElements is the error for a result of n elements. Redis has no such error.
 func errSortElements(n int) string {
 	return fmt.Sprintf("ERR the result of SORT with several GET patterns would have %d elements, and the limit is %d", n, maxSortElements)
 }

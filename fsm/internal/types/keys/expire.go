@@ -114,7 +114,7 @@ func pexpiretimeCommand(ctx *call.Context) {
 // seconds rounds ms to seconds without an overflow.
 func seconds(ms int64) int64 { return ms/1000 + (ms%1000+500)/1000 }
 
-// answerDeadline answers with show(deadline), with -1 for a key without a deadline, and with -2 if there is no key.
+// answerDeadline replies with show(deadline), with -1 for a key without a deadline, and with -2 if there is no key.
 func answerDeadline(ctx *call.Context, show func(at int64) int64) {
 	ref, found := ctx.LookupNoTouch(ctx.Args[1])
 	switch {

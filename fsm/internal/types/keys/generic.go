@@ -64,7 +64,7 @@ func genericCommands() []*command.Spec {
 }
 
 func objectCommands() []*command.Spec {
-	const ownAccess = "It is about this node: each counts the reads that it serves, and the writes of all. In a script it is 0."
+	const ownAccess = "The result is per node: each node counts the reads that it serves, plus all writes. In a script, the result is 0."
 	key := command.KeyAt(2, command.RO)
 	return []*command.Spec{
 		{Name: "encoding", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
@@ -73,7 +73,7 @@ func objectCommands() []*command.Spec {
 		{Name: "refcount", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
 			Summary: "Return the number of references to a value, which is always 1", Flags: command.ReadOnly,
 			Tips: []string{"nondeterministic_output"}, Keys: key, Handler: call.Handler(objectRefcountCommand),
-			Differs: "Redis returns 2147483647 for integers that it shares. Here no values are shared."},
+			Differs: "Redis returns 2147483647 for shared integers. Here, values are never shared."},
 		{Name: "idletime", Usage: "key", Group: "generic", Since: "2.2.3", Complexity: "O(1)",
 			Summary: "Return the time since the last access to a key, in seconds; not available with an LFU policy",
 			Flags:   command.ReadOnly,
@@ -105,7 +105,7 @@ func touchCommand(ctx *call.Context) {
 	countExisting(ctx, ctx.Lookup)
 }
 
-// countExisting answers with the number of the command's keys that look finds.
+// countExisting replies with the number of the command's keys that the function look finds.
 func countExisting(ctx *call.Context, look func(key []byte) (keyspace.Ref, bool)) {
 	n := 0
 	for _, key := range ctx.Args[1:] {
@@ -138,7 +138,7 @@ func renamenxCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// rename renames the command's first key to its second one, and reports whether it did. If not, it has already answered with an
+// rename renames the command's first key to its second one, and reports whether it did. If not, it has already replied with an
 // error or another result.
 func rename(ctx *call.Context, replace bool) bool {
 	from, to := ctx.Args[1], ctx.Args[2]
@@ -175,7 +175,7 @@ func rename(ctx *call.Context, replace bool) bool {
 	return true
 }
 
-// keepRaw gives the encoding raw to a string that was just stored. As in Redis, a shorter key does not make it embstr again.
+// keepRaw sets the encoding of a string that was just stored to raw. As in Redis, a shorter key does not make it embstr again.
 func keepRaw(db *keyspace.Database, key []byte) {
 	ref, _ := db.Find(key)
 	ref.SetRaw()
@@ -234,7 +234,7 @@ func copyCommand(ctx *call.Context) {
 	ctx.Out.Int(1)
 }
 
-// databaseNumber parses the number of a database, or answers with an error.
+// databaseNumber parses a database number, or replies with an error.
 func databaseNumber(ctx *call.Context, arg []byte) (int, bool) {
 	n, ok := ctx.Integer(arg)
 	if !ok {
@@ -348,7 +348,7 @@ func copyCrosses(db int, args [][]byte) (crosses bool) {
 	for i := 3; i+1 < len(args); i++ {
 		if command.IsWord(args[i], "DB") {
 			i++
-			crosses = crossesDatabase0(db, args[i]) // of several, the last one counts
+			crosses = crossesDatabase0(db, args[i]) // if there are several, the last one wins
 		}
 	}
 	return crosses

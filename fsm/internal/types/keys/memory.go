@@ -11,7 +11,7 @@ func memoryCommands() []*command.Spec {
 			{Name: "usage", Usage: "key [SAMPLES count]", Since: "4.0.0", Complexity: "O(1), O(N) for a large value of N segments",
 				Summary: "Return the approximate memory of a key and its value, in bytes", Flags: command.ReadOnly,
 				Keys: command.KeyAt(2, command.RO), Handler: call.Handler(memoryUsageCommand),
-				Differs: "It counts instead of taking samples, and what it counts is the arena, whose layout is another one: all nodes say the same."},
+				Differs: "The size is counted rather than sampled. It reflects redraft's own memory layout, and is the same on all nodes."},
 			command.HelpSub("4.0.0", call.Handler(call.Help)),
 		}},
 	}

@@ -18,7 +18,7 @@ func scanCommands() []*command.Spec {
 			Summary: "Iterate over the keys of a database",
 			Tips:    []string{"nondeterministic_output", "request_policy:special"}, Handler: call.Handler(scanCommand),
 			Hooks:   call.SlotHooks{Slot: cursorSlot, AllKeys: call.InDatabase0},
-			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 		{Name: "keys", Usage: "pattern", Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the database",
 			Spread:  command.Spread{Scope: command.ScopeAllKeys, Join: command.JoinKeys},
 			Summary: "Return all keys that match a pattern", Flags: r, Categories: command.CatDangerous,
@@ -51,7 +51,7 @@ func scanCommand(ctx *call.Context) {
 	}
 	var keys, due [][]byte
 	typ := string(o.Type)       // converted once, because it may be long
-	scan := ctx.DB.ScanToHidden // the server goes on at the group that owns the next slot
+	scan := ctx.DB.ScanToHidden // the server continues at the group that owns the next slot
 	if ctx.Scripted {
 		scan = ctx.DB.Scan
 	}
@@ -83,7 +83,8 @@ func scanCommand(ctx *call.Context) {
 	}
 }
 
-// expireUnnamed deletes an expired key that the command has met but does not name, unless lazyexpire-nested-arbitrary-keys forbids that.
+// expireUnnamed deletes an expired key that the command has encountered but does not name, unless lazyexpire-nested-arbitrary-keys
+// forbids that.
 func expireUnnamed(ctx *call.Context, ref keyspace.Ref) {
 	nested := ctx.Access.Nested || ctx.Scripted
 	if nested && !ctx.Parameters.NestedExpire {
@@ -108,7 +109,7 @@ func spendKeys(ctx *call.Context, keys ...[]byte) {
 	ctx.SpendBytes(size)
 }
 
-// bulks answers with an array of strings.
+// bulks replies with an array of strings.
 func bulks(ctx *call.Context, all [][]byte) {
 	ctx.Out.Array(len(all))
 	for _, b := range all {

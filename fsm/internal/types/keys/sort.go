@@ -23,22 +23,22 @@ func sortCommands() []*command.Spec {
 			Summary:    "Sort the elements of a list, set or sorted set, and return or store them or the values of keys that belong to them",
 			Categories: categories,
 			Flags:      command.Write | command.DenyOOM | command.Amplifies, Keys: command.SortKeys(), Handler: call.Handler(sortCommand),
-			Differs: "A sorted set keeps its encoding. Sorting is stable. ALPHA compares bytes, independent of the locale."},
+			Differs: "A sorted set keeps its encoding. Sorting is stable. ALPHA compares bytes, regardless of the locale."},
 		{Name: "sort_ro", Usage: usage, Group: "generic", Since: "7.0.0", Complexity: cost,
 			Summary:    "Sort the elements of a list, set or sorted set, and return them or the values of keys that belong to them",
 			Categories: categories,
 			Flags:      command.ReadOnly, Keys: command.SortROKeys(), Handler: call.Handler(sortroCommand),
-			Differs: "The same as for SORT."},
+			Differs: "Same as SORT."},
 	}
 }
 
 func sortCommand(ctx *call.Context)   { runSort(ctx, true) }
 func sortroCommand(ctx *call.Context) { runSort(ctx, false) }
 
-// sortOptions are the options of SORT.
+// sortOptions holds the options of SORT.
 type sortOptions struct {
 	desc, alpha   bool
-	offset, count int64 // of LIMIT; a negative count selects all
+	offset, count int64 // from LIMIT; a negative count selects all
 	by            *sortPattern
 	constant      bool // the pattern of BY has no star, so nothing is sorted
 	get           []sortPattern
@@ -47,7 +47,7 @@ type sortOptions struct {
 	joined map[uint32][]byte // long strings, by the address of their record; see textAt
 }
 
-// parseSort parses the options, or answers with an error.
+// parseSort parses the options, or replies with an error.
 func parseSort(ctx *call.Context, args [][]byte, stores bool) (o sortOptions, ok bool) {
 	o.count = -1
 	for len(args) > 0 {
@@ -139,8 +139,8 @@ func runSort(ctx *call.Context, stores bool) {
 	ctx.AnswerParts()
 }
 
-// sortable looks up a value whose elements can be sorted. For a key that does not exist it returns an empty one. If the key
-// has another type, it answers with an error.
+// sortable looks up a value whose elements can be sorted. For a key that does not exist it returns an empty source. If the
+// key has another type, it replies with an error.
 func sortable(ctx *call.Context, key []byte) (elements sortSource, ok bool) {
 	ref, found := ctx.Lookup(key)
 	if !found {
@@ -159,9 +159,9 @@ func sortable(ctx *call.Context, key []byte) (elements sortSource, ok bool) {
 	}
 }
 
-// collect returns n elements, beginning with the one at an index.
+// collect returns n elements, starting at index from.
 func collect(ctx *call.Context, elements sortSource, from, n int, reverse bool) []sortItem {
-	ctx.Spend(int64(n) * call.WorkVisit) // before there is room for them
+	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
 	items := make([]sortItem, 0, n)
 	if n == 0 {
 		return items
@@ -200,15 +200,15 @@ func sortItems(ctx *call.Context, items []sortItem, o *sortOptions) bool {
 		return false
 	}
 	ctx.SpendSorting(len(items), size)
-	if from, to := o.window(len(items)); o.store != nil && ctx.TakesAllSizes() { // refuse before the sort, not after it
+	if from, to := o.window(len(items)); o.store != nil && ctx.TakesAllSizes() { // reject before sorting, not after
 		ctx.Afford(int64(to-from) * (call.WorkVisit + call.WorkFind))
 	}
 	orderElements(items, o)
 	return true
 }
 
-// orderElements puts the elements of items in order. Equal ones keep theirs. It sorts scores with indexes, because the items are large.
-// The other fields of the items are invalid afterwards.
+// orderElements puts the elements of items in order. The sort is stable. It sorts pairs of a score and an index, because the items
+// are large. The other fields of the items are invalid afterwards.
 func orderElements(items []sortItem, o *sortOptions) {
 	type place struct {
 		score float64
@@ -240,13 +240,14 @@ func orderElements(items []sortItem, o *sortOptions) {
 	}
 }
 
-// maxSortElements limits the result of a SORT with several GET patterns. Its memory would otherwise be any multiple of that of the data.
+// maxSortElements limits the result of a SORT with several GET patterns. Otherwise the result could be arbitrarily many times as
+// large as the data.
 const maxSortElements = 1 << 25
 
-// sorted collects the parts of the answer: the elements, or what the GET patterns lead to from each.
+// sorted collects the items of the reply: the elements, or the values that the GET patterns yield for each element.
 func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
 	n := len(items) * max(1, len(o.get))
-	ctx.Spend(int64(n) * call.WorkVisit) // before there is room for them
+	ctx.Spend(int64(n) * call.WorkVisit) // before allocating room for them
 	ctx.Parts = slices.Grow(ctx.Parts[:0], n)
 	for i := range items {
 		if len(o.get) == 0 {
@@ -259,7 +260,7 @@ func sorted(ctx *call.Context, items []sortItem, o *sortOptions) {
 	}
 }
 
-// storeSorted stores the parts of the answer as a list. A part that does not exist becomes an empty string.
+// storeSorted stores the items of the reply as a list. An item that does not exist becomes an empty string.
 func storeSorted(ctx *call.Context, key []byte) {
 	n := len(ctx.Parts)
 	size := 0
@@ -296,7 +297,7 @@ type sortSource struct {
 	n int
 	// ordered is false for a set, whose elements have no order.
 	ordered bool
-	// each visits the elements from an index on until visit returns false. With reverse it counts and visits from the end.
+	// each visits the elements starting at an index, until visit returns false. With reverse it counts and visits from the end.
 	each func(from int, reverse bool, visit func(v value.Value) bool)
 }
 
@@ -331,8 +332,8 @@ func setRow(set value.Set) sortSource {
 	}}
 }
 
-// sortPattern is the pattern of BY or GET. The element replaces the first star, which gives a key. A part behind "->" is a
-// field of a hash at that key.
+// sortPattern is the pattern of BY or GET. The element replaces the first star, which gives a key. The text after "->"
+// names a field of a hash at that key.
 type sortPattern struct {
 	self           bool // "#": the element itself
 	star           bool
@@ -353,7 +354,7 @@ func parseSortPattern(b []byte) (p sortPattern) {
 	return p
 }
 
-// resolvePattern returns the string that a pattern leads to from an element. It is valid until a key changes.
+// resolvePattern returns the string that a pattern yields for an element. It is valid until a key changes.
 func (o *sortOptions) resolvePattern(ctx *call.Context, p *sortPattern, element []byte) (text []byte, found bool) {
 	switch {
 	case p.self:

@@ -31,7 +31,7 @@ func sortScore(ctx *call.Context, text []byte) (score float64, ok bool) {
 	return number.ParseFloat(bytes.TrimLeft(text, " \t\n\v\f\r"))
 }
 
-// decimalScore parses a decimal number. One that is out of range becomes infinite, or 0.
+// decimalScore parses a decimal number. A number that is out of range becomes infinite, or 0.
 func decimalScore(text []byte) (score float64, ok bool) {
 	if bytes.ContainsAny(text, "xX_") {
 		return 0, false

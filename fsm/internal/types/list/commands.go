@@ -1,4 +1,4 @@
-// Package list has the commands on lists.
+// Package list implements the commands on lists.
 package list
 
 import (

@@ -21,8 +21,8 @@ func llenCommand(ctx *call.Context) {
 	}
 }
 
-// parseBounds parses the indexes of a range, or answers with an error. Negative ones count from the end. among converts them to a
-// range in a list of n elements.
+// parseBounds parses the indexes of a range, or replies with an error. Negative indexes count from the end. among converts them
+// to a range in a list of n elements.
 func parseBounds(ctx *call.Context, start, stop []byte) (among func(n int) (from, count int), ok bool) {
 	a, ok := ctx.Integer(start)
 	if !ok {
@@ -73,7 +73,8 @@ func lrangeCommand(ctx *call.Context) {
 	})
 }
 
-// parseIndex parses the index of an element in a list of n, or answers with an error. It returns -1 if there is no such element.
+// parseIndex parses the index of an element in a list of n elements, or replies with an error. It returns -1 if there is no such
+// element.
 func parseIndex(ctx *call.Context, arg []byte, n int) (int, bool) {
 	i, ok := ctx.Integer(arg)
 	if i < 0 {
@@ -170,7 +171,8 @@ func linsertCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(l.Len()))
 }
 
-// reserve converts the command's list for an element that has found no place in it. Redis converts before it looks for the place.
+// reserve converts the command's list to fit an element, even though no place was found for that element. Redis converts before
+// it looks for the place.
 func reserve(ctx *call.Context, l value.List, ref keyspace.Ref, v []byte) {
 	if l.Reserve(v) {
 		ctx.SpendBytes(l.BytesAround(0))
@@ -187,7 +189,7 @@ func findElement(ctx *call.Context, l *value.List, v []byte) int {
 	return -1
 }
 
-// parseDirected parses a number whose sign says from which end of a list it counts, or answers with an error.
+// parseDirected parses a number whose sign says from which end of a list it counts, or replies with an error.
 func parseDirected(ctx *call.Context, arg []byte) (int64, bool) {
 	n, ok := ctx.Integer(arg)
 	if ok && n == math.MinInt64 && ctx.Dialect().Collections.SymmetricCounts {
@@ -215,7 +217,7 @@ func lremCommand(ctx *call.Context) {
 	if backwards {
 		count = -count
 	}
-	if count <= 0 { // 0 is all; so is the least integer, whose negation overflows
+	if count <= 0 { // 0 means all; so does the smallest integer, whose negation overflows
 		count = math.MaxInt
 	}
 	removed := spendRemoval(ctx, &l, ctx.Args[3], int(count), backwards)
@@ -230,8 +232,8 @@ func lremCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(removed))
 }
 
-// spendRemoval counts the work of removing up to count elements that equal v from a list.
-// It returns how many elements are to be removed.
+// spendRemoval counts the work of removing up to count elements that equal v from a list. It returns how many elements
+// will be removed.
 func spendRemoval(ctx *call.Context, l *value.List, v []byte, count int, backwards bool) (found int) {
 	same := value.Matcher(v)
 	at := 0
@@ -282,9 +284,9 @@ func ltrimCommand(ctx *call.Context) {
 
 // positions are the options of LPOS.
 type positions struct {
-	rank   int64 // of the first match to return, from the end if it is negative
-	count  int   // matches to return; 0 for all, -1 for one without an array around it
-	length int   // elements to compare; 0 for all
+	rank   int64 // rank of the first match to return; counts from the end if negative
+	count  int   // number of matches to return; 0 for all, -1 for a single match without an array
+	length int   // number of elements to compare; 0 for all
 }
 
 func parsePositions(ctx *call.Context, args [][]byte) (p positions, ok bool) {
@@ -353,7 +355,7 @@ func (p positions) find(m *call.Meter, l *value.List, v []byte) (found []int) {
 		step = -1
 	}
 	if p.rank == math.MinInt64 {
-		skip = 0 // the negation of the least integer overflows; Redis returns the last match
+		skip = 0 // the negation of the smallest integer overflows; Redis returns the last match
 	}
 	wanted := max(p.count, -p.count)
 	looked := 0

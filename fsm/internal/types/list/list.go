@@ -133,7 +133,7 @@ func pop(ctx *call.Context, front bool) {
 	}
 }
 
-// parseSide parses LEFT or RIGHT, or answers with an error.
+// parseSide parses LEFT or RIGHT, or replies with an error.
 func parseSide(ctx *call.Context, arg []byte) (front, ok bool) {
 	switch {
 	case command.IsWord(arg, "LEFT"):
@@ -145,14 +145,14 @@ func parseSide(ctx *call.Context, arg []byte) (front, ok bool) {
 	return false, false
 }
 
-// multiPop are the arguments of LMPOP and BLMPOP.
+// multiPop holds the arguments of LMPOP and BLMPOP.
 type multiPop struct {
 	keys  [][]byte
 	front bool
 	count int
 }
 
-// parseMultiPop parses the arguments from numkeys on, or answers with an error.
+// parseMultiPop parses the arguments starting at numkeys, or replies with an error.
 func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 	n, ok := ctx.AtLeast(1, args[0], call.ErrNumKeys)
 	if !ok {
@@ -184,7 +184,7 @@ func parseMultiPop(ctx *call.Context, args [][]byte) (p multiPop, ok bool) {
 	}
 }
 
-// popFirst is popList of the first key that has a list. The answer begins with the key.
+// popFirst calls popList for the first key that holds a list. The reply begins with the key.
 func popFirst(ctx *call.Context, p multiPop) (popped, ok bool) {
 	for _, key := range p.keys {
 		popped, ok = popList(ctx, key, p.front, p.count, func(n int) {
@@ -227,8 +227,8 @@ func move(ctx *call.Context, fromFront, toFront bool) {
 	}
 }
 
-// lookupList looks up a list, for reading or writing as the command does. For a key that does not exist it returns a new list to a
-// command that writes. If the key has another type, lookupList answers with an error and ok is false.
+// lookupList looks up a list, for reading or writing depending on the command. If the key does not exist, a write command gets a
+// new list. If the key has another type, lookupList replies with an error and ok is false.
 func lookupList(ctx *call.Context, key []byte) (l value.List, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeList)
 	switch limits := ctx.Parameters.Limits.List; {
@@ -242,7 +242,7 @@ func lookupList(ctx *call.Context, key []byte) (l value.List, ref keyspace.Ref, 
 	return l, ref, ok
 }
 
-// pushEvent returns the name of the keyspace event of a push at an end of a list.
+// pushEvent returns the name of the keyspace event for a push to one end of a list.
 func pushEvent(front bool) string {
 	if front {
 		return "lpush"
@@ -250,7 +250,7 @@ func pushEvent(front bool) string {
 	return "rpush"
 }
 
-// popEvent returns the name of the keyspace event of a pop from an end of a list.
+// popEvent returns the name of the keyspace event for a pop from one end of a list.
 func popEvent(front bool) string {
 	if front {
 		return "lpop"
@@ -258,9 +258,9 @@ func popEvent(front bool) string {
 	return "rpop"
 }
 
-// popList removes up to count elements from the front of the list at key, or from its back, and answers with them. It calls
-// announce with their number first. If the key does not exist, it does nothing and popped is false. If the key has another
-// type, it answers with an error and ok is false.
+// popList removes up to count elements from the front of the list at key, or from its back, and replies with them. First it
+// calls announce with the number of elements. If the key does not exist, it does nothing and popped is false. If the key
+// has another type, it replies with an error and ok is false.
 func popList(ctx *call.Context, key []byte, front bool, count int, announce func(n int)) (popped, ok bool) {
 	l, ref, ok := lookupList(ctx, key)
 	if !ok || !ref.Found() {
@@ -285,7 +285,7 @@ func popList(ctx *call.Context, key []byte, front bool, count int, announce func
 	return true, true
 }
 
-// dropEnd removes n elements from an end of the list l, which lookupList returned with ref.
+// dropEnd removes n elements from one end of the list l, which lookupList returned with ref.
 func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, front bool, n int) {
 	if front {
 		l.Delete(0, n)
@@ -302,8 +302,8 @@ func dropEnd(ctx *call.Context, key []byte, l value.List, ref keyspace.Ref, fron
 	ctx.Emptied(key, l.Len())
 }
 
-// moveList moves an element from an end of one list to an end of another, or of the same, and answers with it. moved and ok
-// are like the results of popList.
+// moveList moves an element from one end of a list to one end of another list or the same list, and replies with it. moved
+// and ok are like the results of popList.
 func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (moved, ok bool) {
 	l, ref, ok := lookupList(ctx, from)
 	if !ok || !ref.Found() {
@@ -320,7 +320,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	v, _ := l.At(at)
 	ctx.SpendBytes(l.BytesAround(at) + 2*v.Len())
 	ctx.SpendBytes(target.BytesAround(0) + target.BytesAround(target.Len()-1))
-	if ctx.Waiting.Ready == nil { // otherwise the limit is that of another command, which has just stored the element
+	if ctx.Waiting.Ready == nil { // otherwise the limit belongs to another command, which has just stored the element
 		call.GrowWorkingMemory(ctx, 0, 2*int64(v.Len())) // it is copied to ctx.Scratch and to the reply, and twice by Push
 	}
 	ctx.Scratch = v.AppendValue(ctx.Scratch[:0])
@@ -347,7 +347,7 @@ func moveList(ctx *call.Context, from, to []byte, fromFront, toFront bool) (move
 	return true, true
 }
 
-// moveEffects states the effects of moveList, whose element is in ctx.Scratch. The events have the names of the commands.
+// moveEffects states the effects of moveList, whose element is in ctx.Scratch. The events are named after the commands.
 func moveEffects(ctx *call.Context, source *value.List, from, to []byte, fromFront, toFront bool) {
 	ctx.Effect(popEvent(fromFront), from)
 	ctx.Effect(pushEvent(toFront), to, ctx.Scratch)

@@ -50,8 +50,8 @@ func setAlgebraCommands() []*command.Spec {
 // false, and counts the work. Sets that do not exist are nil. A member may be visited more than once.
 type operation func(ctx *call.Context, sets []*value.Set, visit func(v value.Value) bool)
 
-// lookupOperands looks up the sets at keys, nil for a key that does not exist. If a key has another type, it answers with an
-// error.
+// lookupOperands looks up the sets at keys, with nil for a key that does not exist. If a key has another type, it replies
+// with an error.
 func lookupOperands(ctx *call.Context, keys [][]byte) (sets []*value.Set, ok bool) {
 	for _, key := range keys {
 		s, ref, ok := sourceSet(ctx, key)
@@ -138,7 +138,7 @@ func othersAreCheaper(sets []*value.Set) bool {
 	return lookups/2 > members
 }
 
-// subtractEach is subtract by looking up the members of the other sets in the first one.
+// subtractEach implements subtract by looking up the members of the other sets in the first one.
 func subtractEach(ctx *call.Context, first *value.Set, others []*value.Set, visit func(v value.Value) bool) {
 	gone := map[string]bool{}
 	unite(ctx, others, func(v value.Value) bool {
@@ -160,7 +160,7 @@ func sinterCommand(ctx *call.Context) { showResult(ctx, intersect, false) }
 func sunionCommand(ctx *call.Context) { showResult(ctx, unite, true) }
 func sdiffCommand(ctx *call.Context)  { showResult(ctx, subtract, false) }
 
-// showResult answers with the result of an operation on the command's sets. repeats says that the operation may visit a
+// showResult replies with the result of an operation on the command's sets. repeats says that the operation may visit a
 // member more than once.
 func showResult(ctx *call.Context, do operation, repeats bool) {
 	sets, ok := lookupOperands(ctx, ctx.Args[1:])
@@ -182,7 +182,7 @@ func showResult(ctx *call.Context, do operation, repeats bool) {
 		members = call.Append(members, v)
 		return true
 	})
-	if sets[0] == nil || !sets[0].IsListpack() { // an intersection has the order of its smallest set, which is the first by now
+	if sets[0] == nil || !sets[0].IsListpack() { // an intersection keeps the order of its smallest set, which is now the first
 		sortIntegers(ctx, members)
 	}
 	ctx.Out.Set(len(members))

@@ -1,4 +1,4 @@
-// Package set has the commands on sets.
+// Package set implements the commands on sets.
 package set
 
 import (

@@ -42,8 +42,8 @@ func popMember(ctx *call.Context) {
 	popped(ctx, key, s, ref, 1)
 }
 
-// lasting returns a member of s in a form that outlasts removals, which may overwrite the bytes of any member. Only the long members of a hash
-// table need no copy for that.
+// lasting returns a member of s in a form that survives removals, which may overwrite the bytes of any member. Only the long
+// members of a hash table need no copy for that.
 func lasting(s *value.Set, v value.Value) value.Value {
 	if s.Large() != nil && v.Len() >= call.LongWord {
 		return v
@@ -59,14 +59,13 @@ func popped(ctx *call.Context, key []byte, s value.Set, ref keyspace.Ref, n int)
 	ctx.Emptied(key, s.Len())
 }
 
-// spopRebuildRatio is how many times as many members SPOP must remove as it leaves, so that it copies the remaining
-// members to a new set.
+// spopRebuildRatio is the ratio of removed to remaining members at which SPOP copies the remaining members to a new set.
 const spopRebuildRatio = 5
 
-// pickedBytes is about the memory that SPOP needs to draw a member and list it, without the member's bytes.
+// pickedBytes is roughly the memory that SPOP needs to draw a member and list it, without the member's bytes.
 const pickedBytes = 32
 
-// popMembers is SPOP with a count.
+// popMembers implements SPOP with a count.
 func popMembers(ctx *call.Context) {
 	count, ok := ctx.AtLeast(0, ctx.Args[2], call.ErrNotPositive)
 	if !ok {
@@ -110,7 +109,7 @@ func popMembers(ctx *call.Context) {
 	}
 }
 
-// renewSet replaces a set by a new one with the same members, which may have another encoding.
+// renewSet replaces a set with a new one with the same members, which may have a different encoding.
 func renewSet(ctx *call.Context, key []byte, deadline int64) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
 	s, _, _ := setAt(ctx, ref, found, ok)
@@ -137,7 +136,7 @@ func srandmemberCommand(ctx *call.Context) {
 	}
 }
 
-// randomMembers is SRANDMEMBER with a count.
+// randomMembers implements SRANDMEMBER with a count.
 func randomMembers(ctx *call.Context) {
 	count, ok := ctx.Integer(ctx.Args[2])
 	if !ok {
@@ -173,7 +172,7 @@ func randomMembers(ctx *call.Context) {
 	}
 }
 
-// drawMembers answers with count random members, which may repeat.
+// drawMembers replies with count random members, which may repeat.
 func drawMembers(ctx *call.Context, s *value.Set, ref keyspace.Ref, count int) {
 	nth := s.Nth
 	each := call.WorkNth(s.Len())

@@ -35,7 +35,7 @@ func setCommands() []*command.Spec {
 			Replicate: call.Replicator(call.ByHandler)},
 		{Name: "srandmember", Usage: "key [count]", Group: "set", Since: "1.0.0", Complexity: each, Tips: chance,
 			Summary: "Return random members", Flags: r, Keys: read, Handler: call.Handler(srandmemberCommand),
-			Differs: "A count below -16777216 is out of range, so that the reply cannot take any amount of memory."},
+			Differs: "A count below -16777216 is out of range, so that the reply cannot use unbounded memory."},
 		{Name: "scard", Usage: "key", Group: "set", Since: "1.0.0", Complexity: "O(1)",
 			Summary: "Return the number of members", Flags: r | f, Keys: look, Handler: call.Handler(scardCommand)},
 		{Name: "sismember", Usage: "key member", Group: "set", Since: "1.0.0", Complexity: "O(1)",
@@ -48,7 +48,7 @@ func setCommands() []*command.Spec {
 			Complexity: "O(1) for a call, O(N) for all N members", Flags: r, Keys: read, Tips: chance,
 			Summary: "Iterate over the members of a set",
 			Handler: call.Handler(sscanCommand),
-			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 	}
 }
 
@@ -173,7 +173,7 @@ func scardCommand(ctx *call.Context) {
 func sismemberCommand(ctx *call.Context)  { areMembers(ctx, func(int) {}) }
 func smismemberCommand(ctx *call.Context) { areMembers(ctx, ctx.Out.Array) }
 
-// areMembers answers for each member whether it is in the set. It calls announce with their number first.
+// areMembers replies, for each member, whether it is in the set. First it calls announce with the number of members.
 func areMembers(ctx *call.Context, announce func(n int)) {
 	s, ref, ok := lookupSet(ctx, ctx.Args[1])
 	if !ok {
@@ -203,7 +203,7 @@ func smembersCommand(ctx *call.Context) {
 	}
 }
 
-// showSet answers with the members of a set. The caller has begun the answer.
+// showSet replies with the members of a set. The caller has begun the reply.
 func showSet(ctx *call.Context, s *value.Set) {
 	s.Each(func(v value.Value) bool {
 		ctx.Out.Bulk(v.Bytes(ctx.Digits[:]))
@@ -220,8 +220,8 @@ func sscanCommand(ctx *call.Context) {
 	})
 }
 
-// lookupSet looks up a set, for reading or writing as the command does. For a key that does not exist it returns a new set to a
-// command that writes. If the key has another type, lookupSet answers with an error and ok is false.
+// lookupSet looks up a set, for reading or writing depending on the command. If the key does not exist, a write command gets a
+// new set. If the key has another type, lookupSet replies with an error and ok is false.
 func lookupSet(ctx *call.Context, key []byte) (s value.Set, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeSet)
 	s, ref, ok = setAt(ctx, ref, found, ok)
@@ -250,8 +250,9 @@ func setAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.Set, keys
 	return s, ref, ok
 }
 
-// spendSearches counts the work of finding, adding or removing n members of a listpack, each of which reads all of it. It counts nothing
-// for the other forms. A command may call it between its changes: those of a listpack have no effect until the set is stored.
+// spendSearches counts the work of finding, adding or removing n members of a listpack, each of which reads the whole listpack. It
+// counts nothing for the other forms. A command may call it between its changes: changes to a listpack have no effect until the set
+// is stored.
 func spendSearches(ctx *call.Context, s *value.Set, n int) {
 	const membersPerUnit = 3
 	if s.IsListpack() {

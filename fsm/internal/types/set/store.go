@@ -9,14 +9,14 @@ func sinterstoreCommand(ctx *call.Context) { storeResult(ctx, buildIntersection,
 func sunionstoreCommand(ctx *call.Context) { storeResult(ctx, buildUnion, "sunionstore") }
 func sdiffstoreCommand(ctx *call.Context)  { storeResult(ctx, buildDifference, "sdiffstore") }
 
-// A builder fills an empty set with the result of an operation. Its steps decide the encoding and the order, so they are those of Redis.
+// A builder fills an empty set with the result of an operation. Its steps decide the encoding and the order, so they follow Redis.
 type builder func(ctx *call.Context, sets []*value.Set, result *value.Set)
 
 func buildIntersection(ctx *call.Context, sets []*value.Set, result *value.Set) {
 	add := addTo(ctx, result)
 	intersect(ctx, sets, func(v value.Value) bool {
 		if result.Len() == 0 {
-			result.ReserveSubset(sets[0]) // the smallest by now
+			result.ReserveSubset(sets[0]) // the smallest set is now the first
 		}
 		return add(v)
 	})
@@ -43,7 +43,7 @@ func buildDifference(ctx *call.Context, sets []*value.Set, result *value.Set) {
 
 // addTo returns a visitor for an operation that adds the members to a set, and counts the work.
 func addTo(ctx *call.Context, result *value.Set) func(v value.Value) bool {
-	const memberOverhead = 24 // bytes, about
+	const memberOverhead = 24 // approximate, in bytes
 	return func(v value.Value) bool {
 		spendSearches(ctx, result, 1)
 		if result.Add(v) {

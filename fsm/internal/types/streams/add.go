@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// addOptions are the options of XADD, which include those of XTRIM.
+// addOptions holds the options of XADD, which include those of XTRIM.
 type addOptions struct {
 	id       stream.ID
 	given    bool // the id is not "*"
@@ -96,7 +96,7 @@ func addEntry(ctx *call.Context, key []byte, old *stream.Stream, o *addOptions, 
 	streamID(ctx, id)
 }
 
-// nextID returns the ID of the new entry. ok is false if the sequence numbers are used up.
+// nextID returns the ID of the new entry. ok is false if the sequence numbers are exhausted.
 func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool) {
 	switch {
 	case !o.given:
@@ -107,7 +107,7 @@ func (o *addOptions) nextID(s *stream.Stream, now int64) (id stream.ID, ok bool)
 	return o.id, true
 }
 
-// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get one command if that can say it all.
+// finishAdd remembers the message of the new entry, trims the stream, and tells the replicas. They get one command if one is enough.
 func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pairs [][]byte, created bool) {
 	key := ctx.Args[1]
 	hasNewRetention := created && !s.Producers.IsZero()
@@ -132,8 +132,8 @@ func finishAdd(ctx *call.Context, s *stream.Stream, o *addOptions, t *trim, pair
 	}
 }
 
-// parseAdd parses the options of XADD up to the id, whose index it returns, or those of XTRIM. If they are invalid, it
-// answers with an error.
+// parseAdd parses the options of XADD up to the id, whose index it returns, or the options of XTRIM. If they are
+// invalid, it replies with an error.
 func parseAdd(ctx *call.Context, add bool) (o addOptions, at int, ok bool) {
 	for at, ok = 2, true; ok && at < len(ctx.Args); at++ {
 		switch arg, rest := ctx.Args[at], ctx.Args[at+1:]; {
@@ -187,8 +187,8 @@ func parseLimit(ctx *call.Context, o *addOptions, arg []byte) (ok bool) {
 	return ok
 }
 
-// parseThreshold parses MAXLEN or MINID and its threshold. at is the index of the first argument; the result is that of the
-// last.
+// parseThreshold parses MAXLEN or MINID and its threshold. at is the index of the first argument; the result is the index
+// of the last.
 func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool) {
 	if o.trims {
 		ctx.Out.Error(errTrimTwice)
@@ -213,14 +213,14 @@ func parseThreshold(ctx *call.Context, o *addOptions, at int) (next int, ok bool
 	return at, ok
 }
 
-// finishTrim checks that the options fit together.
+// finishTrim checks that the options are compatible.
 func finishTrim(ctx *call.Context, o *addOptions, add bool) bool {
 	switch {
 	case o.trim.Limit != 0 && !o.trims:
 		ctx.Out.Error(errTrimLimitAlone)
 	case !add && !o.trims:
 		ctx.Out.Error(errTrimNothing)
-	case ctx.State.Foreign && !o.trim.Approx: // a server replaces ~ by = and the exact threshold, but leaves LIMIT there
+	case ctx.State.Foreign && !o.trim.Approx: // a server replaces ~ with = and the exact threshold, but leaves LIMIT in place
 		o.trim.Limit = 0
 		return true
 	case o.limited && !o.trim.Approx:

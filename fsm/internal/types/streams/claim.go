@@ -24,7 +24,7 @@ func streamClaimCommands() []*command.Spec {
 			Summary: "Change the owner of entries that have been pending for some time", Flags: flags, Tips: tips,
 			Keys: command.OneKey(command.RW | command.Delete), Handler: call.Handler(xautoclaimCommand),
 			Replicate: call.Replicator(call.ByHandler),
-			Differs:   "A large count needs no memory. Redis allocates memory for it, and can reply `ERR Insufficient memory, …`."},
+			Differs:   "A large count uses no extra memory. Redis allocates memory for it and may reply `ERR Insufficient memory, …`."},
 	}
 }
 
@@ -33,19 +33,19 @@ type claim struct {
 	key      []byte
 	stream   *stream.Stream
 	group    *stream.Group
-	name     []byte           // of the consumer
+	name     []byte           // name of the consumer
 	consumer *stream.Consumer // nil before the first entry is claimed
-	idle     int64            // ms since the last delivery, at least
+	idle     int64            // minimum ms since the last delivery
 
 	delivered int64 // the new time of delivery
 	retries   int64 // the new number of deliveries; -1 adds one
 	force     bool  // claim entries that are not pending, too
-	justID    bool  // answer with ids only, and do not count a delivery
+	justID    bool  // reply with ids only, and do not count a delivery
 
 	claimed []stream.Entry
 }
 
-// beginClaim looks up the group of the command's first arguments, or answers with an error.
+// beginClaim looks up the group named by the command's first arguments, or replies with an error.
 func beginClaim(ctx *call.Context, c *claim) bool {
 	c.key = ctx.Args[1]
 	c.name = ctx.Args[3]
@@ -62,8 +62,7 @@ func beginClaim(ctx *call.Context, c *claim) bool {
 	return true
 }
 
-// claimOne claims an entry. If the stream does not have the entry any more, gone is true and the entry is not pending any
-// more.
+// claimOne claims an entry. If the stream no longer has the entry, gone is true and the entry stops being pending.
 func claimOne(ctx *call.Context, c *claim, id stream.ID) (gone bool) {
 	p, pending := c.group.PendingEntry(id)
 	e, there := c.stream.Entry(id)
@@ -102,7 +101,7 @@ func mayClaim(ctx *call.Context, c *claim, p *stream.Pending) bool {
 	return c.idle == 0 || idleSince(ctx, p.DeliveryTime) >= c.idle
 }
 
-// answerClaimed answers with the claimed entries.
+// answerClaimed replies with the claimed entries.
 func answerClaimed(ctx *call.Context, c *claim) {
 	ctx.Out.Array(len(c.claimed))
 	for i := range c.claimed {
@@ -114,7 +113,7 @@ func answerClaimed(ctx *call.Context, c *claim) {
 	}
 }
 
-// claimInteger parses an integer, or answers with an error.
+// claimInteger parses an integer, or replies with an error.
 func claimInteger(ctx *call.Context, arg []byte, failure string) (int64, bool) {
 	n, ok := number.ParseInt(arg)
 	if !ok {
@@ -163,7 +162,7 @@ func xclaimCommand(ctx *call.Context) {
 	answerClaimed(ctx, &c)
 }
 
-// parseClaim parses the options of XCLAIM, or answers with an error. LASTID takes effect here.
+// parseClaim parses the options of XCLAIM, or replies with an error. LASTID takes effect here.
 func parseClaim(ctx *call.Context, c *claim, args [][]byte) (last stream.ID, ok bool) {
 	for ; len(args) > 0; args = args[1:] {
 		ok = true
@@ -215,7 +214,7 @@ func xautoclaimCommand(ctx *call.Context) {
 	if !ok || !beginClaim(ctx, &c) {
 		return
 	}
-	const tries = 10 // pending entries to look at for each that may be returned
+	const tries = 10 // pending entries to examine per entry that may be returned
 	attempts := count * tries
 	spendAutoclaim(ctx, &c, from, attempts, count)
 	noteAttempt(ctx, c.key, c.stream, ctx.Args[2], c.name)
@@ -245,7 +244,7 @@ func xautoclaimCommand(ctx *call.Context) {
 	}
 }
 
-// parseAutoclaim parses the options of XAUTOCLAIM, or answers with an error.
+// parseAutoclaim parses the options of XAUTOCLAIM, or replies with an error.
 func parseAutoclaim(ctx *call.Context, c *claim) (count int64, ok bool) {
 	const most = math.MaxInt64 / 16
 	count = 100

@@ -1,4 +1,4 @@
-// Package streams has the commands on streams and their consumer groups.
+// Package streams implements the commands on streams and their consumer groups.
 package streams
 
 import (

@@ -18,7 +18,8 @@ func groupConsumer(ctx *call.Context, key []byte, s *stream.Stream, group, consu
 	return g, c
 }
 
-// seeConsumer returns a consumer of a writable group for changes, and records that it was seen now. It creates the consumer if necessary.
+// seeConsumer returns a consumer of a writable group in a writable form, and records that it was seen now. It creates the consumer
+// if necessary.
 func seeConsumer(ctx *call.Context, g *stream.Group, name []byte) (c *stream.Consumer, created bool) {
 	if !ctx.Dialect().Streams.ActiveTimes {
 		return g.EnsureConsumer(ctx.DB.Memory(), name, ctx.Now)

@@ -25,7 +25,7 @@ func streamDeleteCommands() []*command.Spec {
 	}
 }
 
-// The answers of XDELEX and XACKDEL for one id.
+// The replies of XDELEX and XACKDEL for one id.
 const (
 	entryMissing = -1
 	entryDeleted = 1
@@ -91,7 +91,7 @@ func xackdelCommand(ctx *call.Context) {
 	d.end(ctx)
 }
 
-// begin parses the options and the ids. It answers and returns false if they are invalid, or if s is nil.
+// begin parses the options and the ids. It replies and returns false if they are invalid, or if s is nil.
 func (d *deletion) begin(ctx *call.Context, s *stream.Stream, args [][]byte) (ok bool) {
 	switch words, problem := d.parse(args); {
 	case problem != "":
@@ -110,7 +110,7 @@ func (d *deletion) begin(ctx *call.Context, s *stream.Stream, args [][]byte) (ok
 	return ok
 }
 
-// parse sets the policy, and returns the arguments that are ids. Of several lists the last one counts.
+// parse sets the policy, and returns the arguments that are ids. If there are several lists, the last one wins.
 func (d *deletion) parse(args [][]byte) (ids [][]byte, problem string) {
 	for len(args) > 0 {
 		if d.policy.parse(args[0]) {
@@ -129,7 +129,7 @@ func (d *deletion) parse(args [][]byte) (ids [][]byte, problem string) {
 			ids, args = args[2:2+n], args[2+n:]
 		}
 	}
-	return ids, "" // the arity leaves no way around IDS
+	return ids, "" // the arity guarantees that IDS was given
 }
 
 // plan counts the work.

@@ -70,7 +70,7 @@ func errEmptyOption(option, what string) string {
 	return "ERR syntax error, " + option + " requires a non-empty " + what + " ID"
 }
 
-// errSettingTwice is the error for an option that XCFGSET has got twice.
+// errSettingTwice is the error for an option that is given to XCFGSET twice.
 func errSettingTwice(option string) string { return "ERR " + option + " specified multiple times" }
 
 // errSettingRange is the error for an option of XCFGSET that is out of range.
@@ -93,7 +93,7 @@ func errNoGroup(key, group []byte) string {
 	return bigcopy.Concat("NOGROUP No such key '", call.Quoted(key), "' or consumer group '", call.Quoted(group), "'")
 }
 
-// errNoGroupToRead is errNoGroup for XREADGROUP.
+// errNoGroupToRead is like errNoGroup for XREADGROUP.
 func errNoGroupToRead(key, group []byte) string {
 	return bigcopy.Concat(errNoGroup(key, group), " in XREADGROUP with GROUP option")
 }

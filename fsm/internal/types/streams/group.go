@@ -50,13 +50,13 @@ func xgroupCommands() []*command.Spec {
 	}
 }
 
-// groupOptions are the options of XGROUP CREATE and SETID.
+// groupOptions holds the options of XGROUP CREATE and SETID.
 type groupOptions struct {
 	make bool  // MKSTREAM
 	read int64 // ENTRIESREAD
 }
 
-// entriesRead returns the number of entries read that a group of s gets.
+// entriesRead returns the entries-read counter for a group of s.
 func (o *groupOptions) entriesRead(ctx *call.Context, s *stream.Stream) int64 {
 	if ctx.Dialect().Streams.LimitsEntriesRead && o.read != stream.ReadUnknown {
 		return int64(min(uint64(o.read), s.EntriesAdded))
@@ -64,7 +64,7 @@ func (o *groupOptions) entriesRead(ctx *call.Context, s *stream.Stream) int64 {
 	return o.read
 }
 
-// parseGroupOptions parses the options behind the id, or answers with an error.
+// parseGroupOptions parses the options after the id, or replies with an error.
 func parseGroupOptions(ctx *call.Context, create bool) (o groupOptions, ok bool) {
 	o.read = stream.ReadUnknown
 	for i := 5; i < len(ctx.Args); i++ {
@@ -92,7 +92,7 @@ func parseGroupOptions(ctx *call.Context, create bool) (o groupOptions, ok bool)
 	return o, true
 }
 
-// groupStream looks up the stream that XGROUP changes, or answers with an error.
+// groupStream looks up the stream that XGROUP changes, or replies with an error.
 func groupStream(ctx *call.Context) (s *stream.Stream, ok bool) {
 	s, ok = lookupStream(ctx, ctx.Args[2])
 	if ok && s == nil {
@@ -101,8 +101,7 @@ func groupStream(ctx *call.Context) (s *stream.Stream, ok bool) {
 	return s, ok && s != nil
 }
 
-// existingGroup looks up the stream and the group that XGROUP changes, in a form that may be changed, or answers with an
-// error.
+// existingGroup looks up the stream and the group that XGROUP changes, in a form that may be changed, or replies with an error.
 func existingGroup(ctx *call.Context) (g *stream.Group, s *stream.Stream, ok bool) {
 	s, ok = groupStream(ctx)
 	if !ok {
@@ -200,7 +199,7 @@ func xgroupDestroyCommand(ctx *call.Context) {
 		return
 	}
 	writableStream(ctx, key, s).DestroyGroup(name)
-	ctx.Touched(key) // ends commands that wait for entries of the group
+	ctx.Touched(key) // unblocks commands that wait for entries of the group
 	ctx.Event(call.EventStream, "xgroup-destroy", key)
 	ctx.Out.Int(1)
 }
@@ -261,11 +260,11 @@ func xackCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(n))
 }
 
-// pendingFilter are the arguments of XPENDING that select entries.
+// pendingFilter holds the arguments of XPENDING that select entries.
 type pendingFilter struct {
 	from, to stream.ID
 	count    int64
-	idle     int64  // ms since the last delivery, at least
+	idle     int64  // minimum ms since the last delivery
 	consumer []byte // nil for all
 }
 
@@ -331,7 +330,7 @@ func parsePending(ctx *call.Context) (q pendingFilter, ok bool) {
 	return q, true
 }
 
-// pendingSummary answers with the number of pending entries, the range of their ids, and the number for each consumer.
+// pendingSummary replies with the number of pending entries, the range of their ids, and the number for each consumer.
 func pendingSummary(ctx *call.Context, g *stream.Group) {
 	ctx.Spend(int64(g.Consumers()) * call.WorkFind)
 	ctx.Out.Array(4)
@@ -361,7 +360,7 @@ func pendingSummary(ctx *call.Context, g *stream.Group) {
 	})
 }
 
-// pendingList answers with the pending entries that the filter selects.
+// pendingList replies with the pending entries that the filter selects.
 func pendingList(ctx *call.Context, g *stream.Group, q *pendingFilter) {
 	var c *stream.Consumer
 	if q.consumer != nil {

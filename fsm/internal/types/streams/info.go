@@ -50,7 +50,7 @@ func xinfoConsumersCommand(ctx *call.Context) {
 	})
 }
 
-// beginConsumer begins the map for a consumer. It has one more pair than given if withActive is set.
+// beginConsumer begins the map for a consumer. It has one more pair than requested if withActive is set.
 func beginConsumer(ctx *call.Context, pairs int) (withActive bool) {
 	withActive = ctx.Dialect().Streams.ActiveTimes
 	if withActive {
@@ -68,7 +68,7 @@ func inactiveFor(ctx *call.Context, c *stream.Consumer) int64 {
 	return max(0, idleSince(ctx, c.ActiveTime()))
 }
 
-// answerCount answers with a name and a number.
+// answerCount replies with a name and a number.
 func answerCount[T int | uint64](ctx *call.Context, what string, n T) {
 	ctx.Out.Text(what)
 	ctx.Out.Int(int64(n))
@@ -91,7 +91,7 @@ func xinfoGroupsCommand(ctx *call.Context) {
 	})
 }
 
-// groupProgress answers with the progress of a group: its last id, the entries read, and the lag.
+// groupProgress replies with the progress of a group: its last id, the entries read, and the lag.
 func groupProgress(ctx *call.Context, s *stream.Stream, g *stream.Group) {
 	ctx.Out.Text("last-delivered-id")
 	streamID(ctx, g.LastID)
@@ -191,7 +191,7 @@ func beginStream(ctx *call.Context, s *stream.Stream, more int) {
 	answerCount(ctx, "iids-duplicates", s.Producers.Duplicates)
 }
 
-// streamTotals answers with the seven pairs that describe the stream as a whole.
+// streamTotals replies with the seven pairs that describe the stream as a whole.
 func streamTotals(ctx *call.Context, s *stream.Stream) {
 	answerCount(ctx, "length", s.Len())
 	answerCount(ctx, "radix-tree-keys", s.Nodes())
@@ -206,7 +206,7 @@ func streamTotals(ctx *call.Context, s *stream.Stream) {
 	streamID(ctx, s.FirstID)
 }
 
-// endOfStream answers with the first entry, or the last.
+// endOfStream replies with the first entry, or the last.
 func endOfStream(ctx *call.Context, s *stream.Stream, last bool) {
 	any := false
 	s.Range(stream.ID{}, stream.MaxID(), last, func(e *stream.Entry) bool {
@@ -219,8 +219,8 @@ func endOfStream(ctx *call.Context, s *stream.Stream, last bool) {
 	}
 }
 
-// fullGroup answers with all about a group. It shows up to count pending entries of the group and of each consumer, all if
-// count is 0.
+// fullGroup replies with everything about a group. It shows up to count pending entries of the group and of each consumer,
+// or all of them if count is 0.
 func fullGroup(ctx *call.Context, s *stream.Stream, g *stream.Group, count int64) {
 	ctx.Out.Map(7)
 	ctx.Out.Text("name")
@@ -247,7 +247,7 @@ func fullGroup(ctx *call.Context, s *stream.Stream, g *stream.Group, count int64
 	})
 }
 
-// fullPending answers with the pending entries of a group or a consumer. They are n, of which up to count are shown.
+// fullPending replies with the pending entries of a group or a consumer. There are n of them, of which up to count are shown.
 func fullPending(ctx *call.Context, g *stream.Group, c *stream.Consumer, n int, count int64) {
 	if count > 0 {
 		n = int(min(int64(n), count))

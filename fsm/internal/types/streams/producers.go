@@ -32,7 +32,7 @@ type message struct {
 	name     string // with IDMPAUTO it is empty until the fields are known
 }
 
-// parse takes the arguments of IDMP, or the one of IDMPAUTO. If they are invalid, it answers with an error.
+// parse takes the arguments of IDMP, or the single argument of IDMPAUTO. If they are invalid, it replies with an error.
 func (m *message) parse(ctx *call.Context, option string, args [][]byte) bool {
 	switch {
 	case m.producer != "":
@@ -51,24 +51,24 @@ func (m *message) parse(ctx *call.Context, option string, args [][]byte) bool {
 	return false
 }
 
-// find returns the ID of the entry that the message has become. It also counts the work of remember.
+// find returns the ID of the entry that was created for the message. It also counts the work of remember.
 func (m *message) find(ctx *call.Context, s *stream.Stream) (id stream.ID, found bool) {
 	const trees, comparisons = 4, 16
 	ctx.Spend(trees*call.WorkStore + comparisons*int64((len(m.producer)+len(m.name))/call.BytesPerUnit))
 	return s.Producers.Find(m.producer, m.name)
 }
 
-// remember records in a writable stream that the message has become an entry.
+// remember records in a writable stream which entry was created for the message.
 func (m *message) remember(ctx *call.Context, s *stream.Stream, id stream.ID) {
 	s.Producers.Append(m.producer, idempotence.Record{Message: m.name, ID: id})
 	s.Producers.Added++
 	sendMessage(ctx, m, id)
 }
 
-// answerDuplicate answers an XADD and returns true if the stream has got its message before.
+// answerDuplicate replies to an XADD and returns true if the stream has seen its message before.
 //
-// Another server has decided that by its own records, which expire at other moments than ours. It sends a new message with the ID of the
-// entry, and a duplicate with "*".
+// If the command comes from another server, that server has already decided based on its own records, which expire at different
+// times from ours. It sends a new message with the ID of the entry, and a duplicate with "*".
 func answerDuplicate(ctx *call.Context, s *stream.Stream, o *addOptions) bool {
 	id, duplicate := o.message.find(ctx, s)
 	if ctx.State.Foreign {
@@ -105,7 +105,7 @@ func recordMessage(ctx *call.Context, s *stream.Stream, m *message, id stream.ID
 		ctx.Out.Error(errNoMessage)
 		return
 	case found && known == id:
-	case found && !ctx.State.Foreign: // at another server the old record has expired
+	case found && !ctx.State.Foreign: // the old record has expired at the other server
 		ctx.Out.Error(errOtherMessage)
 		return
 	default:
@@ -149,7 +149,7 @@ func ExpiryEffect(key []byte, s *stream.Stream) [][]byte {
 	return [][]byte{[]byte("XCFGSET"), key, []byte(optionSeconds), call.Decimal(s.Producers.Retention().Seconds)}
 }
 
-// parseRetention parses the options of XCFGSET. The field for one that is not given is 0.
+// parseRetention parses the options of XCFGSET. The field for an option that is not given is 0.
 func parseRetention(args [][]byte) (r idempotence.Retention, problem string) {
 	if len(args) == 0 {
 		return r, errNoSetting

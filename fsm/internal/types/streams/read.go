@@ -21,22 +21,22 @@ func streamReadCommands() []*command.Spec {
 			Flags: command.Write | command.Blocking, Keys: command.StreamKeys(4, command.RO|command.Access),
 			Summary: "Return entries of streams to a consumer of a group: new ones, or those that are pending for it",
 			Handler: call.Handler(xreadgroupCommand), Replicate: call.Replicator(call.ByHandler),
-			Differs: "CLAIM takes entries that were last delivered in the same millisecond by ID, and not in the order of those deliveries."},
+			Differs: "If entries were last delivered in the same millisecond, CLAIM takes them in ID order rather than in delivery order."},
 	}
 }
 
-// streamReader are the arguments of XREAD or XREADGROUP.
+// streamReader holds the arguments of XREAD or XREADGROUP.
 type streamReader struct {
 	keys            [][]byte
-	after           []stream.ID // of each key; newEntries for entries that the group has not read
+	after           []stream.ID // one per key; newEntries for entries that the group has not read
 	group, consumer []byte      // nil for XREAD
 	noack           bool
-	count           int64 // of each stream; 0 for all
+	count           int64 // per stream; 0 for all
 	block           int64 // how long to wait for entries, in ms; 0 means no limit, -1 does not wait
 	newest          []int // the indexes of the keys with the ID "+"
 
-	minIdle  int64 // of CLAIM, in ms; -1 without it
-	claiming int   // CLAIM applies to so many keys: as in Redis, to those before the first whose pending entries are read again
+	minIdle  int64 // from CLAIM, in ms; -1 without it
+	claiming int   // number of keys that CLAIM applies to: as in Redis, those before the first key whose pending entries are reread
 	retry    int64 // see blocked.Command
 }
 
@@ -46,7 +46,7 @@ func (q *streamReader) Keys() [][]byte { return q.keys }
 // Timeout implements call.Reader.
 func (q *streamReader) Timeout() int64 { return q.block }
 
-// Serve answers a command that has waited and returns true, if the i-th stream has entries for it.
+// Serve replies to a command that has waited and returns true, if the i-th stream has entries for it.
 func (q *streamReader) Serve(ctx *call.Context, i int) bool {
 	if ctx.Dialect().Streams.RerunsBlocked && len(q.keys) > 1 {
 		return q.hasEntries(ctx, i) && q.serveAll(ctx)
@@ -54,7 +54,7 @@ func (q *streamReader) Serve(ctx *call.Context, i int) bool {
 	return q.serveOne(ctx, i)
 }
 
-// serveOne answers with the entries of the i-th stream, and reports whether there are any.
+// serveOne replies with the entries of the i-th stream, and reports whether there are any.
 func (q *streamReader) serveOne(ctx *call.Context, i int) bool {
 	q.findNewest(ctx)
 	spendServe(ctx, q, i, 0)
@@ -65,7 +65,7 @@ func (q *streamReader) serveOne(ctx *call.Context, i int) bool {
 	return ok
 }
 
-// serveAll answers with the entries of all streams, and reports whether there are any.
+// serveAll replies with the entries of all streams, and reports whether there are any.
 func (q *streamReader) serveAll(ctx *call.Context) bool {
 	q.findNewest(ctx)
 	spendReader(ctx, q)
@@ -81,7 +81,8 @@ func (q *streamReader) serveAll(ctx *call.Context) bool {
 	return len(all) > 0
 }
 
-// hasEntries reports whether the i-th stream has entries for a command that has waited. If the reader has a group, that exists.
+// hasEntries reports whether the i-th stream has entries for a command that has waited. If the reader has a group, the group
+// must exist.
 func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
 	s := streamOfKey(ctx, q.keys[i])
 	if s == nil {
@@ -97,7 +98,7 @@ func (q *streamReader) hasEntries(ctx *call.Context, i int) bool {
 	return q.claims(i) && len(q.claimable(ctx, q.keys[i], s, 1, ctx.Spend)) > 0
 }
 
-// findNewest resolves each "+" to the ID before that of its stream's last entry. It stays 0-0 while there is none.
+// findNewest resolves each "+" to the ID just before its stream's last entry. It stays 0-0 while the stream is empty.
 func (q *streamReader) findNewest(ctx *call.Context) {
 	for _, i := range q.newest {
 		if s := streamOfKey(ctx, q.keys[i]); s != nil && s.Len() > 0 {
@@ -181,18 +182,18 @@ type streamResult struct {
 	claims bool       // the items have the form of CLAIM
 }
 
-// delivery is an entry that a consumer gets. The entry may have been deleted since it was delivered first.
+// delivery is an entry that a consumer gets. The entry may have been deleted since it was first delivered.
 type delivery struct {
 	stream.Entry
 	gone    bool
-	idle    int64  // ms since the delivery before this one, with CLAIM
-	earlier uint64 // deliveries before this one, with CLAIM
+	idle    int64  // ms since the previous delivery, with CLAIM
+	earlier uint64 // number of previous deliveries, with CLAIM
 }
 
 // serve reads the i-th stream of the reader. With a group, the entries are pending for the consumer from then on, and the
-// next call reads those behind them. If ok is false, there are none.
+// next call reads the entries after them. If ok is false, there are none.
 //
-// It also serves commands that wait: they are ready as soon as ok is true, and answerReader answers them.
+// It also serves commands that wait: they are ready as soon as ok is true, and answerReader replies to them.
 func serve(ctx *call.Context, q *streamReader, i int) (a streamResult, ok bool) {
 	key, after := q.keys[i], q.after[i]
 	s := streamOfKey(ctx, key)
@@ -276,7 +277,7 @@ func deliver(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, i
 	return items
 }
 
-// deliverAgain returns the entries of a writable stream behind an id that are pending for the reader's consumer.
+// deliverAgain returns the entries of a writable stream after an id that are pending for the reader's consumer.
 func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stream, after stream.ID) (items []delivery) {
 	if ctx.Dialect().Streams.CountsRereads {
 		countChange(ctx)
@@ -302,7 +303,7 @@ func deliverAgain(ctx *call.Context, q *streamReader, key []byte, s *stream.Stre
 	return items
 }
 
-// answerReader answers with the entries of all streams.
+// answerReader replies with the entries of all streams.
 func answerReader(ctx *call.Context, q *streamReader, all []streamResult) {
 	if ctx.Out.RESP3() {
 		ctx.Out.Map(len(all))

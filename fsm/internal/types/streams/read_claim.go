@@ -6,14 +6,15 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// XREADGROUP with CLAIM first takes the pending entries that have been idle for long enough, and then new ones. If there are neither, it
-// waits for a new entry, and for the time at which the oldest pending one is idle enough (blocked.Command.Retry).
+// XREADGROUP with CLAIM first takes the pending entries that have been idle for long enough, and then new ones. If there are none
+// of either, it waits until a new entry arrives or the oldest pending entry has been idle long enough (blocked.Command.Retry).
 
 // claims reports whether CLAIM applies to the i-th stream.
 func (q *streamReader) claims(i int) bool { return i < q.claiming }
 
-// claimable returns up to count pending entries of the stream s that the reader may claim, or all if count is 0. It passes over those that
-// were deleted from the stream, and brings q.retry forward if it finds one that is not idle enough. It reports its work to spend.
+// claimable returns up to count pending entries of the stream s that the reader may claim, or all if count is 0. It skips those
+// that were deleted from the stream, and brings q.retry forward if it finds an entry that has not been idle long enough. It
+// reports its work to spend.
 func (q *streamReader) claimable(ctx *call.Context, key []byte, s *stream.Stream, count int64, spend func(int64)) (items []delivery) {
 	s = writableStream(ctx, key, s)
 	s.WritableGroup(ctx.DB.Memory(), q.group).EachIdle(func(id stream.ID, delivered int64) bool {

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// parseReader parses the arguments of XREAD or XREADGROUP and resolves the ids, or answers with an error.
+// parseReader parses the arguments of XREAD or XREADGROUP and resolves the ids, or replies with an error.
 func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	q, ok = parseReaderArgs(ctx, group)
 	if !ok {
@@ -28,7 +28,7 @@ func parseReader(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	return q, true
 }
 
-// parseReaderArgs is parseReader without the ids.
+// parseReaderArgs is like parseReader without the ids.
 func parseReaderArgs(ctx *call.Context, group bool) (q *streamReader, ok bool) {
 	q = &streamReader{block: -1, minIdle: -1}
 	at := 1
@@ -104,7 +104,7 @@ func parseReaderOption(ctx *call.Context, q *streamReader, at int, group bool) (
 	return at, false
 }
 
-// parseMinIdle parses the argument of CLAIM, or answers with an error.
+// parseMinIdle parses the argument of CLAIM, or replies with an error.
 func parseMinIdle(ctx *call.Context, q *streamReader, arg []byte, group bool) (ok bool) {
 	q.minIdle, ok = number.ParseInt(arg)
 	switch {
@@ -120,7 +120,7 @@ func parseMinIdle(ctx *call.Context, q *streamReader, arg []byte, group bool) (o
 	return false
 }
 
-// parseMilliseconds parses a timeout, or answers with an error.
+// parseMilliseconds parses a timeout, or replies with an error.
 func parseMilliseconds(ctx *call.Context, arg []byte) (int64, bool) {
 	n, ok := number.ParseInt(arg)
 	switch {
@@ -136,8 +136,8 @@ func parseMilliseconds(ctx *call.Context, arg []byte) (int64, bool) {
 	return n, false
 }
 
-// readAfter resolves the id behind which the reader's i-th stream is read. If the key has another type, or the group does
-// not exist, it answers with an error.
+// readAfter resolves the id after which the reader's i-th stream is read. If the key has another type, or the group does
+// not exist, it replies with an error.
 func readAfter(ctx *call.Context, q *streamReader, i int, arg []byte) (ok bool) {
 	s, ok := sourceStream(ctx, q.keys[i])
 	if !ok {

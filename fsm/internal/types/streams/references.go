@@ -37,11 +37,11 @@ func (p refPolicy) looksAtGroups() bool { return p == deleteRefs || p == onlyAck
 // references applies a refPolicy to the entries of one stream, during one command.
 type references struct {
 	policy refPolicy
-	groups []*stream.Group // that have pending entries, if the policy looks at them
+	groups []*stream.Group // the groups that have pending entries, if the policy looks at them
 	last   stream.ID       // the policy keeps all entries after this ID
 }
 
-// referencesOf returns the references of a stream. A group that the command changes by itself must be writable already.
+// referencesOf returns the references of a stream. A group that the command changes itself must already be writable.
 func referencesOf(ctx *call.Context, s *stream.Stream, policy refPolicy) references {
 	r := references{policy: policy, last: stream.MaxID()}
 	if policy.looksAtGroups() {

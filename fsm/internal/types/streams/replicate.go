@@ -33,8 +33,8 @@ func sendAdded(ctx *call.Context, key []byte, s *stream.Stream, pairs [][]byte, 
 	ctx.Send("XADD", append(append(args, stream.AppendID(nil, s.LastID)), pairs...)...)
 }
 
-// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED has removed. If it has kept one before
-// them, a length does not describe the result.
+// sendTrim sends XTRIM with the number of entries that are left. acked are the entries that ACKED removed. If it kept an earlier
+// entry, a length does not describe the result.
 func sendTrim(ctx *call.Context, s *stream.Stream, acked []stream.ID) {
 	for version := range call.Receivers(ctx) {
 		if len(acked) == 0 || s.Len() == 0 || acked[len(acked)-1].Compare(s.FirstID) < 0 {
@@ -52,7 +52,7 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 	if !ctx.State.Sends() {
 		return
 	}
-	const most = 1000 // in a command; Redis 6.2 limits the number of arguments
+	const most = 1000 // per command; Redis 6.2 limits the number of arguments
 	for chunk := range slices.Chunk(ids, most) {
 		args := [][]byte{ctx.Args[1]}
 		for _, id := range chunk {
@@ -62,12 +62,12 @@ func sendDeleted(ctx *call.Context, ids []stream.ID) {
 	}
 }
 
-// sendMessage sends that a message of an idempotent producer has become an entry. XADD with IDMP would not do: a replica that still has an
-// expired record for the message would drop the entry.
+// sendMessage tells replicas which entry was created for a message of an idempotent producer. XADD with IDMP would not do: a
+// replica that still has an expired record for the message would drop the entry.
 func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 	for version := range call.Receivers(ctx) {
 		switch {
-		case version == call.ChangeFeed: // a Redis that gets the changes late still has the expired record, and refuses the new one
+		case version == call.ChangeFeed: // a Redis that receives the changes late still has the expired record, and rejects the new one
 		case version >= call.Redis86:
 			ctx.Send("XIDMPRECORD", ctx.Args[1], []byte(m.producer), []byte(m.name), stream.AppendID(nil, id))
 		default:
@@ -76,7 +76,7 @@ func sendMessage(ctx *call.Context, m *message, id stream.ID) {
 	}
 }
 
-// sendRetention sends XCFGSET to replicas that know it.
+// sendRetention sends XCFGSET to replicas that support it.
 func sendRetention(ctx *call.Context, key []byte, r idempotence.Retention) {
 	for version := range call.Receivers(ctx) {
 		if version >= call.Redis86 {
@@ -97,13 +97,14 @@ func asGroupChange(ctx *call.Context) {
 	if g := s.Group(name); ctx.Dialect().Streams.LimitsEntriesRead && g.EntriesRead == int64(s.EntriesAdded) {
 		sendGroupPosition(ctx, key, name, g)
 	}
-	if r := s.Producers.Retention(); s.EntriesAdded == 0 && !r.IsDefault() { // MKSTREAM may have made it
+	if r := s.Producers.Retention(); s.EntriesAdded == 0 && !r.IsDefault() { // MKSTREAM may have created it
 		sendRetention(ctx, key, r)
 	}
 }
 
-// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of its
-// trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later refuse such an XSETID.
+// sendLastID sends XSETID for the stream s. The stream is sent as a whole if it has no entries, because Redis keeps what is left of
+// its trimmed ones. It is also sent as a whole if the id is below the newest deleted id, because Redis 7.2 and later reject such an
+// XSETID.
 func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	switch {
 	case !ctx.State.Sends():
@@ -114,7 +115,7 @@ func sendLastID(ctx *call.Context, s *stream.Stream, belowDeleted bool) {
 	}
 }
 
-// sendPending sends that an entry is pending for a consumer, with the time and the number of its deliveries.
+// sendPending tells replicas that an entry is pending for a consumer, with the time and the number of its deliveries.
 func sendPending(ctx *call.Context, key, group, consumer []byte, p stream.Pending) {
 	if ctx.State.Sends() {
 		ctx.Send("XCLAIM", key, group, consumer, []byte("0"), stream.AppendID(nil, p.ID), []byte("TIME"), call.Decimal(p.DeliveryTime),

@@ -40,8 +40,8 @@ func streamCommands() []*command.Spec {
 		{Name: "xsetid", Usage: "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]", Group: "stream",
 			Since: "5.0.0", Complexity: "O(1)", Summary: "Set the last ID of a stream, and its counters",
 			Flags: w | command.DenyOOM | f, Keys: update, Handler: call.Handler(xsetidCommand), Replicate: call.Replicator(call.ByHandler),
-			Differs: "Of a stream without entries it drops what is left of trimmed ones behind the id. Redis keeps that: " +
-				"what is added next may come out of order there, and some of it to no reader of a group."},
+			Differs: "On an empty stream, it drops the remains of trimmed entries that come after the ID. Redis keeps them, so " +
+				"entries added later may be returned out of order there, and some may never reach a consumer group."},
 		{Name: "xtrim", Usage: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] condition=[KEEPREF | DELREF | ACKED]",
 			Group: "stream", Since: "5.0.0",
 			Complexity: "O(N) for N entries that are removed", Summary: "Remove entries from the beginning of a stream",
@@ -166,7 +166,7 @@ func xsetidCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// setID are the arguments of XSETID.
+// setID holds the arguments of XSETID.
 type setID struct {
 	id, deleted stream.ID
 	added       int64 // -1 if not given
@@ -206,14 +206,14 @@ func parseSetID(ctx *call.Context) (o setID, ok bool) {
 	return o, true
 }
 
-// lookupStream looks up a stream for reading. It returns nil for a key that does not exist. If the key has another type, stream
-// answers with an error and ok is false.
+// lookupStream looks up a stream for reading. It returns nil for a key that does not exist. If the key has another type,
+// lookupStream replies with an error and ok is false.
 func lookupStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeStream)
 	return streamAt(ctx, ref, found, ok)
 }
 
-// existingStream is lookupStream, but also answers with an error if the key does not exist.
+// existingStream is like lookupStream, but also replies with an error if the key does not exist.
 func existingStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	s, ok = lookupStream(ctx, key)
 	if ok && s == nil {
@@ -222,7 +222,7 @@ func existingStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	return s, ok && s != nil
 }
 
-// streamOfKey returns the stream at a key, or nil. Unlike a lookup, it neither answers nor changes anything.
+// streamOfKey returns the stream at a key, or nil. Unlike a lookup, it neither replies nor changes anything.
 func streamOfKey(ctx *call.Context, key []byte) *stream.Stream {
 	ref, found := ctx.DB.Find(key)
 	if !found || ctx.HasExpired(ref) || ref.Type() != keyspace.TypeStream {
@@ -231,7 +231,7 @@ func streamOfKey(ctx *call.Context, key []byte) *stream.Stream {
 	return ctx.DB.StreamAt(ref)
 }
 
-// sourceStream is lookupStream for a command that reads the key before it changes anything.
+// sourceStream is like lookupStream for a command that reads the key before it changes anything.
 func sourceStream(ctx *call.Context, key []byte) (s *stream.Stream, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeStream)
 	return streamAt(ctx, ref, found, ok)
@@ -247,8 +247,8 @@ func streamAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (s *stream.St
 	return s, ok
 }
 
-// writableStream returns the stream s, which lookupStream returned for key, in a form that may be changed. That is the key's value from
-// then on.
+// writableStream returns the stream s, which lookupStream returned for key, in a form that may be changed. That form becomes the
+// key's value.
 func writableStream(ctx *call.Context, key []byte, s *stream.Stream) *stream.Stream {
 	ctx.ChangesInPlace(key)
 	w := s.Writable(ctx.DB.Memory())
@@ -259,7 +259,7 @@ func writableStream(ctx *call.Context, key []byte, s *stream.Stream) *stream.Str
 	return w
 }
 
-// newStream returns an empty stream, with the present values of the parameters for idempotent producers.
+// newStream returns an empty stream, with the current values of the parameters for idempotent producers.
 func newStream(ctx *call.Context) *stream.Stream {
 	s := stream.New(ctx.DB.Memory())
 	s.Producers.SetRetention(ctx.Parameters.Limits.Producers)
@@ -278,19 +278,19 @@ func countChange(ctx *call.Context) { ctx.Result.Changes++ }
 // idleSince returns how many ms have passed since a time.
 func idleSince(ctx *call.Context, since int64) int64 { return ctx.Now + ctx.Elapsed - since }
 
-// streamID answers with an id.
+// streamID replies with an id.
 func streamID(ctx *call.Context, id stream.ID) {
 	ctx.Scratch = stream.AppendID(ctx.Scratch[:0], id)
 	ctx.Out.Bulk(ctx.Scratch)
 }
 
-// streamEntry answers with an entry.
+// streamEntry replies with an entry.
 func streamEntry(ctx *call.Context, e *stream.Entry) {
 	ctx.Out.Array(2)
 	idAndFields(ctx, e)
 }
 
-// idAndFields answers with the two parts of an entry.
+// idAndFields replies with the two parts of an entry.
 func idAndFields(ctx *call.Context, e *stream.Entry) {
 	streamID(ctx, e.ID)
 	ctx.Out.Array(2 * e.Len())
@@ -300,10 +300,10 @@ func idAndFields(ctx *call.Context, e *stream.Entry) {
 	})
 }
 
-// fewEntries is the number of entries up to which streamRange collects them before it answers.
+// fewEntries is the number of entries up to which streamRange collects the entries before it replies.
 const fewEntries = 128
 
-// streamRange answers with the entries of a range, at most count of them unless that is 0. An answer begins with the number
+// streamRange replies with the entries of a range, at most count of them unless that is 0. A reply begins with the number
 // of entries. A few are collected first; many are counted first and then written, which is faster.
 func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool) {
 	if count > 0 && count <= fewEntries {
@@ -330,7 +330,7 @@ func streamRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count 
 	})
 }
 
-// parseID parses an id, or answers with an error. The second number is 0 if it is missing.
+// parseID parses an id, or replies with an error. The second number is 0 if it is missing.
 func parseID(ctx *call.Context, arg []byte) (stream.ID, bool) { return parseIDOr(ctx, arg, 0, nil) }
 
 func parseIDOr(ctx *call.Context, arg []byte, missing uint64, auto *bool) (stream.ID, bool) {
@@ -341,8 +341,8 @@ func parseIDOr(ctx *call.Context, arg []byte, missing uint64, auto *bool) (strea
 	return id, ok
 }
 
-// parseBound parses the start or the end of a range of ids, or answers with an error. It is an id, "-" for the least one,
-// "+" for the greatest one, or "(" and an id that is excluded.
+// parseBound parses the start or the end of a range of ids, or replies with an error. It is an id, "-" for the smallest
+// id, "+" for the largest, or "(" and an id that is excluded.
 func parseBound(ctx *call.Context, arg []byte, end bool) (id stream.ID, ok bool) {
 	var missing uint64
 	step, failure := stream.NextID, errStreamStart
@@ -376,7 +376,7 @@ func parseLooseID(ctx *call.Context, arg []byte, missing uint64) (id stream.ID, 
 	return parseIDOr(ctx, arg, missing, nil)
 }
 
-// parseIDs parses ids, or answers with an error.
+// parseIDs parses ids, or replies with an error.
 func parseIDs(ctx *call.Context, args [][]byte) ([]stream.ID, bool) {
 	ids := make([]stream.ID, len(args))
 	for i, arg := range args {

@@ -34,7 +34,7 @@ func xtrimCommand(ctx *call.Context) {
 type trim struct {
 	stream.TrimOptions
 	refs    references
-	removed []stream.ID // by ACKED, if replicas need to know
+	removed []stream.ID // entries removed by ACKED, if replicas need to know
 }
 
 // planTrim counts the work of trimming a stream. XADD may add an entry before the trim runs.
@@ -50,7 +50,7 @@ func planTrim(ctx *call.Context, s *stream.Stream, o *addOptions) trim {
 
 // spendEach counts the work of a trim that looks at each entry.
 func (t *trim) spendEach(ctx *call.Context, s *stream.Stream) {
-	left := int64(s.Len()) + 1 - t.Max // the most entries to remove
+	left := int64(s.Len()) + 1 - t.Max // maximum number of entries to remove
 	if t.Limit > 0 {
 		left = min(left, t.Limit)
 	}

@@ -6,22 +6,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/stream"
 )
 
-// This file counts the work of commands on streams. Most nodes of a stream have some hundred small entries, but a single entry
-// may have any number of fields. So a command counts each node that it reads by its size. At feature levels before call.LevelAllWork
-// it counts the average size.
+// This file counts the work of commands on streams. Most nodes of a stream have about a hundred small entries, but a single entry
+// may have any number of fields. So a command counts each node that it reads by its size. At feature levels before
+// call.LevelAllWork it counts the average size.
 
 const (
-	workEntry   = 15  // of returning an entry
-	workDeliver = 150 // of delivering an entry to a consumer
+	workEntry   = 15  // work of returning an entry
+	workDeliver = 150 // work of delivering an entry to a consumer
 )
 
 // nodeWork returns the work of looking for an entry in a node, and of returning it.
 func nodeWork(n stream.NodeSize) int64 {
-	const elements = 4 // in a unit
+	const elements = 4 // per unit of work
 	return n.Elements/elements + n.Bytes/call.BytesPerUnit
 }
 
-// spendEntries counts the work of looking up entries by their ids, and for every entry the units each.
+// spendEntries counts the work of looking up entries by their ids, plus each units per entry.
 func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, each int64) {
 	if !ctx.CountsAll() {
 		ctx.Spend(int64(len(ids)) * (each + 2*s.AverageNode()/call.BytesPerUnit))
@@ -32,8 +32,7 @@ func spendEntries(ctx *call.Context, s *stream.Stream, ids []stream.ID, each int
 	}
 }
 
-// spendRange counts the work of visiting the first count entries of a range, or all if count is 0, and for every entry the units
-// each.
+// spendRange counts the work of visiting the first count entries of a range, or all if count is 0, plus each units per entry.
 func spendRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count int64, reverse bool, each int64) {
 	if !ctx.CountsAll() {
 		ctx.Spend(int64(countRange(ctx, s, from, to, count)) * (each + s.AverageEntry()/call.BytesPerUnit))
@@ -76,12 +75,12 @@ func countRange(ctx *call.Context, s *stream.Stream, from, to stream.ID, count i
 		return int(min(count, int64(s.Len())))
 	}
 	n := s.Count(from, to, int(count))
-	const counted = 16 // in a unit
+	const counted = 16 // per unit of work
 	ctx.Overspend(int64(n / counted))
 	return n
 }
 
-// spendReader counts the work of serve for all streams of a reader, and of the answer.
+// spendReader counts the work of serve for all streams of a reader, and of the reply.
 func spendReader(ctx *call.Context, q *streamReader) {
 	if q.group == nil || len(q.keys) == 1 || !ctx.CountsAll() {
 		for i := range q.keys {
@@ -99,7 +98,7 @@ func spendReader(ctx *call.Context, q *streamReader) {
 	}
 }
 
-// spendServe counts the work of serve for the i-th stream of a reader, and of the answer. before is the number of times that the
+// spendServe counts the work of serve for the i-th stream of a reader, and of the reply. before is the number of times that the
 // same command has already read new entries of this stream.
 func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
 	ref, found := ctx.DB.Find(q.keys[i])
@@ -135,7 +134,7 @@ func spendServe(ctx *call.Context, q *streamReader, i int, before int64) {
 	}
 }
 
-// spendPending counts the work of returning up to count entries, 0 for all, that are pending for a consumer behind an id.
+// spendPending counts the work of returning up to count entries, 0 for all, that are pending for a consumer after an id.
 func spendPending(ctx *call.Context, s *stream.Stream, g *stream.Group, c *stream.Consumer, after stream.ID, count int64) {
 	if c == nil {
 		return
@@ -162,7 +161,7 @@ func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 		spendTrimAverage(ctx, s, t)
 		return
 	}
-	most := int64(s.Len()) + 1 - t.Max // the most entries to remove
+	most := int64(s.Len()) + 1 - t.Max // maximum number of entries to remove
 	if t.ByID {
 		most = int64(s.Len())
 	}
@@ -180,8 +179,8 @@ func spendTrim(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 	})
 }
 
-// spendTrimAverage is spendTrim before the feature level call.LevelAllWork. It counts the entries to remove before it counts the
-// work for them.
+// spendTrimAverage replaces spendTrim below feature level call.LevelAllWork. It counts the entries to remove before it counts
+// the work for them.
 func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions) {
 	n := int64(s.Len()) - t.Max
 	if t.ByID {
@@ -190,12 +189,12 @@ func spendTrimAverage(ctx *call.Context, s *stream.Stream, t *stream.TrimOptions
 	if t.Limit > 0 {
 		n = min(n, t.Limit)
 	}
-	const dropped = 4 // entries in a unit
+	const dropped = 4 // entries per unit of work
 	ctx.Spend(max(0, n)/dropped + 4*s.AverageNode()/call.BytesPerUnit)
 }
 
-// spendAutoclaim counts the work of looking at up to attempts pending entries from an id on, until count of them are
-// claimed.
+// spendAutoclaim counts the work of looking at up to attempts pending entries starting at an id, until count of them
+// are claimed.
 func spendAutoclaim(ctx *call.Context, c *claim, from stream.ID, attempts, count int64) {
 	if !ctx.CountsAll() {
 		pending := int64(c.group.PendingCount())

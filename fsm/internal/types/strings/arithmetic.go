@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// An arithmetic is a kind of numbers that a string can hold. A problem is the error to answer with, or empty.
+// An arithmetic is a kind of number that a string can hold. A problem is the error to reply with, or empty.
 type arithmetic[N any] interface {
-	// defaults returns the increment 1, with the least and the greatest finite number as its bounds.
+	// defaults returns the increment 1, with the smallest and the largest finite number as its bounds.
 	defaults() boundedStep[N]
-	// parse parses an argument. The error has its name.
+	// parse parses an argument. The error includes the argument's name.
 	parse(name string, text []byte) (n N, problem string)
 	infinite(n N) bool
 	less(a, b N) bool

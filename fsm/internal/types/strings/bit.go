@@ -26,7 +26,7 @@ func bitCommands() []*command.Spec {
 		{Name: "bitcount", Usage: "key index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.6.0",
 			Complexity: "O(N) for N bytes",
 			Summary:    "Count the bits that are 1 in a string, or in a part of it", Flags: r, Keys: read,
-			Handler: call.Handler(bitcountCommand), Differs: "The end may be left out, as in Valkey."},
+			Handler: call.Handler(bitcountCommand), Differs: "The end offset may be omitted, as in Valkey."},
 		{Name: "bitpos", Usage: "key bit index=[start end_index=[end [BYTE | BIT]]]", Group: "bitmap", Since: "2.8.7",
 			Complexity: "O(N) for N bytes", Summary: "Return the position of the first bit that is 1, or 0, in a string or a part of it",
 			Flags: r, Keys: read,
@@ -39,7 +39,7 @@ func bitCommands() []*command.Spec {
 	}
 }
 
-// bitOffset parses the offset of a bit, or answers with an error. If unit is not 0, "#n" stands for n units.
+// bitOffset parses the offset of a bit, or replies with an error. If unit is not 0, "#n" stands for n units.
 func bitOffset(ctx *call.Context, arg []byte, unit uint64) (uint64, bool) {
 	factor := int64(1)
 	if unit > 0 && len(arg) > 0 && arg[0] == '#' {
@@ -82,7 +82,7 @@ func setbitCommand(ctx *call.Context) {
 	ctx.Out.Int(was)
 }
 
-// becomesRaw is called before a write that gives a string the encoding raw, even if its bytes stay the same.
+// becomesRaw is called before a write that changes a string's encoding to raw, even if its bytes stay the same.
 func becomesRaw(ctx *call.Context, key []byte, ref keyspace.Ref) {
 	if ref.Found() && !ref.IsRaw() {
 		ctx.ChangesInPlace(key)
@@ -97,10 +97,10 @@ func textIf(ctx *call.Context, ref keyspace.Ref, found bool) value.String {
 	return ctx.Text(ref)
 }
 
-// putField writes n into a field of the string at key, whose present value is old. If possible, it changes only the bytes of
+// putField writes n into a field of the string at key, whose current value is old. If possible, it changes only the bytes of
 // the field, in place.
 func putField(ctx *call.Context, ref keyspace.Ref, key []byte, old value.String, f value.BitField, offset uint64, n int64) {
-	var room [9]byte // a field is part of at most 9 bytes
+	var room [9]byte // a field spans at most 9 bytes
 	first, end := f.Span(offset)
 	window := room[:end-first]
 	copy(window, old.Range(int(first), int(end)))
@@ -159,7 +159,7 @@ func bitopCommand(ctx *call.Context) {
 	ctx.Out.Int(int64(len(result)))
 }
 
-// parseBitOp returns the operation of a BITOP. If it is unknown or does not suit the sources, problem is the error to answer with.
+// parseBitOp returns the operation of a BITOP. If it is unknown or does not suit the sources, problem is the error to reply with.
 func parseBitOp(ctx *call.Context) (op value.BitOp, problem string) {
 	single := len(ctx.Args) == 4
 	for i, name := range []string{"AND", "OR", "XOR", "NOT", "DIFF", "DIFF1", "ANDOR", "ONE"} {

@@ -55,7 +55,7 @@ func bitfieldroCommand(ctx *call.Context) {
 	}
 }
 
-// parseFields parses the operations, or answers with an error. writes reports whether one of them writes.
+// parseFields parses the operations, or replies with an error. writes reports whether one of them writes.
 func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 	overflow := value.Wrap
 	for args := ctx.Args[2:]; len(args) > 0; {
@@ -91,7 +91,7 @@ func parseFields(ctx *call.Context) (ops []fieldOp, writes, ok bool) {
 	return ops, writes, true
 }
 
-// parseField parses the arguments of an operation, or answers with an error.
+// parseField parses the arguments of an operation, or replies with an error.
 func parseField(ctx *call.Context, op *fieldOp, args [][]byte) (ok bool) {
 	op.field, ok = value.ParseBitField(args[0])
 	if !ok {

@@ -13,13 +13,13 @@ import (
 // A bitRange is the part of a string that BITCOUNT or BITPOS looks at.
 type bitRange struct {
 	start, end int64 // both included; negative ones count from the end
-	unit       int64 // bits that start and end count in: 8 or 1
+	unit       int64 // bits per unit of start and end: 8 or 1
 }
 
-// rangeProblems has the error for each invalid argument of a bitRange. The commands differ in which one they report first.
+// rangeProblems holds the error for each invalid argument of a bitRange. The commands differ in which one they report first.
 type rangeProblems struct{ start, end, unit string }
 
-// parseBitRange parses "[start [end [BYTE | BIT]]]". Too many arguments are a problem of the start.
+// parseBitRange parses "[start [end [BYTE | BIT]]]". Too many arguments count as an invalid start.
 func parseBitRange(args [][]byte) (r bitRange, p rangeProblems) {
 	if len(args) > 3 {
 		return r, rangeProblems{start: call.ErrSyntax}
@@ -64,8 +64,8 @@ func (r bitRange) bits(size int) (from, to uint64) {
 	return uint64(r.start * r.unit), uint64((r.end + 1) * r.unit)
 }
 
-// lookupBitmap returns the string at the command's key. Otherwise it answers: with ifMissing, with the error for another type, or with
-// the problem of the range, in the order of the dialect.
+// lookupBitmap returns the string at the command's key. Otherwise it replies with ifMissing, with the error for another type, or
+// with the problem of the range, in the order that the dialect checks them.
 func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.String, ok bool) {
 	if problem != "" && ctx.Dialect().Keys.BitRangeCheckedFirst {
 		ctx.Out.Error(problem)
@@ -85,7 +85,7 @@ func lookupBitmap(ctx *call.Context, problem string, ifMissing int64) (s value.S
 
 func bitcountCommand(ctx *call.Context) {
 	r, p := parseBitRange(ctx.Args[2:])
-	if len(ctx.Args) == 3 && (p.start != "" || !ctx.HasRedis8()) { // only Valkey takes a start alone, so the error is that of Redis
+	if len(ctx.Args) == 3 && (p.start != "" || !ctx.HasRedis8()) { // only Valkey accepts a start without an end, so use Redis' error
 		p.start = call.ErrSyntax
 	}
 	reversed := r.end < r.start && r.start < 0

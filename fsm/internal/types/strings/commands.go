@@ -1,4 +1,4 @@
-// Package strings has the commands on strings, and on the counters, bitmaps and HyperLogLogs that are stored as strings.
+// Package strings implements the commands on strings, and on the counters, bitmaps and HyperLogLogs that are stored as strings.
 package strings
 
 import (

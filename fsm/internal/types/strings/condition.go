@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// conditionUsage has the conditions of SET and DELEX, as alternatives of a usage line.
+// conditionUsage lists the conditions of SET and DELEX, as alternatives of a usage line.
 const conditionUsage = "IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest"
 
 func conditionCommands() []*command.Spec {
@@ -28,7 +28,7 @@ func conditionCommands() []*command.Spec {
 		{Name: "delifeq", Usage: "key value", Group: "string", Since: "9.0.0", Level: call.LevelRedis8,
 			Complexity: cost, Summary: "Delete a key if it has the given string value", Flags: w,
 			Keys: command.OneKey(command.RM | command.Delete), Handler: call.Handler(delifeqCommand),
-			Replicate: call.Replicator(call.AsDeadline), Differs: "A command of Valkey."},
+			Replicate: call.Replicator(call.AsDeadline), Differs: "This is a Valkey command."},
 		{Name: "digest", Usage: "key", Group: "string", Since: "8.4.0", Level: call.LevelRedis8,
 			Complexity: cost, Summary: "Return the digest of a string, for IFDEQ and IFDNE", Flags: command.ReadOnly | command.Fast,
 			Keys: command.OneKey(command.RO | command.Access), Handler: call.Handler(digestCommand)},
@@ -62,8 +62,8 @@ type condition struct {
 	operand []byte
 }
 
-// holds reports whether the string at ref meets the condition. A missing key is unequal to everything. If the operand is invalid, holds
-// answers with an error, and ok is false.
+// holds reports whether the string at ref meets the condition. A missing key is unequal to everything. If the operand is invalid,
+// holds replies with an error, and ok is false.
 func (c condition) holds(ctx *call.Context, ref keyspace.Ref) (holds, ok bool) {
 	var equal bool
 	switch {
@@ -97,7 +97,7 @@ func hasBytes(ctx *call.Context, s value.String, b []byte) bool {
 // digestLength is the number of hexadecimal digits of a digest.
 const digestLength = 16
 
-// digestAt returns the digest of the string at ref: its XXH3 hash of 64 bits. It counts the work. The result is in ctx.Digits.
+// digestAt returns the digest of the string at ref: its 64-bit XXH3 hash. It counts the work. The result is in ctx.Digits.
 func digestAt(ctx *call.Context, ref keyspace.Ref) []byte {
 	s := ctx.Text(ref)
 	ctx.SpendBytes(s.Len())
@@ -158,7 +158,7 @@ func delifeqCommand(ctx *call.Context) {
 	}
 }
 
-// deleteIf deletes the command's key if wanted is set, and answers with the number of deleted keys.
+// deleteIf deletes the command's key if wanted is set, and replies with the number of deleted keys.
 func deleteIf(ctx *call.Context, ref keyspace.Ref, wanted bool) {
 	if !wanted {
 		ctx.Out.Int(0)

@@ -52,7 +52,7 @@ func decrbyCommand(ctx *call.Context) {
 	increment(ctx, -n)
 }
 
-// increment adds to the integer at the command's key. The deadline stays.
+// increment adds to the integer at the command's key. It keeps the deadline.
 func increment(ctx *call.Context, by int64) {
 	key := ctx.Args[1]
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)

@@ -20,7 +20,7 @@ func hllCommands() []*command.Spec {
 			Keys: withNote(command.KeyRange(1, -1, 1, command.RW|command.Access),
 				"RW because the count of a single key is kept in its value"),
 			Handler: call.Handler(pfcountCommand), Replicate: call.Replicator(call.AsIs),
-			Differs: "Only the leader caches the count in the value of the key, as Redis does."},
+			Differs: "Redis caches the count in the key's value. Here, only the leader does that."},
 		{Name: "pfmerge", Usage: "destkey [sourcekey [sourcekey ...]]", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
 			Summary: "Merge HyperLogLogs into one", Flags: w, Handler: call.Handler(pfmergeCommand), Replicate: call.Replicator(call.AsIs),
 			Keys: command.Keys(command.OneKey(command.RW|command.Access|command.Insert),
@@ -28,9 +28,9 @@ func hllCommands() []*command.Spec {
 		{Name: "pfdebug", Usage: "subcommand key", Group: "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
 			Summary: "Show the internals of a HyperLogLog, for tests", Flags: w | command.Admin | command.SysCmd,
 			Keys: command.KeyAt(2, command.RW|command.Access), Handler: call.Handler(pfdebugCommand),
-			Differs: "A sparse sketch that is longer than any with 16384 registers is `INVALIDOBJ` for all commands. " +
+			Differs: "All commands return `INVALIDOBJ` for a sparse HyperLogLog that is too long to have 16384 registers. " +
 				"Redis decodes it, and `PFADD` may change it. " +
-				"SIMD always answers `disabled`."},
+				"SIMD always returns `disabled`."},
 	}
 }
 
@@ -43,20 +43,20 @@ func withNote(keys []command.KeySpec, note string) []command.KeySpec {
 // workSketch is the work of visiting all registers of a HyperLogLog.
 const workSketch = 2000
 
-// lookupSketch looks up a HyperLogLog. It returns nil for a key that does not exist. The result is valid as long as that of ctx.Text.
-// If the key has another value, lookupSketch answers with an error and ok is false.
+// lookupSketch looks up a HyperLogLog. It returns nil for a key that does not exist. The result is valid for as long as the result
+// of ctx.Text. If the key holds anything else, lookupSketch replies with an error and ok is false.
 func lookupSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeString)
 	return sketchAt(ctx, ref, found, ok)
 }
 
-// sourceSketch is lookupSketch for a key that the command only reads.
+// sourceSketch is like lookupSketch for a key that the command only reads.
 func sourceSketch(ctx *call.Context, key []byte) (b []byte, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeString)
 	return sketchAt(ctx, ref, found, ok)
 }
 
-// sketchPrefix is a number of bytes that are enough to tell that a string is no valid sketch.
+// sketchPrefix is a number of bytes that is enough to tell that a string is not a valid sketch.
 const sketchPrefix = 2*hll.Registers + 64
 
 func sketchAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (b []byte, _ keyspace.Ref, _ bool) {
@@ -90,7 +90,7 @@ func ownSketch(ctx *call.Context, b []byte, ref keyspace.Ref) []byte {
 	return ctx.Scratch
 }
 
-// putSketch makes b the value of key, after a change of the bytes that ownSketch returned.
+// putSketch makes b the value of key, after a change to the bytes that ownSketch returned.
 func putSketch(ctx *call.Context, key []byte, ref keyspace.Ref, b []byte) {
 	becomesRaw(ctx, key, ref)
 	if ref.Found() {
@@ -149,7 +149,7 @@ func pfaddCommand(ctx *call.Context) {
 }
 
 // pfcountCommand stores the count of a single key in its value, if it is not stored there yet. A read cannot do that: it
-// gives the same answer and leaves the change to an entry (call.Result.Unfinished).
+// gives the same reply and leaves the change to an entry (call.Result.Unfinished).
 func pfcountCommand(ctx *call.Context) {
 	if len(ctx.Args) > 2 {
 		countUnion(ctx)
@@ -191,7 +191,7 @@ func pfcountCommand(ctx *call.Context) {
 	}
 }
 
-// countUnion is PFCOUNT of several keys.
+// countUnion implements PFCOUNT for several keys.
 func countUnion(ctx *call.Context) {
 	var u hll.Union
 	if _, ok := mergeSketches(ctx, &u, ctx.Args[1:]); ok {
@@ -199,7 +199,7 @@ func countUnion(ctx *call.Context) {
 	}
 }
 
-// mergeSketches adds the sketches of the keys that exist to u, or answers with an error. dense reports whether one of them is dense.
+// mergeSketches adds the sketches of the keys that exist to u, or replies with an error. dense reports whether one of them is dense.
 func mergeSketches(ctx *call.Context, u *hll.Union, keys [][]byte) (dense, ok bool) {
 	for _, key := range keys {
 		b, _, ok := sourceSketch(ctx, key)
@@ -252,7 +252,7 @@ func pfmergeCommand(ctx *call.Context) {
 	ctx.Out.Status("OK")
 }
 
-// pfdebugSIMD answers whether vector instructions merge sketches. They never do, as in a Redis for a processor that has none.
+// pfdebugSIMD replies whether vector instructions merge sketches. They never do, as in Redis on a CPU without them.
 func pfdebugSIMD(ctx *call.Context) {
 	if command.IsWord(ctx.Args[2], "ON") || command.IsWord(ctx.Args[2], "OFF") {
 		ctx.Out.Status("disabled")
@@ -307,7 +307,7 @@ func pfdebugCommand(ctx *call.Context) {
 	}
 }
 
-// makeDense gives the sketch at key the dense representation, or answers with an error.
+// makeDense gives the sketch at key the dense representation, or replies with an error.
 func makeDense(ctx *call.Context, key, b []byte) ([]byte, bool) {
 	if hll.IsDense(b) {
 		return b, true

@@ -13,16 +13,16 @@ func increxCommands() []*command.Spec {
 				" [UBOUND upperbound:double] [SATURATE] [" + timeUsage + " | PERSIST] [ENX]",
 			Summary: "Add to a number within bounds, and set its expiration time; return the number and what was added",
 			Flags:   command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey(command.RW | command.Access | command.Update),
-			Handler: call.Handler(increxCommand), Replicate: call.Replicator(asSet), Differs: "NX and XX are options of Valkey."},
+			Handler: call.Handler(increxCommand), Replicate: call.Replicator(asSet), Differs: "NX and XX are Valkey options."},
 	}
 }
 
-// increxOptions are the options of INCREX. Each may be given once.
+// increxOptions holds the options of INCREX. Each may be given once.
 type increxOptions struct {
 	setOptions // NX, XX, PERSIST and the time
 
 	by, lower, upper operand
-	float            bool // the increment is that of BYFLOAT
+	float            bool // the increment was given with BYFLOAT
 	saturate         bool // a sum outside the bounds becomes the nearest bound; otherwise nothing changes
 	enx              bool // a key that has a deadline keeps it
 }
@@ -90,7 +90,7 @@ func increxCommand(ctx *call.Context) {
 	}
 }
 
-// increx executes INCREX with one kind of numbers.
+// increx executes INCREX with one kind of number.
 func increx[N any](ctx *call.Context, o *increxOptions, kind arithmetic[N]) {
 	step, problem := parseStep(kind, o)
 	if problem == "" && o.enx && o.unit == "" {
@@ -147,10 +147,10 @@ func (o *increxOptions) write(ctx *call.Context, ref keyspace.Ref, at int64, put
 	}
 }
 
-// A boundedStep is an increment with the bounds of its result, which are included.
+// A boundedStep is an increment with the bounds of its result, which are inclusive.
 type boundedStep[N any] struct{ by, lower, upper N }
 
-// parseStep parses the numbers of the options. If they are invalid, problem is the error to answer with.
+// parseStep parses the numbers of the options. If they are invalid, problem is the error to reply with.
 func parseStep[N any](kind arithmetic[N], o *increxOptions) (s boundedStep[N], problem string) {
 	parse := func(name string, v operand, otherwise N) N {
 		if v.given && problem == "" {

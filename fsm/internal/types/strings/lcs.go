@@ -18,13 +18,13 @@ func lcsCommands() []*command.Spec {
 	}
 }
 
-// lcsOptions are the options of LCS.
+// lcsOptions holds the options of LCS.
 type lcsOptions struct {
 	length, index, withLength bool
 	shortest                  int64
 }
 
-// parse parses the options. If they are invalid, it answers with an error.
+// parse parses the options. If they are invalid, it replies with an error.
 func (o *lcsOptions) parse(ctx *call.Context, args [][]byte) bool {
 	for i := 0; i < len(args); i++ {
 		switch {
@@ -86,7 +86,7 @@ func lcsCommand(ctx *call.Context) {
 }
 
 // lcsText returns the string at a key, which is empty if the key does not exist. If the key has another type, it
-// answers with an error and ok is false.
+// replies with an error and ok is false.
 func lcsText(ctx *call.Context, key []byte) (text value.String, ok bool) {
 	ref, found := ctx.Lookup(key)
 	if !found {
@@ -103,7 +103,7 @@ func lcsText(ctx *call.Context, key []byte) (text value.String, ok bool) {
 // lcsMatch is a sequence of length equal bytes, which begins at a in one string and at b in the other.
 type lcsMatch struct{ a, b, length int }
 
-// answer answers with the matches, the last one first, and the total length.
+// answer replies with the matches, the last one first, and the total length.
 func (o *lcsOptions) answer(ctx *call.Context, matches []lcsMatch, length int) {
 	matches = slices.DeleteFunc(matches, func(m lcsMatch) bool { return int64(m.length) < o.shortest })
 	ctx.Out.Map(2)

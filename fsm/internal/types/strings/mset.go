@@ -66,7 +66,7 @@ func setPairs(ctx *call.Context) {
 	}
 }
 
-// parseMsetex returns the keys and values of an MSETEX, and its options. If they are invalid, problem is the error to answer with.
+// parseMsetex returns the keys and values of an MSETEX, and its options. If they are invalid, problem is the error to reply with.
 func parseMsetex(args [][]byte, g grammar) (pairs [][]byte, o setOptions, problem string) {
 	n, ok := number.ParseInt(args[1])
 	switch rest := args[2:]; {
@@ -121,10 +121,10 @@ func asSets(ctx *call.Context) {
 	}
 }
 
-// divideMsetex is command.Spread.Divide for MSETEX. NX and XX are about all keys at one moment, so they prevent a division.
+// divideMsetex is command.Spread.Divide for MSETEX. NX and XX apply to all keys at one moment, so they prevent a division.
 func divideMsetex(args [][]byte) command.Division {
 	pairs, o, problem := parseMsetex(args, ofMsetex)
-	var options [][]byte // each part gets them, so they must be short
+	var options [][]byte // each group gets them, so they must be short
 	switch {
 	case problem != "" || o.nx || o.xx:
 		return command.Division{Problem: problem}

@@ -7,10 +7,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/call"
 )
 
-// timeUsage has the options that set a deadline, as alternatives of a usage line.
+// timeUsage lists the options that set a deadline, as alternatives of a usage line.
 const timeUsage = "EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds"
 
-// setOptions are the options of SET, MSETEX and GETEX.
+// setOptions holds the options of SET, MSETEX and GETEX.
 type setOptions struct {
 	nx, xx, get, keepTTL, persist bool
 	unit                          string // EX, PX, EXAT or PXAT; empty for none
@@ -91,7 +91,7 @@ func (o *setOptions) parseValued(word, operand []byte, g grammar) bool {
 	return how != always && g.has(takesCondition) && !conflicts
 }
 
-// admits reports whether NX and XX allow to write a key.
+// admits reports whether NX and XX allow the key to be written.
 func (o *setOptions) admits(exists bool) bool {
 	if exists {
 		return !o.nx
@@ -100,7 +100,7 @@ func (o *setOptions) admits(exists bool) bool {
 }
 
 // parseDeadline returns the deadline that EX, PX, EXAT or PXAT stands for, in ms since the epoch, 0 without one. If the time is
-// invalid, it answers with an error.
+// invalid, it replies with an error.
 func parseDeadline(ctx *call.Context, unit string, text []byte) (at int64, ok bool) {
 	if unit == "" {
 		return 0, true

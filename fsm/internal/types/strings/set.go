@@ -55,7 +55,7 @@ func store(ctx *call.Context, key, v []byte, at int64, old call.OldValue) {
 	ctx.Overwritten(key, old)
 }
 
-// announceSet publishes the events of a string that was set, with a deadline or without.
+// announceSet publishes the events of a string that was set, with or without a deadline.
 func announceSet(ctx *call.Context, key []byte, deadline bool) {
 	ctx.Event(call.EventString, "set", key)
 	if deadline {
@@ -89,7 +89,7 @@ func setFor(ctx *call.Context, unit string) {
 }
 
 // touchReplaced counts an access to a key that the command sets without having looked it up. Only LFU needs this. Otherwise the
-// new value has the present time anyway.
+// new value has the current time anyway.
 func touchReplaced(ctx *call.Context, key []byte) {
 	if ctx.Access.Time.IsLFU() {
 		ctx.LookupWrite(key)
@@ -106,7 +106,7 @@ func asSet(ctx *call.Context) {
 	}
 }
 
-// asPlainSet is asSet for SET. Without options it saves a lookup, which `cmd/bench changes` shows in W4.
+// asPlainSet is like asSet for SET. Without options it saves a lookup, which `cmd/bench changes` shows in W4.
 func asPlainSet(ctx *call.Context) {
 	if len(ctx.Args) == 3 {
 		ctx.Send("SET", ctx.Args[1:]...)

@@ -22,7 +22,7 @@ func stringCommands() []*command.Spec {
 		{Name: "set", Group: "string", Since: "1.0.0", Complexity: "O(1)", Flags: w, Handler: call.Handler(setCommand),
 			Replicate: call.Replicator(asPlainSet),
 			Usage:     "key value condition=[NX | XX | " + conditionUsage + "] [GET] [" + timeUsage + " | KEEPTTL]",
-			Differs:   "With GET, a digest of a wrong length gets only the error. Redis 8.6 sends two replies.",
+			Differs:   "With GET, a digest of the wrong length returns only the error. Redis 8.6 sends two replies.",
 			Summary:   "Set the string value of a key",
 			Keys:      command.SetKey()},
 		{Name: "get", Usage: "key", Group: "string", Since: "1.0.0", Complexity: "O(1)",
@@ -72,7 +72,7 @@ func stringCommands() []*command.Spec {
 	}
 }
 
-// bulkOrNull answers with the string at ref if found is set, and with null otherwise.
+// bulkOrNull replies with the string at ref if found is set, and with null otherwise.
 func bulkOrNull(ctx *call.Context, ref keyspace.Ref, found bool) {
 	if found {
 		text := ctx.Text(ref)
@@ -153,7 +153,7 @@ func getexCommand(ctx *call.Context) {
 	ctx.Event(call.EventGeneric, event, ctx.Args[1])
 }
 
-// partAt returns the string at ref as a part of an answer. It copies nothing.
+// partAt returns the string at ref as an element of a reply. It copies nothing.
 func partAt(ctx *call.Context, ref keyspace.Ref) call.Part {
 	if !ref.IsRaw() {
 		return call.Part{Value: ctx.DB.ValueAt(ref), There: true}
@@ -208,7 +208,7 @@ func appendCommand(ctx *call.Context) {
 	ctx.Event(call.EventString, "append", key)
 }
 
-// lengthAllowed reports whether a string may have a+b bytes. If not, it answers with an error.
+// lengthAllowed reports whether a string may have a+b bytes. If not, it replies with an error.
 func lengthAllowed(ctx *call.Context, a, b int64) bool {
 	if a > math.MaxInt64-b || a+b > ctx.Parameters.ProtoMaxBulk {
 		ctx.Out.Error(errTooLong)
@@ -269,7 +269,7 @@ func getrangeCommand(ctx *call.Context) {
 	ctx.AnswerRange(s, from, to)
 }
 
-// substring returns the range of a string of n bytes between two indexes, both included. Negative ones count from the end.
+// substring returns the range of a string of n bytes between two indexes, both included. Negative indexes count from the end.
 func substring(n, start, end int64) (from, to int) {
 	if start < 0 && end < 0 && start > end {
 		return 0, 0

@@ -1,4 +1,4 @@
-// Package zset has the commands on sorted sets, and on the geographic points that are stored in them.
+// Package zset implements the commands on sorted sets, and on the geographic points that are stored in them.
 package zset
 
 import (

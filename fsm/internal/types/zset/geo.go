@@ -13,8 +13,8 @@ import (
 )
 
 // storedDistance says how commands that store distances differ from Redis.
-const storedDistance = "Sines are rounded to the nearest, the same on every processor: " +
-	"one stored distance in a thousand has another last digit."
+const storedDistance = "Sines are rounded to the nearest value, identically on every CPU. " +
+	"As a result, one stored distance in a thousand differs from Redis in its last digit."
 
 func geoCommands() []*command.Spec {
 	const (
@@ -43,7 +43,7 @@ func geoCommands() []*command.Spec {
 			Summary: "Return the geohashes of members", Flags: r, Keys: read, Handler: call.Handler(geohashCommand)},
 		{Name: "geopos", Usage: "key [member [member ...]]", Group: g, Since: since, Complexity: "O(N) for N members asked for",
 			Summary: "Return the longitudes and latitudes of members", Flags: r, Keys: read,
-			Differs: "In RESP3, numbers have as many digits as they need to be exact, not up to 17 decimal places.",
+			Differs: "In RESP3, numbers have as many digits as they need to be exact, rather than up to 17 decimal places.",
 			Handler: call.Handler(geoposCommand)},
 		{Name: "geosearch", Usage: "key " + shape + " [WITHCOORD] [WITHDIST] [WITHHASH]", Group: g, Since: "6.2.0",
 			Complexity: near, Summary: "Return the members within a circle, a rectangle or a polygon", Flags: r, Keys: read,
@@ -69,7 +69,7 @@ func geoCommands() []*command.Spec {
 	}
 }
 
-// geoaddCommand is ZADD with coordinates in place of scores.
+// geoaddCommand is like ZADD with coordinates in place of scores.
 func geoaddCommand(ctx *call.Context) {
 	var o zaddOptions
 	rest := ctx.Args[2:]
@@ -102,7 +102,7 @@ func geoaddCommand(ctx *call.Context) {
 	})
 }
 
-// parsePoint parses a longitude and a latitude, or answers with an error.
+// parsePoint parses a longitude and a latitude, or replies with an error.
 func parsePoint(ctx *call.Context, args [][]byte) (p geo.Point, ok bool) {
 	p, ok = parsePlace(args)
 	if !ok {
@@ -133,7 +133,7 @@ func sixDigits(f float64) []byte {
 	return strconv.AppendFloat(nil, f, 'f', 6, 64)
 }
 
-// parseUnit parses a unit of length, or answers with an error. It returns the unit in meters.
+// parseUnit parses a unit of length, or replies with an error. It returns the unit in meters.
 func parseUnit(ctx *call.Context, arg []byte) (meters float64, ok bool) {
 	switch {
 	case command.IsWord(arg, "M"):
@@ -158,7 +158,7 @@ func memberPlace(z *value.ZSet, member []byte) (p geo.Point, ok bool) {
 	return geo.Decode(geo.BitsOfScore(score)), true
 }
 
-// bulkDistance answers with a distance with four decimal places.
+// bulkDistance replies with a distance with four decimal places.
 func bulkDistance(ctx *call.Context, d float64) {
 	if ctx.Dialect().SortedSets.ScaledDistances {
 		d = math.RoundToEven(d*1e4) / 1e4
@@ -166,7 +166,7 @@ func bulkDistance(ctx *call.Context, d float64) {
 	ctx.Out.Bulk(strconv.AppendFloat(ctx.Digits[:0], d, 'f', 4, 64))
 }
 
-// writePoint answers with coordinates, in degrees.
+// writePoint replies with coordinates, in degrees.
 func writePoint(ctx *call.Context, p geo.Point) {
 	ctx.Out.Array(2)
 	for _, x := range []float64{p.Longitude, p.Latitude} {

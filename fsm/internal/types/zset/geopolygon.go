@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/value/number"
 )
 
-// edgesPerUnit is how many edges of a polygon are compared with a point for a unit of work.
+// edgesPerUnit is how many edges of a polygon are compared with a point per unit of work.
 const edgesPerUnit = 4
 
-// geoPolygon parses the number of vertices and their coordinates, and returns how many words these are.
+// geoPolygon parses the number of vertices and their coordinates, and returns how many words they take.
 func geoPolygon(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bool) {
 	n, ok := number.ParseInt(args[0])
 	switch {

@@ -15,7 +15,7 @@ import (
 type geosearch struct {
 	geo.Shape
 	polygon  *geo.Polygon // with BYPOLYGON; then only the unit of Shape counts
-	edgeWork int64        // of comparing a point with all edges of the polygon
+	edgeWork int64        // work of comparing a point with all edges of the polygon
 
 	source []byte
 	zset   value.ZSet
@@ -29,7 +29,7 @@ type geosearch struct {
 	withCoord, withDist, withHash bool
 
 	order     int   // 1 for the nearest first, -1 for the farthest
-	count     int64 // places at most; 0 for all
+	count     int64 // maximum number of places; 0 for all
 	any       bool  // ANY: the first count places found, not the nearest
 	store     []byte
 	storeDist bool
@@ -91,8 +91,8 @@ func georadiusbymember(ctx *call.Context, canStore bool) {
 	}
 }
 
-// geoSource looks up the sorted set to search. This function and the next ones return false after they have answered with an
-// error.
+// geoSource looks up the sorted set to search. This function and the following ones return false after they have replied
+// with an error.
 func geoSource(ctx *call.Context, q *geosearch) bool {
 	z, ref, ok := sourceZSet(ctx, q.source)
 	q.zset = z
@@ -144,7 +144,7 @@ func geoBox(ctx *call.Context, q *geosearch, args [][]byte) (ok bool) {
 	return ok
 }
 
-// geoOptions parses the options and checks that they fit together.
+// geoOptions parses the options and checks that they are compatible.
 func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	for len(args) > 0 {
 		n := q.flag(args)
@@ -177,7 +177,7 @@ func geoOptions(ctx *call.Context, q *geosearch, args [][]byte) bool {
 	return false
 }
 
-// flag parses an option that has no invalid form. It returns the number of its words, 0 if it is another option.
+// flag parses an option that has no invalid form. It returns the number of its words, or 0 for any other option.
 func (q *geosearch) flag(args [][]byte) (words int) {
 	switch word := args[0]; {
 	case command.IsWord(word, "WITHDIST"):
@@ -238,7 +238,7 @@ func geoOption(ctx *call.Context, q *geosearch, args [][]byte) (words int, ok bo
 	return 0, false
 }
 
-// searchPoints executes the query and answers with the result, or stores it.
+// searchPoints executes the query and replies with the result, or stores it.
 func searchPoints(ctx *call.Context, q *geosearch) {
 	if !q.found {
 		if q.store != nil {
@@ -291,7 +291,7 @@ func sortPoints(ctx *call.Context, found []geoPoint, order, wanted int) {
 	}, 0, wanted-1)
 }
 
-// geoCompares is how many comparisons of distances are a unit.
+// geoCompares is how many comparisons of distances make up a unit of work.
 const geoCompares = 8
 
 // The work for a place, in units: to compute its distance, and to format it.
@@ -300,7 +300,7 @@ const (
 	geoAnswer = 30
 )
 
-// points returns the places in the shape, in the order of the cells of the geohash that contain them.
+// points returns the places in the shape, in the order of the geohash cells that contain them.
 func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
 	enough := func() bool { return q.any && int64(len(found)) >= q.count }
 	for _, scores := range q.ranges() {
@@ -321,7 +321,7 @@ func (q *geosearch) points(m *call.Meter) (found []geoPoint) {
 	return found
 }
 
-// answerPoint answers with one result.
+// answerPoint replies with one result.
 func answerPoint(ctx *call.Context, q *geosearch, p *geoPoint) {
 	elements := 1
 	for _, with := range []bool{q.withDist, q.withHash, q.withCoord} {

@@ -1,8 +1,8 @@
 package zset
 
-// partialSort puts those elements in their places that belong to the indexes first to last. The others are not sorted completely.
+// partialSort sorts s just enough to put the right elements at the indexes first to last. The others are not sorted completely.
 // Equal elements get the same order as in Redis, because the algorithm is the same: the quicksort of Bentley and McIlroy,
-// "Engineering a Sort Function" (1993), without recursion into parts that do not overlap the range.
+// "Engineering a Sort Function" (1993), without recursion into ranges that do not overlap those indexes.
 func partialSort[E any](s []E, compare func(a, b *E) int, first, last int) {
 	for {
 		if len(s) < 7 {
@@ -23,7 +23,7 @@ func partialSort[E any](s []E, compare func(a, b *E) int, first, last int) {
 	}
 }
 
-// overlaps reports whether the part from index from to to-1 overlaps the range from first to last.
+// overlaps reports whether the range from index from to to-1 overlaps the range from first to last.
 func overlaps(from, to, first, last int) bool { return last >= from && first < to }
 
 func insertionSort[E any](s []E, compare func(a, b *E) int) {
@@ -34,7 +34,8 @@ func insertionSort[E any](s []E, compare func(a, b *E) int) {
 	}
 }
 
-// partition moves the elements less than the pivot to the front and the greater ones to the end, and returns their numbers.
+// partition moves the elements less than the pivot to the front and the greater ones to the end, and returns how many there
+// are of each.
 func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 	pivot(s, compare)
 	end := len(s)
@@ -77,7 +78,7 @@ func partition[E any](s []E, compare func(a, b *E) int) (less, greater int) {
 	return less, greater
 }
 
-// swapRanges swaps the n elements from index from on with the n elements that end before index to.
+// swapRanges swaps the n elements starting at index from with the n elements that end before index to.
 func swapRanges[E any](s []E, from, to, n int) {
 	for i := range n {
 		s[from+i], s[to-n+i] = s[to-n+i], s[from+i]

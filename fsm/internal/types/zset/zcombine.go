@@ -94,7 +94,7 @@ func zunionstoreCommand(ctx *call.Context) { zcombineStore(ctx, "union") }
 func zinterstoreCommand(ctx *call.Context) { zcombineStore(ctx, "inter") }
 func zdiffstoreCommand(ctx *call.Context)  { zcombineStore(ctx, "diff") }
 
-// zcombine answers with the result.
+// zcombine replies with the result.
 func zcombine(ctx *call.Context, name string) {
 	c := zcombination{r: ctx, name: name}
 	if !parseCombination(ctx, &c, 1, func(args [][]byte) (int, bool) {
@@ -125,7 +125,7 @@ func zcombineStore(ctx *call.Context, name string) {
 	storeMembers(ctx, ctx.Args[1], c.run(), "z"+name+"store")
 }
 
-// storeMembers stores members as a sorted set, and answers with their number.
+// storeMembers stores members as a sorted set, and replies with their number.
 func storeMembers(ctx *call.Context, key []byte, all []combined, event string) {
 	longest, size := 0, 0
 	for i := range all {
@@ -133,7 +133,7 @@ func storeMembers(ctx *call.Context, key []byte, all []combined, event string) {
 		size += len(all[i].member)
 	}
 	ctx.Spend(int64(len(all)*call.WorkStore + size/call.BytesPerUnit))
-	const memberOverhead = 56 // bytes, about
+	const memberOverhead = 56 // approximate, in bytes
 	ctx.NeedMemory(int64(len(all)*memberOverhead + size))
 	z := newZSet(ctx, len(all), longest)
 	for _, s := range all {
@@ -166,8 +166,9 @@ func zintercardCommand(ctx *call.Context) {
 	ctx.Out.Int(n)
 }
 
-// parseCombination parses the inputs, from numkeys at an index on, and the options behind them. option parses one option and
-// returns the number of its words, 0 if it is none. If anything is invalid, parseCombination answers with an error.
+// parseCombination parses the inputs, starting with numkeys at index at, and the options after them. option parses one
+// option and returns the number of its words, or 0 if it is not an option. If anything is invalid, parseCombination replies
+// with an error.
 func parseCombination(ctx *call.Context, c *zcombination, at int, option func(args [][]byte) (words int, ok bool)) bool {
 	n, ok := ctx.Integer(ctx.Args[at])
 	if !ok {
@@ -205,7 +206,7 @@ func parseCombination(ctx *call.Context, c *zcombination, at int, option func(ar
 	return true
 }
 
-// lookupSource looks up a sorted set or a set, or answers with an error.
+// lookupSource looks up a sorted set or a set, or replies with an error.
 func lookupSource(ctx *call.Context, key []byte) (source memberSource, ok bool) {
 	ref, found := ctx.Lookup(key)
 	switch {
@@ -276,7 +277,7 @@ func numberOrZero(f float64) float64 {
 	return f
 }
 
-// combined is a member of the result. Its bytes are memory of an input, or the digits of an integer.
+// combined is a member of the result. Its bytes belong to an input, or the digits of an integer.
 type combined struct {
 	member []byte
 	score  float64

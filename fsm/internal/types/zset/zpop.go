@@ -27,16 +27,16 @@ func zpopCommands() []*command.Spec {
 	}
 }
 
-// zpop says what to pop from a sorted set, and the form of the answer.
+// zpop says what to pop from a sorted set, and the form of the reply.
 type zpop struct {
 	max     bool // the highest scores, not the lowest
-	count   int  // the most members to pop, at least 1
+	count   int  // maximum number of members to pop, at least 1
 	nested  bool // each member with its score is an array
-	withKey bool // the answer begins with the key
+	withKey bool // the reply begins with the key
 }
 
-// zpopFirst pops from the first of the keys that exists, and answers. If none exists, it does not answer and returns false.
-// If that key has another type, it answers with an error and returns true.
+// zpopFirst pops from the first of the keys that exists, and replies. If none exists, it does not reply and returns false.
+// If that key has another type, it replies with an error and returns true.
 func zpopFirst(ctx *call.Context, keys [][]byte, p zpop) (answered bool) {
 	for _, key := range keys {
 		z, ref, ok := lookupZSet(ctx, key)
@@ -128,7 +128,7 @@ func zmpopCommand(ctx *call.Context) {
 	}
 }
 
-// parseZmpop parses the arguments of ZMPOP and BZMPOP, from numkeys at an index on, or answers with an error.
+// parseZmpop parses the arguments of ZMPOP and BZMPOP, starting with numkeys at index at, or replies with an error.
 func parseZmpop(ctx *call.Context, at int) (keys [][]byte, p zpop, ok bool) {
 	n, ok := number.ParseInt(ctx.Args[at])
 	if !ok || n < 1 {

@@ -12,7 +12,7 @@ func zrandmemberCommands() []*command.Spec {
 		{Name: "zrandmember", Usage: "key options=[count [WITHSCORES]]", Group: "sorted-set", Since: "6.2.0",
 			Complexity: "O(M log N) for M members of N", Summary: "Return random members", Flags: command.ReadOnly,
 			Keys: command.OneKey(command.RO | command.Access), Tips: []string{"nondeterministic_output"},
-			Differs: "A count below -16777216 is out of range, so that the reply cannot take any amount of memory.",
+			Differs: "A count below -16777216 is out of range, so that the reply cannot use unbounded memory.",
 			Handler: call.Handler(zrandmemberCommand)},
 	}
 }
@@ -34,7 +34,7 @@ func zrandmemberCommand(ctx *call.Context) {
 	}
 }
 
-// randomScored is ZRANDMEMBER with a count.
+// randomScored implements ZRANDMEMBER with a count.
 func randomScored(ctx *call.Context) {
 	count, with, ok := call.ParseDraw(ctx, "WITHSCORES")
 	if !ok {

@@ -9,8 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// unequalScores says how commands on a range of members' bytes differ from Redis.
-const unequalScores = "Where scores are not equal, which Redis leaves open, the range is the ranks between the places of the two strings."
+// unequalScores says how commands on a lexicographical range differ from Redis.
+const unequalScores = "Redis leaves the result unspecified if the scores differ. Here, the range covers the ranks between " +
+	"the positions of the two strings."
 
 func zrangeCommands() []*command.Spec {
 	const (
@@ -66,7 +67,7 @@ type zrange struct {
 	withScores bool
 	limited    bool
 	offset     int64
-	count      int64 // the most members to return; negative for all
+	count      int64 // maximum number of members to return; negative for all
 
 	start, stop int64          // by rank
 	in          value.Interval // by score or by the members' bytes
@@ -79,7 +80,7 @@ func zrevrangebyscoreCommand(ctx *call.Context) { runZrange(ctx, zrange{by: bySc
 func zrangebylexCommand(ctx *call.Context)      { runZrange(ctx, zrange{by: byLex}) }
 func zrevrangebylexCommand(ctx *call.Context)   { runZrange(ctx, zrange{by: byLex, reverse: true}) }
 
-// runZrange is ZRANGE and the older commands that fix some of its options.
+// runZrange implements ZRANGE and the older commands that fix some of its options.
 func runZrange(ctx *call.Context, q zrange) {
 	if !parseZrange(ctx, &q, ctx.Args[2:], false) {
 		return
@@ -128,7 +129,7 @@ func zrangestoreCommand(ctx *call.Context) {
 	storeZSet(ctx, ctx.Args[1], to, "zrangestore")
 }
 
-// storeZSet stores a result, or deletes the key if the result is empty, and answers with the number of members.
+// storeZSet stores a result, or deletes the key if the result is empty, and replies with the number of members.
 func storeZSet(ctx *call.Context, key []byte, z value.ZSet, event string) {
 	_, found := ctx.LookupWrite(key)
 	n := z.Len()
@@ -145,7 +146,7 @@ func storeZSet(ctx *call.Context, key []byte, z value.ZSet, event string) {
 	ctx.Out.Int(int64(n))
 }
 
-// parseZrange parses the two bounds of a range and the options behind them, or answers with an error.
+// parseZrange parses the two bounds of a range and the options after them, or replies with an error.
 func parseZrange(ctx *call.Context, q *zrange, args [][]byte, store bool) bool {
 	if !parseZrangeOptions(ctx, q, args[2:], store) {
 		return false
@@ -209,7 +210,7 @@ func parseZrangeOptions(ctx *call.Context, q *zrange, args [][]byte, store bool)
 	return true
 }
 
-// parseInterval parses the bounds of an interval, or answers with an error.
+// parseInterval parses the bounds of an interval, or replies with an error.
 func parseInterval(ctx *call.Context, by order, low, high []byte) (in value.Interval, ok bool) {
 	text := errScoreRange
 	if by == byScore {
@@ -262,8 +263,9 @@ func (q *zrange) ranks(ctx *call.Context, z *value.ZSet) (from, to int) {
 	return from, from + int(n)
 }
 
-// findRanks is z.Find with a result that depends only on the members and their scores. Where scores are not equal, names are out of order.
-// A search for one then follows the shape of the tree, which a snapshot does not keep. So findRanks bisects the ranks instead.
+// findRanks is like z.Find, but with a result that depends only on the members and their scores. Where scores are not equal, names
+// are out of order. A search for a name then follows the shape of the tree, which a snapshot does not keep. So findRanks bisects
+// the ranks instead.
 func findRanks(ctx *call.Context, z *value.ZSet, in value.Interval) (from, to int) {
 	if in.ByScore() || z.Large() == nil || ctx.State.Level < call.LevelSizes {
 		return z.Find(in)

@@ -46,11 +46,11 @@ func zsetCommands() []*command.Spec {
 			Complexity: "O(1) for a call, O(N) for all N members", Flags: command.ReadOnly, Keys: read,
 			Summary: "Iterate over the members of a sorted set with their scores",
 			Tips:    []string{"nondeterministic_output"}, Handler: call.Handler(zscanCommand),
-			Differs: "Cursors are valid on all nodes, and after a restart. An empty cursor, or one with a sign, is an error: `ERR invalid cursor`."},
+			Differs: "Cursors are valid on all nodes and across restarts. An empty or signed cursor returns `ERR invalid cursor`."},
 	}
 }
 
-// zaddOptions are the options of ZADD.
+// zaddOptions holds the options of ZADD.
 type zaddOptions struct {
 	nx, xx, gt, lt bool
 	changed        bool // CH: count changed scores, too
@@ -80,7 +80,7 @@ func (o *zaddOptions) parse(args [][]byte) (pairs [][]byte) {
 	return nil
 }
 
-// conflict returns an error if the options, and the number of arguments behind them, do not fit together.
+// conflict returns an error if the options, and the number of arguments after them, are incompatible.
 func (o *zaddOptions) conflict(args int) string {
 	switch {
 	case args == 0 || args%2 != 0:
@@ -133,7 +133,7 @@ func zadd(ctx *call.Context, o zaddOptions) {
 	})
 }
 
-// addScores sets the scores of n members of the command's key, according to the options, and answers.
+// addScores sets the scores of n members of the command's key, according to the options, and replies.
 func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member []byte, score float64)) {
 	key := ctx.Args[1]
 	z, ref, ok := lookupZSet(ctx, key)
@@ -144,7 +144,7 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 		ref = convertAhead(ctx, key, &z, ref)
 	}
 	added, updated := 0, 0
-	var score float64 // of the last member
+	var score float64 // score of the last member
 	for i := range n {
 		member, number := pair(i)
 		old, found := z.Score(member)
@@ -175,8 +175,8 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 	}
 }
 
-// convertAhead gives a sorted set the large form before members are added, if the dialect does so. It stores a set that exists, because
-// the command may change nothing else, and returns its new reference.
+// convertAhead converts a sorted set to the large form before members are added, if the dialect does so. It stores a set that
+// exists, because the command may change nothing else, and returns its new reference.
 func convertAhead(ctx *call.Context, key []byte, z *value.ZSet, ref keyspace.Ref) keyspace.Ref {
 	if !ctx.Dialect().SortedSets.ConvertsAhead || z.Large() != nil {
 		return ref
@@ -221,7 +221,7 @@ func zremCommand(ctx *call.Context) {
 	zremoved(ctx, key, z, ref, n, "zrem")
 }
 
-// zremoved stores a sorted set after n members were removed, publishes the event, and answers with the number.
+// zremoved stores a sorted set after n members were removed, publishes the event, and replies with the number.
 func zremoved(ctx *call.Context, key []byte, z value.ZSet, ref keyspace.Ref, n int, event string) {
 	if n > 0 {
 		ctx.DB.PutZSet(key, z, ref.Deadline())
@@ -243,7 +243,7 @@ func zcardCommand(ctx *call.Context) {
 	}
 }
 
-// writeScore answers with a score.
+// writeScore replies with a score.
 func writeScore(ctx *call.Context, score float64) {
 	if d := ctx.Dialect(); d.SortedSets.ShortScores {
 		ctx.Out.Decimal(d.AppendDouble(ctx.Digits[:0], score))
@@ -252,7 +252,7 @@ func writeScore(ctx *call.Context, score float64) {
 	}
 }
 
-// scoreOrNull answers with the score of a member, or null if it does not exist.
+// scoreOrNull replies with the score of a member, or null if it does not exist.
 func scoreOrNull(ctx *call.Context, z *value.ZSet, ref keyspace.Ref, member []byte) {
 	if ref.Found() {
 		if score, ok := z.Score(member); ok {
@@ -328,7 +328,7 @@ func zscanCommand(ctx *call.Context) {
 	})
 }
 
-// beginMembers begins an answer of n members, with or without scores, and returns a function that writes each of them.
+// beginMembers begins a reply of n members, with or without scores, and returns a function that writes each of them.
 func beginMembers(ctx *call.Context, n int, with bool) (show func(member value.Value, score float64)) {
 	nested := with && ctx.Out.RESP3()
 	if with && !nested {
@@ -347,8 +347,8 @@ func beginMembers(ctx *call.Context, n int, with bool) (show func(member value.V
 	}
 }
 
-// lookupZSet looks up a sorted set, for reading or writing as the command does. For a key that does not exist it returns a new one
-// to a command that writes. If the key has another type, lookupZSet answers with an error and ok is false.
+// lookupZSet looks up a sorted set, for reading or writing depending on the command. If the key does not exist, a write command
+// gets a new sorted set. If the key has another type, lookupZSet replies with an error and ok is false.
 func lookupZSet(ctx *call.Context, key []byte) (z value.ZSet, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTyped(key, keyspace.TypeZSet)
 	z, ref, ok = zsetAt(ctx, ref, found, ok)
@@ -356,7 +356,7 @@ func lookupZSet(ctx *call.Context, key []byte) (z value.ZSet, ref keyspace.Ref, 
 	return z, ref, ok
 }
 
-// sourceZSet is lookupZSet for a key that the command only reads.
+// sourceZSet is like lookupZSet for a key that the command only reads.
 func sourceZSet(ctx *call.Context, key []byte) (z value.ZSet, ref keyspace.Ref, ok bool) {
 	ref, found, ok := ctx.LookupTypedForRead(key, keyspace.TypeZSet)
 	return zsetAt(ctx, ref, found, ok)
@@ -375,8 +375,9 @@ func zsetAt(ctx *call.Context, ref keyspace.Ref, found, ok bool) (value.ZSet, ke
 	return z, ref, ok
 }
 
-// newZSet returns an empty sorted set for a number of members, the longest of which has longest bytes. If they exceed the
-// limits of a listpack, it is large from the beginning. Clients can see that: a listpack does not distinguish -0 from 0.
+// newZSet returns an empty sorted set for the given number of members, the longest of which has longest bytes. If they
+// exceed the limits of a listpack, it is large from the start. Clients can see that: a listpack does not distinguish -0
+// from 0.
 func newZSet(ctx *call.Context, members, longest int) value.ZSet {
 	limits := ctx.Parameters.Limits.ZSet
 	if members > limits.Entries || longest > limits.Value {

@@ -21,7 +21,7 @@ const (
 func opcode(inst uint32) int        { return int(inst >> 26) }
 func registerOf(inst uint32) uint32 { return inst >> 18 & 0xff }
 
-// Functions returns a function and all functions inside of it.
+// Functions returns a function and all functions inside it.
 func Functions(p *lua.FunctionProto) []*lua.FunctionProto {
 	all := []*lua.FunctionProto{p}
 	for i := 0; i < len(all); i++ {
@@ -43,14 +43,14 @@ func Compact(p *lua.FunctionProto) {
 
 func exact[T any](s []T) []T { return append([]T(nil), s...) }
 
-// PrepareLongTables returns the body of a function for NumberBlocks. The compiler takes a block number for a move to register 0, and may
-// remove it unless a variable has that register.
+// PrepareLongTables returns the body of a function for NumberBlocks. The compiler mistakes a block number for a move to register 0,
+// and may remove it unless a variable has that register.
 func PrepareLongTables(body []ast.Stmt) []ast.Stmt {
 	return slices.Insert(body, 0, ast.Stmt(&ast.LocalAssignStmt{Names: []string{"(table)"}}))
 }
 
-// NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into SETLIST
-// belongs into the next word, where the compiler writes 0.
+// NumberBlocks repairs the constructors with more than ShortTable fields in a function. A block number that does not fit into
+// SETLIST belongs in the next word, where the compiler writes 0.
 func NumberBlocks(p *lua.FunctionProto) {
 	var last [256]uint32 // by the register of the table
 	for pc, inst := range p.Code {

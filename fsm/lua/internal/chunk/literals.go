@@ -19,8 +19,8 @@ type literal struct {
 
 const (
 	placeholder  = "(literal)" // not a name that a source can have
-	firstLine    = 1 << 30     // of hidden literals
-	maxConstants = 1<<18 - 1   // of a function, as in Lua
+	firstLine    = 1 << 30     // first line number of hidden literals
+	maxConstants = 1<<18 - 1   // per function, as in Lua
 )
 
 // Hide replaces an expression if it is a string, or a number in Go's format.
@@ -52,7 +52,7 @@ func (l Literals) Line(line int) int {
 	return line
 }
 
-// Restore puts the literals into a compiled function, but not into the functions inside of it.
+// Restore puts the literals into a compiled function, but not into the functions inside it.
 func (l Literals) Restore(p *lua.FunctionProto) error {
 	indexes := map[lua.LValue]int{}
 	for pc, inst := range p.Code {

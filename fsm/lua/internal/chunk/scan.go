@@ -1,8 +1,8 @@
-// Package chunk lets the compiler of gopher-lua take large sources in bounded time and memory.
+// Package chunk lets the compiler of gopher-lua handle large sources in bounded time and memory.
 //
-// Check refuses a source before the parser spends memory on it. Literals hides constants from the compiler, whose time grows with the
-// square of their number. NumberBlocks repairs the code of long table constructors, and Compact frees the room that the compiler has
-// reserved.
+// Check rejects a source before the parser spends memory on it. Literals hides constants from the compiler, whose time grows with
+// the square of their number. NumberBlocks repairs the code of long table constructors, and Compact frees the room that the
+// compiler has reserved.
 package chunk
 
 import (
@@ -14,7 +14,7 @@ import (
 
 // Limits are the limits of a source.
 type Limits struct {
-	Depth     int // of brackets, blocks and operators; the parser needs 600 bytes for each level
+	Depth     int // nesting of brackets, blocks and operators; the parser needs 600 bytes per level
 	Tokens    int // the syntax tree needs up to 150 bytes for each
 	Functions int // the compiler needs 17 KB for each
 }
@@ -44,23 +44,23 @@ func Check(source string, limits Limits) error {
 	}
 }
 
-// nesting follows what the parser has to keep on its stack. Operators that associate to the left take no room there.
+// nesting tracks what the parser has to keep on its stack. Left-associative operators take no room there.
 type nesting struct {
 	level
 	outer        []level
 	afterOperand bool
 }
 
-// level is the inside of brackets or of a block.
+// level is the inside brackets or of a block.
 type level struct {
 	base    int // depth at its beginning
-	concats int // operators .. whose right operand is not complete
+	concats int // number of .. operators whose right operand is not complete
 	unary   int // the same for unary operators and ^
 }
 
 func (l level) depth() int { return l.base + l.concats + l.unary }
 
-// add takes the next token.
+// add processes the next token.
 func (n *nesting) add(token int) {
 	afterOperand := n.afterOperand
 	n.afterOperand = false

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestDepth repeats pieces of source code. Those that fill the parser's stack must be refused, and no others.
+// TestDepth repeats pieces of source code. Those that fill the parser's stack must be rejected, and no others.
 func TestDepth(t *testing.T) {
 	t.Parallel()
 	limits := Limits{Depth: 20, Tokens: 1000, Functions: 100}

@@ -8,17 +8,17 @@ import (
 // near, and stores the others in the hash part until the array reaches them. It keeps these invariants:
 //
 //  1. No key of the array has a position in the hash part.
-//  2. The key after the array has no value. So the array contains the whole sequence, in whatever order that was filled.
+//  2. The key after the array has no value. So the array contains the whole sequence, in whatever order it was filled.
 //  3. Keys move only when a new key is added, which Lua forbids during a traversal.
 //
-// Set does not keep them, so a table must not get numbers as keys from both.
+// Set does not maintain them, so numeric keys must not be added to one table with both Set and Put.
 const (
 	nearStart  = 1024 // keys up to this one are near,
-	nearPerKey = 8    // and so many more for each key of the hash part;
-	nearEnd    = 16   // so many keys after the array are near too
+	nearPerKey = 8    // plus this many for each key of the hash part;
+	nearEnd    = 16   // this many keys after the array are also near
 )
 
-// Put is Set for tables that may be sparse or very long.
+// Put is like Set for tables that may be sparse or very long.
 func Put(table *lua.LTable, key, value lua.LValue) {
 	t := TableOf(table)
 	k, _ := key.(lua.LNumber)
@@ -47,7 +47,7 @@ func Growth(table *lua.LTable, k lua.LNumber) int {
 	return int(k) - n
 }
 
-// Extend makes the array at least n elements long, and moves to it the keys of the hash part that it reaches.
+// Extend makes the array at least n elements long, and moves the keys that it now covers out of the hash part.
 func Extend(table *lua.LTable, n int) {
 	t := TableOf(table)
 	t.Array = grow(t.Array, n-len(t.Array))

@@ -8,7 +8,7 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// TestPut compares tables with maps, for keys around the border between near and far ones.
+// TestPut compares tables with maps, for keys around the boundary between near and far ones.
 func TestPut(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(200) {

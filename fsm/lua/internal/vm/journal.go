@@ -7,14 +7,14 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// Shared is a set of tables and closed upvalues that several runs use, one after the other. The zero Shared is empty.
+// Shared is a set of tables and closed upvalues that several runs use, in turn. The zero Shared is empty.
 type Shared struct {
 	tables   map[*lua.LTable]bool
 	upvalues map[*lua.Upvalue]bool
 }
 
-// Share returns everything that can be reached from the roots, except through values for which constant is true. It reports false if
-// it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator in Go.
+// Share returns everything that can be reached from the roots, except through values for which constant is true. It reports false
+// if it finds a value whose changes a Journal cannot undo, such as a coroutine or an iterator written in Go.
 func Share(roots []lua.LValue, constant func(lua.LValue) bool) (Shared, bool) {
 	s := Shared{tables: map[*lua.LTable]bool{}, upvalues: map[*lua.Upvalue]bool{}}
 	for queue := slices.Clone(roots); len(queue) > 0; {
@@ -60,7 +60,7 @@ type Journal struct {
 	undo          []func()
 }
 
-// BeforeChange must be called before each change of a table.
+// BeforeChange must be called before each change to a table.
 func (j *Journal) BeforeChange(table *lua.LTable) {
 	if len(j.Shared.tables) > 0 && j.Shared.tables[table] {
 		j.Save(table)
@@ -84,7 +84,7 @@ func (j *Journal) Save(table *lua.LTable) {
 	}
 }
 
-// BeforeAssignment must be called before each change of an upvalue.
+// BeforeAssignment must be called before each change to an upvalue.
 func (j *Journal) BeforeAssignment(u *lua.Upvalue) {
 	if j.Shared.upvalues[u] && addNew(&j.savedUpvalues, u) {
 		before := u.Value()

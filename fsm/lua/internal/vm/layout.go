@@ -8,9 +8,9 @@ import (
 	"github.com/redraftdb/redraft/snapshot/bigcopy"
 )
 
-// The types below give access to unexported fields of gopher-lua, such as the next instruction and the open
-// upvalues. They have the fields of the types of version 1.1.2, in the same order. TestLayout compares them with
-// the real types, so a new version of gopher-lua requires a look at this file.
+// The types below give access to unexported fields of gopher-lua, such as the next instruction and the open upvalues.
+// They have the fields of the types of version 1.1.2, in the same order. TestLayout compares them with the real types,
+// so a new version of gopher-lua requires reviewing this file.
 
 // State has the layout of lua.LState.
 type State struct {
@@ -59,7 +59,7 @@ type Frame struct {
 
 // Upvalue is an upvalue, a variable that closures share. While it is open, its value is in the registry.
 type Upvalue struct {
-	Next     *Upvalue // the open one with the next higher index
+	Next     *Upvalue // the open upvalue with the next higher index
 	Registry *Registry
 	Index    int
 	value    lua.LValue
@@ -82,7 +82,7 @@ func StateOf(L *lua.LState) *State { return (*State)(unsafe.Pointer(L)) }
 // TableOf returns the fields of a table.
 func TableOf(t *lua.LTable) *Table { return (*Table)(unsafe.Pointer(t)) }
 
-// Arguments returns the arguments of the running function in Go. They are valid until it pushes a value.
+// Arguments returns the arguments of the running Go function. They are valid until it pushes a value.
 func (s *State) Arguments() []lua.LValue {
 	return s.Registry.Array[s.CurrentFrame.LocalBase:s.Registry.Top]
 }
@@ -112,7 +112,7 @@ func (s *State) Reset(registers int) {
 	}
 }
 
-// StringOf returns b as a string without copying. b must not be changed any more.
+// StringOf returns b as a string without copying. b must not be changed afterwards.
 func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // instructions contains gopher-lua's function for each opcode.
@@ -120,8 +120,8 @@ func StringOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b
 //go:linkname instructions github.com/yuin/gopher-lua.jumpTable
 var instructions [lua.OP_NOP + 1]func(L *lua.LState, inst uint32, base *Frame) int
 
-// Execute lets gopher-lua execute an instruction of the current call, whose PC is behind it already. It reports whether the main
-// loop must end, because the call base has returned or the thread has yielded.
+// Execute lets gopher-lua execute an instruction of the current call, whose PC already points past it. It reports whether the
+// main loop must end, because the call base has returned or the thread has yielded.
 func Execute(L *lua.LState, inst uint32, base *Frame) bool {
 	return instructions[inst>>26](L, inst, base) == 1
 }
@@ -138,7 +138,7 @@ func Store(L *lua.LState, index int, v lua.LValue) {
 	r.Top = max(r.Top, index+1)
 }
 
-// Numbers converts numbers to values with one allocation for many. The zero Numbers is ready for use.
+// Numbers converts numbers to values with one allocation per block of numbers. The zero Numbers is ready for use.
 type Numbers struct {
 	block *[numbersPerBlock]lua.LNumber
 	free  uint
@@ -165,7 +165,7 @@ func pointTo(v lua.LValue, p unsafe.Pointer) lua.LValue {
 	return v
 }
 
-// Copy returns a copy of text. A very long one does not hold up other goroutines.
+// Copy returns a copy of text. A very long copy does not hold up other goroutines.
 func Copy[T string | []byte](text T) string { return StringOf(bigcopy.Append(nil, text)) }
 
 // Join returns a + b. A very long result does not hold up other goroutines.
@@ -192,7 +192,7 @@ func (n *Names) Value(name string) lua.LValue {
 	return n[hash]
 }
 
-// NewString returns a Copy of text as a value. A short one takes one allocation instead of two.
+// NewString returns a Copy of text as a value. A short string takes one allocation instead of two.
 func NewString[T string | []byte](text T) lua.LValue {
 	type short struct {
 		lua.LString

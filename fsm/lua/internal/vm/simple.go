@@ -9,9 +9,9 @@ import (
 // jumpBias is added to the distance of a jump in an instruction.
 const jumpBias = 1<<17 - 1
 
-// RunSimple executes instructions of the current call as long as they are simple, but at most limit of them, and returns their number.
-// An instruction is simple if it takes constant time with its operands, raises no error, calls nothing, and changes only registers.
-// Registers, top and PC are afterwards exactly as gopher-lua would leave them.
+// RunSimple executes instructions of the current call as long as they are simple, but at most limit of them, and returns how many
+// it executed. An instruction is simple if it takes constant time with its operands, raises no error, calls nothing, and changes
+// only registers. Afterwards, registers, top and PC are exactly as gopher-lua would leave them.
 //
 // In this file a value that is Go's nil means that the instruction is not simple.
 func (s *State) RunSimple(limit int64, numbers *Numbers) int64 {
@@ -154,7 +154,8 @@ func calculate(op int, x, y lua.LNumber) lua.LNumber {
 }
 
 // modulo returns x % y if y is positive and finite and the quotient is below 2^52, and otherwise NaN. It is much faster than
-// math.Mod, and as exact: the rounded quotient is right or too large by one, and FMA rounds only the remainder, which needs no rounding.
+// math.Mod, and just as exact: the rounded quotient is right or too large by one, and FMA rounds only the remainder, which needs no
+// rounding.
 func modulo(x, y float64) float64 {
 	size := math.Abs(x)
 	if quotient := size / y; y > 0 && quotient < 1<<52 {

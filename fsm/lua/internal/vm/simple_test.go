@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestModulo compares modulo with math.Mod, above all near multiples of the divisor.
+// TestModulo compares modulo with math.Mod, especially near multiples of the divisor.
 func TestModulo(t *testing.T) {
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))

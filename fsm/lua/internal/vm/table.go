@@ -6,8 +6,8 @@ import (
 	lua "github.com/yuin/gopher-lua"
 )
 
-// A table has an array for the keys from 1 on, and a hash part for the others. The hash part keeps its keys in the order in which they
-// were first set, including those whose value is nil again. It has one of two forms:
+// A table has an array for the keys starting at 1, and a hash part for the others. The hash part keeps its keys in the order in
+// which they were first set, including those whose value is nil again. It has one of two forms:
 //
 //   - Small (k2i is nil): keys contains each key and then its value.
 //   - Indexed, which is gopher-lua's form: keys contains the keys, k2i their positions, and strdict and dict their values. Even with
@@ -20,7 +20,7 @@ const (
 	// MaxArrayIndex is the first integer key that Set does not add to the array.
 	MaxArrayIndex = 1 << 22
 
-	// LongString is the length in bytes from which on the time of an operation depends on the length of a string.
+	// LongString is the length in bytes at or above which the time of an operation depends on the length of a string.
 	LongString = 64
 
 	// SmallKeys is the maximum number of keys in the small form.
@@ -102,7 +102,7 @@ func Get(table *lua.LTable, key lua.LValue) lua.LValue {
 	return lua.LNil
 }
 
-// Field is Get for a string.
+// Field is like Get for a string.
 func Field(table *lua.LTable, name string) lua.LValue {
 	t := TableOf(table)
 	if t.k2i != nil {
@@ -119,7 +119,7 @@ func (t *Table) InArray(k lua.LNumber) bool {
 	return k >= 1 && k <= lua.LNumber(len(t.Array)) && k == lua.LNumber(int(k))
 }
 
-// searchString is Position for a string and the small form.
+// searchString is like Position for a string and the small form.
 func (t *Table) searchString(name lua.LString) (at int, found bool) {
 	for i := 0; i < len(t.keys); i += 2 {
 		if s, ok := t.keys[i].(lua.LString); ok && s == name {
@@ -187,7 +187,7 @@ func setHash(table *lua.LTable, key, value lua.LValue) {
 	}
 }
 
-// setSmall is Set for the small form. It reports false if the key does not fit.
+// setSmall is like Set for the small form. It reports false if the key does not fit.
 func (t *Table) setSmall(key, value lua.LValue) bool {
 	switch at, found := t.Position(key); {
 	case found:

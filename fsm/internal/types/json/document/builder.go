@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// A builder makes a Node from its parts, in the order of its text. Each value becomes a field of one run. When a value ends and turns out
-// to be large, it moves to memory of its own.
+// A builder makes a Node from its parts, in the order of its text. Each value becomes a field of one run. When a value ends and
+// turns out to be large, it moves to its own memory.
 type builder struct {
 	run
 	meter Meter
@@ -18,7 +18,7 @@ type builder struct {
 // A mark is where a value begins in the run of a builder.
 type mark struct{ data, large int }
 
-// begin starts a value. The caller appends its bytes, its elements, or its names and values in turn, and then calls end.
+// begin starts a value. The caller appends its bytes, its elements, or alternating names and values, and then calls end.
 func (b *builder) begin(tag ...byte) mark {
 	b.meter.Spend(workValue)
 	at := mark{len(b.data), len(b.large)}
@@ -53,7 +53,7 @@ func (b *builder) replace(at mark, n Node) {
 
 // repeatsName reports whether two members of a packed object have the same name.
 func (b *builder) repeatsName(r run) bool {
-	var seen [256]bool // by a hash of the name; it spares most searches
+	var seen [256]bool // indexed by a hash of the name; avoids most searches
 	for rest := r; rest.more(); {
 		earlier := r.before(rest)
 		name := rest.next(members).name.Text()

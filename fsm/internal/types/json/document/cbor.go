@@ -17,11 +17,11 @@ const (
 // A cborHead begins a data item.
 type cborHead struct {
 	major    byte
-	width    int // bytes of the argument; 0 if it is a part of the first byte
+	width    int // size of the argument in bytes; 0 if it is stored in the first byte
 	argument uint64
 }
 
-// A cborParser reads the part of CBOR that Redis writes: the values of JSON with definite lengths, and the typed arrays of RFC 8746.
+// A cborParser reads the subset of CBOR that Redis writes: the values of JSON with definite lengths, and the typed arrays of RFC 8746.
 type cborParser struct {
 	builder
 	rest []byte

@@ -14,7 +14,7 @@ const (
 	versionItems   = 0 // RedisJSON 1: items for each value
 	versionIndexed = 2 // text, and perhaps the names of an index
 	versionText    = 3 // up to Redis 8.6, and Valkey
-	versionCBOR    = 4 // from Redis 8.8
+	versionCBOR    = 4 // Redis 8.8 and later
 )
 
 // Codec returns how documents are stored in RDB files.
@@ -97,7 +97,7 @@ func readItems(b *builder, r *snapshot.ModuleReader, nesting int) error {
 		return readChildren(b, r, tagArray, nesting+1)
 	case itemObject:
 		return readChildren(b, r, tagObject, nesting+1)
-	default: // also after an error of r
+	default: // also reached after an error in r
 		return errMalformed
 	}
 	return nil

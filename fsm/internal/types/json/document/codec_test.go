@@ -122,7 +122,7 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// TestFloatFormat compares with the conversions of the processor.
+// TestFloatFormat compares with the conversions of the CPU.
 func TestFloatFormat(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 10_000 {

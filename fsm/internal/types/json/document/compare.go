@@ -26,7 +26,7 @@ func Compare(a, b Node, m Meter) (order int, ok bool) {
 // Equal reports whether two values have the same contents. The order of members does not matter, and 1 equals 1.0.
 func Equal(a, b Node, m Meter) bool { return equal(a, b, false, m) }
 
-// Identical is Equal, except that an Int differs from every Float.
+// Identical is like Equal, except that an Int differs from every Float.
 func Identical(a, b Node, m Meter) bool { return equal(a, b, true, m) }
 
 func equal(a, b Node, sameKinds bool, m Meter) bool {

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// This file has what arrays and objects can do in both of their forms.
+// This file contains the operations on arrays and objects, in both their packed and their large form.
 
 // run returns the entries of a packed container.
 func (n Node) run() run { return run{data: n.packed[1:]} }
@@ -31,7 +31,7 @@ func (n Node) resolve(s Step) (_ Step, suits bool) {
 	return s, n.tag() == tagArray
 }
 
-// advance passes over the entries before the one that a resolved step names, and reports whether that exists.
+// advance skips the entries before the one that a resolved step names, and reports whether that entry exists.
 func (r *run) advance(l layout, s Step) bool {
 	if l == elements {
 		r.skip(l, s.Index)
@@ -137,7 +137,7 @@ func (p *page) appendBookmarks(marks []bookmark) []bookmark {
 	return marks
 }
 
-// spliced returns a changed copy of a container, in the form that suits its new size.
+// spliced returns a modified copy of a container, in the form that suits its new size.
 func (n Node) spliced(s splice, m Meter) Node {
 	if n.tree == nil {
 		m.Spend(workValue + int64(n.Size()/writtenPerUnit))
@@ -166,5 +166,5 @@ func (n Node) spliced(s splice, m Meter) Node {
 	return small
 }
 
-// fitsPacked reports whether a tag and the entries behind it are a packed container.
+// fitsPacked reports whether a tag and the entries after it fit in a packed container.
 func (r run) fitsPacked() bool { return len(r.data) <= maxPacked && len(r.large) == 0 }

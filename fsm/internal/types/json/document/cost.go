@@ -15,7 +15,7 @@ const (
 	workValue     = 3    // reading or writing one value
 	workMember    = 20   // sorting a member by its name
 	workFloat     = 8    // converting a Float from or to digits
-	workSlowFloat = 2000 // the same where strconv may need long arithmetic
+	workSlowFloat = 2000 // the same, when strconv may need long arithmetic
 	workPages     = 100  // copying the pages on the way to a leaf
 
 	scannedPerUnit = 32 // bytes that are compared, or skipped in a run
@@ -46,7 +46,7 @@ func (n Node) overhead() int64 {
 // Work returns the work of visiting, printing or copying the whole value.
 func (n Node) Work() int64 {
 	if n.IsContainer() {
-		return workValue + int64(n.Size()/visitedPerUnit) + n.overhead()/2 // the overhead grows with the members to put in order
+		return workValue + int64(n.Size()/visitedPerUnit) + n.overhead()/2 // the overhead grows with the number of members to sort
 	}
 	return workValue + int64(n.Size()/writtenPerUnit)
 }
@@ -63,7 +63,8 @@ func (n Node) WorkLen() int64 { return workValue + int64(min(n.Size(), maxPacked
 // WorkChild returns the work of Child.
 func (n Node) WorkChild(s Step) int64 { return n.WorkLen() + int64(len(s.Name)/scannedPerUnit) }
 
-// WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. It takes Work to find out.
+// WorkDecoding returns the work of visiting all values within n, and of calling Int, Float or Text for each. Calling it costs as
+// much as Work returns.
 func (n Node) WorkDecoding() int64 {
 	switch {
 	case n.Kind() == Float && bytes.HasPrefix(n.packed[max(0, len(n.packed)-len("e-308")):], []byte("e-3")): // perhaps subnormal
@@ -80,5 +81,5 @@ func (n Node) WorkDecoding() int64 {
 	return work
 }
 
-// isTiny reports whether f is zero or subnormal. strconv has no quick way to such a result.
+// isTiny reports whether f is zero or subnormal. strconv has no fast path for such a result.
 func isTiny(f float64) bool { return math.Abs(f) <= 0x1p-1022 }

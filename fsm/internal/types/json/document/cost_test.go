@@ -27,7 +27,7 @@ func heap() (m runtime.MemStats) {
 	return m
 }
 
-// TestMemory: a document takes at most twice its text on the heap, also after changes, and Bytes is near the truth.
+// TestMemory: a document takes at most twice its text on the heap, even after changes, and Bytes is close to the real size.
 func TestMemory(t *testing.T) {
 	ed := Editor{new(module.Tally)}
 	thinned := func(n Node) Node {
@@ -66,7 +66,7 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestCostOfChange: a change among 100,000 children copies a few pages, although a view sees the document.
+// TestCostOfChange: a change among 100,000 children copies a few pages, even though a view sees the document.
 func TestCostOfChange(t *testing.T) {
 	d := New(mustParse(t, `{"a":`+repeated('[', "#", 100_000)+`,"o":`+repeated('{', `"k#":#`, 100_000)+`}`))
 	a, o := Step{Name: []byte("a")}, Step{Name: []byte("o")}

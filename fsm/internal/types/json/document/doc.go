@@ -1,4 +1,4 @@
-// Package document stores JSON values, and converts them from and to text and the formats of RDB files.
+// Package document stores JSON values, and converts them to and from text and the formats of RDB files.
 //
 // A Node is a value. It has one of two forms, and its contents alone decide which:
 //
@@ -10,9 +10,9 @@
 //
 //	{"id":42,"tags":["a"]}    is    {  3 "id  2 42  5 "tags  4 [ 2 "a
 //
-// Nodes are immutable. An Editor returns a new Node that shares all with the old one but the pages on the way to the change. A command
-// computes a new root, and gives it to the Document when nothing can fail any more. A view keeps the old root. Document.Overwrite is the
-// one exception: it changes bytes in place, in pages that no view sees.
+// Nodes are immutable. An Editor returns a new Node that shares everything with the old one except the pages on the way to the
+// change. A command computes a new root, and gives it to the Document once nothing can fail. A view keeps the old root.
+// Document.Overwrite is the one exception: it changes bytes in place, in pages that no view sees.
 //
 // The shape of a tree depends on its history, and differs between nodes. Nothing that this package returns or counts depends on it.
 package document

@@ -15,11 +15,11 @@ type Document struct {
 	generation generation
 }
 
-// A generation counts the forks of a document, from 1. A page or tree whose owner is the document's generation was copied by Overwrite
-// since the last fork. So no view sees it, and it occurs only once in the document. All other pages may be shared.
+// A generation counts the forks of a document, starting at 1. A page or tree whose owner is the document's generation was copied by
+// Overwrite since the last fork. So no view sees it, and it occurs only once in the document. All other pages may be shared.
 type generation uint32
 
-// New returns a document. root must not be a part of another one.
+// New returns a document. root must not be part of another document.
 func New(root Node) *Document {
 	d := &Document{generation: 1}
 	d.SetRoot(root)
@@ -41,9 +41,9 @@ func (d *Document) SetRoot(root Node) {
 	}
 }
 
-// Overwrite replaces the value at a location in place, and reports whether it could. That takes a small scalar of the same Size as the
-// old value, so that no length and no total changes. It allocates only to copy a page that the document does not own yet; BenchmarkSet
-// shows what that saves. It counts all work before the change.
+// Overwrite replaces the value at a location in place, and reports whether it could. That requires a small scalar of the same Size
+// as the old value, so that no length and no total changes. It allocates only to copy a page that the document does not own yet;
+// BenchmarkSet shows what that saves. It counts all work before the change.
 func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
 	if v.isLarge() || v.IsContainer() {
 		return false
@@ -59,7 +59,7 @@ func (d *Document) Overwrite(at Location, v Node, m Meter) bool {
 	return true
 }
 
-// own returns the small value at a location below the tree n, after it has made g the owner of all pages on the way.
+// own returns the small value at a location below the tree n, after making g the owner of all pages on the way.
 func (g generation) own(n *Node, at Location) Node {
 	if n.tree.owner != g {
 		n.tree = new(*n.tree)
@@ -89,7 +89,7 @@ func (g generation) ownPage(link **page) *page {
 	return *link
 }
 
-// Len returns the number of elements for which the work of copying or saving the document is counted.
+// Len returns the number of elements used to count the work of copying or saving the document.
 func (d *Document) Len() int { return 1 + d.root.Size()/scannedPerUnit }
 
 // Bytes estimates the memory of the document.

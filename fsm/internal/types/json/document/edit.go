@@ -1,6 +1,6 @@
 package document
 
-// An Editor makes changed copies of values, and counts the work. It does not check MaxNesting and MaxSize.
+// An Editor makes modified copies of values, and counts the work. It does not check MaxNesting and MaxSize.
 type Editor struct{ Meter Meter }
 
 // Set returns root with v at a location. The location must exist, except that its last step may name a new member of an object.
@@ -39,7 +39,7 @@ func (ed Editor) Insert(array Node, index int, v Node) Node {
 	return array.spliced(splice{position: index, added: &entry{value: v}}, ed.Meter)
 }
 
-// Slice returns array[from:to]. It removes the other elements or copies these, whichever is less work.
+// Slice returns array[from:to]. It removes the other elements or copies the selected ones, whichever is less work.
 func (ed Editor) Slice(array Node, from, to int) Node {
 	kept := to - from
 	length := array.Len()
@@ -62,7 +62,7 @@ func (ed Editor) Slice(array Node, from, to int) Node {
 	return b.result()
 }
 
-// Merge returns target with a merge patch of RFC 7396 applied.
+// Merge returns target with an RFC 7396 merge patch applied.
 func (ed Editor) Merge(target, patch Node) Node {
 	if patch.Kind() != Object {
 		return patch

@@ -13,7 +13,7 @@ const ErrNotUTF8 Error = "Couldn't parse as UTF-8 string"
 // errFloatRange is the error of Editor.Round. The name of the format follows.
 const errFloatRange = "value out of range for "
 
-// What can be wrong with text, in the words of Redis. The line and the column follow.
+// Errors in JSON text, with Redis' wording. The line and the column follow.
 const (
 	errEndInValue      = "EOF while parsing a value"
 	errEndInString     = "EOF while parsing a string"
@@ -36,7 +36,7 @@ const (
 	errNesting         = "recursion limit exceeded"
 )
 
-// What can be wrong with a value in an RDB file.
+// Errors in a value in an RDB file.
 var (
 	errVersion   = errors.New("unknown version")
 	errMalformed = errors.New("malformed document")

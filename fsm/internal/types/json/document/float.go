@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// A FloatFormat is a binary format of floating-point numbers, given by the bits of its parts.
+// A FloatFormat is a binary format of floating-point numbers, defined by the widths of its fields.
 type FloatFormat struct{ exponent, fraction int }
 
 // ParseFloatFormat returns the format that the option FPHA names: BF16, FP16, FP32 or FP64.
@@ -19,7 +19,8 @@ func ParseFloatFormat(name []byte) (_ FloatFormat, ok bool) {
 	return FloatFormat{}, false
 }
 
-// name needs the prefix for the formats of IEEE 754, which differs between the options and the errors of Redis.
+// name returns the name of the format. It needs the prefix for IEEE 754 formats, because Redis uses different ones in
+// options and in errors.
 func (ff FloatFormat) name(prefix string) string {
 	if ff == bfloat16() {
 		prefix = "BF"
@@ -29,7 +30,7 @@ func (ff FloatFormat) name(prefix string) string {
 
 func bfloat16() FloatFormat { return FloatFormat{8, 7} }
 
-// ieeeFormat returns the format of IEEE 754 that has a width in bytes.
+// ieeeFormat returns the IEEE 754 format with the given width in bytes.
 func ieeeFormat(width int) FloatFormat {
 	switch width {
 	case 2:
@@ -40,7 +41,7 @@ func ieeeFormat(width int) FloatFormat {
 	return FloatFormat{11, 52}
 }
 
-// value returns the number with some bits, or NaN if that is not finite.
+// value returns the number with the given bits, or NaN if that is not finite.
 func (ff FloatFormat) value(bits uint64) float64 {
 	infinite := 1<<ff.exponent - 1
 	exponent, fraction := int(bits>>ff.fraction)&infinite, bits&(1<<ff.fraction-1)
@@ -57,8 +58,8 @@ func (ff FloatFormat) value(bits uint64) float64 {
 	return f
 }
 
-// shortest is value for an element of a typed array. Redis shows that with the fewest digits that tell it from its neighbours in the format:
-// 0.3, not 0.30000001192092896. Clients are to see the same here.
+// shortest is like value, but for an element of a typed array. Redis shows that with the fewest digits that distinguish it from its
+// neighbours in the format: 0.3, not 0.30000001192092896. Clients should see the same here.
 func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 	f := ff.value(bits)
 	rounded := func(decimals int) float64 {
@@ -81,7 +82,7 @@ func (ff FloatFormat) shortest(bits uint64, m Meter) float64 {
 	return f
 }
 
-// nearest returns the bits of the number that is nearest to f. They are those of infinity if f is too large.
+// nearest returns the bits of the number that is nearest to f. It returns the bits of infinity if f is too large.
 func (ff FloatFormat) nearest(f float64) uint64 {
 	sign := math.Float64bits(f) >> 63 << (ff.exponent + ff.fraction)
 	infinite := 1<<ff.exponent - 1
@@ -93,7 +94,7 @@ func (ff FloatFormat) nearest(f float64) uint64 {
 	return sign | min(uint64(exponent-1)<<ff.fraction+significand, uint64(infinite)<<ff.fraction) // its leading bit adds 1 to the exponent
 }
 
-// Round returns n with the numbers that Redis would store in typed arrays rounded to a format: those with which an array begins.
+// Round returns n with some numbers rounded to a format: the leading numbers of each array, which Redis would store in a typed array.
 func (ed Editor) Round(n Node, ff FloatFormat) (Node, error) {
 	b := builder{meter: ed.Meter}
 	if !b.rounded(n, ff) {

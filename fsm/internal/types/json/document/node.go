@@ -13,7 +13,7 @@ const (
 	MaxSize = 80 << 20
 )
 
-// maxPacked is the Size above which a value is large: it has memory of its own, and is a tree unless it is a string.
+// maxPacked is the Size above which a value is large: it has its own memory, and is a tree unless it is a string.
 const maxPacked = 1024
 
 // A Kind is the type of a value.
@@ -35,10 +35,10 @@ const (
 	tagNull     = 'n'
 	tagFalse    = 'f'
 	tagTrue     = 't'
-	tagUnsigned = 'u'  // and the digits of an integer that only uint64 can hold
-	tagFloat    = '.'  // and the result of appendFloat
-	tagString   = '"'  // and bytes that need no escapes in text
-	tagEscaped  = '\\' // and bytes of which some do
+	tagUnsigned = 'u'  // followed by the digits of an integer that only uint64 can hold
+	tagFloat    = '.'  // followed by the result of appendFloat
+	tagString   = '"'  // followed by bytes that need no escapes in text
+	tagEscaped  = '\\' // followed by bytes, some of which need escapes
 	tagArray    = '['
 	tagObject   = '{'
 )
@@ -65,7 +65,7 @@ func NewInt(i int64) Node { return Node{packed: strconv.AppendInt(nil, i, 10)} }
 // NewFloat returns a number, which must be finite.
 func NewFloat(f float64) Node { return Node{packed: appendFloat([]byte{tagFloat}, f)} }
 
-// NewString returns the concatenation of parts, which must be valid UTF-8.
+// NewString returns the concatenation of texts, which must be valid UTF-8.
 func NewString(texts ...[]byte) Node {
 	size := 1
 	for _, text := range texts {
@@ -176,7 +176,7 @@ func (n Node) Size() int {
 
 func (n Node) isLarge() bool { return n.Size() > maxPacked }
 
-// Nesting returns 0 for a scalar, and for a container one more than its deepest child has. It visits all values.
+// Nesting returns 0 for a scalar, and for a container one more than the nesting of its deepest child. It visits all values.
 func (n Node) Nesting() (deepest int) {
 	if !n.IsContainer() {
 		return 0
@@ -189,8 +189,8 @@ func (n Node) Nesting() (deepest int) {
 
 // A Step leads from a container to one of its children.
 type Step struct {
-	Name  []byte // of an object's member; nil for an array
-	Index int    // of an array's element. A negative one counts from the end, and stops at the first element
+	Name  []byte // the name of an object's member; nil for an array
+	Index int    // the index of an array's element; a negative index counts from the end, and stops at the first element
 }
 
 // A Location leads from the root to a value.
@@ -225,7 +225,7 @@ func (n Node) Children() iter.Seq2[Step, Node] {
 	}
 }
 
-// Elements is Children without the steps.
+// Elements is like Children without the steps.
 func (n Node) Elements() iter.Seq[Node] {
 	return func(yield func(Node) bool) { n.ordered(func(e entry) bool { return yield(e.value) }) }
 }

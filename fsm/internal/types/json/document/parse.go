@@ -11,14 +11,14 @@ import (
 	"unicode/utf8"
 )
 
-// Parse reads JSON text. The text of an error is the reply of Redis.
+// Parse reads JSON text. Error messages match Redis' replies.
 func Parse(text []byte, m Meter) (Node, error) {
 	var scratch []byte
 	return ParseInto(&scratch, text, m)
 }
 
-// ParseInto is Parse with a buffer, which it may enlarge. The result is valid until the buffer is used again. An Editor and a Document copy
-// what they need of it.
+// ParseInto is like Parse with a buffer, which it may enlarge. The result is valid until the buffer is used again. An Editor and a
+// Document copy what they need of it.
 func ParseInto(scratch *[]byte, text []byte, m Meter) (Node, error) {
 	m.Spend(int64(len(text) / writtenPerUnit))
 	if !utf8.Valid(text) {
@@ -293,8 +293,8 @@ func (p *parser) decimal(digits []byte) error {
 	return nil
 }
 
-// parseFloat has the result of strconv.ParseFloat, but is quick for subnormal numbers as appendFloat writes them (BenchmarkText). A short
-// command can store millions of these, and no limit of work protects the loading of a snapshot.
+// parseFloat returns the same result as strconv.ParseFloat, but is fast for subnormal numbers as appendFloat writes them
+// (BenchmarkText). A short command can store millions of these, and no work limit protects the loading of a snapshot.
 //
 // It reads a number that is 1e300 times as large, and scales that down. This guess is off by at most two steps. The right one among its
 // neighbours prints as the same digits.

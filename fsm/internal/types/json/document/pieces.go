@@ -8,18 +8,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A piece is the tag of the root, and operations that continue the document in the order of its text. Each piece starts at the root, so
-// the target needs nothing but the document. In an array, the names are empty.
+// A piece is the tag of the root, followed by operations that continue the document in the order of its text. Each piece starts at
+// the root, so the target needs nothing but the document. In an array, the names are empty.
 const (
-	opAdd   = '+' // and a name and a text: adds a child behind the others
-	opEnter = '>' // and a name: goes on in that member, or in the last element
-	opLeave = '<' // goes on in the parent
+	opAdd   = '+' // followed by a name and a text: appends a child
+	opEnter = '>' // followed by a name: continues in that member, or in the last element
+	opLeave = '<' // continues in the parent
 )
 
 // A cutter makes the pieces of a document. A child that does not fit into the piece is added empty, and entered.
 type cutter struct {
 	root Node
-	path []cursor // the containers that were entered, from the root on; nil before the first piece
+	path []cursor // the containers that were entered, starting at the root; nil before the first piece
 }
 
 // A cursor is a position among the children of a tree.
@@ -99,7 +99,7 @@ func (n Node) workOfLoading() int64 { return 2*n.Work() + n.WorkDecoding() }
 // A pieceWriter appends operations to data, and estimates their work at the target.
 type pieceWriter struct {
 	data  []byte
-	start int // of the piece
+	start int // where the piece starts
 	work  int64
 	text  []byte // a buffer
 }
@@ -136,7 +136,8 @@ func addPiece(v module.Value, piece []byte, _ *value.Memory, work Meter) (_ modu
 	return d, true
 }
 
-// A pieceReader runs the operations of a piece. Its methods return a changed copy of a container, which is nested as deep as they are told.
+// A pieceReader runs the operations of a piece. Its methods return a modified copy of a container, whose depth is given by the
+// argument nesting.
 type pieceReader struct {
 	wire.Reader
 	ed      Editor
@@ -160,7 +161,7 @@ func (r *pieceReader) fill(container Node, nesting int) (_ Node, ok bool) {
 	return container, ok
 }
 
-// location reads a name, and returns the way to that member or to the last element.
+// location reads a name, and returns the path to that member or to the last element.
 func (r *pieceReader) location(container Node) (_ Location, ok bool) {
 	name := r.Bytes()
 	if container.Kind() == Array {

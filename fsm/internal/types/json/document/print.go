@@ -116,7 +116,7 @@ func quotedLen(s []byte) int {
 	return length
 }
 
-// appendFloat appends the shortest digits that give f again, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
+// appendFloat appends the shortest digits that parse back to f, as Redis does: 3.0, 0.00001, 1e-6, 1.5e16. They never look like an integer.
 func appendFloat(dst []byte, f float64) []byte {
 	if abs := math.Abs(f); abs == 0 || 1e-5 <= abs && abs < 1e16 {
 		dst = strconv.AppendFloat(dst, f, 'f', -1, 64)
@@ -135,18 +135,18 @@ func appendFloat(dst []byte, f float64) []byte {
 
 // A Style is the white space of a text. The zero Style has none.
 type Style struct {
-	Indent  []byte // once for each level, before a child and before a closing bracket
+	Indent  []byte // written once per level, before a child and before a closing bracket
 	Newline []byte // before the indentation
 	Space   []byte // after a colon
 }
 
-// A Printer appends values to a text, and counts the work. Open, Next and Close put values into an array or object that is no Node.
+// A Printer appends values to a text, and counts the work. Open, Next and Close put values into an array or object that is not a Node.
 type Printer struct {
 	Text  []byte
 	Style Style
 	Meter Meter
 	Limit int // see Overflowed
-	Keep  int // about the length beyond which the text is only measured, which counts the same work; 0 for never
+	Keep  int // approximate length beyond which the text is only measured, for the same work; 0 means no limit
 
 	omitted int // bytes that were only measured
 	level   int
@@ -156,10 +156,10 @@ type Printer struct {
 // Len returns the length of the text, including what was only measured.
 func (p *Printer) Len() int { return len(p.Text) + p.omitted }
 
-// Measuring reports whether the text has passed Keep. Then Text is incomplete.
+// Measuring reports whether the text has exceeded Keep. If so, Text is incomplete.
 func (p *Printer) Measuring() bool { return p.omitted > 0 }
 
-// Overflowed reports whether the text is longer than Limit. Then it is incomplete.
+// Overflowed reports whether the text is longer than Limit. If so, it is incomplete.
 func (p *Printer) Overflowed() bool { return p.Len() > p.Limit }
 
 // keeps reports whether about size more bytes go into Text.

@@ -8,8 +8,8 @@ import (
 
 // A run is a sequence of entries: the contents of a packed container, or of a leaf.
 //
-// Each name and each value is a field: its length as a uvarint, and its packed bytes. A large one has the length 0 instead, and is the
-// next Node of large. The methods that read a run consume it, so callers use a copy.
+// Each name and each value is a field: its length as a uvarint, and its packed bytes. A large field has length 0 instead, and is
+// the next Node of large. The methods that read a run consume it, so callers use a copy.
 type run struct {
 	data  []byte
 	large []Node
@@ -48,7 +48,7 @@ func fieldAt(data []byte, offset int) (from, to int) {
 	return offset + 1, offset + 1 + size
 }
 
-// skipUvarint returns the offset behind the number at an offset.
+// skipUvarint returns the offset after the number at an offset.
 func skipUvarint(data []byte, offset int) int {
 	for data[offset] >= 0x80 {
 		offset++
@@ -78,7 +78,7 @@ func (r *run) next(l layout) (e entry) {
 	return e
 }
 
-// skip passes over up to n entries, and returns their number.
+// skip skips up to n entries, and returns how many it skipped.
 func (r *run) skip(l layout, n int) (skipped int) {
 	data := r.data
 	from := 0
@@ -104,8 +104,8 @@ func (r *run) skip(l layout, n int) (skipped int) {
 	return skipped
 }
 
-// seek passes over the members before the one with a name, or over all if there is none, and returns their number. It is the inner loop
-// of most commands, and so uses offsets instead of next.
+// seek skips the members before the one with the given name, or all members if there is no such name, and returns how many it
+// skipped. It is the inner loop of most commands, and so uses offsets instead of next.
 func (r *run) seek(l layout, name []byte) (skipped int) {
 	data := r.data
 	offset := 0
@@ -143,7 +143,7 @@ func sameName(a, b []byte) bool {
 
 func (r run) count(l layout) int { return r.skip(l, len(r.data)) }
 
-// each yields the entries from a position on, and reports whether yield wants more.
+// each yields the entries starting at a position, and reports whether yield wants more.
 func (r run) each(l layout, from int, yield func(entry) bool) bool {
 	for r.skip(l, from); r.more(); {
 		if !yield(r.next(l)) {
@@ -185,7 +185,7 @@ type splice struct {
 	removed, added *entry // nil for none
 }
 
-// growth returns by how much the splice changes the number of entries.
+// growth returns how much the splice changes the number of entries.
 func (s splice) growth() (n int32) {
 	if s.removed != nil {
 		n--
@@ -196,7 +196,7 @@ func (s splice) growth() (n int32) {
 	return n
 }
 
-// spliced returns a changed copy of the run, whose data begin with prefix.
+// spliced returns a modified copy of the run, whose data begins with prefix.
 func (r run) spliced(prefix []byte, l layout, s splice) run {
 	tail := r
 	tail.skip(l, s.position)

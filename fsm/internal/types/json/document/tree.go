@@ -8,8 +8,9 @@ import (
 
 // A tree is a large array or object: a B-tree in which each page knows its number of entries, so that a position can be found.
 //
-// The members of an object are sorted by name, and each has a number that says where it belongs in the object's order. That takes three
-// bytes or so, where an index from names to positions would take more than most members. In return, iteration has to put them in order.
+// The members of an object are sorted by name, and each has a number that says where it belongs in the object's order. That takes
+// about three bytes, whereas an index from names to positions would take more space than most members do. In exchange, iteration
+// has to put them in order.
 type tree struct {
 	root      *page
 	size      int    // Node.Size
@@ -19,11 +20,12 @@ type tree struct {
 	tag       byte
 }
 
-// A page is a leaf, which has a run, or has children. All leaves have the same depth. None is empty, and no page has only one child.
+// A page is either a leaf, which has a run, or an inner page, which has children. All leaves have the same depth. No leaf is empty,
+// and no page has only one child.
 type page struct {
 	run
 	children []*page
-	count    int32 // of the entries in and below the page
+	count    int32 // number of entries in and below the page
 	owner    generation
 }
 
@@ -106,7 +108,8 @@ func redistribute(l layout, pages ...*page) []*page {
 	return leaves(l, all.run)
 }
 
-// childAt returns the child that has a position, and the position within it. The last child has the position behind all entries.
+// childAt returns the child that contains a position, and the position within that child. The position after all entries belongs
+// to the last child.
 func (p *page) childAt(position int) (i, within int) {
 	for ; i < len(p.children)-1 && position >= int(p.children[i].count); i++ {
 		position -= int(p.children[i].count)
@@ -114,7 +117,7 @@ func (p *page) childAt(position int) (i, within int) {
 	return i, position
 }
 
-// childFor returns the child into which a name belongs.
+// childFor returns the child in which a name belongs.
 func (p *page) childFor(name []byte) int {
 	return sort.Search(len(p.children)-1, func(i int) bool { return bytes.Compare(p.children[i+1].firstName(), name) > 0 })
 }
@@ -155,7 +158,7 @@ func (p *page) rank(name []byte) (position int) {
 	return position
 }
 
-// each yields the entries from a position on, and reports whether yield wants more.
+// each yields the entries starting at a position, and reports whether yield wants more.
 func (p *page) each(l layout, from int, yield func(entry) bool) bool {
 	if p.children == nil {
 		return p.run.each(l, from, yield)
@@ -172,7 +175,7 @@ func (p *page) each(l layout, from int, yield func(entry) bool) bool {
 
 func (p *page) isHeavy() bool { return p.weight() > maxWeight && p.count > 1 }
 
-// spliced returns a changed copy of the page. If that is too heavy or too light, the caller redistributes it.
+// spliced returns a modified copy of the page. If the copy is too heavy or too light, the caller redistributes it.
 func (p *page) spliced(l layout, s splice) *page {
 	changed := &page{count: p.count + s.growth()}
 	if p.children == nil {
@@ -194,7 +197,7 @@ func (p *page) spliced(l layout, s splice) *page {
 	return changed
 }
 
-// spliced returns a changed copy of the tree.
+// spliced returns a modified copy of the tree.
 func (t *tree) spliced(l layout, s splice) *tree {
 	changed := *t
 	changed.root = t.root.spliced(l, s)

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// workTerm is the work of evaluating a term, without that of its segments.
+// workTerm is the work of evaluating a term, excluding its segments.
 const workTerm = 6
 
 // A condition is a part of a filter. current is the value of @.
@@ -15,7 +15,7 @@ type condition interface {
 	holds(w *walker, current document.Node) bool
 }
 
-// A filter holds if all conditions of one of its alternatives do.
+// A filter holds if all conditions in one of its alternatives hold.
 type filter [][]condition
 
 func (f filter) holds(w *walker, current document.Node) bool {
@@ -57,10 +57,11 @@ func (t *term) contains(w *walker, current document.Node, test func(document.Nod
 	return !inner.walk(current, t.segments)
 }
 
-// An operator is that of a comparison, as it is written.
+// An operator is a comparison operator, as it is written.
 type operator string
 
-// A comparison holds if it does for some value of each term. But != holds if == does not, and so also if a term has no value.
+// A comparison holds if it is true for some value of each term. The exception is !=, which holds if == does not, and
+// therefore even if a term has no value.
 type comparison struct {
 	left, right *term
 	operator    operator

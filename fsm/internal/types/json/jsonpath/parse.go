@@ -8,10 +8,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// maxNesting limits filters and parentheses within each other.
+// maxNesting limits how deeply filters and parentheses may be nested.
 const maxNesting = 128
 
-// A parser has a method for each rule of the grammar. After the first error it is at the end of the text, so all methods return.
+// A parser has a method for each rule of the grammar. After the first error it jumps to the end of the text, so all methods return.
 type parser struct {
 	scanner
 	meter   module.Meter

@@ -1,7 +1,7 @@
-// Package jsonpath selects values in a document, with the paths of Redis 8.6.
+// Package jsonpath selects values in a document, using the path syntax of Redis 8.6.
 //
-// A JSONPath begins with $. Any other path is a legacy path, which is read as if it followed "$." or, if it begins with a dot, "$". Both
-// select the same values, but commands answer differently. Spaces may stand between any two tokens.
+// A JSONPath begins with $. Any other path is a legacy path, which is read as if it followed "$." or, if it begins with a dot, "$".
+// Both select the same values, but commands reply differently. Spaces may appear between any two tokens.
 //
 //	path       = "$" segments
 //	segments   = [ name | "*" ] { "." ( name | "*" ) | ".." ( name | "*" | bracket ) | [ "." ] bracket }
@@ -35,7 +35,7 @@ type Path struct{ segments []segment }
 // A segment selects children of the values that the segments before it have selected.
 type segment struct {
 	selector  selector
-	recursive bool // and children of their descendants
+	recursive bool // also selects the children of their descendants
 }
 
 // IsLegacy reports whether a path is a legacy path.
@@ -49,9 +49,9 @@ func IsLegacy(text []byte) bool {
 // IsRoot reports whether a path is "$" or ".".
 func IsRoot(text []byte) bool { return string(text) == "$" || string(text) == "." }
 
-// HasFilter reports whether a path has a filter, without compiling it. For an invalid path the result has no meaning.
+// HasFilter reports whether a path has a filter, without compiling it. For an invalid path the result is meaningless.
 func HasFilter(text []byte) bool {
-	var quote byte // of the string that is being read
+	var quote byte // the quote of the string being read
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case quote == 0 && c == '?':
@@ -67,7 +67,7 @@ func HasFilter(text []byte) bool {
 	return false
 }
 
-// Parse compiles a path. It does not keep text. The text of an error is a reply.
+// Parse compiles a path. It does not keep text. An error's text is the reply to the client.
 func Parse(text []byte, m module.Meter) (*Path, error) {
 	m.Spend(workByte * int64(len(text)))
 	if !utf8.Valid(text) {
@@ -137,8 +137,8 @@ func (p *Path) Select(root document.Node, m module.Meter, visit func(document.No
 	})
 }
 
-// Locate is Select with the location of each value, and ends when visit returns false. A location has no negative index. It is valid until
-// visit returns.
+// Locate is like Select, but also passes the location of each value, and stops when visit returns false. A location has no negative
+// index. It is valid until visit returns.
 func (p *Path) Locate(root document.Node, m module.Meter, visit func(document.Location, document.Node) bool) {
 	w := walker{root: root, meter: m, visit: visit}
 	w.walk(root, p.segments)

@@ -8,21 +8,21 @@ import (
 )
 
 const (
-	maxPatternSize = 100_000 // instructions; far below the limits of package regexp
-	maxRepeats     = 1000    // of a part of an expression, in package regexp
-	workCompiling  = 50      // for each instruction
+	maxPatternSize = 100_000 // in instructions; far below the limits of package regexp
+	maxRepeats     = 1000    // the limit of package regexp on repeating a subexpression
+	workCompiling  = 50      // per instruction
 )
 
 // A pattern is a regular expression. A match takes at most one step for each instruction and byte.
 //
-// Nodes may be built with different versions of Go. So the number of instructions is estimated from the text, and expressions whose meaning
-// depends on the version of Unicode are refused.
+// Nodes may be built with different versions of Go. So the number of instructions is estimated from the text, and expressions whose
+// meaning depends on the version of Unicode are rejected.
 type pattern struct {
 	expression *regexp.Regexp
 	size       int64
 }
 
-// compile returns nil for an invalid expression, which in Redis matches nothing. For one that is not supported it also says why.
+// compile returns nil for an invalid expression, which in Redis matches nothing. For an unsupported expression, it also says why.
 func compile(text []byte, m module.Meter) (_ *pattern, unsupported string) {
 	m.Spend(int64(len(text)))
 	size := patternSize(text)
@@ -46,7 +46,8 @@ func (p *pattern) matches(text []byte, m module.Meter) bool {
 	return p.expression.Match(text)
 }
 
-// patternSize estimates the instructions of an expression. It takes a repeated group to be all that precedes the count.
+// patternSize estimates the instructions of an expression. It assumes that a repeated group consists of everything
+// before the count.
 func patternSize(text []byte) int64 {
 	size := int64(2)
 	for i, c := range text {
@@ -68,7 +69,7 @@ func patternSize(text []byte) int64 {
 }
 
 func unsupportedIn(text []byte) string {
-	const beyondLatin = 0xc6 // the first byte of U+0180. Unicode still adds cases to letters from there on
+	const beyondLatin = 0xc6 // the first byte of U+0180; Unicode still adds cases to letters from that point on
 	folds, wide := false, false
 	for i := 0; i < len(text); i++ {
 		rest := text[i+1:]

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/json/document"
 )
 
-// A scanner reads the tokens of a path. Its methods skip the spaces before a token, and read no more if the token is not there.
+// A scanner reads the tokens of a path. Its methods skip the spaces before a token, and read nothing more if the token is not there.
 type scanner struct {
 	text []byte
 	at   int
@@ -65,7 +65,7 @@ func (s *scanner) quoted() []byte {
 	if quote != '"' && quote != '\'' {
 		return nil
 	}
-	var unescaped []byte // what precedes from
+	var unescaped []byte // the text before from
 	for from, i := s.at+1, s.at+1; i < len(s.text); i++ {
 		switch s.text[i] {
 		case quote:

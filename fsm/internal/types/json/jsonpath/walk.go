@@ -54,7 +54,7 @@ func (u union) apply(w *walker, container document.Node, rest []segment) bool {
 	return true
 }
 
-// clamp returns the index from 0 to length for one that may count from the end.
+// clamp converts an index that may count from the end to an index from 0 to length.
 func clamp(index, length int) int {
 	if index < 0 {
 		return max(0, index+length)

@@ -1,12 +1,12 @@
-// Package expr is the language of APPLY and FILTER in FT.AGGREGATE, and of FILTER in FT.CREATE:
+// Package expr implements the expression language of APPLY and FILTER in FT.AGGREGATE, and of FILTER in FT.CREATE:
 //
 //	@price * 1.19 > 100 && startswith(lower(@name), "a")
 //
-// Parse turns the text into a tree, and lists the properties that it names. The caller finds the values of these in its row or
-// document, and passes them to Eval or Matches. So this package knows neither rows nor keys.
+// Parse turns the text into a tree, and lists the properties that it names. The caller finds their values in its row or document,
+// and passes them to Eval or Matches. So this package knows neither rows nor keys.
 //
-// Results are the same on all processors and with all versions of Go: the mathematics is that of package elementary, times are in
-// UTC, and letters are those of ASCII.
+// Results are the same on all CPUs and with all versions of Go: math functions come from package elementary, times are in UTC,
+// and only ASCII letters count as letters.
 package expr
 
 import (
@@ -19,9 +19,9 @@ import (
 const MatchedTerms = "matched_terms()"
 
 const (
-	maxTokens = 1 << 14  // of an expression; this also bounds the height of its tree
-	maxDepth  = 128      // of parentheses, calls and operators that group to the right
-	maxBytes  = 64 << 20 // that one evaluation may read and make
+	maxTokens = 1 << 14  // per expression; this also bounds the height of its tree
+	maxDepth  = 128      // nesting of parentheses, calls and right-associative operators
+	maxBytes  = 64 << 20 // bytes that one evaluation may read and produce
 
 	workToken    = 8 // units for parsing a token
 	workNode     = 4 // units for evaluating a node
@@ -38,7 +38,7 @@ type Expr struct {
 func (e *Expr) Properties() []string { return e.properties }
 
 // Eval calculates e. values has one element for each of Properties. It is an error to use a missing value, except in exists.
-// The text of an error is the whole reply.
+// An error's text is the complete reply to the client.
 func (e *Expr) Eval(values []Value, m module.Meter) (Value, error) {
 	ev := evaluation{values: values, meter: m}
 	return ev.eval(e.root)
@@ -52,12 +52,12 @@ func (e *Expr) Matches(values []Value, m module.Meter) bool {
 	return err == nil && v.IsTrue()
 }
 
-// An evaluation is the state of one call of Eval or Matches.
+// An evaluation is the state of one call to Eval or Matches.
 type evaluation struct {
 	values  []Value
 	meter   module.Meter
 	lenient bool // the rules of Matches apply
-	bytes   int  // read and made so far
+	bytes   int  // bytes read and produced so far
 }
 
 // A node is an inner node or a leaf of the tree.
@@ -76,7 +76,7 @@ func (ev *evaluation) eval(n node) (Value, error) {
 	return v, ev.count(v.Size() - ValueSize)
 }
 
-// count counts n bytes that are about to be read or made.
+// count counts n bytes that are about to be read or produced.
 func (ev *evaluation) count(n int) error {
 	ev.bytes += n
 	if ev.bytes > maxBytes {

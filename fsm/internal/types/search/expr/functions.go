@@ -13,7 +13,7 @@ const workCall = 16
 type function struct {
 	name        string
 	least, most int    // number of arguments
-	kinds       string // of the first arguments: s for a string, n for a number, and a dot for anything
+	kinds       string // kinds of the first arguments: s for a string, n for a number, and a dot for anything
 	run         body
 }
 
@@ -58,7 +58,7 @@ var functions = [...]function{
 	{"year", 1, 1, "", ofTime(time.Time.Year)},
 }
 
-// findFunction returns the function with a name in any case, or nil.
+// findFunction returns the function with the given name, ignoring case, or nil.
 func findFunction(name string) *function {
 	name = mapBytes(name, lower)
 	for i := range functions {
@@ -89,7 +89,7 @@ func toNumber(_ *evaluation, args []Value) (Value, error) {
 	return Number(f), nil
 }
 
-// matchedTerms gets the property MatchedTerms, and then the optional limit.
+// matchedTerms receives the property MatchedTerms, and then the optional limit.
 func matchedTerms(_ *evaluation, args []Value) (Value, error) {
 	terms := args[0].Elements()
 	limit := 100.0

@@ -11,8 +11,8 @@ func (n literal) eval(*evaluation) (Value, error) { return n.value, nil }
 
 type property struct {
 	name     string
-	position int  // in Expr.properties
-	optional bool // a missing value is no error
+	position int  // index in Expr.properties
+	optional bool // a missing value is not an error
 }
 
 func (n property) eval(ev *evaluation) (Value, error) {
@@ -33,7 +33,7 @@ func (n not) eval(ev *evaluation) (Value, error) {
 // logical is && or ||.
 type logical struct {
 	left, right node
-	decisive    bool // the truth of left with which right is not evaluated
+	decisive    bool // the value of left for which right is not evaluated
 }
 
 func (n logical) eval(ev *evaluation) (Value, error) {
@@ -107,8 +107,8 @@ func (n comparison) eval(ev *evaluation) (Value, error) {
 	return Bool((order < 0) == (n.operator[0] == '<')), nil
 }
 
-// compareOperands is the order of the operators. Beside a number the other value is converted to one, which may fail. As in Redis,
-// NaN is equal to every number.
+// compareOperands compares two values for the comparison operators. If one is a number, the other is converted to a number, which
+// may fail. As in Redis, NaN is equal to every number.
 func compareOperands(a, b Value) (order int, ok bool) {
 	hasNull := a.kind == KindNull || b.kind == KindNull
 	hasNumber := a.kind == KindNumber || b.kind == KindNumber

@@ -29,7 +29,7 @@ func (ev *evaluation) calculate(operator byte, x, y float64) float64 {
 	return elementary.Pow(x, y)
 }
 
-// ofNumber makes a function that gives NaN for anything but a number.
+// ofNumber makes a function that returns NaN for anything but a number.
 func ofNumber(f func(float64) float64) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		if x, ok := args[0].Float(); ok {
@@ -47,7 +47,7 @@ func log2(x float64) float64 {
 	return elementary.Log(x) / math.Ln2
 }
 
-// geoDistance returns the distance of two points in metres, rounded to centimetres, or NaN.
+// geoDistance returns the distance between two points in metres, rounded to centimetres, or NaN.
 func geoDistance(ev *evaluation, args []Value) (Value, error) {
 	a, rest, okA := ev.cutPoint(args)
 	b, rest, okB := ev.cutPoint(rest)

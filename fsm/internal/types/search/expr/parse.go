@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
-// Parse parses an expression. The text of an error is the whole reply.
+// Parse parses an expression. An error's text is the complete reply to the client.
 func Parse(text string, m module.Meter) (*Expr, error) {
 	m.Spend(int64(len(text) / bytesPerUnit))
 	p := parser{text: text, meter: m, positions: map[string]int{}}
@@ -105,7 +105,7 @@ func (p *parser) expression(least int) node {
 	left := p.operand()
 	for binds := precedence(p.next.text); binds >= least; binds = precedence(p.next.text) {
 		operator := p.advance().text
-		right := p.expression(min(binds+1, bindsPower)) // only ^ groups to the right
+		right := p.expression(min(binds+1, bindsPower)) // only ^ is right-associative
 		switch binds {
 		case bindsOr, bindsAnd:
 			left = logical{left, right, binds == bindsOr}

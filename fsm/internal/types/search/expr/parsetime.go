@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// parseTime is strptime followed by timegm. It gives null if the text does not begin as the format says.
+// parseTime is strptime followed by timegm. It returns null if the text does not start with a match for the format.
 func parseTime(ev *evaluation, args []Value) (Value, error) {
 	r := timeReader{rest: args[0].text, year: 1900, month: 1}
 	if err := ev.walkFormat(args[1].text, r.plain, r.verb); err != nil || r.failed {
@@ -17,7 +17,8 @@ func parseTime(ev *evaluation, args []Value) (Value, error) {
 	return Number(float64(time.Date(r.year, time.Month(r.month), r.day, r.hour, r.minute, r.second, 0, time.UTC).Unix())), nil
 }
 
-// A timeReader collects the parts of a time. As in C, the day is 0 unless the text has one: the last day of the month before.
+// A timeReader collects the parts of a time. As in C, the day is 0 unless the text specifies it, which means the last day of
+// the previous month.
 type timeReader struct {
 	rest                   string
 	failed                 bool
@@ -28,7 +29,7 @@ type timeReader struct {
 
 func (r *timeReader) skip(class func(byte) bool) { r.rest = r.rest[skip(r.rest, 0, class):] }
 
-// plain reads a byte of the format that is no verb. White space stands for any amount of it.
+// plain reads a byte of the format that is not a verb. White space matches any amount of white space.
 func (r *timeReader) plain(c byte) {
 	switch {
 	case isSpace(c):
@@ -96,7 +97,7 @@ func (r *timeReader) clockVerb(verb byte) (known bool) {
 	return true
 }
 
-// number reads a number that has no more digits than most.
+// number reads a number that has no more digits than most has.
 func (r *timeReader) number(least, most int) int {
 	r.skip(isSpace)
 	n, i := 0, 0

@@ -26,7 +26,7 @@ func scan(text string, offset int) token {
 	return token{kind, text[offset : offset+n], offset}
 }
 
-// measure returns the kind and the length of the token with which s begins.
+// measure returns the kind and the length of the token at the start of s.
 func measure(s string) (tokenKind, int) {
 	switch {
 	case s == "":
@@ -59,12 +59,12 @@ func numberLength(s string) int {
 		n = skip(s, n+1, isDigit)
 	}
 	if n+1 < len(s) && lower(s[n]) == 'e' {
-		n = skip(s, n+2, isDigit) // after the sign or the first digit; the conversion refuses any other byte
+		n = skip(s, n+2, isDigit) // after the sign or the first digit; the conversion rejects any other byte
 	}
 	return n
 }
 
-// skip returns the position of the first byte from i on that is not in a class.
+// skip returns the position of the first byte at or after i that is not in a class.
 func skip(s string, i int, class func(byte) bool) int {
 	for i < len(s) && class(s[i]) {
 		i++

@@ -27,7 +27,7 @@ func mapBytes(s string, f func(byte) byte) string {
 	return string(b)
 }
 
-// ofBytes makes a function that changes each byte of a string, and gives null for other values.
+// ofBytes makes a function that changes each byte of a string, and returns null for other values.
 func ofBytes(f func(byte) byte) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		if args[0].kind != KindString {
@@ -45,8 +45,8 @@ func startsWith(_ *evaluation, args []Value) (Value, error) {
 	return Bool(strings.HasPrefix(args[0].text, args[1].text)), nil
 }
 
-// contains counts the occurrences of a string, also those that overlap. It is the algorithm of Knuth, Morris and Pratt, whose time
-// is linear for every input.
+// contains counts the occurrences of a string, including overlapping ones. It uses the Knuth-Morris-Pratt algorithm, which is
+// linear for every input.
 func contains(ev *evaluation, args []Value) (Value, error) {
 	s, pattern := args[0].text, args[1].text
 	if pattern == "" {
@@ -55,7 +55,7 @@ func contains(ev *evaluation, args []Value) (Value, error) {
 	if err := ev.count(8 * len(pattern)); err != nil {
 		return Value{}, err
 	}
-	border := make([]int, len(pattern)+1) // border[n] is the length of the longest proper prefix with which pattern[:n] ends
+	border := make([]int, len(pattern)+1) // border[n] is the length of the longest proper prefix of pattern[:n] that is also its suffix
 	extend := func(n int, c byte) int {
 		for n > 0 && (n == len(pattern) || pattern[n] != c) {
 			n = border[n]
@@ -97,7 +97,7 @@ func substring(_ *evaluation, args []Value) (Value, error) {
 	return String(strings.Clone(s[:min(n, len(s))])), nil // a slice would keep more memory than Size counts
 }
 
-// toInt truncates f. It clamps first, because processors convert numbers that are out of range differently.
+// toInt truncates f. It clamps first, because CPUs convert numbers that are out of range differently.
 func toInt(f float64) int {
 	if math.IsNaN(f) {
 		return 0
@@ -105,7 +105,7 @@ func toInt(f float64) int {
 	return int(max(math.MinInt32, min(f, math.MaxInt32)))
 }
 
-// format replaces each %s by the next argument, and %% by %.
+// format replaces each %s with the next argument, and %% with %.
 func format(_ *evaluation, args []Value) (Value, error) {
 	var b strings.Builder
 	rest, args := args[0].text, args[1:]
@@ -134,7 +134,7 @@ func format(_ *evaluation, args []Value) (Value, error) {
 	}
 }
 
-// split cuts a string at each of some bytes, and strips other bytes from the pieces. It drops empty pieces.
+// split cuts a string at any of the separator bytes, and strips another set of bytes from the pieces. It drops empty pieces.
 func split(_ *evaluation, args []Value) (Value, error) {
 	const maxPieces = 1024 // as in Redis
 	s := args[0].text

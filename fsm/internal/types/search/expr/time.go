@@ -10,7 +10,7 @@ import (
 
 const (
 	maxSeconds  = 1 << 55 // about a billion years
-	maxTimeText = 1023    // bytes of a formatted time
+	maxTimeText = 1023    // maximum size of a formatted time, in bytes
 	workVerb    = 4       // units for each byte of a format
 )
 
@@ -22,7 +22,7 @@ func toTime(v Value) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// ofTime makes a function that gives null for anything but a time from 1970 on.
+// ofTime makes a function that returns null for anything but a time in 1970 or later.
 func ofTime[T ~int | ~int64](f func(time.Time) T) body {
 	return func(_ *evaluation, args []Value) (Value, error) {
 		t, ok := toTime(args[0])
@@ -47,7 +47,7 @@ var shorthands = [256]string{
 	'T': "%H:%M:%S", 'X': "%H:%M:%S", 'R': "%H:%M", 'r': "%I:%M:%S %p", 'n': "\n", 't': "\t",
 }
 
-// layouts are the verbs of strftime that package time has.
+// layouts are the verbs of strftime that package time supports.
 var layouts = [256]string{
 	'a': "Mon", 'A': "Monday", 'b': "Jan", 'B': "January", 'd': "02", 'e': "_2", 'H': "15", 'I': "03", 'j': "002", 'm': "01",
 	'M': "04", 'p': "PM", 'P': "pm", 'S': "05", 'y': "06", 'z': "-0700", 'Z': "GMT", '%': "%",
@@ -75,7 +75,7 @@ func (ev *evaluation) walkFormat(format string, plain func(byte), verb func(byte
 	return nil
 }
 
-// formatTime is strftime. It gives null if the result is empty or too long.
+// formatTime implements strftime. It returns null if the result is empty or too long.
 func formatTime(ev *evaluation, args []Value) (Value, error) {
 	t, ok := toTime(args[0])
 	if !ok {

@@ -39,7 +39,7 @@ const ValueSize = 40
 // Null returns the null value.
 func Null() Value { return Value{kind: KindNull} }
 
-// Number returns a number. All NaNs become the same one, because processors differ in the bits that they give a NaN.
+// Number returns a number. All NaNs become the same NaN, because CPUs differ in the bits that they give a NaN.
 func Number(f float64) Value {
 	if math.IsNaN(f) {
 		f = math.NaN()
@@ -127,7 +127,8 @@ func (v Value) WorkFloat() (units int64) {
 	return units
 }
 
-// Text returns a string, or a number as replies show it: an integer with all digits, and any other with 12. Other values give "".
+// Text returns a string, or a number as replies show it: an integer with all digits, and any other with 12. For other values it
+// returns "".
 func (v Value) Text() string {
 	if v.kind != KindNumber {
 		return v.text
@@ -164,8 +165,8 @@ func Compare(a, b Value) int {
 	return cmp.Compare(a.number, b.number)
 }
 
-// CompareKeys is the order of documents that are otherwise equal: the shorter key first, and then by bytes. So doc:2 precedes doc:10.
-// For numbered keys that is the order in which they were written, which Redis uses.
+// CompareKeys orders documents that are otherwise equal: the shorter key first, and then by bytes. So doc:2 precedes doc:10. For
+// numbered keys that is the order in which they were written, which Redis uses.
 func CompareKeys(a, b string) int {
 	if len(a) != len(b) {
 		return cmp.Compare(len(a), len(b))

@@ -27,7 +27,7 @@ const (
 	indexMissing = 0x200
 )
 
-// The algorithms of vector fields. A tiered index is a buffer in front of one of the others.
+// The algorithms of vector fields. A tiered index is a buffer in front of another index.
 const (
 	algorithmFlat = iota
 	algorithmHNSW
@@ -49,7 +49,7 @@ func (d decoder) field() []string {
 		flag{indexMissing, "INDEXMISSING"}, flag{sortable, "SORTABLE"}, flag{unnormalized, "UNF"}, flag{noIndex, "NOINDEX"}))
 }
 
-// fieldType reads what only the fields of one type have.
+// fieldType reads the settings that are specific to a field's type.
 func (d decoder) fieldType(typ uint64) []string {
 	switch typ {
 	case typeText:
@@ -73,7 +73,7 @@ func (d decoder) fieldType(typ uint64) []string {
 		}
 		return []string{"GEOSHAPE", "FLAT"}
 	}
-	return []string{strconv.FormatUint(typ, 10)} // FT.CREATE refuses it
+	return []string{strconv.FormatUint(typ, 10)} // FT.CREATE rejects it
 }
 
 // vector reads what follows VECTOR.
@@ -102,7 +102,7 @@ func (d decoder) vector() []string {
 	case algorithmVamana:
 		return counted("SVS-VAMANA", append(args, d.vamana()...))
 	}
-	return []string{strconv.FormatUint(algorithm, 10)} // FT.CREATE refuses it
+	return []string{strconv.FormatUint(algorithm, 10)} // FT.CREATE rejects it
 }
 
 // hnsw reads the options of HNSW.

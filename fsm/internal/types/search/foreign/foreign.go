@@ -1,4 +1,4 @@
-// Package foreign reads the definitions of indexes that come from RediSearch: from its RDB files, and from its replication stream.
+// Package foreign reads index definitions that come from RediSearch: from its RDB files, and from its replication stream.
 //
 // RediSearch stores only definitions, and indexes the keys again when it loads them. So an index becomes the commands that create it. This
 // package translates every option that affects results. Package schema then decides whether redraft can build the index.
@@ -16,12 +16,12 @@ import (
 // An Index is the definition of an index, with its aliases.
 type Index struct {
 	Name    string
-	Args    []string // follow the name in FT.CREATE. Equal definitions have equal arguments
+	Args    []string // the arguments after the name in FT.CREATE; equal definitions have equal arguments
 	Aliases []string // sorted
-	Problem error    // why redraft cannot build the index; then Args is nil
+	Problem error    // why redraft cannot build the index; if set, Args is nil
 }
 
-// New returns the index that FT.CREATE makes of a name and further arguments.
+// New returns the index that FT.CREATE creates from a name and further arguments.
 func New(name string, args, aliases []string) Index {
 	def, err := schema.Parse(toBytes(append([]string{name}, args...)...))
 	if err != nil {
@@ -30,7 +30,7 @@ func New(name string, args, aliases []string) Index {
 	return Of(def, aliases)
 }
 
-// Of returns the index with a definition. It drops SKIPINITIALSCAN, as Redis does when it loads a file: the index must find its keys again.
+// Of returns the index for a definition. It drops SKIPINITIALSCAN, as Redis does when it loads a file: the index must find its keys again.
 func Of(def *schema.Definition, aliases []string) Index {
 	scanning := *def
 	scanning.SkipInitialScan = false

@@ -29,7 +29,7 @@ func fileWith(version int, items string) []byte {
 	return slices.Concat([]byte("REDIS0010\xf7"), payload[1:len(payload)-10], []byte{0xff, 8: 0})
 }
 
-// readFile returns the indexes before the first entry of a file, and describes the data that were skipped.
+// readFile returns the indexes before the first entry of a file, and describes the data that was skipped.
 func readFile(file []byte) (indexes []Index, skipped string, err error) {
 	rd := snapshot.NewReader(bytes.NewReader(file), snapshot.Limits{String: 1 << 20})
 	rd.SkipUnsupported(func(e *snapshot.UnsupportedError) { skipped += e.What })
@@ -108,7 +108,7 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestUnknownLayouts: the rest of a file can be read after data that are not understood.
+// TestUnknownLayouts: the rest of a file can be read after data that is not understood.
 func TestUnknownLayouts(t *testing.T) {
 	for _, e := range []example{
 		{versionNewest + 1, "1 idx 2.0", "newest known version"},

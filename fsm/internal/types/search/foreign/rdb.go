@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The versions of the encoding, by what they have added.
+// The versions of the encoding, named for what they added.
 const (
 	versionOldest   = 17 // RediSearch 2.0; before it, an index was a key
 	versionPaths    = 18
@@ -42,13 +42,13 @@ const languages = `english arabic basque catalan chinese danish dutch finnish fr
 
 var errSynonyms = errors.New("synonyms are not supported")
 
-// Accepts reports whether a module's data outside of keys are definitions of indexes.
+// Accepts reports whether a module's auxiliary data, which is stored outside keys, contains index definitions.
 func Accepts(id snapshot.ModuleID) bool { return id.Name == "ft_index0" && id.Version >= versionOldest }
 
-// Read reads data that Accepts has accepted, to their end. An index that redraft cannot build is no error: it has a Problem.
+// Read reads all of the data that Accepts has accepted. An index that redraft cannot build is not an error: it has a Problem.
 func Read(r *snapshot.ModuleReader) (indexes []Index, err error) {
 	d := decoder{r, r.ID().Version}
-	d.skip(1) // whether the data precede or follow the keys
+	d.skip(1) // whether the data precedes or follows the keys
 	for range d.elements {
 		if d.version > versionNewest {
 			return nil, fmt.Errorf("the newest known version is %d", versionNewest)
@@ -117,13 +117,13 @@ func (d decoder) skipSynonyms() (terms int) {
 	return terms
 }
 
-// elements reads a count, and yields that often, or until reading fails. The loop's body must read at least one item.
+// elements reads a count, and yields that many times, or until reading fails. The loop's body must read at least one item.
 func (d decoder) elements(yield func() bool) {
 	for n := d.Unsigned(); n > 0 && d.Err() == nil && yield(); n-- {
 	}
 }
 
-// skip passes over n integers.
+// skip skips n integers.
 func (d decoder) skip(n int) {
 	for range n {
 		d.Unsigned()
@@ -144,7 +144,7 @@ func (d decoder) integer() string { return strconv.FormatUint(d.Unsigned(), 10) 
 
 func (d decoder) double() string { return strconv.FormatFloat(d.Double(), 'g', -1, 64) }
 
-// choice reads a position in a list of words, and returns the word. An unknown position stays a number, which FT.CREATE refuses.
+// choice reads a position in a list of words, and returns the word. An unknown position stays a number, which FT.CREATE rejects.
 func (d decoder) choice(words string) string {
 	n := d.Unsigned()
 	list := strings.Fields(words)

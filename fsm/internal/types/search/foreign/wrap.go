@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// All replicas of redraft get the same stream, and some have no search. They would fail at an FT command, and discard the transaction
-// around it. So a change of definitions is sent as the message of a PING, which only redraft reads.
+// All replicas of redraft get the same stream, and some do not support search. They would fail on an FT command, and discard the
+// transaction around it. So a definition change is sent as the message of a PING, which only redraft reads.
 const wrapPrefix = "redraft-index:"
 
 // Wrap returns the message of the PING that stands for a command.
@@ -21,7 +21,7 @@ func Wrap(name string, args ...[]byte) []byte {
 	return message
 }
 
-// Unwrap returns the command for which a PING stands. It returns any other command as it is. The result shares memory with args.
+// Unwrap returns the command that a PING stands for. It returns any other command as it is. The result shares memory with args.
 func Unwrap(args [][]byte) (inner [][]byte, err error) {
 	if len(args) != 2 || !command.IsWord(args[0], "PING") || !bytes.HasPrefix(args[1], []byte(wrapPrefix)) {
 		return args, nil

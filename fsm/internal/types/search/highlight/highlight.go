@@ -14,7 +14,7 @@ import (
 
 const (
 	wordBytes = 6             // the assumed length of a word, as in Redis
-	maxGap    = 8 * wordBytes // between two matches of a fragment
+	maxGap    = 8 * wordBytes // maximum distance between two matches of a fragment
 )
 
 // A Span is a range of bytes in a text. The spans of a list are in order, and do not overlap.
@@ -42,8 +42,8 @@ func (t Tags) write(b *strings.Builder, s string, passage Span, matches []Span) 
 
 // A Summary says how to shorten a text.
 type Summary struct {
-	Fragments int    // at most
-	Words     int    // of context for each fragment, about
+	Fragments int    // maximum number of fragments
+	Words     int    // approximate words of context per fragment
 	Separator string // follows each fragment
 }
 
@@ -53,7 +53,8 @@ type fragment []Span
 func (f fragment) start() int { return f[0].Start }
 func (f fragment) end() int   { return f[len(f)-1].End }
 
-// Of returns the best fragments of s in their order, with tags around the matches. Without matches it returns the beginning of s.
+// Of returns the best fragments of s in their original order, with tags around the matches. Without matches it returns the
+// beginning of s.
 func (o Summary) Of(s string, matches []Span, tags Tags) string {
 	if len(matches) == 0 {
 		if n := (o.Fragments*o.Words + 1) * wordBytes; n < len(s) {
@@ -110,7 +111,8 @@ func wordsStart(s string, from, to int) int {
 	return to - len(strings.TrimLeftFunc(context, isSeparator))
 }
 
-// wordsEnd returns the end of the last word in s[from:to] that a separator follows. If there is none, one separator stays, as in Redis.
+// wordsEnd returns the end of the last word in s[from:to] that is followed by a separator. If there is none, one separator stays,
+// as in Redis.
 func wordsEnd(s string, from, to int) int {
 	context := strings.TrimRightFunc(s[from:to], isLetter)
 	return from + max(len(strings.TrimRightFunc(context, isSeparator)), min(1, len(context)))

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// A record is what the index knows of a document. It is immutable.
+// A record is what the index knows about a document. It is immutable.
 type record struct {
 	key      string
 	payload  string
@@ -24,10 +24,10 @@ type record struct {
 // A cell is one field of a record.
 type cell struct {
 	terms  posting.List
-	first  string  // the first value, if the index keeps it (keepsValue); of a number its term
-	digest *digest // of TEXT: tells whether the text has changed
-	words  int32   // of TEXT: without stop words
-	span   int32   // of TEXT: the highest position
+	first  string  // the first value, if the index keeps it (keepsValue); for a number, its term
+	digest *digest // for TEXT: shows whether the text has changed
+	words  int32   // for TEXT: excludes stop words
+	span   int32   // for TEXT: the highest position
 	state  state
 }
 
@@ -70,13 +70,13 @@ func (r *record) words() (n int64) {
 	return n
 }
 
-// documents has the records of an index.
+// documents holds the records of an index.
 type documents struct {
 	records   paged.Array[*record] // by id; nil if the id is free
 	ids       *btree.Map[string, uint32]
 	free      *roaring.Bitmap // the free ids below records.Len(); nil in a frozen copy
 	all       *posting.Table  // a set of the ids in use
-	deadlines *posting.Table  // finds the records that have a deadline by it
+	deadlines *posting.Table  // indexes the records that have a deadline by that deadline
 
 	length, words, bytes int64 // sums over the records
 }
@@ -90,7 +90,7 @@ func (d *documents) freeze() documents {
 		length: d.length, words: d.words, bytes: d.bytes}
 }
 
-// find returns the id and the record of a key. The record is nil if the key is no document.
+// find returns the id and the record of a key. The record is nil if the key is not a document.
 func (d *documents) find(key string) (uint32, *record) {
 	if id, ok := d.ids.Get(key); ok {
 		return id, d.records.Get(id)
@@ -140,11 +140,11 @@ func deadlineTerms(at int64) posting.List {
 
 func deadlineTerm(at int64) string { return posting.UintTerm(uint64(max(at, 0))) }
 
-// failures has the keys that an index covers, but could not index.
+// failures holds the keys that an index covers, but could not index.
 type failures struct {
 	reasons             *btree.Map[string, string] // by key
-	bytes               int64                      // of reasons
-	lastKey, lastReason string                     // they stay when the key is repaired
+	bytes               int64                      // total size of reasons
+	lastKey, lastReason string                     // kept even after the key is repaired
 }
 
 // set records why a key has failed, or that it has not.

@@ -2,7 +2,7 @@ package index
 
 import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 
-// Replies of Redis.
+// Redis' error replies.
 const (
 	errNoField     schema.Error = "No such field"
 	errNotTagField schema.Error = "Not a tag field"
@@ -11,7 +11,7 @@ const (
 
 const errMaxMemory = "ERR a query is limited to %d bytes of intermediate results"
 
-// The reasons for which a key is not indexed. They are part of the replicated state.
+// The reasons why a key is not indexed. They are part of the replicated state.
 const (
 	errNumber       schema.Error = "Invalid numeric value: '%.100s'"
 	errPoint        schema.Error = "Invalid geo string"

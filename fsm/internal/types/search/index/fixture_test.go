@@ -49,7 +49,7 @@ func parseJSON(text string) *document.Document {
 	return document.New(must(document.Parse([]byte(text), new(module.Tally))))
 }
 
-// set replaces a key by a JSON text, by the fields and values of a hash, or by nothing. It returns the work of Update.
+// set replaces a key with a JSON text, with the fields and values of a hash, or with nothing. It returns the work of Update.
 func (f *fixture) set(key string, content ...string) int64 {
 	if len(content) == 1 {
 		f.db.PutModule([]byte(key), parseJSON(content[0]), 0)

@@ -31,7 +31,7 @@ func parsePoint(s string, m module.Meter) geo.Point {
 	return p
 }
 
-// pointBits returns the number of a point. One on the eastern or northern limit would be beyond the grid.
+// pointBits returns the number of a point. A point on the eastern or northern limit would be beyond the grid.
 func pointBits(p geo.Point) uint64 {
 	const margin = 1e-9 // degrees; less than the precision of a point
 	return geo.Encode(geo.Point{Longitude: min(p.Longitude, geo.MaxLongitude-margin), Latitude: min(p.Latitude, geo.MaxLatitude-margin)})
@@ -45,7 +45,7 @@ func circleIntervals(circle *geo.Shape) intervals {
 		return ok
 	}}
 	east, north := extent(circle)
-	lowBits := uint64(1)<<52 - 1 // in which the points of a square differ
+	lowBits := uint64(1)<<52 - 1 // the bits in which the points of a square differ
 	for width, height := geo.MaxLongitude, geo.MaxLatitude; lowBits > 0 && width > east && height > north; lowBits >>= 2 {
 		width, height = width/2, height/2
 	}

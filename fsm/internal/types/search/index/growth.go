@@ -10,19 +10,20 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// This file says how much memory indexing needs, before it is allocated. Writes are refused by these figures, so they belong to the feature
-// level.
+// This file estimates how much memory indexing needs, before it is allocated. Writes are rejected based on these figures, so they
+// may change only with the feature level.
 
 const (
-	bytesPerTerm = 256 // in a column and a record, and while its text is read
-	valueCopies  = 3   // of an indexed value: in a column, in a record, and while it is read
+	bytesPerTerm = 256 // in a column, in a record, and while its text is read
+	valueCopies  = 3   // copies of an indexed value: in a column, in a record, and while it is read
 )
 
-// WorstGrowth is about the most that a field needs for each byte of its value: every byte may be a tag, or half of a word with a stem.
+// WorstGrowth is roughly the most memory that a field needs for each byte of its value: every byte may be a tag, or half of a word
+// with a stem.
 const WorstGrowth = bytesPerTerm + valueCopies
 
-// recordWithin reads all fields, unless the record needs over room bytes more than old, which may be nil. A key that cannot be
-// indexed with any amount of memory needs no room: it fits, and err says why it has failed.
+// recordWithin reads all fields, unless the record would exceed old by more than room bytes. old may be nil. A key that cannot
+// be indexed with any amount of memory needs no room: it fits, and err says why it has failed.
 func (r *reader) recordWithin(key string, old *record, room int64) (now *record, fits bool, err error) {
 	const smallChange = 64 << 10 // bytes; a new TTL or a deleted field must not remove a document
 	var oldTerms, oldBytes int64
@@ -76,7 +77,7 @@ func (x *Index) EstimateKey(db *keyspace.Database, key []byte, room int64, ctx *
 	return estimate(r.quota.keptTerms.Used, r.quota.bytes.Used)
 }
 
-// EstimateFields returns about how many bytes indexing the fields of a hash needs. In args, each value follows the name of its field.
+// EstimateFields returns roughly how many bytes indexing the fields of a hash needs. In args, each value follows the name of its field.
 func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	var terms, bytes int64
 	for i := range x.def.Fields {
@@ -92,8 +93,8 @@ func (x *Index) EstimateFields(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// EstimateDump is EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field has all their words, unless
-// the index has only vectors.
+// EstimateDump is like EstimateFields for arguments that contain a serialized value. It assumes that one TEXT field has all their
+// words, unless the index has only vectors.
 func (x *Index) EstimateDump(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)
 	var terms, bytes int64
@@ -110,7 +111,7 @@ func estimate(terms, bytes int64) int64 {
 	return bytesPerTerm*min(terms, MaxTerms) + valueCopies*min(bytes, MaxBytes)
 }
 
-// countTerms returns about how many terms a value has.
+// countTerms returns roughly how many terms a value has.
 func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 	if f.NoIndex || f.Kind != schema.Text && f.Kind != schema.Tag {
 		return 1
@@ -129,7 +130,7 @@ func countTerms(f *schema.Field, value []byte, m module.Meter) int64 {
 	return 2 * distinct.count
 }
 
-// A sketch counts the different hashes of terms, which takes little memory. Collisions make the count a few percent too low.
+// A sketch counts the distinct hashes of terms, which takes little memory. Collisions make the count a few percent too low.
 type sketch struct {
 	count   int64
 	seen    []byte // a bit for each hash

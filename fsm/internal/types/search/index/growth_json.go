@@ -30,8 +30,9 @@ func kindsOf(def *schema.Definition, m module.Meter) fieldKinds {
 	return k
 }
 
-// EstimateJSON is EstimateFields for arguments that contain one JSON document, or parts of it. Their place in the document is not known yet,
-// so a value counts if the index has any field of its type. An array of numbers with the dimension of a VECTOR field counts as a vector.
+// EstimateJSON is like EstimateFields for arguments that contain one JSON document, or parts of it. Their place in the document is
+// not known yet, so a value counts if the index has any field of its type. An array of numbers with the dimension of a VECTOR field
+// counts as a vector.
 func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 	kinds := kindsOf(x.def, m)
 	terms, bytes := int64(1), int64(0) // the record itself takes about as much as a term
@@ -45,10 +46,11 @@ func (x *Index) EstimateJSON(args [][]byte, m module.Meter) int64 {
 	return estimate(terms, bytes)
 }
 
-// measure counts the terms and the indexed bytes in JSON text, which may be invalid. Parsing it would take the memory that is in question.
+// measure counts the terms and the indexed bytes in JSON text, which may be invalid. Parsing it would use the very memory that is
+// being estimated.
 func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 	words := newSketch(len(json))
-	var numbers, inArray int // outside of vectors, and since the last bracket
+	var numbers, inArray int // outside vectors, and since the last bracket
 	for len(json) > 0 {
 		n := tokenLen(json)
 		switch c := json[0]; {
@@ -74,7 +76,7 @@ func (k fieldKinds) measure(json []byte) (terms, bytes int64) {
 	return terms + k.termsPerWord*words.count, bytes
 }
 
-// tokenLen returns the length of the string or number with which json begins, and otherwise 1.
+// tokenLen returns the length of the string or number at the start of json, and otherwise 1.
 func tokenLen(json []byte) int {
 	n := 1
 	switch {

@@ -1,12 +1,12 @@
-// Package index keeps a search index in agreement with the keys of a database, and evaluates queries on it.
+// Package index keeps a search index in sync with the keys of a database, and evaluates queries on it.
 //
-// A key that an index covers is a document, and has a small number, its id. The index is a table with a record for each document and a
-// column for each field of the definition. A cell lists the terms that one document has in one field. Words, tags, numbers and points
-// are all terms (terms.go). A column maps each term back to its documents, or has the vectors of a VECTOR field.
+// A key that an index covers is a document, and has a small number, its id. The index is a table with a record for each document
+// and a column for each field of the definition. A cell lists the terms that one document has in one field. Words, tags, numbers
+// and points are all terms (terms.go). A column maps each term back to its documents, or holds the vectors of a VECTOR field.
 //
-// [Index.Update] reads a key into a new record (read.go), and changes the columns by the difference from the old one. [Index.Search]
-// gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions (positions.go) and
-// scores (score.go).
+// [Index.Update] reads a key into a new record (read.go), and applies the difference from the old record to the columns.
+// [Index.Search] gets a set of ids for each node of a query from the columns (match.go). It uses the records for positions
+// (positions.go) and scores (score.go).
 //
 // An index is replicated state. A record depends only on its key's content, so a snapshot stores little more than the ids (save.go).
 // Results, work and Bytes are the same before and after a snapshot.
@@ -26,8 +26,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/keyspace"
 )
 
-// An Index has the documents of one definition. Update and Extend must run alone. The other methods may run in parallel, but only one
-// Freeze at a time.
+// An Index holds the documents of one definition. Update and Extend must run alone. The other methods may run in parallel, but only
+// one Freeze at a time.
 type Index struct {
 	def       *schema.Definition
 	documents documents
@@ -43,7 +43,7 @@ type column struct {
 	vectors *vector.Index  // nil for other kinds
 }
 
-// member is the only term of a table that serves as a set.
+// soleTerm is the only term of a table that serves as a set.
 const soleTerm = ""
 
 // New returns an index without documents.
@@ -56,7 +56,7 @@ func New(def *schema.Definition) *Index {
 	return x
 }
 
-// Extend replaces the definition by a result of its Alter. A document gets the new fields with its next Update.
+// Extend replaces the definition with a result of its Alter method. A document gets the new fields with its next Update.
 func (x *Index) Extend(def *schema.Definition) {
 	for _, f := range def.Fields[len(x.columns):] {
 		c := column{terms: posting.NewTable(), missing: posting.NewTable()}
@@ -72,7 +72,7 @@ func (x *Index) Extend(def *schema.Definition) {
 // Definition returns the definition of the index.
 func (x *Index) Definition() *schema.Definition { return x.def }
 
-// Len returns the number of documents, with hidden and expired ones.
+// Len returns the number of documents, including hidden and expired ones.
 func (x *Index) Len() int { return x.documents.ids.Len() }
 
 // Has reports whether a key is a document.
@@ -104,15 +104,15 @@ func (x *Index) Freeze() *Index {
 	return frozen
 }
 
-// Update makes the index agree with a key as db stores it, even if it is hidden or has expired. The caller calls it after each change
-// of a key or of its deadlines. A key that cannot be indexed is no document, and counts as a failure in Stats. Update returns the
-// work that it has done, which the limits of a document bound.
+// Update brings the index in sync with a key as db stores it, even if it is hidden or has expired. It must be called after each
+// change to a key or its deadlines. A key that cannot be indexed is not a document, and counts as a failure in Stats. Update
+// returns the work that it has done, which is bounded by the limits on a document.
 func (x *Index) Update(db *keyspace.Database, key []byte) (work int64) {
 	work, _ = x.UpdateWithin(db, key, math.MaxInt64)
 	return work
 }
 
-// UpdateWithin is Update with room bytes of memory. If the key needs more, it is removed from the index, and fits is false.
+// UpdateWithin is like Update with room bytes of memory. If the key needs more, it is removed from the index, and fits is false.
 func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (work int64, fits bool) {
 	if !x.def.Covers(key) {
 		return 1, true
@@ -142,7 +142,7 @@ func (x *Index) UpdateWithin(db *keyspace.Database, key []byte, room int64) (wor
 
 // replaceVectors gives a document new vectors, by the position of their field. old may be nil.
 func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.Vector) (work int64) {
-	var fields []int // in which the document has vectors, or had some
+	var fields []int // the fields in which the document has or had vectors
 	for i, c := range x.columns {
 		if c.vectors != nil && (vectors[i] != nil || old.cell(i).state == present) {
 			fields = append(fields, i)
@@ -154,7 +154,7 @@ func (x *Index) replaceVectors(id uint32, old *record, vectors map[int][]vector.
 	return work
 }
 
-// replace changes all but the vectors of a document. Either record may be nil.
+// replace changes everything about a document except its vectors. Either record may be nil.
 func (x *Index) replace(id uint32, old, now *record) (work int64) {
 	for i, c := range x.columns {
 		from, to := old.cell(i), now.cell(i)

@@ -155,7 +155,7 @@ func TestSearchMemory(t *testing.T) {
 	}
 }
 
-// TestWholeEarth has circles of all sizes, also over the poles and the date line.
+// TestWholeEarth has circles of all sizes, including some over the poles and the date line.
 func TestWholeEarth(t *testing.T) {
 	f, r := newFixture(t, "SCHEMA p GEO"), rand.New(rand.NewPCG(1, 1))
 	draw := func(limit float64) float64 { return limit * max(-1, min(1, 2.2*r.Float64()-1.1)) }

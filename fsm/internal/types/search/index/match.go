@@ -18,10 +18,10 @@ type match struct {
 	*query.Node
 	docs     *roaring.Bitmap // immutable
 	operands []*match        // for the Children, except under Not
-	words    []string        // of Words: the terms of the index that the node stands for, sorted
+	words    []string        // for Words: the terms of the index that the node stands for, sorted
 }
 
-// bytes estimates the memory of a match without its parts. A set takes two bytes for each document, or one bit for each id.
+// bytes estimates the memory of a match without its operands. A set takes two bytes for each document, or one bit for each id.
 func (m *match) bytes() int64 {
 	const perWord = 16
 	n := perWord * int64(len(m.words))
@@ -31,8 +31,8 @@ func (m *match) bytes() int64 {
 	return n + min(2*int64(m.docs.GetCardinality()), int64(m.docs.Maximum())/8+8192)
 }
 
-// match evaluates a node for the documents within a set. The result may have hidden and expired documents, but none that match by an
-// expired field.
+// match evaluates a node for the documents within a set. The result may include hidden and expired documents, but none that match
+// by an expired field.
 func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	s.meter.Spend(call.WorkCopy)
 	m := &match{Node: n, docs: roaring.New()}
@@ -73,7 +73,8 @@ func (s *search) match(n *query.Node, within *roaring.Bitmap) *match {
 	return m
 }
 
-// intersect evaluates each child within the result of those before it. Children that gain from few candidates come last.
+// intersect evaluates each child within the result of those before it. Children that benefit from having few candidates
+// come last.
 func (s *search) intersect(m *match, within *roaring.Bitmap) {
 	m.operands = make([]*match, len(m.Children))
 	for pass := range passes {
@@ -138,7 +139,7 @@ func (s *search) matchTerms(m *match, within *roaring.Bitmap) {
 	m.words = slices.Compact(m.words)
 }
 
-// expand adds the documents of all terms that match a pattern. Only the work of the command limits their number.
+// expand adds the documents of all terms that match a pattern. Only the command's work budget limits their number.
 func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *roaring.Bitmap) {
 	s.meter.Spend(workSeek(len(p.Text)))
 	start := p.Start()
@@ -163,8 +164,8 @@ func (s *search) expand(m *match, table *posting.Table, p text.Pattern, docs *ro
 // intervals describe the terms of a NUMERIC or GEO condition: those between two ends that also pass a test.
 type intervals struct {
 	ends     [][2]string
-	contains func(term string) bool // false for all terms outside of the ends
-	work     int64                  // of a call of contains
+	contains func(term string) bool // false for all terms outside the ends
+	work     int64                  // work per call to contains
 }
 
 func numberIntervals(r query.Range) intervals {
@@ -175,8 +176,8 @@ func numberIntervals(r query.Range) intervals {
 	}
 }
 
-// matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a wide
-// range beside a rare tag costs at most about twice as much as the better of the two ways.
+// matchIntervals scans the column. When it has seen more blocks than there are candidates, it tests the candidates instead. So a
+// wide range combined with a rare tag costs at most about twice as much as the better of the two methods.
 func (s *search) matchIntervals(f *schema.Field, in intervals, within *roaring.Bitmap) *roaring.Bitmap {
 	table := s.columns[f.Position].terms
 	docs := roaring.New()

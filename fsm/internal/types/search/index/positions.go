@@ -44,8 +44,8 @@ func (c candidate) eachWord(m *match, terms posting.List, visit func(i int)) {
 	}
 }
 
-// appendPositions appends the positions of the words by which the document matches m. As in Redis, the positions of each TEXT field
-// continue those of the one before.
+// appendPositions appends the positions of the words through which the document matches m. As in Redis, the positions of each TEXT
+// field continue from the previous field.
 func (c candidate) appendPositions(dst []int, m *match) []int {
 	if !c.matches(m) {
 		return dst
@@ -56,7 +56,7 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 	if m.Op != query.Words {
 		return dst
 	}
-	const perPosition = 16 // with the unused room of dst
+	const perPosition = 16 // includes the unused capacity of dst
 	c.meter.Spend(int64(len(c.texts)))
 	base, wanted := 0, m.Fields
 	for _, f := range c.texts {
@@ -75,7 +75,7 @@ func (c candidate) appendPositions(dst []int, m *match) []int {
 	return dst
 }
 
-// positions returns the sorted positions for each part of m that has any.
+// positions returns the sorted positions for each operand of m that has any.
 func (c candidate) positions(m *match) (lists [][]int) {
 	used := c.memory.Used
 	for _, operand := range m.operands {
@@ -89,7 +89,7 @@ func (c candidate) positions(m *match) (lists [][]int) {
 	return lists
 }
 
-// isClose reports whether the parts of an intersection are as near to each other as it requires.
+// isClose reports whether the operands of an intersection are as close to each other as it requires.
 func (c candidate) isClose(m *match) bool {
 	lists := c.positions(m)
 	if len(lists) < 2 {
@@ -99,9 +99,9 @@ func (c candidate) isClose(m *match) bool {
 	return ok && (m.Proximity.Slop == query.AnySlop || width-(len(lists)-1) <= m.Proximity.Slop)
 }
 
-// narrowest chooses a position from each list so that the first and the last are nearest, and returns their distance. With inOrder the
-// positions must ascend, which may be impossible. It consumes the lists: the choice is always their first elements, and the
-// lowest of these is dropped, because no narrower choice can begin with it.
+// narrowest chooses a position from each list so that the first and the last are as close as possible, and returns their distance.
+// With inOrder the positions must ascend, which may be impossible. It consumes the lists: the choice is always their first
+// elements, and the lowest of these is dropped, because no narrower choice can begin with it.
 func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bool) {
 	for width = math.MaxInt; ; ok = true {
 		meter.Spend(1 + int64(len(lists)/4))
@@ -123,8 +123,8 @@ func narrowest(lists [][]int, inOrder bool, meter *call.Meter) (width int, ok bo
 	}
 }
 
-// spread returns the divisor by which TFIDF and BM25 prefer words that stand together. It is the Euclidean norm of the distances between
-// successive parts of m, rounded down, and at least 1.
+// spread returns the divisor by which TFIDF and BM25 prefer words that appear close together. It is the Euclidean norm of the
+// distances between successive operands of m, rounded down, and at least 1.
 func (c candidate) spread(m *match) float64 {
 	if c.def.NoOffsets || len(m.operands) < 2 {
 		return 1

@@ -15,18 +15,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// The limits of a document, over all fields of one index. They bound the time of Update, which cannot be stopped. Load checks them too,
-// so they must never fall.
+// The limits of a document, over all fields of one index. They bound the time of Update, which cannot be stopped. Load checks them
+// too, so they must never be lowered.
 const (
-	MaxBytes    = 8 << 20 // of the values that the index reads
+	MaxBytes    = 8 << 20 // total size of the values that the index reads
 	MaxTerms    = 1 << 18 // distinct words and stems of each field, and all tags, numbers and points
 	MaxVectors  = vector.MaxPerDocument
-	MaxPathWork = 1 << 24 // units for finding and decoding the values, and as many for FILTER
+	MaxPathWork = 1 << 24 // units for finding and decoding the values, and as many again for FILTER
 )
 
 type quotas struct{ bytes, terms, keptTerms, vectors, paths quota.Quota }
 
-// A reader reads one key. Whether it fails depends only on the key's content, not on what it can reuse of an old record.
+// A reader reads one key. Whether it fails depends only on the key's content, not on what it can reuse from an old record.
 type reader struct {
 	def      *schema.Definition
 	hash     value.Hash    // unless def.OnJSON
@@ -36,7 +36,7 @@ type reader struct {
 	quota    quotas
 
 	maxKept   int64 // distinct terms for which there is memory; at most MaxTerms
-	checkOnly bool  // terms are counted but not kept, so the record is of no use
+	checkOnly bool  // terms are counted but not kept, so the record is unusable
 
 	work    int64
 	vectors map[int][]vector.Vector // by field; set when a record is complete
@@ -110,7 +110,7 @@ func (r *reader) record(key string, fields int, old *record) (complete *record, 
 		rec := &record{key: key, cells: make([]cell, fields), deadline: r.deadline, slot: r.slot}
 		r.readProperties(rec)
 		if old != nil && old.language != rec.language {
-			old = nil // its stems are of no use
+			old = nil // its stems cannot be reused
 		}
 		vectors := map[int][]vector.Vector{}
 		for i := range rec.cells {
@@ -128,7 +128,7 @@ func (r *reader) record(key string, fields int, old *record) (complete *record, 
 	return complete, err
 }
 
-// readProperties sets the language, score and payload of a record. As in Redis, a value that makes no sense stands for the default.
+// readProperties sets the language, score and payload of a record. As in Redis, an invalid value means the default.
 func (r *reader) readProperties(rec *record) {
 	rec.language = r.def.Language
 	rec.score = float32(r.def.Score)

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// The first byte of a piece says what it has. docs/internals/formats/search-index.md describes the rest.
+// The first byte of a piece says what it contains. docs/internals/formats/search-index.md describes the rest.
 const (
 	pieceHeader    = 1
 	pieceDocuments = 2
@@ -19,7 +19,7 @@ const (
 	pieceVectors   = 4
 )
 
-// pieceSize is the size in bytes from which on a piece gets no more items.
+// pieceSize is the size in bytes at which a piece gets no more items.
 const pieceSize = 64 << 10
 
 var errDamaged = errors.New("the data are damaged")
@@ -65,8 +65,8 @@ func (x *Index) Save(emit func(piece []byte)) {
 	}
 }
 
-// Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must have all documents as they were then.
-// Load does not keep the pieces.
+// Load returns an index that behaves exactly like the one whose Save wrote the pieces. db must contain all documents as they were
+// then. Load does not keep the pieces.
 func Load(def *schema.Definition, db *keyspace.Database, pieces [][]byte) (*Index, error) {
 	l := loader{Index: New(def), db: db, fields: make([]loadedField, len(def.Fields))}
 	if err := l.load(pieces); err != nil {
@@ -81,7 +81,7 @@ type loader struct {
 	fields []loadedField
 }
 
-// A loadedField has what vector.Load needs.
+// A loadedField holds what vector.Load needs.
 type loadedField struct {
 	pieces [][]byte
 	byID   map[uint32][]vector.Vector

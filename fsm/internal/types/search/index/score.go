@@ -31,7 +31,7 @@ const (
 
 var scorerNames = [...]string{"BM25STD", "BM25STD.TANH", "BM25STD.NORM", "BM25", "TFIDF", "TFIDF.DOCNORM", "DISMAX", "DOCSCORE", "HAMMING"}
 
-// ParseScorer returns the scorer with a name, in any case. The text of an error is the whole reply.
+// ParseScorer returns the scorer with the given name, ignoring case. An error's text is the complete reply to the client.
 func ParseScorer(name string) (Scorer, error) {
 	if i := slices.Index(scorerNames[:], text.Keyword(name)); i >= 0 {
 		return Scorer(i), nil
@@ -41,7 +41,7 @@ func ParseScorer(name string) (Scorer, error) {
 
 func (s Scorer) isStandardBM25() bool { return s <= BM25StdNorm }
 
-// The parameters of BM25. Redis has them in single precision, which shows in the scores.
+// The parameters of BM25. Redis stores them in single precision, which shows in the scores.
 const (
 	saturation   = float64(float32(1.2)) // k1
 	ceiling      = float64(float32(2.2)) // k1 + 1
@@ -49,7 +49,7 @@ const (
 	tanhStretch  = 4
 )
 
-// scoring scores the hits of one search. Each product is converted before it is added, so that no processor fuses the two.
+// scoring scores the hits of one search. Each product is converted before it is added, so that no CPU fuses the two.
 type scoring struct {
 	*view
 	SearchOptions
@@ -107,7 +107,7 @@ func (s *scoring) sum(m *match, c candidate) (sum float64) {
 		return 0
 	}
 	switch {
-	case m.Op == query.Words: // of the words of a pattern, the best one counts
+	case m.Op == query.Words: // among the words of a pattern, only the best one counts
 		for _, f := range m.Fields {
 			terms := c.rec.cell(f.Position).terms
 			c.eachWord(m, terms, func(i int) { sum = max(sum, s.word(terms.Term(i), c)) })
@@ -180,7 +180,7 @@ func (s *scoring) hamming(payload string) float64 {
 	return 1 / float64(1+distance)
 }
 
-// frequency returns how often the document has a term in all TEXT fields, each counted with its weight.
+// frequency returns how often a term occurs in the document's TEXT fields, weighted by field.
 func (c candidate) frequency(term string) float64 {
 	c.meter.Spend(int64(len(c.texts)) * workFind(term))
 	var n int64

@@ -19,9 +19,9 @@ const MaxMemory = 512 << 20
 
 // SearchOptions say how Search scores, and which keys it may find.
 type SearchOptions struct {
-	Scores  bool // without it all scores are 0
+	Scores  bool // if false, all scores are 0
 	Scorer  Scorer
-	Payload []byte   // with which Hamming compares
+	Payload []byte   // what Hamming compares with
 	InKeys  [][]byte // nil for all keys
 }
 
@@ -37,8 +37,8 @@ type Hit struct {
 // Payload returns the value of the document's PAYLOAD_FIELD, unless that is missing or empty.
 func (h Hit) Payload() (payload string, ok bool) { return h.record.payload, h.record.payload != "" }
 
-// SortValue returns the first value that a hit has in a field, in the form by which it sorts. The index keeps that for SORTABLE and
-// NUMERIC fields. If kept is false, the caller has to read the key.
+// SortValue returns the first value that a hit has in a field, in the form used for sorting. The index keeps this value for
+// SORTABLE and NUMERIC fields. If kept is false, the caller has to read the key.
 func (x *Index) SortValue(h Hit, f *schema.Field) (v expr.Value, kept bool) {
 	switch c := h.record.cell(f.Position); {
 	case !keepsValue(f) || c.state == unread:
@@ -58,9 +58,9 @@ type search struct {
 	distances []map[uint32]float64 // for each of Query.Distances, by id
 }
 
-// Search returns all documents that match a query, in an order that is the same on all nodes. The query must be parsed with the present
-// definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before KNN chooses.
-// The text of an error is the whole reply.
+// Search returns all documents that match a query, in an order that is the same on all nodes. The query must be parsed with the
+// current definition, and ctx.DB must be the database of the index. Hidden and expired documents are left out before KNN chooses.
+// An error's text is the complete reply to the client.
 func (x *Index) Search(ctx *call.Context, q *query.Query, o SearchOptions) (hits []Hit, err error) {
 	s := &search{view: x.view(ctx), distances: make([]map[uint32]float64, len(q.Distances()))}
 	s.memory = quota.Quota{Limit: MaxMemory, Exceeded: errMaxMemory}
@@ -160,5 +160,5 @@ func (s *search) distancesOf(id uint32) (all []float64) {
 	return all
 }
 
-// workSeek returns the work of finding a string of some size in a tree.
+// workSeek returns the work of finding a string of the given size in a tree.
 func workSeek(size int) int64 { return posting.WorkSeek * int64(1+size/call.BytesPerUnit) }

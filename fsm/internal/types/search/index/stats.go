@@ -10,16 +10,16 @@ import (
 
 // Stats are the figures of FT.INFO.
 type Stats struct {
-	Documents int64 // without hidden and expired ones
+	Documents int64 // excludes hidden and expired documents
 	Terms     int64 // the distinct words and stems of each TEXT field, added up
 	Records   int64 // pairs of a document and a term of any kind
-	Positions int64 // words in TEXT fields, with repetitions
+	Positions int64 // words in TEXT fields, including repeats
 	IDs       int64 // one more than the highest id in use
 
-	InvertedBytes, VectorBytes, DocumentBytes int64 // the parts of Index.Bytes
+	InvertedBytes, VectorBytes, DocumentBytes int64 // the components of Index.Bytes
 
-	Failures                int64  // keys that cannot be indexed as they are now, without hidden ones
-	LastError, LastErrorKey string // of the latest failure; empty if there was none
+	Failures                int64  // keys that cannot be indexed in their current state, excluding hidden keys
+	LastError, LastErrorKey string // the latest failure; empty if there was none
 }
 
 // Stats returns the figures of the index. ctx.DB must be its database.
@@ -80,7 +80,8 @@ func (x *Index) sizes() Stats {
 	return s
 }
 
-// TagValues returns the distinct tags that visible documents have in a field, in order. The text of an error is the whole reply.
+// TagValues returns the distinct tags that visible documents have in a field, in order. An error's text is the complete reply to
+// the client.
 func (x *Index) TagValues(ctx *call.Context, field string) ([]string, error) {
 	f, ok := x.def.Field(field)
 	if !ok {

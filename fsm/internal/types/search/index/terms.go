@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// The work of
+// The work of each operation, in the units of package call.
 const (
 	workWord = 8  // splitting a word from a text, and noting its position
 	workTerm = 25 // sorting a term into a list
@@ -19,13 +19,13 @@ const (
 // valueGap is the distance between the last word of a value and the first of the next one. It keeps phrases inside one element of an array.
 const valueGap = 100
 
-// keepsValue reports whether the cells of a field have its first value, for sorting.
+// keepsValue reports whether the cells of a field store its first value, for sorting.
 func keepsValue(f *schema.Field) bool { return f.Sortable || f.Kind == schema.Numeric }
 
 // wordWeight returns how many times a word in a field counts. Redis, too, rounds the weight down to a positive integer.
 func wordWeight(f *schema.Field) int64 { return int64(min(max(f.Weight, 1), 1<<20)) }
 
-// cell turns the values of a field into terms. old is the previous cell, if that has the same language.
+// cell turns the values of a field into terms. old is the previous cell, if it has the same language.
 func (r *reader) cell(f *schema.Field, v values, language text.Language, old cell) (c cell) {
 	switch {
 	case !v.found:
@@ -74,7 +74,7 @@ func digestOf(texts []string) digest {
 // plainTerms returns the terms of a TAG, NUMERIC or GEO field.
 func (r *reader) plainTerms(f *schema.Field, v values) posting.List {
 	var items []posting.Item
-	seen := map[string]bool{} // used only if memory is short; NewList drops repetitions anyway
+	seen := map[string]bool{} // used only if memory is low; NewList drops duplicates anyway
 	add := func(term string) {
 		r.quota.terms.Spend(1)
 		r.work += workTerm
@@ -186,7 +186,7 @@ type vocabulary struct {
 	known    map[string]knownTerm
 }
 
-// A knownTerm says where in vocabulary.items a term is, and where its stem. Both are equal if it is its own stem.
+// A knownTerm says where in vocabulary.items a term is, and where its stem is. Both are equal if the term is its own stem.
 type knownTerm struct{ item, stem int }
 
 func (v *vocabulary) add(word string, position int32) {

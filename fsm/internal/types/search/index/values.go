@@ -16,7 +16,7 @@ import (
 // values is the content of a field in one document, whether that is a hash or JSON. A hash has at most one value.
 type values struct {
 	found   bool
-	strings []string // of TEXT, TAG and GEO
+	strings []string // for TEXT, TAG and GEO
 	numbers []float64
 	vectors []vector.Vector
 }
@@ -53,7 +53,7 @@ func (r *reader) values(f *schema.Field) (v values) {
 	return v
 }
 
-// parseNumber counts the work of parsing, which for a number such as 5e-324 is a thousand times the usual.
+// parseNumber counts the work of parsing, which for a number such as 5e-324 is a thousand times higher than usual.
 func parseNumber(s string, m module.Meter) (float64, bool) {
 	m.Spend(expr.String(s).WorkFloat())
 	return text.ParseNumber(s)
@@ -130,7 +130,7 @@ func (r *reader) jsonVector(o vector.Options, array document.Node) vector.Vector
 	return v
 }
 
-// property returns the first value at a source. With numeric, a string that spells a number becomes one.
+// property returns the first value at a source. With numeric, a string that spells a number becomes a number.
 func (r *reader) property(s schema.Source, numeric bool) (v expr.Value) {
 	if s.Identifier == "" {
 		return v

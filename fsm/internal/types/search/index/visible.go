@@ -19,7 +19,7 @@ import (
 type view struct {
 	*Index
 	meter  *call.Meter
-	memory quota.Quota // of a search; a long read may get more work without end, but not more memory
+	memory quota.Quota // for a search; a long read can be granted more work indefinitely, but not more memory
 
 	hidden        *slots.Set              // nil for none
 	expired       *roaring.Bitmap         // documents
@@ -98,7 +98,7 @@ func (v *view) unexpired(docs *roaring.Bitmap, f *schema.Field) *roaring.Bitmap 
 }
 
 // The methods below count the work on sets of documents. Except for add they do not change their arguments, but may return them.
-// Where a set is called within, nil stands for all documents.
+// For a parameter named within, nil stands for all documents.
 
 func (v *view) spendSets(a, b *roaring.Bitmap) {
 	const perSet, docsPerUnit = 10, 16

@@ -1,4 +1,4 @@
-// Package paged has an array of which immutable copies are made in constant time.
+// Package paged provides an array that can be copied in constant time. The copies are immutable.
 //
 // The elements are in pages, and a directory lists the pages. A copy shares both with the original. Each copy begins a new generation of
 // the original, which then copies the directory or a page of an earlier generation before it changes it. The garbage collector frees what
@@ -11,8 +11,8 @@ const pageLen = 128
 
 // An Array maps small numbers to elements. An element that was never set is the zero value of T. The zero Array is empty and ready to use.
 //
-// Elements are copied by assignment. If they have pointers or slices, replace what these refer to instead of changing it.
-// Do not copy an Array except with Freeze.
+// Elements are copied by assignment. If they have pointers or slices, replace what they refer to instead of changing it. Do not
+// copy an Array except with Freeze.
 type Array[T any] struct {
 	pages      []page[T]
 	length     int
@@ -57,7 +57,7 @@ func (a *Array[T]) Set(i uint32, element T) {
 	a.length = max(a.length, int(i)+1)
 }
 
-// Freeze returns a copy that later changes of a do not affect. Other goroutines may read the copy without a lock.
+// Freeze returns a copy that later changes to a do not affect. Other goroutines may read the copy without a lock.
 // Freeze may run in parallel with Get and Len, but not with Set or another Freeze.
 func (a *Array[T]) Freeze() Array[T] {
 	a.generation++

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// maxTotal is more than the documents of an index. It keeps sums of totals from overflowing.
+// maxTotal is greater than the number of documents in any index. It keeps sums of totals from overflowing.
 const maxTotal = 1 << 40
 
 // AppendTable appends input rows of the plan, as docs/internals/formats/search-parts.md describes them.
@@ -54,7 +54,7 @@ func appendValue(dst []byte, v expr.Value) []byte {
 	return dst
 }
 
-// ReadTable reads what AppendTable has written, and reserves its memory. It does not trust the input.
+// ReadTable reads what AppendTable wrote, and reserves its memory. It does not trust the input.
 func (p *Plan) ReadTable(r *wire.Reader, b *Budget) (Table, error) {
 	d := decoder{Reader: r, budget: b}
 	d.check(string(r.Bytes()) == string(p.signature()))
@@ -101,7 +101,7 @@ func (d *decoder) text() string {
 	return ""
 }
 
-// values reads n values. Only those of a row may be lists.
+// values reads n values. Only the values of a row may be lists.
 func (d *decoder) values(n uint64, ofRow bool) []expr.Value {
 	if !d.check(n <= uint64(d.Len())) || !d.reserve(int(n)*expr.ValueSize) {
 		return nil

@@ -5,10 +5,10 @@ import "github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 // workFind is the work of looking up a short key in a map, in units.
 const workFind = 6
 
-// groupedRowSize is the memory that is counted for a member of a group: a pointer, and the copies of it that a growing list leaves behind.
+// groupedRowSize is the memory that is counted for each row in a group: a pointer, and the copies of it that a growing list leaves behind.
 const groupedRowSize = 48
 
-// A group is the stage of GROUPBY. Its rows are in the order of their first members.
+// A group is the stage of GROUPBY. Its rows are in the order of each group's first input row.
 type group struct {
 	by       []int // columns of the input
 	reducers []reducer
@@ -41,14 +41,14 @@ type partition struct {
 	*group
 	budget  *Budget
 	rows    []Row          // one for each group
-	inputs  [][]*Row       // of each group
-	numbers map[string]int // of the groups, by the identity of their values
+	inputs  [][]*Row       // the input rows of each group
+	numbers map[string]int // group numbers, by the identity of their values
 
-	values   []expr.Value // of the group that spread is choosing
+	values   []expr.Value // values of the group that spread is choosing
 	identity []byte       // scratch
 }
 
-// spread chooses the values from position i on, and adds r to the group. A row with a list joins a group for each element.
+// spread chooses the values starting at position i, and adds r to the group. A row with a list joins a group for each element.
 func (p *partition) spread(r *Row, i int) error {
 	if i == len(p.by) {
 		return p.join(r)

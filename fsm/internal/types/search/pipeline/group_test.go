@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/expr"
 )
 
-// A row with lists joins a group for each combination of their elements. So one row can fill the whole budget with members.
+// A row with lists joins a group for each combination of their elements. So one row can fill the whole budget with grouped rows.
 func TestMembersStayWithinTheBudget(t *testing.T) {
 	list := expr.List(slices.Repeat([]expr.Value{expr.String("x")}, 300))
 	p, b := NewPlan(), NewBudget(new(module.Tally))

@@ -1,14 +1,14 @@
 // Package pipeline filters, groups, sorts and limits the rows of a search. It knows neither indexes nor keys.
 //
-// A Plan is a list of stages, and the columns that they need. It follows from the arguments of a command alone, so every node makes the
-// same one. A plan runs in two phases:
+// A Plan is a list of stages, and the columns that they need. It depends only on the arguments of a command, so every node builds
+// the same plan. A plan runs in two phases:
 //
 //  1. Where the documents are, a Selection gets one row for each. It runs the leading stages that look at one row at a time. If a
 //     limit comes next, it keeps only the rows that can be within it.
 //  2. Finish gets the rows of all selections, puts them in one order, and runs the other stages.
 //
-// That order, by rank and key, does not depend on how the documents were divided. Every stage keeps it among rows that it considers
-// equal, and adds up numbers in it. So the result is the same for every division, to the last bit.
+// That order, by rank and key, does not depend on how the documents were divided. Every stage preserves this order among rows that
+// it considers equal, and adds up numbers in this order. So the result is the same for every division, to the last bit.
 package pipeline
 
 import (
@@ -21,7 +21,7 @@ const (
 	maxColumns   = 4096
 	maxStages    = 1024
 	DefaultLimit = 10            // rows that a sort keeps if no limit is given
-	MaxLimit     = math.MaxInt32 // of an offset, and of a number of rows
+	MaxLimit     = math.MaxInt32 // maximum offset, and maximum number of rows
 )
 
 // An Origin says where the values of a column come from. The caller of a Selection fills all columns that are not Computed.
@@ -33,10 +33,10 @@ const (
 	Loaded                  // LOAD or RETURN names its Path
 	Implied                 // a sort or a group names it, although it was not loaded
 	Operand                 // an expression names it, although it was not loaded
-	Content                 // all fields of the document: a list of names and values in turn
+	Content                 // all fields of the document: a list of alternating names and values
 	Distances               // all distances that the query yields, in the same form
-	Score                   // of the document
-	Payload                 // of the document
+	Score                   // the document's score
+	Payload                 // the document's payload
 )
 
 // A Column describes one value of each row.
@@ -44,10 +44,10 @@ type Column struct {
 	Name   string // empty if stages cannot name the column, and replies do not list it by a name
 	Path   string // a field of the index, a field of a hash, or a JSON path
 	Origin Origin
-	Used   bool // by a stage. Other columns need to be filled only in the rows that a Selection keeps
+	Used   bool // a stage uses it; other columns need to be filled only in the rows that a Selection keeps
 }
 
-// Spreads reports whether each value of the column is a list of names and values in turn.
+// Spreads reports whether each value of the column is a list of alternating names and values.
 func (c Column) Spreads() bool { return c.Origin == Content || c.Origin == Distances }
 
 // A layout is the columns of the rows before the first group, or after some group.
@@ -63,8 +63,8 @@ func newLayout() *layout { return &layout{positions: map[string]int{}} }
 type Plan struct {
 	input, output *layout // the same if there is no group
 	stages        []stage
-	window        *window           // the last one after the last group, or nil
-	origins       [Payload + 1]bool // that Add has seen
+	window        *window           // the last window after the last group, or nil
+	origins       [Payload + 1]bool // the origins that Add has seen
 	err           error
 }
 
@@ -74,7 +74,7 @@ func NewPlan() *Plan {
 	return &Plan{input: l, output: l}
 }
 
-// Err returns the first error. Its text is the whole reply. A plan with an error must not be run.
+// Err returns the first error. Its text is the complete reply to the client. A plan with an error must not be run.
 func (p *Plan) Err() error { return p.err }
 
 func (p *Plan) fail(err error) {
@@ -184,7 +184,7 @@ func (p *Plan) Sort(keys ...SortKey) {
 	}
 }
 
-// Limit skips offset rows and keeps the next count. As in Redis, it becomes a part of the last sort or limit, unless a group is in between.
+// Limit skips offset rows and keeps the next count. As in Redis, it becomes part of the last sort or limit, unless a group is in between.
 func (p *Plan) Limit(offset, count int) {
 	if p.window == nil {
 		p.pushWindow()

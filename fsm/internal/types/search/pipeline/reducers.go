@@ -15,7 +15,7 @@ import (
 // maxSample is the largest size of RANDOM_SAMPLE, as in Redis.
 const maxSample = 1000
 
-// A Reduction is a clause REDUCE.
+// A Reduction is a REDUCE clause.
 type Reduction struct {
 	Function string
 	Args     []string
@@ -33,10 +33,10 @@ func (r Reduction) name() string {
 	return text.Lower("__generated_alias" + r.Function + strings.Join(args, ","))
 }
 
-// A reducer calculates one value from the members of a group. There is at least one.
+// A reducer calculates one value from the rows of a group. There is at least one row.
 type reducer func(rows []*Row, b *Budget) (expr.Value, error)
 
-// A summary calculates one value from those that the members have in a column. It may reorder them.
+// A summary calculates one value from the values that a group's rows have in a column. It may reorder them.
 type summary func(values []expr.Value, b *Budget) expr.Value
 
 // reducer returns the reducer for r, or records an error.
@@ -86,7 +86,7 @@ func plainSummary(name string) summary {
 
 func (p *Plan) argument(property string) int { return p.Property(strings.TrimPrefix(property, "@")) }
 
-// ofColumn applies a summary to a column. It leaves out null and missing values, and replaces a list by its elements.
+// ofColumn applies a summary to a column. It leaves out null and missing values, and replaces a list with its elements.
 func (p *Plan) ofColumn(property string, s summary) reducer {
 	column := p.argument(property)
 	return func(rows []*Row, b *Budget) (expr.Value, error) {
@@ -176,7 +176,7 @@ func (p *Plan) quantile(arg string) summary {
 		if x := xs[max(0, int(math.Ceil(q*float64(len(xs))))-1)]; x != 0 {
 			return x
 		}
-		return 0 // the sort leaves the order of 0 and -0 open
+		return 0 // the sort leaves the order of 0 and -0 unspecified
 	})
 	return func(values []expr.Value, b *Budget) expr.Value {
 		b.SpendSorting(len(values), 0)
@@ -184,7 +184,7 @@ func (p *Plan) quantile(arg string) summary {
 	}
 }
 
-// sample draws values without replacement. The seed is fixed, so the same data give the same sample on every node.
+// sample draws values without replacement. The seed is fixed, so the same data gives the same sample on every node.
 func (p *Plan) sample(arg string) summary {
 	size, err := strconv.Atoi(arg)
 	if err != nil || size < 0 {

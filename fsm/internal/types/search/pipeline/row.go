@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	maxBytes     = 512 << 20 // of the rows that a request has at one time
+	maxBytes     = 512 << 20 // maximum size of the rows that a request holds at one time
 	rowSize      = 48        // bytes of a Row without its key and values
-	bytesPerUnit = 64        // copied or compared in a unit of work
+	bytesPerUnit = 64        // bytes copied or compared per unit of work
 )
 
 // A Row is a document, or a group of rows.
@@ -43,7 +43,7 @@ func compareRanks(a, b Row) int {
 // A Table is the input or the result of a stage.
 type Table struct {
 	Rows  []Row
-	Total int // the number of rows, and of those that limits have dropped since the last group
+	Total int // the number of rows, including those that limits have dropped since the last group
 }
 
 // A Budget counts the work of one request, and limits its memory.
@@ -67,7 +67,7 @@ func NewBudget(m module.Meter) *Budget {
 	return &Budget{meter: m, memory: memory}
 }
 
-// Spend counts units of work. It may panic, as every module.Meter.
+// Spend counts units of work. It may panic, like any module.Meter.
 func (b *Budget) Spend(units int64) {
 	b.meter.Spend(units)
 	b.spent += units
@@ -76,7 +76,7 @@ func (b *Budget) Spend(units int64) {
 // Spent returns the work so far.
 func (b *Budget) Spent() int64 { return b.spent }
 
-// Reserve counts bytes of memory, and the work of filling them. The text of its error is the whole reply.
+// Reserve counts bytes of memory, and the work of filling them. An error's text is the complete reply to the client.
 func (b *Budget) Reserve(bytes int) error {
 	if err := b.Room(bytes); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (b *Budget) Room(bytes int) error {
 	return nil
 }
 
-// KeepReply asks for room for so many bytes of the reply, which outlives the request. It may panic like Spend.
+// KeepReply asks for room for the given number of bytes of the reply, which outlives the request. It may panic like Spend.
 func (b *Budget) KeepReply(bytes int) {
 	if b.memory != nil {
 		b.memory.KeepReply(int64(bytes))
@@ -118,7 +118,7 @@ func (b *Budget) release(rows ...Row) {
 	}
 }
 
-// SpendSorting counts the work of sorting n things of size bytes together. The comparisons themselves are not counted, because their
+// SpendSorting counts the work of sorting n items that total size bytes. The comparisons themselves are not counted, because their
 // number may change with the version of Go.
 func (b *Budget) SpendSorting(n, size int) {
 	b.Spend(int64(n+size/bytesPerUnit) * int64(bits.Len(uint(n))))

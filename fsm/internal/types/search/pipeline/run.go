@@ -19,7 +19,7 @@ func (p *Plan) leading() (formulas []*formula, rest []stage) {
 	return formulas, p.stages[len(formulas):]
 }
 
-// Finish runs the second phase. t has the rows of all selections, in any order, and the sum of their totals.
+// Finish runs the second phase. t holds the rows of all selections, in any order, and the sum of their totals.
 func (p *Plan) Finish(t Table, b *Budget) (Table, error) {
 	_, rest := p.leading()
 	return runStages(rest, t, b)
@@ -86,7 +86,7 @@ type window struct {
 func (w *window) run(t Table, b *Budget) (Table, error) {
 	if w.keys != nil {
 		for i := range t.Rows {
-			t.Rows[i].Rank = float64(i) // which makes the sort stable
+			t.Rows[i].Rank = float64(i) // this makes the sort stable
 		}
 		b.Sort(t.Rows, w.keys...)
 	}

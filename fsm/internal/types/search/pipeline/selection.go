@@ -12,7 +12,7 @@ type Selection struct {
 	formulas []*formula
 	keys     []SortKey
 	needed   int  // rows that can be within the limit
-	trimmed  bool // rows have been dropped, and the first needed ones are sorted
+	trimmed  bool // rows have been dropped, and the first needed rows are sorted
 	table    Table
 }
 

@@ -13,7 +13,7 @@ import (
 // maxFew is the number of documents that a block stores without a bitmap. Most terms and nearly all numbers have no more.
 const maxFew = 6
 
-// A Block has those documents of a term whose numbers agree in the upper 16 bits.
+// A Block holds those documents of a term whose numbers agree in the upper 16 bits.
 type Block struct {
 	Term  string
 	head  uint64  // the first bytes of Term. Most comparisons need no more, which saves cache misses (BenchmarkBuild of index)
@@ -25,10 +25,10 @@ type Block struct {
 
 type bitmap struct {
 	docs       roaring.Bitmap
-	generation uint64 // of the table when it made the bitmap
+	generation uint64 // the table's generation when it created the bitmap
 }
 
-// emptyBlock returns the block into which a document with a term belongs.
+// emptyBlock returns the block in which a document with a term belongs.
 func emptyBlock(term string, doc uint32) Block {
 	var head [8]byte
 	copy(head[:], term)

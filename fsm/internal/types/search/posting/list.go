@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// A List has distinct terms in ascending order, each with the positions at which it occurs. The zero List is empty.
+// A List holds distinct terms in ascending order, each with the positions at which it occurs. The zero List is empty.
 //
-// It is one string, so it is small, immutable, and has no pointers for the garbage collector to follow. The string begins with the offset
-// of each term's data, in 4 bytes. These data are the length of the term, the term, the number of positions, and the distance of each
-// position from the one before. The numbers are varints.
+// It is one string, so it is small, immutable, and has no pointers for the garbage collector to follow. The string begins with the
+// offset of each term's data, in 4 bytes. That data consists of the length of the term, the term, the number of positions, and the
+// distance of each position from the one before. The numbers are varints.
 type List string
 
 const offsetSize = 4
@@ -31,7 +31,7 @@ func (l List) Term(i int) string {
 	return term
 }
 
-// Find returns the number of the first term that is not lower than term, and whether it is equal.
+// Find returns the number of the first term that is not less than term, and whether it is equal.
 func (l List) Find(term string) (i int, found bool) {
 	return sort.Find(l.Len(), func(i int) int { return strings.Compare(term, l.Term(i)) })
 }
@@ -80,7 +80,7 @@ type Item struct {
 	Positions []int32
 }
 
-// NewList returns the list of the items, and reorders them. A term may be repeated if it has no positions.
+// NewList returns a list of the items, which it reorders. A term may be repeated if it has no positions.
 func NewList(items []Item) List {
 	slices.SortFunc(items, func(a, b Item) int { return strings.Compare(a.Term, b.Term) })
 	items = slices.CompactFunc(items, func(a, b Item) bool { return a.Term == b.Term })
@@ -106,7 +106,7 @@ func Uint(term string) uint64 { return binary.BigEndian.Uint64([]byte(term)) }
 
 const signBit = 1 << 63
 
-// FloatTerm returns the term for a number other than NaN. Terms sort as their numbers do, and -0 has that of 0.
+// FloatTerm returns the term for a number other than NaN. Terms sort as their numbers do, and -0 has the same term as 0.
 func FloatTerm(x float64) string {
 	if x < 0 {
 		return UintTerm(^math.Float64bits(x))

@@ -32,7 +32,7 @@ func contents(t *Table) (pairs map[pair]bool, work module.Tally) {
 	return pairs, work
 }
 
-// TestTable compares frozen copies with a map, and with tables that have got the same content in another order.
+// TestTable compares frozen copies with a map, and with tables that received the same content in another order.
 func TestTable(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	table, model := NewTable(), map[pair]bool{}

@@ -1,10 +1,10 @@
-// Package posting has the two directions of an index: a [Table] finds the documents that have a term, and a [List] has the terms of one
-// document.
+// Package posting implements the two directions of an index: a [Table] finds the documents that have a term, and a [List] holds the
+// terms of one document.
 //
 // A term is any string: a word, a tag, or a number in a form that sorts as numbers do ([FloatTerm]). Documents are small integers. When
 // a document changes, [Table.Replace] compares its old and new list, and touches only the terms that differ.
 //
-// Counted work and bytes depend only on which documents have which terms, never on the order in which they came.
+// Counted work and bytes depend only on which documents have which terms, never on the order in which they were added.
 package posting
 
 import (
@@ -14,7 +14,7 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// The work, in the units of package call, of
+// The work of each operation, in the units of package call.
 const (
 	WorkSeek   = 25 // finding a term in a table
 	WorkChange = 60 // adding a document to a term, or removing one
@@ -22,8 +22,8 @@ const (
 
 // A Table maps terms to sets of documents. It is a B-tree of blocks, ordered by term and then by document.
 //
-// A frozen copy shares nodes and bitmaps with its original. The original copies each of them before its first change. A block has at
-// most 8 KB, so that costs the same however many documents have the term.
+// A frozen copy shares nodes and bitmaps with its original. The original copies each of them before its first change. A block has
+// at most 8 KB, so a copy costs the same however many documents have the term.
 type Table struct {
 	blocks     *btree.BTreeG[Block]
 	generation uint64 // bitmaps of earlier generations may be shared
@@ -34,7 +34,7 @@ type Table struct {
 type Size struct {
 	Terms    int64
 	Postings int64 // pairs of a term and a document
-	Bytes    int64 // of memory, estimated
+	Bytes    int64 // estimated memory
 }
 
 // NewTable returns an empty table.
@@ -51,7 +51,7 @@ func (t *Table) Freeze() *Table {
 // Size returns the size of the table.
 func (t *Table) Size() Size { return t.size }
 
-// Add records that a document has a term. It must not have it yet.
+// Add records that a document has a term. The document must not have the term yet.
 func (t *Table) Add(term string, doc uint32) {
 	b, found := t.blocks.Get(emptyBlock(term, doc))
 	if !found {
@@ -112,7 +112,7 @@ func (t *Table) Replace(doc uint32, from, to List) (work int64) {
 	return work
 }
 
-// From returns the blocks of all terms that are not lower than first, in order.
+// From returns the blocks of all terms that are not less than first, in order.
 func (t *Table) From(first string) iter.Seq[Block] {
 	return func(yield func(Block) bool) { t.blocks.Ascend(emptyBlock(first, 0), yield) }
 }

@@ -34,7 +34,7 @@ func (p *parser) condition() *Node {
 	return n
 }
 
-// anyField returns the field with a name, or nil. An unknown field is an error, except in dialect 1.
+// anyField returns the field with the given name, or nil. An unknown field is an error, except in dialect 1.
 func (p *parser) anyField(name token) *schema.Field {
 	p.meter.Spend(int64(len(p.query.def.Fields)/4) * int64(1+len(name.text)/64))
 	f, ok := p.query.def.Field(unescape(name.text))
@@ -44,7 +44,7 @@ func (p *parser) anyField(name token) *schema.Field {
 	return f
 }
 
-// field is anyField for a field that must be of a kind.
+// field is like anyField for a field that must be of the given kind.
 func (p *parser) field(name token, k schema.Kind) *schema.Field {
 	if f := p.anyField(name); f == nil || f.Kind == k {
 		return f
@@ -78,7 +78,7 @@ func (p *parser) missing() *Node {
 	return fieldNode(Missing, f)
 }
 
-// tags reads what stands between braces.
+// tags reads the text between braces.
 func (p *parser) tags(name token) *Node {
 	f := p.field(name, schema.Tag)
 	n := fieldNode(Tags, f)
@@ -106,7 +106,7 @@ func (p *parser) tags(name token) *Node {
 	return n
 }
 
-// bracketed reads what stands between square brackets.
+// bracketed reads the text between square brackets.
 func (p *parser) bracketed(name token) *Node {
 	switch t := p.token; {
 	case t.is("VECTOR_RANGE") && !p.dialect1:

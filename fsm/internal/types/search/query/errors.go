@@ -2,7 +2,7 @@ package query
 
 import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 
-// The errors of Redis that are followed by a place in the query.
+// Redis' errors that are followed by a position in the query.
 const (
 	errSyntax         schema.Error = "Syntax error"
 	errUnknownField   schema.Error = "Unknown field"
@@ -11,7 +11,7 @@ const (
 	errAt             schema.Error = "%s at offset %d near %.100s"
 )
 
-// The other errors of Redis.
+// Redis' other errors.
 const (
 	errLanguage        schema.Error = "No such language"
 	errNoParameter     schema.Error = "No such parameter `%.100s`"
@@ -36,5 +36,5 @@ const (
 	errDistanceRepeated schema.Error = "Property `%.100s` specified more than once"
 )
 
-// errLimit is not an error of Redis.
+// errLimit has no counterpart in Redis.
 const errLimit schema.Error = "ERR a query is limited to %d %s"

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// A kind is the type of a token. That of an operator with one character is the character.
+// A kind is the type of a token. The kind of a one-character operator is that character.
 type kind byte
 
 const (
@@ -63,7 +63,7 @@ func (l *lexer) next() token {
 	return token{kind: end, offset: l.offset}
 }
 
-// scan returns the token with which s begins, and its size. The size is 0 if there is none.
+// scan returns the token at the start of s, and its size. The size is 0 if there is none.
 func (l *lexer) scan(s string) (token, int) {
 	if !l.dialect1 && s[0] == 'w' {
 		if n := l.quotedSize(s[1:]); n > len(`""`) {
@@ -110,7 +110,7 @@ func (l *lexer) scanTerm(s string) (token, int) {
 	return token{kind: word, text: s[:n]}, n
 }
 
-// quotedSize returns the size of the quoted text with which s begins, or 0.
+// quotedSize returns the size of the quoted text at the start of s, or 0.
 func (l *lexer) quotedSize(s string) int {
 	hasQuote := s != "" && (s[0] == '"' || s[0] == '\'')
 	if l.dialect1 || !hasQuote || strings.Contains(l.unclosed, s[:1]) {
@@ -128,7 +128,7 @@ func (l *lexer) quotedSize(s string) int {
 	return 0
 }
 
-// numberSize returns the size of the number with which s begins, or 0.
+// numberSize returns the size of the number at the start of s, or 0.
 func (l *lexer) numberSize(s string) int {
 	const digits = "0123456789"
 	unsigned := trimSign(s)
@@ -165,7 +165,7 @@ func trimSign(s string) string {
 	return s
 }
 
-// wordSize returns the size of the word with which s begins.
+// wordSize returns the size of the word at the start of s.
 func wordSize(s string) (n int) {
 	for ; n < len(s); n++ {
 		if c := s[n]; beginsWithEscape(s[n:]) {

@@ -24,7 +24,7 @@ import (
 //	             | fields ":" factor                      fields ":" union
 //	             | phrase | pattern | word                phrase | pattern | word {word}
 //
-// A method returns a nil node for a part that has only stop words. After an error the nodes mean nothing.
+// A method returns a nil node for a subquery that has only stop words. After an error the nodes mean nothing.
 type parser struct {
 	tokens
 	query   *Query
@@ -33,15 +33,15 @@ type parser struct {
 	depth   int
 }
 
-// A scope has the TEXT fields in which words are searched.
+// A scope holds the TEXT fields in which words are searched.
 type scope struct {
 	fields  []*schema.Field
-	stemmed []*schema.Field // those in which a word also matches by its stem
-	bytes   int             // of the names of the fields, if they were chosen; Explain repeats them for each word
-	named   bool            // the parser is inside of "@field:"
+	stemmed []*schema.Field // the fields in which a word also matches by its stem
+	bytes   int             // total size of the field names, if they were chosen; Explain repeats them for each word
+	named   bool            // the parser is inside "@field:"
 }
 
-// Parse parses a query for an index. The text of an error is the whole reply.
+// Parse parses a query for an index. An error's text is the complete reply to the client.
 func Parse(input []byte, def *schema.Definition, o Options, m module.Meter) (*Query, error) {
 	q := &Query{def: def, language: def.Language}
 	if o.Language != "" {
@@ -114,7 +114,7 @@ func (p *parser) union(operand func() *Node) *Node {
 	return p.combine(Or, children)
 }
 
-// intersection also ends before the given operators.
+// intersection reads an intersection, which also ends before the given operators.
 func (p *parser) intersection(until string) *Node {
 	var children []*Node
 	for {
@@ -125,7 +125,7 @@ func (p *parser) intersection(until string) *Node {
 	}
 }
 
-// operand reads a part of an intersection.
+// operand reads one operand of an intersection.
 func (p *parser) operand() *Node {
 	if p.dialect1 {
 		return p.union(p.factor)
@@ -153,7 +153,7 @@ func (p *parser) factor() *Node {
 	return n
 }
 
-// unary reads what follows "-" or "~". In dialect 1 that reaches up to one of the given operators.
+// unary reads what follows "-" or "~". In dialect 1 this extends to one of the given operators.
 func (p *parser) unary(op Op, until string) *Node {
 	var child *Node
 	if p.dialect1 {

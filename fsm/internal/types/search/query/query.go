@@ -17,19 +17,19 @@ import (
 
 // The limits of a query.
 const (
-	MaxDepth     = 128     // of parentheses and operators inside each other
+	MaxDepth     = 128     // nesting of parentheses and operators
 	MaxTokens    = 1 << 17 // words and operators
-	MaxBytes     = 4 << 20 // of the text, with each use of a parameter or of the name of a field
+	MaxBytes     = 4 << 20 // size of the text, counting each use of a parameter or a field name
 	MaxDistances = 64      // named distances
 )
 
 // Options are the arguments of a command that affect the meaning of its query. The zero value has the defaults.
 type Options struct {
-	Dialect     int               // 0 means 1; higher ones have the syntax of 2
+	Dialect     int               // 0 means 1; dialects above 2 have the syntax of 2
 	Params      map[string][]byte // PARAMS
 	Verbatim    bool              // words do not match by their stems
 	NoStopWords bool              // stop words stay in the query
-	Language    string            // empty for that of the index
+	Language    string            // empty for the language of the index
 	Slop        *int              // SLOP; nil or negative for no limit
 	InOrder     bool              // INORDER
 	InFields    []string          // the TEXT fields to search; empty for all
@@ -61,7 +61,7 @@ func (q *Query) KNN() (k, distance int, ok bool) {
 // An Op says which documents a Node matches.
 type Op uint8
 
-// A node matches
+// Each comment says which documents such a node matches.
 const (
 	Nothing  Op = iota // no document
 	All                // every document
@@ -77,14 +77,14 @@ const (
 	Missing            // those without the field
 )
 
-// A Node is a part of a query. Its Op says which of the other members it uses.
+// A Node is a node of a query tree. Its Op says which of the other fields it uses.
 type Node struct {
 	Op        Op
 	Weight    float64 // a factor of the score
 	Children  []*Node
 	Proximity Proximity
 
-	Fields     []*schema.Field // in the order of the definition; only Words can have another number than one
+	Fields     []*schema.Field // in the order of the definition; exactly one, except for Words
 	Terms      []string
 	Patterns   []text.Pattern
 	Expanded   bool // the term is the stem of a word of the query
@@ -98,7 +98,7 @@ const AnySlop = -1
 
 // Proximity restricts the positions of the words of an intersection.
 type Proximity struct {
-	Slop    int // how many other words may stand between them, in total
+	Slop    int // how many other words may appear between them, in total
 	InOrder bool
 	Phrase  bool // the words were in quotes
 }
@@ -126,8 +126,8 @@ func (r Range) Contains(x float64) bool {
 type Similarity struct {
 	Field    *schema.Field
 	Query    vector.Query // without Filter and Compare
-	K        int          // of KNN
-	Radius   float64      // of VECTOR_RANGE
+	K        int          // for KNN
+	Radius   float64      // for VECTOR_RANGE
 	Distance int          // the position in Query.Distances, or -1
 
 	parameter string // the name of the vector

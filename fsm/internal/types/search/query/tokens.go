@@ -13,12 +13,12 @@ import (
 // workToken is the work of parsing a token, and of making its nodes.
 const workToken = 20
 
-// tokens reads the tokens of a query and their values. It keeps the first error, and is at the end from then on.
+// tokens reads the tokens of a query and their values. It keeps the first error, and stays at the end of the input after that.
 type tokens struct {
 	lexer
 	token, following token  // the next two
-	lastText         string // of the latest token that had one, for errors
-	count, bytes     int    // towards MaxTokens and MaxBytes
+	lastText         string // text of the latest token that had any, for error messages
+	count, bytes     int    // counted against MaxTokens and MaxBytes
 	params           map[string][]byte
 	meter            module.Meter
 	err              error
@@ -81,7 +81,7 @@ func (s *tokens) countBytes(n int) bool {
 	return true
 }
 
-// accept skips the next token if it is of a kind.
+// accept skips the next token if it is of the given kind.
 func (s *tokens) accept(k kind) bool {
 	if s.token.kind != k {
 		return false
@@ -90,7 +90,7 @@ func (s *tokens) accept(k kind) bool {
 	return true
 }
 
-// require is advance if ok is true, and a syntax error otherwise.
+// require calls advance if ok is true, and reports a syntax error otherwise.
 func (s *tokens) require(ok bool) token {
 	if !ok {
 		s.failAt(s.token, errSyntax)
@@ -140,7 +140,7 @@ func (s *tokens) pattern() text.Pattern {
 	}
 }
 
-// bound reads an end of a range. The "(" of an exclusive one may also be part of a parameter.
+// bound reads an end of a range. The "(" of an exclusive bound may also be part of a parameter.
 func (s *tokens) bound() Bound {
 	exclusive := s.accept('(')
 	sign := 1.0
@@ -164,7 +164,7 @@ func (s *tokens) parseBound(written string) (b Bound, ok bool) {
 	return b, ok
 }
 
-// parseNumber counts the work of parsing, which for some numbers is far more than that of their bytes.
+// parseNumber counts the work of parsing, which for some numbers is far more than their length suggests.
 func (s *tokens) parseNumber(written string) (float64, bool) {
 	s.meter.Spend(expr.String(written).WorkFloat())
 	return text.ParseNumber(written)
@@ -179,7 +179,7 @@ func (s *tokens) number() float64 {
 	return b.Value
 }
 
-// size reads an integer that is not negative. No index is large enough to tell the greatest ones apart.
+// size reads a non-negative integer. No index is large enough to tell the largest values apart.
 func (s *tokens) size() int {
 	t := s.token
 	x := s.number()

@@ -51,7 +51,7 @@ func (p *parser) vectorRange(name token) *Node {
 	return n
 }
 
-// similarity reads the parameter that has the vector to compare a field with.
+// similarity reads the parameter that holds the vector to compare with a field.
 func (p *parser) similarity(name token) *Similarity {
 	t := p.expect(parameter)
 	s := &Similarity{Field: p.field(name, schema.Vector), Distance: -1, parameter: t.text}
@@ -70,7 +70,7 @@ func (p *parser) similarity(name token) *Similarity {
 	return s
 }
 
-// setVectorOption applies an option. Those from BATCH_SIZE on tune the internals of Redis, and are only checked.
+// setVectorOption applies an option. BATCH_SIZE and the options after it tune Redis' internals, and are only checked.
 func (p *parser) setVectorOption(s *Similarity, name, value string) {
 	x, ok := p.parseNumber(value)
 	ok = ok && x > 0 && !math.IsInf(x, 0)

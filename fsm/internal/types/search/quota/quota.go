@@ -1,7 +1,7 @@
 // Package quota bounds a task that no command's budget covers, such as indexing a key after a write or while a snapshot is loaded.
 //
-// A task runs inside of [Run]. When it exceeds a [Quota] or calls [Fail], a panic unwinds it, and Run returns the reason. So a Quota can
-// stop any code that takes a module.Meter. The task must change nothing that outlives it until it cannot fail any more.
+// A task runs inside [Run]. When it exceeds a [Quota] or calls [Fail], a panic unwinds it, and Run returns the reason. So a Quota
+// can stop any code that takes a module.Meter. The task must not change anything that outlives it until it can no longer fail.
 package quota
 
 import "fmt"
@@ -35,7 +35,7 @@ type failure struct{ reason error }
 // Fail ends the task.
 func Fail(reason error) { panic(failure{reason}) }
 
-// Run calls task, and returns the reason if it fails. Other panics pass.
+// Run calls task, and returns the reason if it fails. Other panics propagate.
 func Run(task func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {

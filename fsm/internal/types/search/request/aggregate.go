@@ -27,8 +27,8 @@ type aggregate struct {
 
 type cursor struct{ rows, maxIdleMS int }
 
-// CursorOf reports whether the arguments of FT.AGGREGATE have the option WITHCURSOR. It returns the rows of one reply and the time for
-// which an unused cursor is kept, with the defaults filled in. Aggregate itself always answers with all rows.
+// CursorOf reports whether the arguments of FT.AGGREGATE have the option WITHCURSOR. It returns the number of rows per reply and
+// how long an unused cursor is kept, with the defaults filled in. Aggregate itself always replies with all rows.
 func CursorOf(args [][]byte) (count int, maxIdleMS int64, ok bool) {
 	if !slices.ContainsFunc(args, func(arg []byte) bool { return keywordOf(arg) == "WITHCURSOR" }) {
 		return 0, 0, false
@@ -76,7 +76,7 @@ func parseCursor(a *arguments) *cursor {
 	}
 }
 
-// parseStep adds a step of an aggregation to the plan. It returns false if the keyword begins none.
+// parseStep adds a step of an aggregation to the plan. It returns false if the keyword does not begin a step.
 func (r *retrieval) parseStep(keyword string, a *arguments) bool {
 	switch keyword {
 	case "LOAD":
@@ -107,7 +107,7 @@ func (r *retrieval) parseLoad(a *arguments) {
 }
 
 func (r *retrieval) parseFormula(keyword string, a *arguments) {
-	const treeBytes = 32 // of a parsed expression, for each byte of its text
+	const treeBytes = 32 // size of a parsed expression, per byte of its text
 	source := a.bytes("APPLY/FILTER")
 	name := source
 	if keyword == "APPLY" && a.accept("AS") {

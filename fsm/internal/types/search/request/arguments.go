@@ -11,11 +11,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// maxKeyword is the most bytes of a keyword.
+// maxKeyword is the maximum length of a keyword, in bytes.
 const maxKeyword = 64
 
-// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on. In its methods,
-// option is what an error calls the argument.
+// arguments reads the arguments of a command in order. It keeps the first error, and has no arguments left from then on. In its
+// methods, option is the name of the argument in error messages.
 type arguments struct {
 	all      [][]byte
 	position int
@@ -66,7 +66,7 @@ func (a *arguments) expect(keyword string) {
 	}
 }
 
-// failUnknown refuses the argument that was read last.
+// failUnknown rejects the argument that was read last.
 func (a *arguments) failUnknown() { a.fail(errUnknown.With(a.all[a.position-1], a.position-1)) }
 
 // several reads n arguments, or returns nil.
@@ -109,7 +109,7 @@ func (a *arguments) integer(option string, least, most int) int {
 	return max(least, min(n, most))
 }
 
-// rows reads a number of rows. Clients give huge ones to get all rows.
+// rows reads a number of rows. Clients pass huge numbers to get all rows.
 func (a *arguments) rows(option string) int {
 	return min(a.integer(option, 0, math.MaxInt), pipeline.MaxLimit)
 }
@@ -130,7 +130,7 @@ func (a *arguments) number(option string) float64 {
 // counted reads a count, and that many arguments.
 func (a *arguments) counted(option string) [][]byte { return a.several(option, a.rows(option)) }
 
-// names is counted for short arguments.
+// names is like counted, but for short arguments.
 func (a *arguments) names(option string) (names []string) {
 	for _, arg := range a.counted(option) {
 		names = append(names, a.short(arg))

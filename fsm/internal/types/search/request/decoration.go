@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// A decoration has the options HIGHLIGHT and SUMMARIZE. The zero value changes no text.
+// A decoration holds the options HIGHLIGHT and SUMMARIZE. The zero value changes no text.
 type decoration struct {
 	marked, shortened fieldSet
 	tags              highlight.Tags

@@ -32,7 +32,7 @@ func (d *documents) answer(out reply.Sink) error {
 	}
 	var all []expr.Value
 	size := 0
-	for _, key := range d.matching.InKeys { // which may repeat
+	for _, key := range d.matching.InKeys { // the keys may repeat
 		content := contents[string(key)]
 		if err := d.budget.Reserve(content.Size()); err != nil {
 			return err

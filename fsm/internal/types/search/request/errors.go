@@ -2,7 +2,7 @@ package request
 
 import "github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 
-// The errors of Redis.
+// Redis' errors.
 const (
 	errMissing schema.Error = "Bad arguments for %s: Expected an argument, but none provided"
 	errConvert schema.Error = "Bad arguments for %s: Could not convert argument to expected type"

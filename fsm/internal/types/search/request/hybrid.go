@@ -14,17 +14,17 @@ import (
 	"github.com/redraftdb/redraft/fsm/reply"
 )
 
-// A hybrid is the job of FT.HYBRID. It ranks documents twice, by the score of a query and by the distance from a vector. The best of
-// both rankings get a fused score, and enter the plan in the order of that.
+// A hybrid is the job of FT.HYBRID. It ranks documents twice, by the score of a query and by the distance from a vector. The best
+// of both rankings get a fused score, and enter the plan in the order of that score.
 //
-// A place in a ranking is known only when the rows of all groups are together. So a group runs no stage: it gathers its best documents of
-// each ranking, and answer ranks them again.
+// A document's position in a ranking is known only when the rows of all groups are together. So a group runs no stage: it gathers
+// its best documents for each ranking, and answer ranks them again.
 type hybrid struct {
 	retrieval
 	vector vectorClause
 	fusion fusion
 
-	textName, vectorName, fusedName string // of the properties with the scores; the first two may be empty
+	textName, vectorName, fusedName string // names of the properties with the scores; the first two may be empty
 }
 
 // The first columns of the plan. Their values are missing for a document that is not in the ranking.
@@ -35,12 +35,12 @@ const (
 	hybridColumns
 )
 
-// A fusion is the clause COMBINE.
+// A fusion is the COMBINE clause.
 type fusion struct {
-	window      int  // documents of each ranking that count
+	window      int  // number of documents that count in each ranking
 	linear      bool // add weighted scores, not reciprocal ranks
 	alpha, beta float64
-	constant    float64 // is added to each rank
+	constant    float64 // added to each rank
 }
 
 // A ranking is one of the two orders.
@@ -127,7 +127,7 @@ type union struct {
 	ctx     *call.Context
 	loader  *loader
 	rows    []pipeline.Row
-	numbers map[string]int // of the rows, by key
+	numbers map[string]int // row numbers, by key
 }
 
 // addBest runs the query of a ranking, and adds its best hits with the values by which they are ranked.
@@ -229,7 +229,7 @@ func (h *hybrid) answer(out reply.Sink) error {
 		}
 	})
 	items.words("warnings", nil)
-	// Clients require a time, but a reply must not depend on a clock. So it is the work on the rows, in the milliseconds for which it stands.
+	// Clients require a time, but a reply must not depend on a clock. So report the work spent on the rows, converted to milliseconds.
 	items.number("execution_time", float64(h.budget.Spent())/unitsPerMS)
 	items.write(out)
 	return nil

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// A vectorClause is the clause VSIM.
+// A vectorClause is the VSIM clause.
 type vectorClause struct {
 	field, parameter string // without @ and $
 	filter           []byte // a query; nil for none
@@ -19,7 +19,7 @@ type vectorClause struct {
 	attributes       string // EF_RUNTIME or EPSILON in the syntax of queries, after a semicolon
 }
 
-// query translates the clause into the language of queries.
+// query translates the clause into the query language.
 func (v vectorClause) query() []byte {
 	attributes := "=>{$YIELD_DISTANCE_AS: __distance" + v.attributes + "}"
 	var q []byte

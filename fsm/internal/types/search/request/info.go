@@ -16,16 +16,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out most figures
-// of structures that do not exist here.
+// info is the job of FT.INFO. The reply has Redis' names in Redis' order, because clients read it by position. It leaves out most
+// figures about structures that do not exist here.
 type info struct {
 	budget   *pipeline.Budget
 	def      *schema.Definition
 	stats    index.Stats
-	progress float64 // of the group that is furthest behind
+	progress float64 // progress of the group that is furthest behind
 }
 
-// counters returns the figures that add up over groups, in their order in a part.
+// counters returns the figures that add up over groups, in the order in which a partial result encodes them.
 func (n *info) counters() []*int64 {
 	s := &n.stats
 	return []*int64{&s.Documents, &s.Terms, &s.Records, &s.InvertedBytes, &s.VectorBytes, &s.DocumentBytes, &s.Failures, &s.IDs, &s.Positions}
@@ -203,7 +203,7 @@ func addVectorOptions(r *report, o vector.Options) {
 	case vector.Vamana:
 		compression := "NO_COMPRESSION"
 		if o.Compressed {
-			compression = "GlobalSQ8" // Redis' name for 8 bits an element
+			compression = "GlobalSQ8" // Redis' name for 8 bits per element
 		}
 		r.integer("graph_max_degree", int64(o.M))
 		r.integer("construction_window_size", int64(o.EFConstruction))

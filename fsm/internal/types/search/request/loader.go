@@ -14,13 +14,13 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// The properties that are no part of a document's content.
+// The properties that are not part of a document's content.
 const (
 	keyProperty   = "__key"
 	scoreProperty = "__score"
 )
 
-// A style is what the commands want of a loader in different ways.
+// A style holds the loader settings that differ between commands.
 type style struct {
 	asStored   bool // loaded numbers keep their text, because nothing calculates with them
 	decoration decoration
@@ -36,11 +36,11 @@ type loader struct {
 	query  *query.Query
 	plan   *pipeline.Plan
 	budget *pipeline.Budget
-	arrays bool // a JSON path gives an array of all that it selects, as from dialect 3 on
+	arrays bool // a JSON path gives an array of everything that it selects, as in dialect 3 and later
 
 	early, late []filler
-	hit         index.Hit // of the current row, during begin
-	stored      storedKey // of the current row
+	hit         index.Hit // the hit of the current row, during begin
+	stored      storedKey // the key of the current row
 }
 
 // A getter returns a value of the loader's current row.
@@ -110,7 +110,7 @@ func (l *loader) fill(row pipeline.Row, fillers []filler) error {
 	return nil
 }
 
-// fromHit returns the getter of a column whose values the hits have, or nil.
+// fromHit returns the getter of a column whose values come from the hits, or nil.
 func (l *loader) fromHit(c pipeline.Column) getter {
 	switch distance := slices.Index(l.query.Distances(), c.Path); {
 	case c.Origin == pipeline.Score, c.Path == scoreProperty && !l.asStored && l.plan.Reads(pipeline.Score):
@@ -153,7 +153,7 @@ func (l *loader) distances() expr.Value {
 	return expr.List(pairs)
 }
 
-// workFindField returns the work of comparing a name with those of all fields.
+// workFindField returns the work of comparing a name with the names of all fields.
 func workFindField(def *schema.Definition, name string) int64 {
 	return int64(len(def.Fields) * (8 + len(name)) / call.BytesPerUnit)
 }
@@ -222,7 +222,7 @@ func (l *loader) sortValue(f *schema.Field) expr.Value {
 	return v
 }
 
-// content returns the getter of all fields. A JSON document has one, "$".
+// content returns the getter of all fields. A JSON document has a single field, "$".
 func (l *loader) content() getter {
 	const root = "$"
 	switch {
@@ -249,8 +249,8 @@ func (l *loader) hashContent() expr.Value {
 	return expr.List(pairs)
 }
 
-// omits reports whether the content leaves out a field of a hash: because the row has that name already, or as Redis does with the
-// language, the score and the payload.
+// omits reports whether the content leaves out a field of a hash. It does so if the row already has that name and, as in Redis,
+// for the language, score and payload fields.
 func (l *loader) omits(name string) bool {
 	if l.plan.HasInput(name) || slices.Contains(l.query.Distances(), name) {
 		return true

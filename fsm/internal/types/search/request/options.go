@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/schema"
 )
 
-// parseOption reads an option that all searching commands have, or refuses the keyword.
+// parseOption reads an option that all searching commands have, or rejects the keyword.
 func (r *retrieval) parseOption(keyword string, a *arguments) {
 	switch keyword {
 	case "PARAMS":
@@ -28,7 +28,7 @@ func (r *retrieval) parseOption(keyword string, a *arguments) {
 	}
 }
 
-// parseQueryOption reads an option that FT.SEARCH and FT.AGGREGATE have, or refuses the keyword.
+// parseQueryOption reads an option that FT.SEARCH and FT.AGGREGATE have, or rejects the keyword.
 func (r *retrieval) parseQueryOption(keyword string, a *arguments) {
 	switch keyword {
 	case "VERBATIM":

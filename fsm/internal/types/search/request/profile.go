@@ -9,16 +9,16 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// A profile is the job of FT.PROFILE. It runs another job, and reports what each group and the client's node have done for it.
+// A profile is the job of FT.PROFILE. It runs another job, and reports what each group and the client's node did for it.
 type profile struct {
 	inner     job
-	retrieval *retrieval               // of inner
+	retrieval *retrieval               // the retrieval of inner
 	write     func(reply.Sink, result) // the reply of inner
 	efforts   []effort                 // one for each group
 	gathering int64                    // units of this job's own work that are in efforts
 }
 
-// An effort is what one group has done. Its work does not include that within the index.
+// An effort is what one group has done. It does not include the work done inside the index.
 type effort struct{ work, matches, rows int64 }
 
 func parseProfile(a *arguments) *profile {

@@ -1,11 +1,12 @@
-// Package request answers the commands that read an index, such as FT.SEARCH, FT.AGGREGATE and FT.INFO.
+// Package request implements the commands that read an index, such as FT.SEARCH, FT.AGGREGATE and FT.INFO.
 //
-// A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer takes
-// both steps at once. In a spread cluster each group gathers from its own keys and encodes the result (Part), and the client's node
-// combines the parts and makes the reply (Merge). docs/internals/formats/search-parts.md describes the encoding.
+// A command takes two steps. It gathers what it needs from the index and the keys, and then makes the reply from that alone. Answer
+// takes both steps at once. In a sharded cluster each group gathers from its own keys and encodes the result (Part), and the
+// client's node combines these partial results and makes the reply (Merge). docs/internals/formats/search-parts.md describes the
+// encoding.
 //
-// The commands that search differ in their arguments and replies. Each translates its arguments into a plan of package pipeline. A
-// loader fills the rows of that plan from the hits of the index.
+// The commands that search differ in their arguments and replies. Each translates its arguments into a plan from package pipeline.
+// A loader fills the rows of that plan from the hits of the index.
 package request
 
 import (
@@ -28,7 +29,7 @@ type Target struct {
 	Progress float64 // the fraction of the existing keys that it has seen; 1 if it is built
 }
 
-// A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its parts.
+// A Command is a command whose reply depends on all keys of an index. Its number is the first byte of its partial results.
 type Command byte
 
 // The commands.
@@ -43,9 +44,9 @@ const (
 	MGet
 )
 
-// A job is one execution of a command. The text of each error is the whole reply.
+// A job is one execution of a command. Each error's text is the complete reply to the client.
 type job interface {
-	// gather reads the index and the keys. whole says that no other group has keys.
+	// gather reads the index and the keys. whole means that no other group has keys.
 	gather(ctx *call.Context, t Target, whole bool) error
 	// appendPartial encodes what gather has found.
 	appendPartial(dst []byte) []byte
@@ -93,8 +94,8 @@ func (m commandMeter) GrowWorkingMemory(from, to int64) { call.GrowWorkingMemory
 // KeepReply lets pipeline.Budget ask for room.
 func (m commandMeter) KeepReply(bytes int64) { call.KeepReply(m.Context, bytes) }
 
-// run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and writes
-// an error to out. steps must count all its work before it writes a reply.
+// run parses args, which begin with the names of the command and the index. It calls steps within the work that TIMEOUT allows, and
+// writes an error to out. steps must count all of its work before it writes a reply.
 func (c Command) run(args [][]byte, out reply.Sink, m meter, steps func(job) error) {
 	a := newArguments(args, m)
 	switch j := c.parse(a); {
@@ -119,7 +120,7 @@ func (c Command) Answer(ctx *call.Context, t Target) {
 	})
 }
 
-// Part answers with one string, which has what this group adds to the reply to ctx.Args, or with an error.
+// Part replies with this group's partial result for ctx.Args, encoded as one string, or with an error.
 func (c Command) Part(ctx *call.Context, t Target) {
 	c.run(ctx.Args, ctx.Out, commandMeter{ctx}, func(j job) error {
 		err := j.gather(ctx, t, false)
@@ -130,8 +131,8 @@ func (c Command) Part(ctx *call.Context, t Target) {
 	})
 }
 
-// Merge writes the reply to args. Together the parts must cover each key once. Merge answers with an error if
-// a part is malformed. It calls m only before it writes to out.
+// Merge writes the reply to args. Together, the partial results must cover each key once. Merge replies with an error
+// if one of them is malformed. It calls m only before it writes to out.
 func (c Command) Merge(args, partials [][]byte, out reply.Sink, m *call.Meter) {
 	c.run(args, out, m, func(j job) error { return c.merge(j, partials, out) })
 }
@@ -152,14 +153,14 @@ func (c Command) merge(j job, partials [][]byte, out reply.Sink) error {
 	return j.answer(out)
 }
 
-// Explain answers FT.EXPLAIN, which has the arguments of FT.SEARCH.
+// Explain executes FT.EXPLAIN, which has the arguments of FT.SEARCH.
 func Explain(ctx *call.Context, t Target) {
 	if tree, ok := explain(ctx, t); ok {
 		ctx.Out.Text(tree)
 	}
 }
 
-// ExplainCLI answers FT.EXPLAINCLI, with the lines of FT.EXPLAIN.
+// ExplainCLI executes FT.EXPLAINCLI, which replies with the lines of FT.EXPLAIN.
 func ExplainCLI(ctx *call.Context, t Target) {
 	if tree, ok := explain(ctx, t); ok {
 		ctx.Spend(int64(strings.Count(tree, "\n")) * call.WorkVisit)
@@ -167,7 +168,7 @@ func ExplainCLI(ctx *call.Context, t Target) {
 	}
 }
 
-// explain returns the tree of the query, or answers with an error.
+// explain returns the tree of the query, or replies with an error.
 func explain(ctx *call.Context, t Target) (tree string, ok bool) {
 	a := newArguments(ctx.Args, ctx)
 	s := parseSearch(a)

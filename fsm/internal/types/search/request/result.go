@@ -15,7 +15,7 @@ type result struct {
 }
 
 // write writes the frame that FT.SEARCH and FT.AGGREGATE share. For each row, writeRow writes a fixed number of items, each after
-// a call of label.
+// a call to label.
 func (r result) write(out reply.Sink, items int, writeRow func(pipeline.Row)) {
 	if !out.RESP3() {
 		out.Array(1 + items*len(r.Rows))

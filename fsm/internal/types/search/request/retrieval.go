@@ -13,7 +13,7 @@ import (
 
 // A retrieval is what the searching commands have in common: a query, a plan for its hits, and the rows that were gathered.
 type retrieval struct {
-	text     []byte // of the query
+	text     []byte // the text of the query
 	syntax   query.Options
 	matching index.SearchOptions
 	plan     *pipeline.Plan
@@ -21,11 +21,11 @@ type retrieval struct {
 
 	matches  int // hits of the query
 	gathered pipeline.Table
-	loader   *loader // set if the keys are still at hand after the plan has run. Then only the rows of the reply are completed
+	loader   *loader // set if the keys are still available after the plan has run, in which case only the rows of the reply are completed
 	// nearest is the K of a KNN clause whose rows have not entered the plan yet, and otherwise 0. A group cannot filter or limit such rows,
 	// because it does not know which of them are among the K nearest of all groups.
 	nearest  int
-	partials int // that were read
+	partials int // number of partial results read
 }
 
 // newRetrieval reads the query.
@@ -102,7 +102,7 @@ func (r *retrieval) finish() (result, error) {
 	return r.resultOf(r.plan.Run(rows[:min(len(rows), r.nearest)], r.budget))
 }
 
-// resultOf completes the table that the plan has returned, and counts the work and the memory of answering with it.
+// resultOf completes the table that the plan has returned, and counts the work and the memory of replying with it.
 func (r *retrieval) resultOf(t pipeline.Table, err error) (result, error) {
 	if err == nil && r.loader != nil {
 		err = r.loader.complete(t.Rows)

@@ -20,7 +20,7 @@ type search struct {
 	score, payload, sortKey int // positions of columns
 }
 
-// searchFlags say what the reply has for each document.
+// searchFlags say what the reply contains for each document.
 type searchFlags struct {
 	scores, payloads, sortKeys bool
 	content                    bool
@@ -78,7 +78,7 @@ func (s *search) parseArgument(a *arguments) {
 	}
 }
 
-// planContent adds the columns that the reply lists. So far the plan has those of RETURN.
+// planContent adds the columns that the reply lists. At this point the plan has the columns of RETURN.
 func (s *search) planContent() {
 	switch {
 	case !s.with.content:

@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/wire"
 )
 
-// maxEdits is the largest DISTANCE: that of a fuzzy word in a query.
+// maxEdits is the largest DISTANCE, which is the limit for a fuzzy word in a query.
 const maxEdits = 3
 
 // A spelling is the job of FT.SPELLCHECK. For each word of a query that no document has, it runs a fuzzy query, and counts the words by

@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/value"
 )
 
-// A storedKey reads the hash or JSON document of one row after the other. It looks the key up when the first value is needed, and does not
-// update its access time. The values are copies. If they do not fit into the budget they are missing, and err is set.
+// A storedKey reads the hash or JSON document of one row at a time. It looks the key up when the first value is needed, and does
+// not update its access time. The values are copies. If they do not fit into the budget they are missing, and err is set.
 type storedKey struct {
 	ctx       *call.Context
 	budget    *pipeline.Budget
@@ -27,7 +27,7 @@ type storedKey struct {
 	isHash bool
 	hash   value.Hash // without its expired fields
 	json   *document.Document
-	made   int // bytes that were allocated for the value that is being read, and that the budget does not know yet
+	made   int // bytes that were allocated for the value that is being read, and that the budget has not counted yet
 }
 
 func (s *storedKey) moveTo(key string) {

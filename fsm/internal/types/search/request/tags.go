@@ -55,7 +55,7 @@ func appendList[T string | []byte](dst []byte, list []T) []byte {
 	return dst
 }
 
-// readList reads what appendList has written. The caller checks whether r has failed.
+// readList reads what appendList wrote. The caller checks whether r has failed.
 func readList[T string | []byte](r *wire.Reader, b *pipeline.Budget) (list []T, err error) {
 	for n := r.Uvarint(); n > 0 && !r.Failed(); n-- {
 		s := r.Bytes()

@@ -61,7 +61,7 @@ func (a *arguments) acceptFlag(flags []flag) bool {
 	return false
 }
 
-// next returns the next argument. Here and below, option is what an error calls it.
+// next returns the next argument. Here and below, option is the name of the argument in error messages.
 func (a *arguments) next(option string) string {
 	if !a.more() {
 		a.fail(errMissing.With(option))

@@ -8,13 +8,13 @@ type Error string
 // Error returns the text.
 func (e Error) Error() string { return string(e) }
 
-// With fills in the verbs of an error that is a format of package fmt.
+// With fills in the verbs of an error that is a format string for package fmt.
 func (e Error) With(args ...any) Error { return Error(fmt.Sprintf(string(e), args...)) }
 
-// ErrUnsupported refuses a feature of Redis by name.
+// ErrUnsupported rejects a Redis feature by name.
 const ErrUnsupported Error = "ERR %s is not supported"
 
-// The errors of Redis.
+// Redis' errors.
 const (
 	errNoSchema        Error = "No schema found"
 	errNoFields        Error = "Fields arguments are missing"
@@ -62,5 +62,5 @@ const (
 // A DuplicateError says that the name of a field is taken.
 type DuplicateError struct{ Name string }
 
-// Error returns the text of Redis.
+// Error returns Redis' message.
 func (e DuplicateError) Error() string { return "Duplicate field in schema - " + e.Name }

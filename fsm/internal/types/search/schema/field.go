@@ -61,7 +61,7 @@ func (d *Definition) parseField(a *arguments) Field {
 	return f
 }
 
-// parseOption reads an option of the field. It returns false if the next argument is none.
+// parseOption reads an option of the field. It returns false if the next argument is not an option.
 func (f *Field) parseOption(a *arguments) bool {
 	switch {
 	case a.acceptFlag(f.flags()):

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/text"
 )
 
-// Parse reads the arguments that follow FT.CREATE. The text of an error is the whole reply.
+// Parse reads the arguments that follow FT.CREATE. An error's text is the complete reply to the client.
 func Parse(args [][]byte) (*Definition, error) {
 	a := newArguments(args)
 	d := &Definition{Name: a.next("index name"), Score: 1, StopWords: text.DefaultStopWords()}
@@ -35,7 +35,7 @@ func (d *Definition) Alter(args [][]byte) (*Definition, error) {
 	if !a.accept("ADD") {
 		a.fail(errAlterAction)
 	}
-	// In Args the new fields follow the old ones, and Parse must find the border.
+	// In Args the new fields follow the old ones, and Parse must find the boundary.
 	if last, probe := d.Fields[len(d.Fields)-1], *a; last.parseOption(&probe) {
 		a.fail(errOptionAsName.With(a.rest[0]))
 	}
@@ -68,7 +68,7 @@ func (d *Definition) parseOption(a *arguments) {
 	case a.accept("STOPWORDS"):
 		d.StopWords = text.NewStopWords(a.list("STOPWORDS", MaxStopWords))
 		d.CustomStopWords = true
-		if slices.ContainsFunc(d.StopWords, func(w string) bool { return len(w) > MaxArgument }) { // lower case can be longer
+		if slices.ContainsFunc(d.StopWords, func(w string) bool { return len(w) > MaxArgument }) { // the lower-case form can be longer
 			a.fail(errLongArgument.With(MaxArgument))
 		}
 	case a.accept("INDEXALL"): // asks for a set of all documents, which every index has

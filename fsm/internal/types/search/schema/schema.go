@@ -1,7 +1,7 @@
-// Package schema has the definition of a search index: which keys it covers, and which of their fields it indexes in which way.
+// Package schema holds the definition of a search index: which keys it covers, and which of their fields it indexes, and how.
 //
-// [Parse] reads the arguments of FT.CREATE, and [Definition.Args] writes them again with all defaults spelled out. Snapshots store that
-// form, so Parse must accept it for ever. A Definition never changes; FT.ALTER makes a new one with more fields.
+// [Parse] reads the arguments of FT.CREATE, and [Definition.Args] writes them again with all defaults spelled out. Snapshots store
+// that form, so Parse must accept it forever. A Definition never changes; FT.ALTER makes a new one with more fields.
 package schema
 
 import (
@@ -17,7 +17,7 @@ const (
 	MaxTextFields = 128
 	MaxPrefixes   = 1024
 	MaxStopWords  = 1024
-	MaxArgument   = 4096    // bytes of a name, a prefix, a path or a filter
+	MaxArgument   = 4096    // maximum size in bytes of a name, a prefix, a path or a filter
 	MaxWork       = 1 << 22 // units for parsing all paths and the filter
 )
 
@@ -25,13 +25,13 @@ const (
 type Definition struct {
 	Name      string
 	OnJSON    bool       // the index covers JSON documents instead of hashes
-	Prefixes  []string   // of the covered keys; at least one, which may be empty
+	Prefixes  []string   // prefixes of the covered keys; at least one, which may be empty
 	Filter    string     // an expression that a document must satisfy; empty for none
 	Condition *expr.Expr // the parsed Filter, or nil
 	Fields    []Field
 
-	Language text.Language // of a document that has no LanguageField
-	Score    float64       // of a document that has no ScoreField
+	Language text.Language // for a document that has no LanguageField
+	Score    float64       // for a document that has no ScoreField
 	// Where a document has its own language, score and payload. The Identifier is empty if it has none.
 	LanguageField, ScoreField, PayloadField Source
 
@@ -46,9 +46,9 @@ type Definition struct {
 // Flags are the options of an index that have no argument.
 type Flags struct {
 	SkipInitialScan bool // the latest FT.CREATE or FT.ALTER does not apply to a key until the key changes
-	MaxTextFields   bool // has no effect: every index has room for the constant of that name
+	MaxTextFields   bool // has no effect: every index has room for as many fields as the constant MaxTextFields says
 	NoOffsets       bool // queries do not look at the positions of words
-	NoHighlight     bool // HIGHLIGHT and SUMMARIZE are refused
+	NoHighlight     bool // HIGHLIGHT and SUMMARIZE are rejected
 	NoFields        bool // queries cannot be limited to some TEXT fields
 	NoFrequencies   bool // each term of a document scores as if it occurred once
 }
@@ -79,14 +79,14 @@ func (k Kind) String() string { return kindNames[k] }
 // A Field is an indexed part of the documents.
 type Field struct {
 	Source
-	Name     string // by which queries know the field
-	Position int    // in Definition.Fields
+	Name     string // the name that queries use
+	Position int    // index in Definition.Fields
 	Kind     Kind
 
-	Weight      float64        // of TEXT
-	Separator   byte           // of TAG; 0 if a string is one tag
-	Vector      vector.Options // of VECTOR
-	Compression Compression    // of VECTOR
+	Weight      float64        // for TEXT
+	Separator   byte           // for TAG; 0 if a string is a single tag
+	Vector      vector.Options // for VECTOR
+	Compression Compression    // for VECTOR
 
 	FieldFlags
 }
@@ -94,13 +94,13 @@ type Field struct {
 // FieldFlags are the options of a field that have no argument.
 type FieldFlags struct {
 	Sortable       bool // the index keeps the value
-	Unnormalized   bool // UNF: the kept value is not put in lower case
+	Unnormalized   bool // UNF: the kept value is not converted to lower case
 	NoIndex        bool // no query matches the field
 	IndexMissing   bool // ismissing finds the documents without the field
-	IndexEmpty     bool // of TEXT and TAG: the empty string can be found
-	WithSuffixTrie bool // of TEXT and TAG; has no effect on results
-	NoStem         bool // of TEXT
-	CaseSensitive  bool // of TAG
+	IndexEmpty     bool // for TEXT and TAG: the empty string can be found
+	WithSuffixTrie bool // for TEXT and TAG; has no effect on results
+	NoStem         bool // for TEXT
+	CaseSensitive  bool // for TAG
 }
 
 // Covers reports whether a key has one of the prefixes.
@@ -116,7 +116,7 @@ func (d *Definition) Covers(key []byte) bool {
 // Bytes estimates the memory of the definition. It is the same on all nodes.
 func (d *Definition) Bytes() int64 {
 	const perDefinition, perField, perString = 512, 256, 16
-	const perUnit = 8 // compiled paths and expressions are about proportional to the work of compiling them
+	const perUnit = 8 // compiled paths and expressions are roughly proportional to the work of compiling them
 	n := perDefinition + len(d.Name) + len(d.Filter)
 	for _, prefix := range d.Prefixes {
 		n += perString + len(prefix)
@@ -133,7 +133,7 @@ func (d *Definition) Bytes() int64 {
 	return int64(n) + perUnit*d.compileWork
 }
 
-// Field returns the field that queries know by a name.
+// Field returns the field that queries refer to by the given name.
 func (d *Definition) Field(name string) (*Field, bool) {
 	for i := range d.Fields {
 		if d.Fields[i].Name == name {

@@ -52,7 +52,7 @@ var languages = [...]struct {
 	{"turkish", turkish.Stem},
 }
 
-// ParseLanguage returns the language with a name, in any case.
+// ParseLanguage returns the language with the given name, ignoring case.
 func ParseLanguage(name string) (Language, bool) {
 	name = Lower(name)
 	for i, l := range languages {
@@ -73,8 +73,8 @@ func LacksLanguage(name string) bool {
 func (l Language) String() string { return languages[l].name }
 
 const (
-	minStemmed = 4  // bytes of the shortest term that an index files under its stem
-	maxStemmed = 96 // bytes of the longest term that has a stem; the time of a stemmer can grow with the square of the length
+	minStemmed = 4  // minimum length of a term that an index also stores under its stem
+	maxStemmed = 96 // maximum length of a term that has a stem; a stemmer can take quadratic time
 )
 
 // WorkStem is the work of finding a stem, in the units of package call.
@@ -93,7 +93,7 @@ func (l Language) Stem(term string) string {
 	return env.Current()
 }
 
-// IndexedStem is Stem for a term of a document. As in Redis, a short one is its own stem.
+// IndexedStem is like Stem for a term of a document. As in Redis, a short term is its own stem.
 func (l Language) IndexedStem(term string) string {
 	if len(term) < minStemmed {
 		return term
@@ -101,8 +101,8 @@ func (l Language) IndexedStem(term string) string {
 	return l.Stem(term)
 }
 
-// StemMark precedes a stem among the terms of an index, which tells the stem "run" from the word. No word contains it, and it sorts
-// before FirstWord.
+// StemMark precedes a stem among the terms of an index, to distinguish the stem "run" from the word. No word contains it, and it
+// sorts before FirstWord.
 const StemMark = "\x01"
 
 // FirstWord is the lowest term that a word can have.

@@ -9,7 +9,7 @@ import (
 // maxNumber is the length of the longest number, in bytes.
 const maxNumber = 1024
 
-// ParseNumber parses a decimal number or an infinity. It refuses NaN, and returns 0 for -0.
+// ParseNumber parses a decimal number or an infinity. It rejects NaN, and returns 0 for -0.
 func ParseNumber(s string) (float64, bool) {
 	if len(s) > maxNumber || strings.ContainsAny(s, "_xX") {
 		return 0, false
@@ -21,5 +21,5 @@ func ParseNumber(s string) (float64, bool) {
 	return x, err == nil && !math.IsNaN(x)
 }
 
-// FormatNumber returns the shortest text from which ParseNumber gets x.
+// FormatNumber returns the shortest text that ParseNumber parses as x.
 func FormatNumber(x float64) string { return strconv.FormatFloat(x, 'g', -1, 64) }

@@ -34,7 +34,7 @@ type Pattern struct {
 	Edits int
 }
 
-// Start returns a string with which all matching terms begin.
+// Start returns a prefix that all matching terms share.
 func (p Pattern) Start() string {
 	switch p.Form {
 	case Prefix:
@@ -93,7 +93,8 @@ func matchWildcard(pattern, term string, m module.Meter) bool {
 	return true
 }
 
-// withinEdits reports whether the Levenshtein distance of a and b is at most edits. It tries each kind of edit at the first difference.
+// withinEdits reports whether the Levenshtein distance between a and b is at most edits. It tries each kind of edit at the first
+// difference.
 func withinEdits(a, b string, edits int) bool {
 	if edits == 0 {
 		return a == b

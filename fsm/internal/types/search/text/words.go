@@ -1,10 +1,10 @@
 // Package text turns text into the terms that a search index stores, and compares terms with patterns.
 //
 // [Words] splits a text as Redis does. The term of a word is the word in lower case, without escapes. An index leaves out the
-// [StopWords], and also files each term under its stem ([Language.Stem]), so that "running" is found by "runs". A [Pattern] stands for many
-// terms: those with a prefix, for example, or those with a typing error.
+// [StopWords], and also stores each term under its stem ([Language.Stem]), so that "running" is found by "runs". A [Pattern] stands
+// for many terms: those with a prefix, for example, or those with a typo.
 //
-// All nodes must get the same terms from a text, also when they rebuild an index. So every change of a result of this package needs a
+// All nodes must get the same terms from a text, even when they rebuild an index. So any change to this package's results needs a
 // feature level, and so does an update of the stemmers.
 package text
 
@@ -70,7 +70,7 @@ func IsPunctuation(c byte) bool {
 // IsControl reports whether c is an ASCII control character.
 func IsControl(c byte) bool { return c < ' ' || c == 0x7f }
 
-// Spaces are the white space of ASCII.
+// Spaces lists the ASCII white space characters.
 const Spaces = " \t\n\v\f\r"
 
 // StopWords are terms that are too common to be indexed. They are sorted.
@@ -86,7 +86,7 @@ func NewStopWords(words []string) StopWords {
 	return slices.Compact(s)
 }
 
-// DefaultStopWords returns the stop words of an index that names none.
+// DefaultStopWords returns the stop words of an index that does not specify any.
 func DefaultStopWords() StopWords {
 	return strings.Split("a an and are as at be but by for if in into is it no not of on or such "+
 		"that the their then there these they this to was will with", " ")

@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
 )
 
-// The blob of a compressed vector is a scale, as a float64, and then an int8 for each element. The element is the product of the two.
-// Each vector has its own scale, so nothing is learned from the data, and nothing goes stale when the data change.
+// The blob of a compressed vector is a scale, as a float64, and then an int8 for each element. The element is the product of the
+// two. Each vector has its own scale, so nothing is learned from the data, and nothing goes stale when the data changes.
 const scaleSize = 8
 
 // compress returns v with each element rounded to a multiple of 1/127 of the largest magnitude.

@@ -8,22 +8,22 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/module"
 )
 
-// An update cannot be stopped, so it has a budget that all vectors of the document share. Usual options and documents need a small
-// part of it. When the budget is exhausted, the editor chooses links with less care.
+// An update cannot be stopped, so it has a budget that all vectors of the document share. Typical options and documents need only
+// a small fraction of it. When the budget is exhausted, the editor chooses links with less care.
 const (
 	updateBudget = 25_000_000 // units of work
-	minDistances = 1000       // that each vector may use, however many there are
+	minDistances = 1000       // distances that each vector may compute, however many vectors there are
 )
 
 // fewLinks is the number of incoming links at which a node is in danger of not being found. The editor tries not to go below it.
 const fewLinks = 2
 
-// An editor inserts and deletes the nodes of a graph. Its tables follow from the graph, and searches do not need them.
+// An editor inserts and deletes the nodes of a graph. Its tables are derived from the graph, and searches do not need them.
 type editor struct {
 	*graph
 	ef int
 
-	byBlob   map[string]uint32 // the node of each vector
+	byBlob   map[string]uint32 // maps each vector to its node
 	byHeight btree.Set[pair]   // the rank of each node
 	unused   btree.Set[uint32] // ids below nodes.Len()
 
@@ -34,7 +34,7 @@ func newEditor(g *graph, ef int) *editor {
 	return &editor{graph: g, ef: max(ef, g.m), byBlob: map[string]uint32{}, walk: walk{graph: g}}
 }
 
-// update takes some vectors from a document and gives it others, within a budget of about units. It returns the work.
+// update removes some vectors from a document and adds others, within a budget of about units. It returns the work.
 func (e *editor) update(doc uint32, removed, added []Vector, units int64) int64 {
 	var work module.Tally
 	share := budget{&work, max(units/int64(len(removed)+len(added)), minDistances*e.space.work)}
@@ -57,7 +57,7 @@ func (e *editor) update(doc uint32, removed, added []Vector, units int64) int64 
 	return int64(work)
 }
 
-// intern replaces vectors by the equal ones of the nodes, so that their bytes are in memory once.
+// intern replaces vectors with the equal vectors that the nodes already hold, so that their bytes are stored only once.
 func (e *editor) intern(vectors []Vector) {
 	for i, v := range vectors {
 		if id, ok := e.byBlob[v.blob]; ok {
@@ -92,7 +92,7 @@ func (e *editor) surroundings(v Vector, height int) [][]candidate {
 		return nil
 	}
 	layers := make([][]candidate, min(height, e.height(e.entry)))
-	share := e.walk.left / int64(len(layers)+1) // one is left for choosing links
+	share := e.walk.left / int64(len(layers)+1) // one share is left for choosing links
 	e.walk.target = v
 	e.walk.left = share
 	near := e.walk.descend(len(layers) - 1)
@@ -144,7 +144,7 @@ func (e *editor) release(id uint32) {
 	e.unused.Insert(id)
 }
 
-// rank orders nodes by falling height, and then by id. The first one is the entry.
+// rank orders nodes by descending height, and then by id. The first one is the entry.
 func (e *editor) rank(id uint32) pair { return pairOf(^uint32(e.height(id)), id) }
 
 func (e *editor) nodesChanged() {
@@ -153,8 +153,9 @@ func (e *editor) nodesChanged() {
 	e.size = e.byHeight.Len()
 }
 
-// bypass gives a node a substitute for its link to a deleted node, which had links to targets. That is the nearest target that its
-// other links do not cover. A node with few links takes a covered one too, and without a budget any one will do.
+// bypass gives a node a substitute for its link to a deleted node, which had links to targets. The substitute is the nearest
+// target that its other links do not cover. A node with few links also accepts a covered target, and once the budget is exhausted
+// any target will do.
 func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	if e.walk.exhausted() && len(targets) > 0 {
 		e.offer(from, targets[from%uint32(len(targets))], layer)
@@ -173,7 +174,7 @@ func (e *editor) bypass(from uint32, targets []uint32, layer int) {
 	}
 }
 
-// rescue gives a node with too few incoming links some more, from the first nodes in near that have room.
+// rescue adds incoming links to a node that has too few, from the first nodes in near that have room.
 func (e *editor) rescue(id uint32, near []candidate, layer int) {
 	for _, c := range near {
 		if len(e.in(id, layer)) >= fewLinks {
@@ -224,7 +225,7 @@ func (e *editor) admit(from, to uint32, layer int) bool {
 	return loser != from
 }
 
-// prune chooses anew among the links of a node that has one too many. As far as there is room, it spares targets with few incoming links.
+// prune reselects the links of a node that has one too many. As long as there is room, it spares targets with few incoming links.
 func (e *editor) prune(from uint32, layer int) {
 	targets := e.byDistance(from, e.out(from, layer))
 	chosen := e.choose(targets, e.maxOut(layer))

@@ -9,8 +9,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
 )
 
-// A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer about one in m of those below it.
-// In each of its layers, a node has directed links to nodes near it. The graph of Vamana has only layer 0.
+// A graph is a hierarchical navigable small world (HNSW). Layer 0 has all nodes, and each further layer has about one in m of the
+// nodes in the layer below. In each of its layers, a node has directed links to nodes near it. The graph of Vamana has only layer
+// 0.
 //
 // Invariants:
 //   - There is one node for each distinct finite vector. Its owners are the documents that have this vector.
@@ -19,8 +20,8 @@ import (
 //   - A stored slice never changes, because frozen copies share it.
 type graph struct {
 	space  space
-	m      int // the most links that a new node gets in a layer
-	degree int // the most links from a node in layer 0
+	m      int // maximum number of links that a new node gets in a layer
+	degree int // maximum number of links from a node in layer 0
 	vamana bool
 
 	nodes    paged.Array[node]
@@ -41,7 +42,7 @@ func newGraph(o Options) *graph {
 type node struct {
 	vector Vector
 	first  uint32 // the owner with the lowest id
-	owners uint32 // their number; 0 for an unused id
+	owners uint32 // number of owners; 0 for an unused id
 }
 
 // links are the links of one node in one layer. Only a deletion needs the incoming ones.
@@ -78,7 +79,7 @@ func (g *graph) maxOut(layer int) int {
 	return g.m
 }
 
-// maxIn limits the links to a node, and so the work of deleting it. Without a limit, all nodes might link to the one in their middle.
+// maxIn limits the links to a node, and so the work of deleting it. Without a limit, all nodes might link to the most central node.
 func (g *graph) maxIn() int { return 256 + 4*g.m }
 
 func (g *graph) vector(id uint32) Vector           { return g.nodes.Get(id).vector }
@@ -125,7 +126,7 @@ func (g *graph) owners(id uint32) iter.Seq[uint32] {
 	}
 }
 
-// addOwner adds a further owner to a node.
+// addOwner adds another owner to a node.
 func (g *graph) addOwner(id, doc uint32) {
 	n := g.nodes.Get(id)
 	g.coOwners.Insert(pairOf(id, max(n.first, doc)))

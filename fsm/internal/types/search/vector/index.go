@@ -1,12 +1,14 @@
 // Package vector finds the documents whose vectors are nearest to a given one.
 //
-// An Index has the vectors of one field. A document may have several, and its distance is that of the nearest one. Every search ends with
-// a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that the query's filter allows.
-// Otherwise a walk through a graph first narrows them to a few candidates (walk.go). If the walk would cost more than it saves, or finds
-// too few, the scan gets all documents. So the graph decides how near the results of Nearest are, but never how many there are.
+// An Index holds the vectors of one field. A document may have several, and its distance is the distance of its nearest vector.
+// Every search ends with a scan, which measures and ranks a set of documents (search.go). With Flat, those are all documents that
+// the query's filter allows. Otherwise a walk through a graph first narrows them to a few candidates (walk.go). If the walk would
+// cost more than it saves, or finds too few, the scan gets all documents. So the graph decides how near the results of Nearest are,
+// but never how many there are.
 //
-// An Index is deterministic. The same calls of Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every machine.
-// The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md has the reasons.
+// An Index is deterministic. The same calls to Set lead to the same graph (graph.go, edit.go), results, work and Bytes on every
+// machine. The graph depends on the order of these calls, so a snapshot stores it (save.go). docs/internals/decisions/vectors.md
+// gives the reasons.
 package vector
 
 import (
@@ -15,17 +17,18 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/paged"
 )
 
-// MaxPerDocument is the most vectors that a caller should pass to Set. Set cannot be stopped, and each vector needs a minimum of work.
+// MaxPerDocument is the maximum number of vectors that a caller should pass to Set. Set cannot be stopped, and each vector needs a
+// minimum amount of work.
 const MaxPerDocument = 4096
 
-// An Index has the vectors of documents. Set must run alone. All other methods may run in parallel, but only one Freeze at a time.
+// An Index holds the vectors of documents. Set must run alone. All other methods may run in parallel, but only one Freeze at a time.
 type Index struct {
 	options Options
 	space   space
 
-	documents paged.Array[[]Vector] // by id; each list is sorted and has no repetitions
-	length    int                   // documents that have vectors
-	vectors   int                   // in all documents
+	documents paged.Array[[]Vector] // by id; each list is sorted and has no duplicates
+	length    int                   // number of documents that have vectors
+	vectors   int                   // number of vectors in all documents
 
 	graph  *graph  // nil for Flat
 	editor *editor // changes graph; nil for Flat and in a frozen index
@@ -59,7 +62,7 @@ func (x *Index) Bytes() int64 {
 }
 
 // Set replaces the vectors of a document, and returns the work that it has done. Without vectors, it deletes the document.
-// Vectors that the document has already stay in their place in the graph. Set does not keep the slice.
+// Vectors that the document already has keep their place in the graph. Set does not keep the slice.
 //
 // fields is the number of indexes in which this write may change the document. They divide one budget among them.
 func (x *Index) Set(doc uint32, vectors []Vector, fields int) (work int64) {
@@ -77,7 +80,7 @@ func (x *Index) Set(doc uint32, vectors []Vector, fields int) (work int64) {
 	return work
 }
 
-// store makes vectors the list of a document. The graph must have them already.
+// store records vectors as the document's list. The graph must already contain them.
 func (x *Index) store(doc uint32, vectors []Vector) {
 	if x.graph != nil {
 		x.editor.intern(vectors)
@@ -96,7 +99,7 @@ func without(a, b []Vector) []Vector {
 	})
 }
 
-// Freeze returns a copy that later changes of x do not affect, in constant time. Set must not be called on the copy.
+// Freeze returns a copy that later changes to x do not affect, in constant time. Set must not be called on the copy.
 func (x *Index) Freeze() *Index {
 	frozen := *x
 	frozen.documents = x.documents.Freeze()

@@ -72,7 +72,7 @@ func (f *fixture) awkward() Vector {
 	return f.random()
 }
 
-// change returns a document below span, and from none to three vectors for it.
+// change returns a document below span, and zero to three vectors for it.
 func (f *fixture) change(span uint64) (doc uint32, vectors []Vector) {
 	doc = uint32(f.Uint64() % span)
 	for range f.Uint64() % 4 {

@@ -15,7 +15,7 @@ type Algorithm uint8
 const (
 	Flat   Algorithm = iota // compares the query with every vector
 	HNSW                    // walks through a graph, and may miss some neighbors
-	Vamana                  // like HNSW, but the graph has one layer, and more links in it
+	Vamana                  // like HNSW, but the graph has a single layer with more links
 )
 
 // An Element is the type of the numbers in a vector.
@@ -56,13 +56,13 @@ func (e Element) String() string { return elementNames[e] }
 // String returns the name that FT.CREATE uses.
 func (m Metric) String() string { return metricNames[m] }
 
-// ParseAlgorithm returns the algorithm with a name, in upper or lower case.
+// ParseAlgorithm returns the algorithm with the given name, ignoring case.
 func ParseAlgorithm(name string) (Algorithm, bool) { return parse[Algorithm](algorithmNames, name) }
 
-// ParseElement returns the type of elements with a name, in upper or lower case.
+// ParseElement returns the element type with the given name, ignoring case.
 func ParseElement(name string) (Element, bool) { return parse[Element](elementNames, name) }
 
-// ParseMetric returns the metric with a name, in upper or lower case.
+// ParseMetric returns the metric with the given name, ignoring case.
 func ParseMetric(name string) (Metric, bool) { return parse[Metric](metricNames, name) }
 
 func parse[T ~uint8](names []string, name string) (T, bool) {
@@ -74,17 +74,17 @@ func parse[T ~uint8](names []string, name string) (T, bool) {
 	return 0, false
 }
 
-// Options describe an index. M and the fields after it do not concern Flat, and zero stands for their defaults.
+// Options describe an index. M and the fields after it do not apply to Flat, and zero stands for their defaults.
 type Options struct {
 	Algorithm Algorithm
 	Element   Element
-	Dim       int // elements of a vector
+	Dim       int // number of elements in a vector
 	Metric    Metric
 
-	// Compressed rounds each element of documents and queries to 8 bits. Distances are then approximate, also in an exact search.
+	// Compressed rounds each element of documents and queries to 8 bits. Distances are then approximate, even in an exact search.
 	Compressed bool
 
-	M              int     // the most links from a node in one layer; the bottom layer of HNSW allows twice as many
+	M              int     // maximum number of links from a node in one layer; the bottom layer of HNSW allows twice as many
 	EFConstruction int     // candidates from which a new node chooses its links
 	EFRuntime      int     // candidates from which Nearest chooses
 	Epsilon        float64 // how far beyond its radius Within walks, as a fraction of the radius
@@ -148,5 +148,5 @@ func (o Options) Check() error {
 	return nil
 }
 
-// BlobSize returns the bytes of a vector as a client sends it.
+// BlobSize returns the size in bytes of a vector as a client sends it.
 func (o Options) BlobSize() int { return o.Dim * kernel.Format(o.Element).Size() }

@@ -113,7 +113,7 @@ func TestMovingWindow(t *testing.T) {
 	}
 }
 
-// TestGraphSavesWork: both kinds of search use the graph, also with a filter, and find nearly all that a scan finds.
+// TestGraphSavesWork: both kinds of search use the graph, even with a filter, and find nearly everything that a scan finds.
 func TestGraphSavesWork(t *testing.T) {
 	f := newFixture(Options{Algorithm: HNSW, Dim: 3, M: 6, EFConstruction: 20})
 	f.fill(4000)
@@ -139,7 +139,7 @@ func TestGraphSavesWork(t *testing.T) {
 	}
 }
 
-// TestHub: all nodes would like to link to the one in their middle. Deleting it must leave them connected.
+// TestHub: all nodes would like to link to the most central node. Deleting it must leave them connected.
 func TestHub(t *testing.T) {
 	const n = 400
 	f := newFixture(Options{Algorithm: HNSW, Dim: 64, M: 8, EFConstruction: 40})

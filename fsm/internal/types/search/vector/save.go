@@ -13,7 +13,7 @@ const (
 	pieceSize     = 64 << 10
 )
 
-// Save writes what Load needs besides the vectors, in at least one piece. The pieces have about 64 KB, and emit may keep them.
+// Save writes what Load needs besides the vectors, in at least one piece. Each piece is about 64 KB, and emit may keep them.
 func (x *Index) Save(emit func(piece []byte)) {
 	w := &writer{emit: emit}
 	w.number(formatVersion)
@@ -52,8 +52,9 @@ func (x *Index) saveGraph(w *writer) {
 	}
 }
 
-// Load returns an index that behaves exactly like the one whose Save wrote the pieces. It calls vectorsOf once for each document that had
-// vectors, and needs the same ones, in any order. It fails if the pieces do not describe a valid index of these vectors.
+// Load returns an index that behaves exactly like the one whose Save wrote the pieces. It calls vectorsOf once for each document
+// that had vectors, and needs the same vectors, in any order. It fails if the pieces do not describe a valid index of these
+// vectors.
 func Load(o Options, pieces [][]byte, vectorsOf func(doc uint32) []Vector) (*Index, error) {
 	r := &reader{Reader: wire.NewReader(slices.Concat(pieces...))}
 	if r.Uvarint() != formatVersion {
@@ -102,7 +103,7 @@ func (x *Index) loadNodes(r *reader) bool {
 	return true
 }
 
-// loadOwners adds the further owners to the nodes. It reports whether each finite vector has a node, with the right first owner.
+// loadOwners adds the remaining owners to the nodes. It reports whether each finite vector has a node, with the right first owner.
 func (x *Index) loadOwners() bool {
 	for doc := range uint32(x.documents.Len()) {
 		vectors := x.documents.Get(doc)
@@ -162,7 +163,7 @@ func (w *writer) number(n int) {
 	w.piece = binary.AppendUvarint(w.piece, uint64(n))
 }
 
-// A reader reads numbers and checks their range. It returns 0 for one that is missing or out of range.
+// A reader reads numbers and checks their range. It returns 0 for a number that is missing or out of range.
 type reader struct {
 	wire.Reader
 	outOfRange bool

@@ -28,7 +28,7 @@ func TestGoldenBytes(t *testing.T) {
 	}
 }
 
-// TestGoldenGraph: graph, results, work and Bytes are the same on every processor. They may change only with the feature level.
+// TestGoldenGraph: graph, results, work and Bytes are the same on every CPU. They may change only with the feature level.
 func TestGoldenGraph(t *testing.T) {
 	for o, want := range map[Options]uint32{
 		{Algorithm: HNSW, Element: Float32, Metric: Cosine}:     0xaa261e5f,

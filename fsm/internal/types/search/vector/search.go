@@ -72,7 +72,7 @@ func (x *Index) Within(q Query, radius float64, m module.Meter) []Neighbor {
 
 func (x *Index) ef(q Query) int { return max(1, cmp.Or(q.EF, x.options.EFRuntime)) }
 
-// newWalk returns a walk that gives up when it has cost as much as the scan that it is to save.
+// newWalk returns a walk that gives up when it has cost as much as the scan that it is meant to avoid.
 func (x *Index) newWalk(q Query, m module.Meter) *walk {
 	return &walk{graph: x.graph, target: q.Vector, budget: budget{m, x.allowedVectors(q) * x.space.work}}
 }
@@ -85,8 +85,8 @@ func (x *Index) allowedVectors(q Query) int64 {
 	return min(int64(q.Filter.GetCardinality()), int64(x.length)) * int64(x.vectors) / int64(x.length)
 }
 
-// worthWalking reports whether a walk for ef candidates promises to be cheaper than a scan. The walk measures about m nodes for each
-// candidate, and n times as many if the filter allows one vector in n.
+// worthWalking reports whether a walk for ef candidates is likely to be cheaper than a scan. The walk measures about m nodes for
+// each candidate, and n times as many if the filter allows one vector in n.
 func (x *Index) worthWalking(q Query, ef int) bool {
 	if x.graph == nil || q.Exact || !q.Vector.finite() || ef >= x.graph.size {
 		return false
@@ -103,7 +103,7 @@ func (x *Index) scan(q Query, k int, radius float64, m module.Meter) []Neighbor 
 	m.Spend(count + paid*x.space.work)
 
 	best := ranking{k: k, radius: radius, compare: q.Compare, meter: m}
-	// Each document is measured one step late, so that the vector of the following one is prefetched meanwhile.
+	// Each document is measured one step late, so that the vector of the next document is prefetched meanwhile.
 	var doc uint32
 	var vectors []Vector
 	for id := range ids {
@@ -155,7 +155,7 @@ func (x *Index) shortest(target Vector, vectors []Vector, next string) float64 {
 // A ranking keeps the k nearest of the neighbors that are added. It collects up to twice as many, and then drops the farther half.
 type ranking struct {
 	k         int
-	radius    float64 // what is farther cannot be among the k nearest
+	radius    float64 // anything farther cannot be among the k nearest
 	compare   func(a, b uint32) int
 	meter     module.Meter
 	neighbors []Neighbor

@@ -28,7 +28,8 @@ func (o Options) FromBlob(b []byte) (Vector, error) {
 	return v, nil
 }
 
-// FromNumbers returns the vector of Dim numbers, rounded to the type of the elements. Int8 and Uint8 accept only their own values.
+// FromNumbers returns the vector of Dim numbers, rounded to the type of the elements. Int8 and Uint8 accept only values that they
+// can represent.
 func (o Options) FromNumbers(numbers []float64) (Vector, error) {
 	if len(numbers) != o.Dim {
 		return Vector{}, errLength(len(numbers), o.Dim)
@@ -49,7 +50,7 @@ func (v Vector) finite() bool { return v.square <= math.MaxFloat64 }
 
 func compareVectors(a, b Vector) int { return strings.Compare(a.blob, b.blob) }
 
-// distinct returns a sorted copy of vectors without repetitions.
+// distinct returns a sorted copy of vectors without duplicates.
 func distinct(vectors []Vector) []Vector {
 	return slices.Compact(slices.SortedFunc(slices.Values(vectors), compareVectors))
 }
@@ -59,7 +60,7 @@ type space struct {
 	format     kernel.Format
 	metric     Metric
 	compressed bool
-	work       int64 // of one distance, with fetching the vector from main memory
+	work       int64 // work of one distance, including fetching the vector from main memory
 }
 
 func newSpace(o Options) space {
@@ -68,11 +69,11 @@ func newSpace(o Options) space {
 	return space{kernel.Format(o.Element), o.Metric, o.Compressed, workCall + int64(widened/bytesPerUnit)}
 }
 
-// distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf.
-// The blob next, which may be empty, is loaded into the processor's cache meanwhile.
+// distance returns the distance between a and b. It is never NaN: a distance that cannot be calculated is +Inf. The
+// blob next, which may be empty, is loaded into the CPU cache meanwhile.
 func (s space) distance(a, b Vector, next string) float64 {
 	switch {
-	case s.metric == L2 && !s.compressed: // this may have a value although the squares of a and b overflow
+	case s.metric == L2 && !s.compressed: // this may be finite even though the squares of a and b overflow
 		return ordered(kernel.Sum(s.format, kernel.SquaredDifference, a.blob, b.blob, next))
 	case !a.finite() || !b.finite():
 		return math.Inf(1)
@@ -124,7 +125,7 @@ func (s space) round(x float64) float64 {
 	return float64(float32(x))
 }
 
-// ordered replaces NaN, which has no order and whose bits depend on the processor.
+// ordered replaces NaN, which has no order and whose bits depend on the CPU.
 func ordered(x float64) float64 {
 	if math.IsNaN(x) {
 		return math.Inf(1)

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/internal/types/search/vector/kernel"
 )
 
-// The work, in units, of
+// The work of each operation, in units.
 const (
 	workExpand = 10 // taking a node from a queue, and reading its links
 	workOwner  = 2  // looking up a document in a filter
@@ -41,13 +41,13 @@ type walk struct {
 	visited    idSet
 	open, best queue
 	fresh      []candidate // the result of expand
-	vectors    []Vector    // of fresh
+	vectors    []Vector    // the vectors of fresh
 }
 
 // fromTop returns up to ef nodes near the target, the nearest first. The graph must not be empty.
 func (w *walk) fromTop(ef int) []candidate { return w.search(w.descend(0), 0, ef) }
 
-// descend walks greedily through the layers above the given one, and returns where to go on.
+// descend walks greedily through the layers above the given one, and returns where to continue.
 func (w *walk) descend(layer int) []candidate {
 	g := w.graph
 	w.spend(g.space.work)
@@ -93,7 +93,7 @@ func (w *walk) search(starts []candidate, layer, ef int) []candidate {
 	return found
 }
 
-// flood returns the nodes within radius that can be reached from starts without leaving the radius, in no order.
+// flood returns the nodes within radius that can be reached from starts without leaving the radius, in no particular order.
 func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 	w.begin(starts, len(starts))
 	for i, fresh := 0, starts; ; i, fresh = i+1, w.expand(found[i].id, 0) {
@@ -108,7 +108,7 @@ func (w *walk) flood(starts []candidate, radius float64) (found []candidate) {
 	}
 }
 
-// begin forgets all visited nodes but starts, and makes room for expanding about ef nodes.
+// begin forgets all visited nodes except starts, and makes room for expanding about ef nodes.
 func (w *walk) begin(starts []candidate, ef int) {
 	const mostInAdvance = 8000
 	w.visited.reset(min((ef+4)*w.graph.degree*3/4, w.graph.size, mostInAdvance))
@@ -119,8 +119,8 @@ func (w *walk) begin(starts []candidate, ef int) {
 
 // expand visits and measures the nodes to which a node links, except those visited before. The result is valid until the next call.
 //
-// The time goes into waiting for main memory. So each step is a short loop of its own, whose loads overlap, and each vector is prefetched
-// while an earlier one is measured (BenchmarkNearest).
+// Most of the time is spent waiting for main memory. So each step is a short loop of its own, whose loads overlap, and each vector
+// is prefetched while an earlier one is measured (BenchmarkNearest).
 func (w *walk) expand(id uint32, layer int) []candidate {
 	const ahead = 2
 	g := w.graph
@@ -160,8 +160,8 @@ func (w *walk) allows(id uint32) bool {
 	return false
 }
 
-// documents returns the owners of nodes that the filter allows, and their number. When it has enough, it takes only further nodes at the
-// same distance, because the query decides about ties.
+// documents returns the owners of nodes that the filter allows, and their number. When it has enough, it adds further nodes only if
+// they are at the same distance, because the query breaks ties.
 func (w *walk) documents(nodes []candidate, enough int) (docs *roaring.Bitmap, count int) {
 	docs = roaring.New()
 	for i, c := range nodes {

@@ -18,7 +18,7 @@ const (
 	Uint8
 )
 
-// Size returns the bytes of one element.
+// Size returns the size of one element in bytes.
 func (f Format) Size() int {
 	switch f {
 	case Float32:
@@ -32,7 +32,7 @@ func (f Format) Size() int {
 }
 
 // Append appends x as an element. The floating-point formats round it to nearest even, and the narrow ones do so by way of float32.
-// Append reports false for NaN, and for a number that an integer format does not have.
+// Append reports false for NaN, and for a number that an integer format cannot represent.
 func (f Format) Append(dst []byte, x float64) ([]byte, bool) {
 	switch {
 	case math.IsNaN(x):

@@ -1,5 +1,5 @@
-// Package kernel calculates the sums from which distances between vectors are made. The results have the same bits on every processor,
-// except that a NaN may be any NaN.
+// Package kernel calculates the sums from which distances between vectors are computed. The results have the same bits on every
+// CPU, except that a NaN may be any NaN.
 //
 // A vector is a string of little-endian numbers. Floating-point addition is not associative, so the order of operations is fixed:
 //
@@ -28,8 +28,8 @@ const (
 
 const lanes = 32
 
-// Sum returns the sum of the terms of the vectors a and b, which must have the same length.
-// Meanwhile it may load next into the processor's cache. That is the b of a later call, or empty.
+// Sum returns the sum of the terms of the vectors a and b, which must have the same length. Meanwhile it may load next
+// into the CPU cache. next is the b of a later call, or empty.
 func Sum(f Format, t Term, a, b, next string) float64 {
 	if len(a) != len(b) {
 		panic("kernel: the vectors differ in length")
@@ -55,7 +55,7 @@ func Sum(f Format, t Term, a, b, next string) float64 {
 	return float64(sum)
 }
 
-// Prefetch begins to load both ends of a vector into the processor's cache, and with them the addresses of their pages. It does not wait.
+// Prefetch begins to load both ends of a vector into the CPU cache, and with them the addresses of their pages. It does not wait.
 func Prefetch(vector string) { prefetch(vector) }
 
 // term returns one term. The conversion keeps the compiler from fusing the multiplication with the caller's addition.

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// sample returns a vector of n elements and their values. It is the same on every processor.
+// sample returns a vector of n elements and their values. It is the same on every CPU.
 func sample(r *rand.PCG, f Format, n int) (string, []float64) {
 	var blob []byte
 	values := make([]float64, n)
