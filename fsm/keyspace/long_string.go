@@ -12,7 +12,8 @@ func (db *Database) WriteAt(key []byte, ref Ref, offset int, v []byte) {
 	var old value.String
 	var digits [20]byte
 	if ref.Found() {
-		if db.Splice(ref, offset, v) {
+		spliced := db.Splice(ref, offset, v)
+		if spliced {
 			return
 		}
 		old = db.TextAt(ref, digits[:0])

@@ -109,7 +109,8 @@ func ParseFlags(source []byte) (f Flags, body []byte, err error) {
 			continue
 		}
 		for _, name := range strings.Split(list, ",") {
-			if !f.Set(name) {
+			known := f.Set(name)
+			if !known {
 				return f, nil, errors.New("Unexpected flag in script shebang: " + name)
 			}
 		}

@@ -382,7 +382,8 @@ func DecodeHash(r *snapshot.Reader, t snapshot.Type, m *Memory, limits HashLimit
 		h = NewHash(m)
 	}
 	err := r.Hash(t, func(field, v []byte) error {
-		if !h.Set(field, v, limits) {
+		isNew := h.Set(field, v, limits)
+		if !isNew {
 			return duplicateField()
 		}
 		return nil

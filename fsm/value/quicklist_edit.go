@@ -95,11 +95,13 @@ func (q *Quicklist) splitNode(m *Memory, k, at int) {
 // mergeAround merges, as far as the limits allow, the two nodes before node k, the two nodes after it, and node k with
 // its neighbours. Redis merges in this order too.
 func (q *Quicklist) mergeAround(m *Memory, k int, limits ListLimits) {
-	if q.mergeNext(m, k-2, limits) {
+	mergedBefore := q.mergeNext(m, k-2, limits)
+	if mergedBefore {
 		k--
 	}
 	q.mergeNext(m, k+1, limits)
-	if q.mergeNext(m, k-1, limits) {
+	mergedWithPrevious := q.mergeNext(m, k-1, limits)
+	if mergedWithPrevious {
 		k--
 	}
 	q.mergeNext(m, k, limits)

@@ -108,7 +108,8 @@ func (b *builder) Group(name []byte, last ID, read int64) error {
 	if b.old {
 		read = b.s.Position(last)
 	}
-	if !b.s.CreateGroup(b.m, name, last, read) {
+	created := b.s.CreateGroup(b.m, name, last, read)
+	if !created {
 		return formatError("two groups of the same name")
 	}
 	b.group = b.s.Group(name)

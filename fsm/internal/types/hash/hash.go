@@ -99,7 +99,8 @@ func setFields(ctx *call.Context) (added int, ok bool) {
 	prepareForFields(ctx, &h, len(ctx.Args)/2-1)
 	limits := ctx.Parameters.Limits.Hash
 	for i := 2; i < len(ctx.Args); i += 2 {
-		if h.Set(ctx.Args[i], ctx.Args[i+1], limits) {
+		isNew := h.Set(ctx.Args[i], ctx.Args[i+1], limits)
+		if isNew {
 			added++
 		}
 	}
@@ -218,7 +219,8 @@ func hdelCommand(ctx *call.Context) {
 	n := 0
 	if ref.Found() {
 		for _, field := range ctx.Args[2:] {
-			if h.Delete(field) {
+			existed := h.Delete(field)
+			if existed {
 				n++
 			}
 		}

@@ -50,7 +50,8 @@ func hgetdelCommand(ctx *call.Context) {
 	n := 0
 	for _, field := range list {
 		valueOrNull(ctx, &h, ref, field)
-		if h.Delete(field) {
+		existed := h.Delete(field)
+		if existed {
 			n++
 		}
 	}

@@ -53,7 +53,8 @@ func (a assignment) run(ctx *call.Context) error {
 	if err := a.parseValue(ctx, ctx); err != nil {
 		return err
 	}
-	if !a.overwrite(&d) {
+	overwritten := a.overwrite(&d)
+	if !overwritten {
 		if err := a.apply(&d); err != nil || d.changes == 0 {
 			return nullOr(ctx, err)
 		}

@@ -174,7 +174,8 @@ func linsertCommand(ctx *call.Context) {
 // reserve converts the command's list to fit an element, even though no place was found for that element. Redis converts before
 // it looks for the place.
 func reserve(ctx *call.Context, l value.List, ref keyspace.Ref, v []byte) {
-	if l.Reserve(v) {
+	converted := l.Reserve(v)
+	if converted {
 		ctx.SpendBytes(l.BytesAround(0))
 		ctx.DB.PutList(ctx.Args[1], l, ref.Deadline())
 		ctx.ChangesInPlace(ctx.Args[1])
@@ -272,7 +273,8 @@ func ltrimCommand(ctx *call.Context) {
 		if from > 0 {
 			l.Delete(0, from)
 		}
-		if l.Shrink() || count < before {
+		converted := l.Shrink()
+		if converted || count < before {
 			ctx.DB.PutList(key, l, ref.Deadline())
 		}
 		ctx.TouchedN(key, before-count)

@@ -62,7 +62,8 @@ func saddCommand(ctx *call.Context) {
 	converted := s.Reserve(ctx.Args[2:])
 	for _, member := range ctx.Args[2:] {
 		spendSearches(ctx, &s, 1)
-		if s.Add(value.Text(member)) {
+		isNew := s.Add(value.Text(member))
+		if isNew {
 			added++
 		}
 	}
@@ -87,7 +88,8 @@ func sremCommand(ctx *call.Context) {
 	if ref.Found() {
 		for _, member := range ctx.Args[2:] {
 			spendSearches(ctx, &s, 1)
-			if s.Remove(value.Text(member)) {
+			existed := s.Remove(value.Text(member))
+			if existed {
 				removed++
 			}
 		}
@@ -148,7 +150,8 @@ func addMoved(ctx *call.Context) {
 	if !found {
 		s.Reserve(ctx.Args[3:])
 	}
-	if !s.Add(value.Text(ctx.Args[3])) {
+	isNew := s.Add(value.Text(ctx.Args[3]))
+	if !isNew {
 		return
 	}
 	ctx.DB.PutSet(key, s, ref.Deadline())

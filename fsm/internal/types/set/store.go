@@ -46,7 +46,8 @@ func addTo(ctx *call.Context, result *value.Set) func(v value.Value) bool {
 	const memberOverhead = 24 // approximate, in bytes
 	return func(v value.Value) bool {
 		spendSearches(ctx, result, 1)
-		if result.Add(v) {
+		isNew := result.Add(v)
+		if isNew {
 			ctx.Spend(call.WorkStore)
 			ctx.NeedMemory(int64(memberOverhead + v.Len()))
 		} else {

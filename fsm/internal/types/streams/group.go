@@ -148,7 +148,8 @@ func xgroupCreateCommand(ctx *call.Context) {
 	} else {
 		s = writableStream(ctx, key, s)
 	}
-	if !s.CreateGroup(ctx.DB.Memory(), name, id, o.entriesRead(ctx, s)) {
+	created := s.CreateGroup(ctx.DB.Memory(), name, id, o.entriesRead(ctx, s))
+	if !created {
 		ctx.Out.Error(errBusyGroup)
 		return
 	}
@@ -252,7 +253,8 @@ func xackCommand(ctx *call.Context) {
 	g := writableStream(ctx, key, s).WritableGroup(ctx.DB.Memory(), name)
 	n := 0
 	for _, id := range ids {
-		if g.Ack(ctx.DB.Memory(), id) {
+		wasPending := g.Ack(ctx.DB.Memory(), id)
+		if wasPending {
 			n++
 			countChange(ctx)
 		}

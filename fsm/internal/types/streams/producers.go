@@ -135,7 +135,8 @@ func xcfgsetCommand(ctx *call.Context) {
 	old := s.Producers.Retention()
 	r.Seconds = cmp.Or(r.Seconds, old.Seconds)
 	r.Records = cmp.Or(r.Records, old.Records)
-	if s.Producers.SetRetention(r) {
+	changed := s.Producers.SetRetention(r)
+	if changed {
 		countChange(ctx)
 		sendRetention(ctx, ctx.Args[1], r)
 	}

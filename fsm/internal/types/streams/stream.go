@@ -115,7 +115,8 @@ func xdelCommand(ctx *call.Context) {
 	s = writableStream(ctx, key, s)
 	deleted := 0
 	for _, id := range ids {
-		if s.Delete(ctx.DB.Memory(), id) {
+		existed := s.Delete(ctx.DB.Memory(), id)
+		if existed {
 			deleted++
 			ctx.Touched(key)
 		}

@@ -87,7 +87,7 @@ func (o *zaddOptions) conflict(args int) string {
 		return call.ErrSyntax
 	case o.nx && o.xx:
 		return errBothNXXX
-	case o.gt && o.nx || o.lt && o.nx || o.gt && o.lt:
+	case o.gt && o.nx, o.lt && o.nx, o.gt && o.lt:
 		return errGTLTNX
 	case o.incr && args > 2:
 		return errIncrPairs
@@ -156,7 +156,8 @@ func addScores(ctx *call.Context, o zaddOptions, n int, pair func(i int) (member
 			ctx.Out.Error(errScoreNaN)
 			return
 		}
-		if z.Set(member, score, ctx.Parameters.Limits.ZSet) {
+		isNew := z.Set(member, score, ctx.Parameters.Limits.ZSet)
+		if isNew {
 			added++
 		} else if score != old {
 			updated++
@@ -213,7 +214,8 @@ func zremCommand(ctx *call.Context) {
 	n := 0
 	if ref.Found() {
 		for _, member := range ctx.Args[2:] {
-			if z.Delete(member) {
+			existed := z.Delete(member)
+			if existed {
 				n++
 			}
 		}
