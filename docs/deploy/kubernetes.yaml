@@ -1,7 +1,7 @@
 # Three nodes that form a cluster by themselves, for those who do not use Helm. Copy this file, set "image" in the copy, and
 # create the Secret as docs/kubernetes.md says.
 #
-# "make manifest" generates this file from the chart. Checksum of both: 13bffcb7d9b513c0
+# "make manifest" generates this file from the chart. Checksum of both: a505156d85f8505b
 ---
 # Source: redraft/templates/disruptionbudget.yaml
 apiVersion: policy/v1

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains the chart. values.schema.json refuses values that are not listed here.
+# docs/kubernetes.md explains the chart. values.schema.json rejects values that are not listed here.
 
 image:
   # There is no public image. Build one with "make image", and push it to your registry.
@@ -8,28 +8,28 @@ image:
 # For example: [{name: my-registry}]
 imagePullSecrets: []
 
-# The name of the objects. Empty for that of the release, with "-redraft" added unless it has that word.
+# The name of the Kubernetes objects. If empty, the release name is used, with "-redraft" appended unless it already contains "redraft".
 fullnameOverride: ""
 
 # The number of nodes, at least 3.
 replicas: 3
-# How many empty nodes create a new cluster. With empty volumes it must equal replicas. A change restarts the pods.
-# With 0, an installation takes replicas, and an upgrade keeps the present number.
+# How many empty nodes create a new cluster. If the volumes are empty, this must equal replicas. Changing it restarts the pods.
+# With 0, a new installation uses the value of replicas, and an upgrade keeps the current number.
 bootstrapExpect: 0
 
 auth:
-  # The password for clients and for the Sentinel port. Empty to keep the present one, or to generate the first one.
+  # The password for clients and for the Sentinel port. If empty, the chart keeps the current password, or generates one at installation.
   password: ""
-  # To change the password, name the old one here. That confirms that you have sent CONFIG SET requirepass.
+  # To change the password, put the old password here. This confirms that you have sent CONFIG SET requirepass.
   previousPassword: ""
-  # A Secret of your own in place of the chart's. Its key secret.conf has the lines cluster-secret, requirepass and sentinel-password.
-  # Its optional key password is for commands that you run with kubectl exec.
+  # Your own Secret, instead of the chart's. Its secret.conf key must set cluster-secret, requirepass and sentinel-password.
+  # Its optional password key is used by commands that you run with kubectl exec.
   existingSecret: ""
 
 tls:
-  # TLS on all ports. Choose before the first start: nodes with and without TLS cannot talk to each other.
+  # TLS on all ports. Decide before you install: nodes with and without TLS cannot talk to each other.
   enabled: false
-  # A Secret with the keys tls.crt, tls.key and ca.crt. The certificate must be valid for servers and for clients.
+  # A Secret with the keys tls.crt, tls.key and ca.crt. The certificate must be valid for both serverAuth and clientAuth.
   existingSecret: ""
   # Whether clients need a certificate.
   authClients: true
@@ -38,15 +38,15 @@ sentinel:
   enabled: true
   masterName: mymaster
 
-# Parameters of docs/configuration.md. They become flags, so put no secrets here. A list repeats the flag.
-# Replicated parameters count only when the cluster is created. Later, change them with CONFIG SET.
+# Parameters from docs/configuration.md. They are passed as flags, so don't put secrets here. A list repeats the flag.
+# Replicated parameters apply only when the cluster is created. After that, change them with CONFIG SET.
 config:
   redis-version: "8.6"
-  # The Service leads to any node, and some libraries never write to one that calls itself a replica.
+  # The Service routes to any node, and some libraries never write to a node that reports itself as a replica.
   replica-role: master
   replace-timeout: 300000
 
-# Unless config has maxmemory, that is 70 % of the memory limit. Without a request for memory, Kubernetes reserves the limit.
+# maxmemory is 70 % of the memory limit, unless config sets it. Without a memory request, Kubernetes reserves the full limit.
 resources:
   requests:
     cpu: 500m
@@ -56,7 +56,7 @@ resources:
 # Kubernetes does not let an upgrade change these.
 persistence:
   size: 10Gi
-  # Empty for the default class.
+  # Leave empty to use the default storage class.
   storageClass: ""
 
 # The Service for clients.
@@ -68,16 +68,16 @@ service:
 serviceMonitor:
   enabled: false
   interval: 15s
-  # The labels by which your Prometheus selects ServiceMonitors.
+  # The labels that your Prometheus uses to select ServiceMonitors.
   labels: {}
 
-# How long a pod that is to end waits until every group has a majority without it. Then it is stopped anyway.
+# How long a terminating pod waits for every group to have a majority without it. After that, it is stopped anyway.
 stopWaitSeconds: 300
 
-# Two nodes on one machine fail together. "required" forbids that, and "preferred" also works on a single machine.
+# Two nodes on one machine fail together. "required" prevents that, while "preferred" also works on a single machine.
 podAntiAffinity: preferred
 
-# These go into the pods as they are.
+# These are passed to the pods unchanged.
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
