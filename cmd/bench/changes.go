@@ -15,11 +15,11 @@ import (
 // feedSample is the result of one run with a consumer of the change feed.
 type feedSample struct {
 	sample
-	changes int           // that the consumer has received
+	changes int           // changes that the consumer has received
 	lag     time.Duration // from the last reply to the last change; 0 if the change came first
 }
 
-// changes compares a cluster that has the change feed on and one consumer at its first node with a cluster that has the feed off.
+// changes compares a cluster that has the change feed on, and one consumer on its first node, with a cluster that has the feed off.
 func changes(o *options, name string, chosen []string) error {
 	var consumed []feedSample
 	return feature{
@@ -114,7 +114,7 @@ func changesDelay(o *options, name string) error {
 	return nil
 }
 
-// measureDelays returns the sorted times from replies to their changes. other, if not nil, runs meanwhile.
+// measureDelays returns the sorted times from replies to their changes. other, if not nil, runs at the same time.
 func measureDelays(o *options, writeAt, consumeAt *node.Node, other *load.Options) ([]time.Duration, error) {
 	var replies []time.Time
 	probe := func() (err error) {
@@ -146,7 +146,8 @@ func measureDelays(o *options, writeAt, consumeAt *node.Node, other *load.Option
 	return delays, nil
 }
 
-// probePause separates the writes of probeKey. Without it, each write would tell the followers at once that the one before is committed.
+// probePause separates the writes of probeKey. Without it, each write would tell the followers immediately that the previous write is
+// committed.
 const probePause = 10 * time.Millisecond
 
 // writeProbes writes probeKey again and again, and returns the time of each reply.

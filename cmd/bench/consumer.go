@@ -16,7 +16,7 @@ const (
 	replyTimeout = 30 * time.Second
 )
 
-// received is what a consumer has got.
+// received is what a consumer has received.
 type received struct {
 	changes int
 	last    time.Time   // when the last change arrived
@@ -29,10 +29,10 @@ type consumer struct {
 	conn   net.Conn
 	in     *bufio.Reader
 	cursor string
-	err    error // the first one; nothing is read after it
+	err    error // the first error; nothing is read after it
 }
 
-// consumeDuring reads the feed at addr from before work begins until all changes of work have arrived.
+// consumeDuring reads the feed at addr, from before work starts until all the changes that work made have arrived.
 func consumeDuring(addr string, work func() error) (received, error) {
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -90,7 +90,7 @@ func (c *consumer) fetch(options ...string) (current bool) {
 	return current
 }
 
-// change reads the change of a key, and reports whether that is probeKey.
+// change reads one change, and reports whether its key is probeKey.
 func (c *consumer) change() (isProbe bool) {
 	c.length('*')
 	c.bulk()    // id

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Servers listen at directHost. With the flag -rtt they reach each other at delayedHost, where a proxy listens on the same ports.
+// Servers listen on directHost. With the flag -rtt they reach each other through delayedHost, where a proxy listens on the same ports.
 const (
 	directHost  = "127.0.0.1"
 	delayedHost = "127.0.0.2"

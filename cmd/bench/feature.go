@@ -15,7 +15,7 @@ type feature struct {
 	report        func() // prints more about the last workload; may be nil
 }
 
-// compare runs the chosen workloads in turns without and with the feature.
+// compare runs the chosen workloads, alternately without and with the feature.
 func (f feature) compare(o *options, name string, chosen []string) error {
 	list, err := chooseSetWorkloads(chosen)
 	if err != nil {
@@ -52,7 +52,7 @@ func (f feature) compare(o *options, name string, chosen []string) error {
 	return nil
 }
 
-// chooseSetWorkloads returns the workloads with the given names. There must be one, and they must send only SET.
+// chooseSetWorkloads returns the workloads with the given names. There must be at least one, and they must send only SET.
 func chooseSetWorkloads(chosen []string) ([]workload, error) {
 	if len(chosen) == 0 {
 		return nil, errors.New("name a workload that sends only SET, such as W2")

@@ -14,8 +14,8 @@ import (
 // fileSample is the result of one start from an RDB file, in seconds.
 type fileSample struct {
 	load   float64 // until the keys are in memory, as the server's log says
-	serves float64 // from the start of the process until a key is read; redraft writes its first snapshot before that
-	write  float64 // of SAVE
+	serves float64 // from process start until a key is read, which includes redraft's first snapshot
+	write  float64 // how long SAVE takes
 }
 
 // files measures on each system, in turn, how long it takes to load an RDB file that redis-server has written, and to write the
@@ -50,7 +50,7 @@ func files(o *options, names []string) error {
 	return nil
 }
 
-// rdbName is the file in its directory that a new server loads.
+// rdbName is the file that a new server loads from its directory.
 const rdbName = "dump.rdb"
 
 // measureFile starts one node of a system with the RDB file at path.
@@ -94,7 +94,7 @@ func measureFile(o *options, name, path string) (s fileSample, err error) {
 	return s, err
 }
 
-// loggedLoadTime returns how many seconds a server has taken to load its file, according to its log.
+// loggedLoadTime returns how many seconds a server took to load its file, according to its log.
 func loggedLoadTime(path string) (float64, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

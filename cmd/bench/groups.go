@@ -14,14 +14,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// spreadSlots spreads the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that a load
-// sends each key to its leader, as a client for Redis Cluster does.
+// spreadSlots shards the cluster, and waits until each node leads a group with slots and three voters. Then it sets keysAt, so that a load
+// sends each key to its leader, as a Redis Cluster client does.
 func (c *cluster) spreadSlots(keys int) error {
 	var leaders [slots.Count]string
 	err := await(2*time.Minute, func() error {
 		time.Sleep(100 * time.Millisecond)
 		if err := c.readLeaders(&leaders); err != nil {
-			_, _ = c.nodes[0].Ask(time.Second, "RAFT", "SPREAD") // again, because an earlier one may not have known all nodes
+			_, _ = c.nodes[0].Ask(time.Second, "RAFT", "SPREAD") // again, because an earlier attempt may not have known all nodes
 			return err
 		}
 		return nil

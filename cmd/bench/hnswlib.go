@@ -18,14 +18,14 @@ var driverSource string
 
 var errNoHnswlib = errors.New("hnswlib is left out: it needs Debian's packages g++ and libhnswlib-dev")
 
-// hnswlib is a process that has an index of vectors. Its source describes the protocol.
+// hnswlib is a process that holds a vector index. Its source code describes the protocol.
 type hnswlib struct {
 	process *exec.Cmd
 	in      io.WriteCloser
 	out     io.Reader
 }
 
-// startHnswlib compiles the driver for this processor, and starts it.
+// startHnswlib compiles the driver for this CPU, and starts it.
 func startHnswlib(o *options) (h *hnswlib, err error) {
 	program := filepath.Join(o.dir, "hnswlib")
 	compiler := exec.Command("g++", "-O3", "-march=native", "-DNDEBUG", "-pthread", "-o", program, "-x", "c++", "-")
@@ -51,7 +51,7 @@ func startHnswlib(o *options) (h *hnswlib, err error) {
 	return h, h.process.Start()
 }
 
-// send sends vectors or queries. It returns when the process has used all but those that fit into the pipe.
+// send sends vectors or queries. It returns when the process has consumed all except those that fit into the pipe.
 func (h *hnswlib) send(blobs []string) error {
 	for _, blob := range blobs {
 		if _, err := io.WriteString(h.in, blob); err != nil {

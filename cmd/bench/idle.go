@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// measureIdle prints how much of a core the nodes use together while no client is connected. The kernel counts processor time in
-// steps of 10 ms, so a run should take a minute.
+// measureIdle prints how much of a core the nodes use together while no client is connected. The kernel counts CPU time in steps of 10 ms,
+// so a run should take a minute.
 func measureIdle(o *options, c *cluster) error {
 	before := c.cpuTime()
 	time.Sleep(o.length)

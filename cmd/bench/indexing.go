@@ -59,7 +59,7 @@ func indexing(o *options, name string) error {
 	return nil
 }
 
-// An indexSample has the columns of the table: seconds, used MB and resident MB.
+// An indexSample holds the columns of the table: seconds, used MB and resident MB.
 type indexSample [3]float64
 
 // measure writes documents to a new cluster, and then indexes them.
@@ -102,6 +102,6 @@ func buildIndex(n *node.Node, name, schema string) (time.Duration, error) {
 		if fmt.Sprint(node.Field(info, "indexing")) == "0" {
 			return time.Since(began), nil
 		}
-		time.Sleep(time.Since(began) / 100) // the result is at most 1 % too long
+		time.Sleep(time.Since(began) / 100) // this overestimates the time by at most 1 %
 	}
 }

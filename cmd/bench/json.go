@@ -20,7 +20,7 @@ func documentSizes() []documentSize { return []documentSize{{"1 KB", 1000}, {"1 
 // count returns the number of documents. Together they have as much text as options.keys documents of 1 KB.
 func (s documentSize) count(o *options) int { return max(1, o.keys*1000/s.bytes) }
 
-// text returns a document of this size: items between two brackets. It also returns their number.
+// text returns a document of this size: items between two brackets. It also returns the number of items.
 func (s documentSize) text(brackets string, item func(i int) string) (string, int) {
 	var items []string
 	for length := 0; length < s.bytes; length += len(items[len(items)-1]) + 1 {
@@ -29,7 +29,7 @@ func (s documentSize) text(brackets string, item func(i int) string) (string, in
 	return brackets[:1] + strings.Join(items, ",") + brackets[1:], len(items)
 }
 
-// record returns member i of an object of small objects.
+// record returns the i-th member of an object that consists of small objects.
 func record(i int) string {
 	return fmt.Sprintf(`"user%d":{"id":%d,"name":"name %011d","active":true,"score":%d.5,"tags":["new","paid"]}`, i, i*7919, i, i%100)
 }

@@ -18,7 +18,8 @@ type disturbance struct {
 	run  func(o *options, c *cluster) error
 }
 
-// latencySample is the result of one round: the p99 of SET in ms, without and with a disturbance, and the seconds that this took.
+// latencySample is the result of one round: the p99 of SET in ms, without and with a disturbance, and the seconds that the disturbance
+// took.
 type latencySample struct{ without, with, took float64 }
 
 // latency measures on each system, in turn, the p99 of SET while a snapshot is written and while a redis-server syncs as a
@@ -73,7 +74,7 @@ func writeSnapshot(_ *options, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	err = await(time.Minute, func() error { // it is refused while the server does something like it by itself
+	err = await(time.Minute, func() error { // the server rejects this while it is doing similar work by itself
 		_, err := n.Ask(time.Minute, "BGSAVE")
 		return err
 	})
@@ -96,7 +97,7 @@ const pollPause = 10 * time.Millisecond
 
 // syncReplica starts a redis-server as a replica of the first node, and stops it when it has all keys.
 func syncReplica(o *options, c *cluster) error {
-	_, _ = c.nodes[0].Ask(time.Minute, "CONFIG", "SET", "repl-diskless-sync-delay", "0") // if it has the parameter, it would wait
+	_, _ = c.nodes[0].Ask(time.Minute, "CONFIG", "SET", "repl-diskless-sync-delay", "0") // otherwise a server with this parameter would wait
 	stock, err := newCluster(o, "redis-none")
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@
 //	bench [flags] changes|once SYSTEM WORKLOAD…
 //	bench [flags] changes-delay SYSTEM
 //
-// The servers listen on loopback and store their data in a temporary directory. Since load and servers share the processors, only
-// ratios of the same run mean anything, and only if nothing else runs on the machine. docs/reference/performance.md has results.
+// The servers listen on loopback and store their data in a temporary directory. Because the load and the servers share the CPUs, only
+// ratios within the same run are meaningful, and only if nothing else runs on the machine. docs/reference/performance.md has results.
 package main
 
 import (
@@ -33,12 +33,12 @@ flags:
 
 // options are the flags.
 type options struct {
-	binary       string // of redraft, unless a system names another
+	binary       string // the redraft binary, unless a system names another
 	peers        string // other servers beside redis-server, separated by commas; see withPeers
 	redisVersion string // redis-version of redraft; empty for the default
 	dir          string // for the servers' data
 	rounds       int
-	length       time.Duration // of a run
+	length       time.Duration // the length of a run
 	keys         int
 	dim          int           // elements of a vector
 	rtt          time.Duration // added to each round trip between two nodes
@@ -90,7 +90,7 @@ func run(args []string) error {
 	defer func() { _ = os.RemoveAll(dir) }()
 	o.dir = dir
 	if o.rtt > 0 {
-		// A goroutine in sleepUntil keeps its processor for a while. The other goroutines must not have to wait for that.
+		// A goroutine in sleepUntil holds on to its P for a while. The other goroutines must not have to wait for it.
 		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 8)
 	}
 	if o.keys == 0 {

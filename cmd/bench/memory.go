@@ -73,7 +73,7 @@ func memory(o *options, names []string) error {
 	return nil
 }
 
-// A footprint has used_memory and the resident memory, in bytes.
+// A footprint holds used_memory and the resident memory, in bytes.
 type footprint struct{ used, resident float64 }
 
 // measureMemory returns what a dataset adds to the first node of a new cluster.
@@ -106,7 +106,7 @@ func footprintOf(n *node.Node) (f footprint, err error) {
 	return f, err
 }
 
-// resident returns a node's resident memory in bytes. Before that, the node has time to free what it does not need.
+// resident returns a node's resident memory in bytes. It first gives the node time to free what it does not need.
 func resident(n *node.Node) (float64, error) {
 	time.Sleep(3 * time.Second)
 	if _, err := n.Ask(10*time.Second, "MEMORY", "PURGE"); err != nil {

@@ -26,7 +26,7 @@ func onOneSystem(o *options, name string, measure func(o *options, c *cluster) e
 	return nil
 }
 
-// measureFailover kills the leader under a writer, and prints for how long no write succeeded.
+// measureFailover kills the leader under a writer, and prints how long no write succeeded.
 func measureFailover(_ *options, c *cluster) error {
 	leader, err := c.leader()
 	if err != nil {
@@ -40,7 +40,7 @@ func measureFailover(_ *options, c *cluster) error {
 	return await(time.Minute, func() error { return serves(leader) })
 }
 
-// measureRestart kills all nodes and starts them again. It prints after how long a key can be read and written.
+// measureRestart kills all nodes and starts them again. It prints how long it takes until a key can be read and written.
 func measureRestart(o *options, c *cluster) error {
 	var read time.Duration
 	var failed error
@@ -64,7 +64,7 @@ func measureRestart(o *options, c *cluster) error {
 	return failed
 }
 
-// measureJoin adds an empty node, and prints after how long it has all keys.
+// measureJoin adds an empty node, and prints how long it takes to get all keys.
 func measureJoin(o *options, c *cluster) error {
 	began := time.Now()
 	n, err := c.add()
@@ -107,9 +107,9 @@ func longestGap(c *cluster, length time.Duration, disturb func()) time.Duration 
 	return max(longest, time.Since(last))
 }
 
-// writer writes to one node until that fails, and then to the next.
+// writer writes to one node until that node fails, and then to the next.
 type writer struct {
-	nodes    []*node.Node // the present one first
+	nodes    []*node.Node // the current node first
 	replicas int
 	client   *node.Client
 	written  int

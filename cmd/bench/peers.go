@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// withPeers repeats the first system for each server in options.peers, if it is one of Redis and names no binary. n is the number of
+// withPeers repeats the first system for each server in options.peers, if it is a Redis system and names no binary. n is the number of
 // systems that then stand for the first one.
 func withPeers(o *options, names []string) (all []string, n int) {
 	isRedis := slices.ContainsFunc(systems(), func(s system) bool { return s.name == names[0] && s.redis != nil })

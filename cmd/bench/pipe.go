@@ -24,7 +24,7 @@ func measurePipe(o *options, w workload, c *cluster) (sample, error) {
 	used := c.cpuTime()
 	usedFirst := cpuTimeOf(c.nodes[0])
 	began := time.Now()
-	if out, err := cmd.CombinedOutput(); err != nil { // also after an error reply
+	if out, err := cmd.CombinedOutput(); err != nil { // redis-cli also fails after an error reply
 		return sample{}, fmt.Errorf("redis-cli --pipe: %w: %.200s", err, out)
 	}
 	commands := float64(o.keys)

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	fullKeys     = 10_000_000 // the value of -keys at which the sizes are those of largeCases
+	fullKeys     = 10_000_000 // the value of -keys at which largeCases has its full sizes
 	largeTimeout = 10 * time.Minute
 )
 
@@ -54,7 +54,7 @@ func largeCases(keys int) [][]largeStep {
 	}
 }
 
-// fill returns a step that writes n elements, with 500 behind the same head in each command.
+// fill returns a step that writes n elements. Each command has the same head, followed by 500 elements.
 func fill(n int, element func(i int) []string, head ...string) func(addr string) error {
 	const each = 500
 	return dataset{commands: (n + each - 1) / each, command: func(c int) []string {
@@ -66,7 +66,7 @@ func fill(n int, element func(i int) []string, head ...string) func(addr string)
 	}}.write
 }
 
-// exchange returns a step that sends requests, and meanwhile reads so many replies.
+// exchange returns a step that sends requests, and concurrently reads the given number of replies.
 func exchange(requests []byte, replies int) func(addr string) error {
 	return func(addr string) error {
 		conn, err := dialTCP(context.Background(), addr)
@@ -103,7 +103,7 @@ func skipReplies(from *bufio.Reader, replies int) error {
 }
 
 // sizes prints for each large step and each system: the time, the resident memory of the largest node before the step and at its peak, the
-// longest GET and SET of other clients, and the number of elections. It goes on after a failure.
+// longest GET and SET of other clients, and the number of elections. It continues after a failure.
 func sizes(o *options, names []string) (err error) {
 	empty := *o
 	width := labelWidth(names)
@@ -136,8 +136,8 @@ func runLarge(o *options, name string, width int, steps []largeStep) error {
 	return nil
 }
 
-// measureLarge runs a step, and returns its columns. In a cluster of redraft the step goes through a follower, and the other clients use
-// the leader.
+// measureLarge runs a step, and returns its columns. In a redraft cluster, the step goes through a follower, and the other clients use the
+// leader.
 func (c *cluster) measureLarge(step largeStep) (string, error) {
 	first, addr := c.nodes[0], c.nodes[0].Addr
 	if step.about == "" {
@@ -156,7 +156,7 @@ func (c *cluster) measureLarge(step largeStep) (string, error) {
 	began := time.Now()
 	err := step.run(addr)
 	took := time.Since(began)
-	time.Sleep(time.Second) // the other nodes may still be at work
+	time.Sleep(time.Second) // the other nodes may still be working
 	get, errGet := stopGet()
 	set, errSet := stopSet()
 	return fmt.Sprintf("%9.2f%11d%9d%12d%12d%11d", took.Seconds(), before, c.peakMB(), get.Milliseconds(), set.Milliseconds(), c.term()-term),
@@ -193,7 +193,7 @@ func probe(addr, name string, args ...string) (stop func() (time.Duration, error
 	}
 }
 
-// resetPeaks lets the nodes free what they do not need, and makes their present memory their peak; see clear_refs in proc(5).
+// resetPeaks lets the nodes free what they do not need, and resets their peak memory to the current value; see clear_refs in proc(5).
 func (c *cluster) resetPeaks() error {
 	for _, n := range c.nodes {
 		if _, err := n.Ask(time.Minute, "MEMORY", "PURGE"); err != nil {
@@ -212,7 +212,7 @@ func (c *cluster) peakMB() (peak int64) {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", n.PID()))
 		_, rest, _ := strings.Cut(string(status), "VmHWM:")
 		var kib int64
-		_, _ = fmt.Sscan(rest, &kib) // 0 for a node that has ended
+		_, _ = fmt.Sscan(rest, &kib) // 0 for a node that has exited
 		peak = max(peak, kib<<10/1e6)
 	}
 	return peak

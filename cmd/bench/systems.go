@@ -20,7 +20,7 @@ import (
 type system struct {
 	name, about string
 	nodes       int
-	replicas    int      // if not 0, clients wait for so many replicas after a write
+	replicas    int      // if not 0, clients wait for this many replicas after a write
 	redis       []string // flags of redis-server; nil for redraft
 	spread      bool     // each node leads a group
 }
@@ -46,7 +46,7 @@ func listSystems() string {
 	return b.String()
 }
 
-// cluster is a system that runs.
+// cluster is a running system.
 type cluster struct {
 	system
 	label  string // as the user has named it
@@ -57,7 +57,7 @@ type cluster struct {
 	keysAt map[string][]int32 // see load.Options.KeysAt; nil unless the system is spread
 
 	rtt     time.Duration  // added to each round trip between two nodes
-	proxies []net.Listener // that add it
+	proxies []net.Listener // the proxies that add rtt
 }
 
 // newCluster returns a system, named as on the command line, with a directory and no nodes.
@@ -199,7 +199,7 @@ func serves(n *node.Node) error {
 	return err
 }
 
-// await calls f until it returns nil or time is over, and returns its last error.
+// await calls f until it returns nil or the time is up, and returns its last error.
 func await(limit time.Duration, f func() error) error {
 	end := time.Now().Add(limit)
 	for {
@@ -238,7 +238,7 @@ func (c *cluster) leader() (*node.Node, error) {
 	return nil, errors.New("no node is a master")
 }
 
-// cpuTime returns the processor time, user and system, that the nodes have used.
+// cpuTime returns the CPU time, user and system, that the nodes have used.
 func (c *cluster) cpuTime() time.Duration { return cpuTimeOf(c.nodes...) }
 
 func cpuTimeOf(nodes ...*node.Node) time.Duration {

@@ -26,7 +26,7 @@ type traits int
 
 const (
 	allNodes   traits = 1 << iota // the connections are distributed over all nodes
-	atFollower                    // they go to a follower of redraft. A replica of Redis takes no writes, so Redis gets them at its master
+	atFollower                    // they go to a redraft follower; Redis gets them at its master, because its replicas take no writes
 	inTurn                        // the commands of the mix alternate
 	shared                        // each connection has sharedBy commands outstanding
 	piped                         // redis-cli --pipe sends the commands
@@ -74,13 +74,13 @@ func listWorkloads() string {
 
 // sample is the result of one run.
 type sample struct {
-	rate     float64 // commands a second
+	rate     float64 // commands per second
 	p50, p99 time.Duration
-	cpu      float64 // µs of the servers for a command
-	cpuFirst float64 // of that, at the first node, which leads group 0
+	cpu      float64 // µs of server CPU time per command
+	cpuFirst float64 // the share of cpu at the first node, which leads group 0
 	errors   int
-	total    int       // successful commands, with those outside the measured time
-	ended    time.Time // when the last reply had arrived
+	total    int       // successful commands, including those outside the measured time
+	ended    time.Time // when the last reply arrived
 }
 
 // chooseWorkloads returns the workloads with the given names, or all if there are no names.

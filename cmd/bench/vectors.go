@@ -16,7 +16,7 @@ import (
 
 const (
 	queryCount         = 500
-	neighbors          = 10 // that a query asks for
+	neighbors          = 10 // the number of neighbors that a query asks for
 	hnswM              = 16
 	hnswEFConstruction = 200
 )
@@ -65,10 +65,10 @@ func hnswSchema(dim int) string {
 	return fmt.Sprintf("v VECTOR HNSW 10 TYPE FLOAT32 DIM %d DISTANCE_METRIC L2 M %d EF_CONSTRUCTION %d", dim, hnswM, hnswEFConstruction)
 }
 
-// answers has the positions of the nearest vectors, for one query after the other.
+// answers holds the positions of the nearest vectors, query by query.
 type answers []uint32
 
-// recall returns the share of the exact answers that a has.
+// recall returns the share of the exact answers that are in a.
 func (a answers) recall(exact answers) float64 {
 	hits := 0
 	for i, position := range exact {
@@ -116,10 +116,10 @@ func searcherAt(n *node.Node, index string, queries []string) searcher {
 // A searchSample is the result of one run of a searcher.
 type searchSample struct {
 	found answers
-	rate  float64 // queries a second
+	rate  float64 // queries per second
 }
 
-// measure repeats the queries until the time of a run is over.
+// measure repeats the queries for the length of a run.
 func (search searcher) measure(o *options, ef int) (s searchSample, err error) {
 	began := time.Now()
 	for count := queryCount; ; count += queryCount {
@@ -131,7 +131,7 @@ func (search searcher) measure(o *options, ef int) (s searchSample, err error) {
 	}
 }
 
-// vectors prints recall and rate of FLAT and HNSW on a system, and those of hnswlib, which runs without a server around it.
+// vectors prints the recall and the query rate of FLAT and HNSW on a system, and those of hnswlib, which runs without a server around it.
 func vectors(o *options, name string) error {
 	c, err := start(o.withoutKeys(), name)
 	if err != nil {
@@ -206,7 +206,7 @@ func compareSearchers(o *options, flat searcher, names []string, searchers ...se
 
 type tradeoff struct{ recall, rate float64 }
 
-// A curve has the results of a searcher for rising values of ef.
+// A curve holds the results of a searcher for rising values of ef.
 type curve []tradeoff
 
 // rateAt interpolates the time of a query between the results around a recall, and returns the rate. It is NaN outside the curve.

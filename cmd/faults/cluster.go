@@ -20,7 +20,7 @@ import (
 // processNetwork is the network between the processes.
 type processNetwork interface {
 	testbed.Network
-	Start(id string, cmd *exec.Cmd) error // a node's process
+	Start(id string, cmd *exec.Cmd) error // starts a node's process
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 	Close()
 }
@@ -28,10 +28,10 @@ type processNetwork interface {
 // cluster is a cluster of processes, with their network and their disks.
 type cluster struct {
 	testbed.Cluster
-	processes []*process // of Nodes, in the same order
+	processes []*process // the processes of Nodes, in the same order
 	network   processNetwork
 	redis     *node.Node // nil if there is none; see startRedis
-	root      string     // directory of all that the nodes write
+	root      string     // the directory for everything that the nodes write
 	noTCP     error      // why the nodes have proxies although real TCP was requested
 }
 
@@ -40,15 +40,15 @@ type clusterOptions struct {
 	bin  string
 	old  string // an older program for some of the nodes; empty for none
 	size int
-	args []string // of every node
+	args []string // the arguments of every node
 	disk string   // options of a tmpfs for each node's directory; empty for none
-	// power: each node's directory is on a block device, so that it can lose its power.
+	// power puts each node's directory on a block device, so that the node can lose power.
 	power bool
 	tcp   bool   // real TCP between the nodes, where that is allowed
 	rate  string // bandwidth limit of tcp, as for network.NewNamespaces
 
-	spread bool // it is going to be spread
-	// clusterMode: every other node speaks Redis Cluster to its clients.
+	spread bool // the cluster is going to be sharded
+	// clusterMode makes every other node speak Redis Cluster to its clients.
 	clusterMode bool
 }
 
@@ -151,7 +151,7 @@ func (c *cluster) connectByProxy(rnd *rand.Rand) error {
 	return nil
 }
 
-// place assigns a node the host at which it listens, the one that it announces, a port for clients and a port for other nodes.
+// place assigns a node the host on which it listens, the host that it announces, a port for clients and a port for other nodes.
 func (c *cluster) place(p *process, host, announced string, ports []int) {
 	client, raft := strconv.Itoa(ports[0]), strconv.Itoa(ports[1])
 	p.Addr, p.Raft = net.JoinHostPort(host, client), net.JoinHostPort(host, raft)
@@ -182,8 +182,8 @@ func (c *cluster) introduce() {
 	}
 }
 
-// mixVersions gives the program old to the first node, and to a random part of the others, but not to all. The first node creates the
-// cluster at its own feature level, so an older node could not join a newer one.
+// mixVersions gives the program old to the first node, and to a random subset of the others, but not to all. The first node creates the
+// cluster at its own feature level, so an older node could not join a cluster that a newer node has created.
 func (c *cluster) mixVersions(rnd *rand.Rand, old string) {
 	c.processes[0].Bin = old
 	others := c.processes[1:]
@@ -202,7 +202,7 @@ func (c *cluster) oldNodes() (ids []string) {
 	return ids
 }
 
-// close ends the nodes and the network, and removes their files.
+// close stops the nodes and the network, and removes their files.
 func (c *cluster) close() error {
 	if c.redis != nil {
 		c.redis.Kill()

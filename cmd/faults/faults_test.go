@@ -83,7 +83,7 @@ func TestFaults(t *testing.T) {
 	}
 	t.Logf("seed %d, runs %d to %d of %v: %d passed, %d failed, %d were inconclusive",
 		seed, *from, *from+*runs-1, *lasts, good, bad, void)
-	if void == *runs && void >= 5 { // a few may be, on a busy machine
+	if void == *runs && void >= 5 { // a few may be inconclusive on a busy machine
 		t.Error("all runs were inconclusive")
 	}
 	if len(stepped) > 0 {
@@ -165,7 +165,7 @@ func play(t *testing.T, r *Run) {
 	t.Errorf("%s\nkept in %s; to repeat it:\n%s", strings.Join(some, "\n"), dir, command)
 }
 
-// build builds the program for a kind of runs, unless it was built before. It uses the race detector if this test does.
+// build builds the program for a kind of run, unless it was built before. It uses the race detector if this test does.
 func build(t *testing.T, kind Kind) string {
 	t.Helper()
 	bin := filepath.Join(binaries, fmt.Sprintf("redraft-%t", kind.spread))

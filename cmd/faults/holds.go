@@ -13,10 +13,10 @@ import (
 // holdVariable is the environment variable that names the directory through which movers are held.
 const holdVariable = "REDRAFT_HOLD_MOVES"
 
-// heldSuffix follows the name of a step in the name of the file of a mover that is held.
+// heldSuffix is appended to the name of a step to form the name of the file that a held mover writes.
 const heldSuffix = ".held"
 
-// fileHolds implements inject.Holds for programs that were built with the tag seededbug. server/mover/hold_on.go has the protocol.
+// fileHolds implements inject.Holds for programs that were built with the tag seededbug. server/mover/hold_on.go describes the protocol.
 type fileHolds struct{ cluster *cluster }
 
 func (c *cluster) holdFile(name string) string { return filepath.Join(c.root, "hold", name) }

@@ -14,11 +14,11 @@ type Kind struct {
 
 	rolling      bool // a run counts only if nodes were replaced one after the other
 	lateSnapshot bool // a run counts only if a snapshot was delayed beyond a commit
-	// snapshots is set for runs with small logs. Each run takes a snapshot after a number of entries, which is one of these.
+	// snapshots is set for runs with small logs. Each run picks one of these values as the number of entries between snapshots.
 	snapshots []string
 
-	spread  bool // the cluster is spread, and slots move all the time
-	reshape bool // a spread run begins with one group, and the cluster is spread, drained and gathered amid the faults
+	spread  bool // the cluster is sharded, and slots move all the time
+	reshape bool // the run starts with one group, and the cluster is sharded, drained and gathered amid the faults
 }
 
 // small reports whether the nodes have small logs.
@@ -44,7 +44,7 @@ func Kinds() []Kind {
 	}
 }
 
-// SpreadKinds returns the kinds of runs with a spread cluster, in the order in which they take turns. Their program must be built with the
+// SpreadKinds returns the kinds of runs with a sharded cluster, in the order in which they take turns. Their program must be built with the
 // tag seededbug.
 func SpreadKinds() []Kind {
 	often := []string{"100", "300"}

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
-// rootPrefix begins the name of the directory to which a cluster writes. The id of this process follows.
+// rootPrefix, followed by the id of this process, is the name of the directory that a cluster writes to.
 const rootPrefix = "redraft-faults-"
 
 // removeLeftovers removes the directories of processes that have died, and unmounts what is mounted below them. Their nodes and
@@ -42,7 +42,7 @@ func unmountBelow(dir string) error {
 			continue
 		}
 		failed := linux.Detach(fields[1])
-		if failed != nil && !errors.Is(failed, syscall.EINVAL) && !errors.Is(failed, syscall.ENOENT) { // or another process was first
+		if failed != nil && !errors.Is(failed, syscall.EINVAL) && !errors.Is(failed, syscall.ENOENT) { // otherwise another process got there first
 			err = errors.Join(err, fmt.Errorf("unmounting %s: %w", fields[1], failed))
 		}
 	}

@@ -13,9 +13,9 @@ import (
 
 // A run that does less than this proves nothing. In a spread run, every client soon waits if one of the groups has no leader.
 const (
-	leastRate       = 300 // answers a second to the clients of the registers
+	leastRate       = 300 // answers per second to the clients of the registers
 	leastSpreadRate = 100
-	leastMoves      = 5 // of the slots that clients use
+	leastMoves      = 5 // moves of the slots that clients use
 	leastSearches   = 20
 	leastTokens     = 20
 )
@@ -90,9 +90,9 @@ func (r *Run) Verdict() string {
 	return fmt.Sprintf("%d faults, %.0f op/s, %s; %s", r.scenario.Injector.Tally.Faults, r.rate(), r.scenario.Work(), verdict)
 }
 
-// Keep writes the evidence of a run to a directory below dir, and returns its name: the violations, the history, the faults in
-// order, the same with the log lines of all nodes and the stacks of their goroutines, the data directories, and a picture of each
-// key whose history is wrong. It ends the nodes.
+// Keep writes the evidence of a run to a directory below dir, and returns its name: the violations, the history, the faults in order, the
+// same with the log lines of all nodes and the stacks of their goroutines, the data directories, and a picture of each key whose history is
+// wrong. It stops the nodes.
 func (r *Run) Keep(dir, command string) (string, error) {
 	dir = filepath.Join(dir, fmt.Sprintf("%d-%s", r.Seed, r.Name()))
 	if err := os.MkdirAll(dir, 0o755); err != nil {

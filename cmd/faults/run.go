@@ -22,7 +22,7 @@ type Run struct {
 
 	oldBin string // path of an older program for some of the nodes; empty for none
 
-	size     int  // of the cluster
+	size     int  // the number of nodes
 	smallLog bool // snapshots are taken often, and the log is short
 	boltdb   bool
 	// ballast is the number of additional keys in a run with small logs. They make a snapshot take longer.
@@ -41,8 +41,8 @@ type Run struct {
 	moves     workload.Moves
 }
 
-// NewRun returns the run with a number in the series of a seed. The first runs of a series go
-// through all kinds with three nodes and short logs, the next with five. Spread runs have three, five and six nodes in turn.
+// NewRun returns the run with the given number in the series of a seed. The first runs of a series go through all kinds with three nodes
+// and short logs, the next with five. Spread runs have three, five and six nodes in turn.
 func NewRun(kinds []Kind, seed uint64, number int, lasts time.Duration) *Run {
 	turn := number / len(kinds)
 	r := &Run{Seed: seed, Number: number, Kind: kinds[number%len(kinds)], Duration: lasts,
@@ -141,7 +141,7 @@ func (r *Run) Play() (err error) {
 	return err
 }
 
-// Close ends the nodes and removes their files.
+// Close stops the nodes and removes their files.
 func (r *Run) Close() error {
 	if r.cluster == nil {
 		return errors.New("the run has not begun")

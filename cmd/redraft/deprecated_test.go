@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// TestDeprecated uses those deprecated names that do more than pass their arguments on.
+// TestDeprecated uses the deprecated names that do more than pass their arguments on.
 func TestDeprecated(t *testing.T) {
 	args := [][]byte{[]byte("a"), []byte("7"), []byte("a")}
 	head, _, err := logitem.Read(fsm.AppendItemOf(nil, &fsm.Origin{Node: "n", Session: 2}, true, 3, args), nil)

@@ -34,10 +34,10 @@ const devPause = 100 * time.Millisecond
 // child is a node that dev runs.
 type child struct {
 	name string
-	line string // the command with which a person starts the node
+	line string // the command line that starts the node by hand
 	cmd  *exec.Cmd
 	gone chan struct{} // closed when the process has exited
-	err  error         // of the process; set before gone is closed
+	err  error         // the result of the process; set before gone is closed
 }
 
 func devCommand() cli.Command {
@@ -81,8 +81,8 @@ func (d *devCluster) define(flags *pflag.FlagSet) cli.Run {
 	}
 }
 
-// run runs a cluster, each node as a process of this program, until it is interrupted. The data stay in the directory for the
-// next time. Every node gets nodeArgs.
+// run runs a cluster until it is interrupted. Each node is a process of this program, and gets nodeArgs. The data stays in the directory
+// for the next run.
 func (d *devCluster) run(nodeArgs []string) error {
 	program, err := os.Executable()
 	if err != nil {
@@ -106,17 +106,17 @@ func (d *devCluster) run(nodeArgs []string) error {
 	return superviseChildren(ctx, children, out)
 }
 
-// host returns a host at which the nodes listen.
+// host returns a host on which the nodes listen.
 func (d *devCluster) host(nodeArgs []string) string {
 	line, err := cmdline.Parse(devFlags("", 0, d.port, d.tlsPort, d.sentinelPort, d.dir, nodeArgs), os.Getenv)
 	if err != nil {
-		return devHost("") // the node prints this error, and ends dev
+		return devHost("") // the node prints this error, which makes dev exit
 	}
 	return devHost(line.Node.Config.Get("bind"))
 }
 
-// checkPorts returns an error if another process has the client port of a node. It is not enough that this node would fail to start: by
-// then, the others may have joined the cluster at its port.
+// checkPorts returns an error if another process is using the client port of a node. Waiting for that node to fail is not enough: by then,
+// the other nodes may have joined a foreign cluster on that port.
 func (d *devCluster) checkPorts(nodeArgs []string) error {
 	host := d.host(nodeArgs)
 	for i := range d.nodes {
@@ -132,9 +132,10 @@ func (d *devCluster) checkPorts(nodeArgs []string) error {
 	return nil
 }
 
-// startNodes returns the nodes that it has started, ordered by their numbers, also after an error.
+// startNodes returns the nodes that it has started, ordered by their numbers, even after an error.
 //
-// If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others still load.
+// If only the first node was emptied, it starts last. It has no --join, so it would create a new cluster while the others are still
+// loading.
 func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []string, out *prefixed) (children []*child, err error) {
 	host := d.host(nodeArgs)
 	from := 0
@@ -160,7 +161,7 @@ func (d *devCluster) startNodes(ctx context.Context, program string, nodeArgs []
 	return children, nil
 }
 
-// devDir returns the data directory of node number i, which starts at 0.
+// devDir returns the data directory of node i, counting from 0.
 func devDir(dir string, i int) string { return filepath.Join(dir, "node"+strconv.Itoa(i+1)) }
 
 func isEmptyDir(dir string) bool {
@@ -168,7 +169,7 @@ func isEmptyDir(dir string) bool {
 	return len(files) == 0
 }
 
-// devFlags returns the flags of node number i, which starts at 0. Later nodes join the first one at host.
+// devFlags returns the flags of node i, counting from 0. Later nodes join the first node at host.
 func devFlags(host string, i, port, tlsPort, sentinelPort int, dir string, more []string) []string {
 	own := devDir(dir, i)
 	words := []string{"--port", strconv.Itoa(port + i), "--dir", own}
@@ -232,8 +233,8 @@ func startChild(name, program string, words []string, out *prefixed) (*child, er
 	return c, nil
 }
 
-// superviseChildren waits until ctx ends or all nodes have exited. If somebody kills a node, the others run on, as
-// a cluster should. If a node exits with an error, all are stopped.
+// superviseChildren waits until ctx ends or all nodes have exited. If somebody kills a node, the others keep running, as a cluster should.
+// If a node exits with an error, all are stopped.
 func superviseChildren(ctx context.Context, children []*child, out *prefixed) error {
 	failed := make(chan *child, len(children))
 	var running sync.WaitGroup
@@ -285,7 +286,7 @@ func stopChildren(children []*child) {
 type prefixed struct {
 	mu   sync.Mutex
 	to   io.Writer
-	last time.Time // of the last line
+	last time.Time // when the last line was written
 }
 
 func (p *prefixed) line(name, text string) {

@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	devQuiet     = 500 * time.Millisecond // without output before dev says "ready", so that this is the last line
-	devQuietMost = 10 * time.Second       // the longest wait for that, and for the votes
+	devQuiet     = 500 * time.Millisecond // how long the output must be quiet before dev prints "ready"
+	devQuietMost = 10 * time.Second       // the longest wait for quiet output, and for the nodes to become voters
 )
 
 // devClient is the client with which redraft dev talks to its nodes.
 type devClient struct {
-	config *config.Config // of one node
+	config *config.Config // the configuration of one node
 	host   string
 }
 
 func newDevClient(c *config.Config) devClient { return devClient{c, devHost(c.Get("bind"))} }
 
-// announce waits until all nodes are ready, spreads the cluster if that is wanted, and prints a command to try. It returns early if
-// ctx ends.
+// announce waits until all nodes are ready, shards the cluster if --spread is set, and prints a command to try. It returns early if ctx
+// ends.
 func (d *devCluster) announce(ctx context.Context, children []*child, out *prefixed) {
 	line, err := cmdline.Parse(children[0].cmd.Args[1:], os.Getenv)
 	if err != nil {
-		return // the node prints this error, and ends dev
+		return // the node prints this error, which makes dev exit
 	}
 	c := newDevClient(line.Node.Config)
 	for i, node := range children {
@@ -54,11 +54,11 @@ func (d *devCluster) announce(ctx context.Context, children []*child, out *prefi
 	out.line("dev", "ready. Ctrl-C stops the cluster. In another terminal, try: "+c.example())
 }
 
-// awaitChild waits until a node is ready or has ended, for a minute at most. It returns false if ctx ends.
+// awaitChild waits up to a minute for a node to become ready or to exit. It returns false if ctx ends.
 func awaitChild(ctx context.Context, other *child, out *prefixed) bool {
 	line, err := cmdline.Parse(other.cmd.Args[1:], os.Getenv)
 	if err != nil {
-		return true // the node prints this error, and ends dev
+		return true // the node prints this error, which makes dev exit
 	}
 	out.line("dev", "node1 is empty, so it starts when "+other.name+" is ready")
 	patience, cancel := context.WithTimeout(ctx, time.Minute)
@@ -82,7 +82,7 @@ func devAwait(ctx context.Context, done func() bool) {
 	}
 }
 
-// devHost returns a host at which a node with this value of bind listens.
+// devHost returns a host on which a node with this value of bind listens.
 func devHost(bind string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(bind, "-"), " ")
 	if slices.Contains([]string{"", "*", "0.0.0.0"}, first) {
@@ -108,7 +108,8 @@ func (c devClient) isReady(ctx context.Context, port, pid int) bool {
 	return strings.Contains(info, fmt.Sprintf("\nprocess_id:%d\r", pid))
 }
 
-// lacksVotes reports whether the cluster is known to have fewer voters than nodes. Until then, it would not survive the loss of its leader.
+// lacksVotes reports whether the cluster is known to have fewer voters than nodes. In that state, it might not survive the loss of its
+// leader.
 func (c devClient) lacksVotes(ctx context.Context, port, nodes int) bool {
 	answer, err := c.do(ctx, port, "RAFT", "MEMBERS")
 	members, _ := answer.([]any)
@@ -137,7 +138,7 @@ func (c devClient) do(ctx context.Context, port int, words ...string) (any, erro
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
-	_ = conn.Auth(c.config.Get("requirepass")) // the cluster may have another password by now, and RAFT READY needs none
+	_ = conn.Auth(c.config.Get("requirepass")) // the password may have changed by now, and RAFT READY doesn't need it
 	return conn.Do(words...)
 }
 

@@ -19,7 +19,7 @@ func inDirWith(t *testing.T, files map[string]string) {
 	}
 }
 
-// TestMistakes: the error must say what the user may have meant, and must not repeat a password.
+// TestMistakes: the error must say what the user may have meant, and must not echo a password.
 func TestMistakes(t *testing.T) {
 	inDirWith(t, map[string]string{"typo": "requirpass sesame", "flag": "restore x", "dashes": "--port 1", "bare": "port"})
 	for line, want := range map[string]string{

@@ -7,8 +7,8 @@ import (
 	"runtime/metrics"
 )
 
-// Limits of the garbage between two collections. All data are live heap, so with GOGC's default of 100 % a node could use twice
-// the memory of its data, although a collection only takes milliseconds.
+// Limits on the garbage that accumulates between two collections. All the data is live heap, so with the default GOGC of 100, a node could
+// use twice as much memory as its data, even though a collection takes only milliseconds.
 const (
 	garbageLeast   = 32 << 20 // bytes
 	garbagePercent = 12       // of the live heap
@@ -36,7 +36,7 @@ func tuneCollector(ctx context.Context) {
 
 // watchCollection makes the next collection send to collected.
 func watchCollection(collected chan struct{}) {
-	canary := new([16]byte) // large enough not to share its block with an object that lives on
+	canary := new([16]byte) // large enough not to share a block with a longer-lived object
 	runtime.AddCleanup(canary, func(to chan struct{}) {
 		select {
 		case to <- struct{}{}:
@@ -45,8 +45,8 @@ func watchCollection(collected chan struct{}) {
 	}, collected)
 }
 
-// collectorPercent returns the percentage for a live heap of the given bytes. It has coarse steps, because each change stops
-// the world for a moment.
+// collectorPercent returns the GC percentage for a live heap of the given size in bytes. It moves in coarse steps, because each change
+// briefly stops the world.
 func collectorPercent(live uint64) int {
 	garbage := max(garbageLeast, live/100*garbagePercent)
 	p := int(garbage * 100 / max(live, 1<<20))

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// TestCollectorPercent: the limit of garbage must hold for heaps of every size.
+// TestCollectorPercent: the limit on garbage must hold for heaps of every size.
 func TestCollectorPercent(t *testing.T) {
 	for _, c := range []struct {
 		live uint64

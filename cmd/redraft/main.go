@@ -1,4 +1,4 @@
-// Command redraft runs a node of a redraft cluster. Subcommands are tools for one.
+// Command redraft runs a node of a redraft cluster. Its subcommands are tools for operating a cluster.
 //
 //	redraft [file] [flags]    run a node; file has the syntax of redis.conf, and flags override it
 //	redraft SUBCOMMAND        run a tool; `redraft help` lists them
@@ -21,8 +21,8 @@ import (
 	"github.com/redraftdb/redraft/server/node"
 )
 
-// version is shown by `redraft version`, INFO and the metrics. It comes from the source, so every way to build gives the same one. Only
-// tests let the linker replace it.
+// version is shown by `redraft version`, INFO and the metrics. It comes from the source, so it does not depend on how the program is built.
+// Only tests let the linker replace it.
 var version = node.Version
 
 func main() { os.Exit(newProgram().Main(os.Args[1:])) }
@@ -73,7 +73,7 @@ func run(o node.Options) error {
 		return restartWith(syscall.Exec)(cause, join)
 	}
 	n, err := node.Start(ctx, o)
-	if errors.Is(err, node.ErrStopped) { // by a signal
+	if errors.Is(err, node.ErrStopped) { // stopped by a signal
 		return nil
 	} else if err != nil {
 		return err

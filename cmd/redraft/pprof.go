@@ -30,8 +30,8 @@ func newProfiles() *http.ServeMux {
 	return profiles
 }
 
-// servePprof serves the profiles at addr, the value of --pprof, to everybody until the process ends. It does nothing if addr is empty.
-// announce logs the address; it is for the time when the node has applied loglevel.
+// servePprof serves the profiles at addr, the value of --pprof, without authentication until the process exits. It does nothing if addr is
+// empty. announce logs the address; call it after the node has applied loglevel.
 func servePprof(addr string, log *slog.Logger) (announce func(), err error) {
 	if addr == "" {
 		return func() {}, nil

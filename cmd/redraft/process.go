@@ -33,7 +33,7 @@ func mustDetach(c *config.Config) bool {
 	return c.Bool("daemonize") && !daemon.Detached() && supervisor(c) == ""
 }
 
-// detach starts the node in the background. If the node ends during its start, detach returns the node's error.
+// detach starts the node in the background. If the node exits during startup, detach returns the node's error.
 func detach() error {
 	output, err := daemon.Detach()
 	switch text, fromNode := strings.CutPrefix(output, "redraft: "); {
@@ -47,8 +47,8 @@ func detach() error {
 	return nil
 }
 
-// startTimeout is how long systemd, or the command that has detached the node, waits for the node to be ready. It counts from the moment
-// when the directory and all ports are open. After it the start counts as a success: a node may wait for other nodes for any time.
+// startTimeout is how long systemd, or the command that detached the node, waits for the node to be ready. It counts from the moment the
+// directory and all ports are open. After that, the start counts as a success, because a node may wait for other nodes indefinitely.
 const startTimeout = 3 * time.Second
 
 // notify is cli.Env.Notify for the signals of this process.
@@ -57,7 +57,7 @@ func notify(c chan<- os.Signal, signals ...os.Signal) (stop func()) {
 	return func() { signal.Stop(c) }
 }
 
-// untilSignal returns a context that ends with the first SIGTERM or SIGINT. The second one ends the process.
+// untilSignal returns a context that ends with the first SIGTERM or SIGINT. A second signal makes the process exit.
 func untilSignal() context.Context {
 	ctx, end := context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
@@ -89,7 +89,7 @@ func restartWith(exec func(program string, args, environment []string) error) fu
 
 // pidfile is the file with the id of this process.
 type pidfile struct {
-	path    string // empty for none
+	path    string // empty if there is no pidfile
 	log     *slog.Logger
 	written bool
 }

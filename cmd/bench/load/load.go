@@ -1,8 +1,8 @@
 // Package load sends requests to Redis servers and measures the answers.
 //
 // One thread drives all connections with epoll, so that most of the CPU time is left to the servers, which run on the same machine. Each
-// connection works in a closed loop: it sends a batch of commands, waits for all replies, and sends the next batch. Every command of a
-// batch has the time of the whole batch as its latency. With [Options.Outstanding], the batches of a connection overlap.
+// connection works in a closed loop: it sends a batch of commands, waits for all replies, and sends the next batch. The latency of each
+// command is the time that its whole batch took. With [Options.Outstanding], the batches of a connection overlap.
 package load
 
 import (
@@ -17,15 +17,15 @@ type Options struct {
 	Addrs       []string      // host:port of the servers; connections are distributed over them in turn
 	Connections int           // at least 1
 	Pipeline    int           // commands in a batch, at least 1
-	Mix         []Share       // at least one
+	Mix         []Share       // at least one share
 	Keys        int           // number of different keys, each of 16 bytes
 	ValueSize   int           // bytes
 	Fill        bool          // write each key once, in order, and stop; Duration is not used
 	Duration    time.Duration // how long to measure, after a warm-up of 0.3 s
-	Replicas    int           // if not 0, each batch with a write ends with WAIT for so many replicas
+	Replicas    int           // if not 0, each batch with a write ends with WAIT for this many replicas
 	While       func() error  // if not nil, it is called after the warm-up, and the run lasts until it returns; Duration is not used
 
-	// KeysAt, if not nil, has for each address the numbers of the keys that its connections use.
+	// KeysAt, if not nil, maps each address to the numbers of the keys that its connections use.
 	KeysAt map[string][]int32
 
 	// Requests are what the command Prepared sends. Each is one command in RESP.
@@ -34,8 +34,8 @@ type Options struct {
 	// InTurn sends the commands of Mix one after the other, each as often as its weight says, instead of at random.
 	InTurn bool
 
-	// Outstanding, if not 0, is the number of commands that each connection keeps in flight, as if so many threads shared it. A batch
-	// replaces the commands that have just completed, and is sent in parts of Pipeline commands. A command is complete with its own reply,
+	// Outstanding, if not 0, is the number of commands that each connection keeps in flight, as if that many threads shared it. A batch
+	// replaces the commands that have just completed, and is sent in chunks of Pipeline commands. A command is complete with its own reply,
 	// or if it is a write and Replicas is set, with the WAIT of its batch.
 	Outstanding int
 }
@@ -49,20 +49,20 @@ type Share struct {
 const (
 	// WarmUp is the time at the start of a run that is not measured.
 	WarmUp = 300 * time.Millisecond
-	// grace is how long after the end of a run replies are awaited.
+	// grace is how long to wait for replies after the end of a run.
 	grace = 8 * time.Second
 )
 
 // Result is what a run has measured.
 type Result struct {
-	Commands int                 // with a successful reply
-	Duration time.Duration       // of the measurement
-	Latency  *stats.Distribution // of the commands
+	Commands int                 // commands with a successful reply
+	Duration time.Duration       // the duration of the measurement
+	Latency  *stats.Distribution // the latency of the commands
 	Errors   map[string]int      // error replies by their text
 	Total    int                 // Commands, and those that succeeded before or after the measurement
 }
 
-// Rate returns the successful commands in a second.
+// Rate returns the number of successful commands per second.
 func (r *Result) Rate() float64 { return float64(r.Commands) / r.Duration.Seconds() }
 
 // Run runs a load until it is complete. An error means that a connection could not be opened, or has broken. Run needs Linux.

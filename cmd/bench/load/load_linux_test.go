@@ -95,7 +95,7 @@ func TestFillWritesEachKeyOnce(t *testing.T) {
 	}
 }
 
-// TestTokensAreNew: a repeated token, even one of an earlier run, would not be a write.
+// TestTokensAreNew: a repeated token, even from an earlier run, would not be a write.
 func TestTokensAreNew(t *testing.T) {
 	t.Parallel()
 	addr, seen := listen(t, map[string]string{"RAFT": "+OK\r\n"})
@@ -133,7 +133,7 @@ func TestOutstanding(t *testing.T) {
 	}
 }
 
-// awaitRequests waits until n further requests have arrived. A fixed time might not be enough for any on a busy machine.
+// awaitRequests waits until n further requests have arrived. On a busy machine, a fixed wait might not be enough for even one.
 func awaitRequests(seen chan string, n int) error {
 	for range len(seen) + n {
 		<-seen
@@ -160,7 +160,7 @@ func TestErrorsDoNotCount(t *testing.T) {
 	}
 }
 
-// TestWhile: the run ends when the function returns, whatever the Duration is, and has its error.
+// TestWhile: the run ends when the function returns, regardless of Duration, and returns its error.
 func TestWhile(t *testing.T) {
 	t.Parallel()
 	addr, seen := listen(t, map[string]string{"SET": "+OK\r\n"})

@@ -34,13 +34,13 @@ type loop struct {
 type connection struct {
 	fd   int
 	addr string
-	out  []byte // what is not sent yet
+	out  []byte // bytes that have not been sent yet
 	in   []byte // received bytes of an incomplete reply
 
 	awaited  []awaitedReply // in the order of the requests
 	open     int            // commands that are not complete
-	answered int            // those of them that have succeeded, and are complete at the end of their batch
-	failed   bool           // the present command has got an error reply
+	answered int            // open commands that have succeeded, and will complete at the end of their batch
+	failed   bool           // the current command got an error reply
 }
 
 // awaitedReply describes a reply that has not arrived yet.
@@ -48,7 +48,7 @@ type awaitedReply struct {
 	sent        time.Time
 	endsCommand bool // it is the last reply to a command
 	completes   bool // that command does not wait for the end of its batch
-	endsBatch   bool // it is the last reply of a batch. Unless it ends a command, it is that of WAIT
+	endsBatch   bool // it is the last reply of a batch; unless it ends a command, it answers WAIT
 }
 
 // run is Run for valid options.
@@ -232,7 +232,7 @@ func (l *loop) sendBatch(c *connection, size int) error {
 	return l.send(c)
 }
 
-// send writes as much as the socket takes, and the rest when it can be written again.
+// send writes as much as the socket accepts, and the rest when it can be written again.
 func (l *loop) send(c *connection) error {
 	n, err := unix.Write(c.fd, c.out)
 	if err != nil && !errors.Is(err, unix.EAGAIN) {
@@ -243,7 +243,7 @@ func (l *loop) send(c *connection) error {
 	if !blocked {
 		return nil
 	}
-	// One event is enough for each time that the socket was full: it is edge-triggered.
+	// The socket is edge-triggered, so one event is enough each time it has been full.
 	return unix.EpollCtl(l.epoll, unix.EPOLL_CTL_MOD, c.fd, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLET, Fd: int32(c.fd)})
 }
 
@@ -329,7 +329,7 @@ func (l *loop) errorIn(reply []byte, isWait bool) string {
 	switch {
 	case reply[0] == '-':
 		return string(bytes.TrimSpace(reply[1:]))
-	case reply[0] == '*': // of EXEC, whose other elements are integers
+	case reply[0] == '*': // the reply to EXEC, whose other elements are integers
 		_, rest, _ := bytes.Cut(reply, []byte("\n-"))
 		text, _, _ := bytes.Cut(rest, []byte("\r"))
 		return string(text)

@@ -13,7 +13,7 @@ import (
 // Command is a command that a load can send.
 type Command int
 
-// The commands. Those on one key use a random one of Options.Keys; the others use elements of one large value.
+// The commands. Commands on one key pick it at random from Options.Keys; the others use elements of one large value.
 const (
 	Get Command = iota
 	Set
@@ -50,15 +50,15 @@ const keySize = 16
 // requests builds requests in RESP.
 type requests struct {
 	o       *Options
-	weights int // sum
+	weights int // the sum of the weights
 	random  *rand.Rand
-	next    int     // key, if o.Fill
-	own     []int32 // the keys of the present connection; nil for all
-	text    []byte  // values are parts of it
+	next    int     // the next key, if o.Fill
+	own     []int32 // the keys of the current connection; nil for all
+	text    []byte  // values are slices of it
 	key     [keySize]byte
 	token   [32]byte
 	turn    int    // commands so far, if o.InTurn
-	sha     []byte // of TokenBucket, in hexadecimal
+	sha     []byte // the SHA-1 of TokenBucket, in hexadecimal
 }
 
 func newRequests(o *Options) *requests {
@@ -149,7 +149,7 @@ func formatKey(b []byte, prefix string, n int) []byte {
 	return b
 }
 
-// Key returns the name of key n, from 0 on.
+// Key returns the name of key n, counting from 0.
 func Key(n int) string { return string(formatKey(make([]byte, keySize), "key:", n)) }
 
 func (r *requests) value() []byte {

@@ -9,12 +9,11 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// porcupinePatience is the time limit of Porcupine for one key.
+// porcupinePatience is Porcupine's time limit for one key.
 const porcupinePatience = 2 * time.Minute
 
-// Check returns the violations that the clients observed, one per line. finals has the final value of each key that only
-// grows ("log:", "list:", "count:" and "hcount:"). clocksSet means that the wall clocks of nodes were set, so that keys may have
-// expired at any time.
+// Check returns the violations that the clients observed, one per line. finals holds the final value of each key that only grows ("log:",
+// "list:", "count:" and "hcount:"). clocksSet means that the wall clocks of nodes were set, so that keys may have expired at any time.
 func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 	var violations []string
 	var values []*monotonicValue
@@ -26,7 +25,7 @@ func (h *History) Check(finals map[string]string, clocksSet bool) []string {
 			values = append(values, g)
 		}
 	}
-	if len(violations) == 0 { // otherwise it would report one of them again
+	if len(violations) == 0 { // otherwise it would report the same violation again
 		violations = checkAcrossKeys(values)
 	}
 	violations = append(violations, h.checkSearches()...)
@@ -47,7 +46,7 @@ func (h *History) Draw(dir string, clocksSet bool) error {
 	return failed
 }
 
-// checkModels checks the keys that have a model with Porcupine, and reports those that fail.
+// checkModels uses Porcupine to check the keys that have a model, and reports those that fail.
 func (h *History) checkModels(clocksSet bool, report func(string, []porcupine.Operation, porcupine.CheckResult, porcupine.LinearizationInfo)) {
 	searches := h.searches()
 	for _, prefix := range []string{"text:", "hash:", HashDocuments + ":", JSONDocuments + ":"} {

@@ -33,17 +33,17 @@ const (
 type Event struct {
 	Client      int           `json:"client"`
 	Conn        int           `json:"conn"` // number of the connection, over the whole run
-	Node        string        `json:"node"` // its ID
+	Node        string        `json:"node"` // the node's ID
 	Level       string        `json:"level"`
 	Words       []string      `json:"words"`
 	Called      time.Duration `json:"called"`   // since the run began
 	Returned    time.Duration `json:"returned"` // 0 if the outcome is unknown
 	Outcome     Outcome       `json:"outcome"`
 	Answer      string        `json:"answer"`            // as text; an error begins with its code
-	AfterExpiry bool          `json:"settled,omitempty"` // called when every deadline had long passed
+	AfterExpiry bool          `json:"settled,omitempty"` // called long after every TTL had run out
 
-	// Seq counts the requests of a connection that sends without waiting for replies, from 1 on. The commands of a transaction or script
-	// have the same number. It is 0 on other connections.
+	// Seq counts the requests of a connection that sends without waiting for replies, starting at 1. The commands of a transaction or
+	// script have the same number. It is 0 on other connections.
 	Seq int `json:"seq,omitempty"`
 }
 
@@ -74,8 +74,8 @@ func (e *Event) String() string {
 	return strings.Join(e.Words, " ") + " -> " + answer
 }
 
-// History holds the events of all clients of a run. Add, Connection and Count may be called concurrently, the other methods only
-// when the clients have ended.
+// History holds the events of all clients of a run. Add, Connection and Count may be called concurrently, the other methods only when the
+// clients have stopped.
 type History struct {
 	Began time.Time // Called and Returned count from here
 
@@ -99,7 +99,7 @@ func (h *History) Connection() int {
 	return h.conns
 }
 
-// Count returns the number of events for which which returns true.
+// Count returns the number of events that satisfy the predicate which.
 func (h *History) Count(which func(*Event) bool) int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

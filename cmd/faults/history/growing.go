@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// monotonicValue is a value that only ever grew: a string or a list to which tokens were appended, or a counter. Its size shows which
+// monotonicValue is a value that only ever grows: a string or a list to which tokens were appended, or a counter. Its size shows which
 // state a reader saw, so the guarantee of every consistency level can be checked.
 type monotonicValue struct {
 	key    string
@@ -31,7 +31,7 @@ func (g *monotonicValue) fault(format string, args ...any) {
 //   - Every read returns a state that existed.
 //   - The answer to a write or a linearizable read shows a state at least as new as the newest that any client
 //     knew when the command was called. For bounded:MS, what was known MS before the call counts.
-//   - A read at session or above shows a state at least as new as the answers to the earlier commands of its connection.
+//   - A read at level session or above shows a state at least as new as the answers to the earlier commands of its connection.
 //   - No answer shows a write that its connection has sent later.
 func (g *monotonicValue) check() []string {
 	if g.hasTokens() {
@@ -132,7 +132,7 @@ func (g *monotonicValue) size(e *Event) (int, bool) {
 	return n, err == nil
 }
 
-// maxStaleness returns how old the state may be that a read at a level returns, and false if there is no limit.
+// maxStaleness returns how stale a read at the given level may be, and false if there is no limit.
 func maxStaleness(level string) (time.Duration, bool) {
 	if ms, ok := strings.CutPrefix(level, "bounded:"); ok {
 		n, err := strconv.Atoi(ms)

@@ -16,14 +16,13 @@ import (
 // is empty, the key does not exist.
 type keyState struct {
 	text string
-	// from is the earliest time at which the key may expire, counted from the start of the run. 0 means that the key
-	// has no deadline.
+	// from is the earliest time at which the key may expire, counted from the start of the run. 0 means that the key has no TTL.
 	from time.Duration
 }
 
 // keyModel checks the events of one key. It makes these assumptions about the expiry of keys:
 //
-//   - A key that got a time to live d from a command called at t exists until t + soon(d) at least. soon
+//   - A key that got a TTL d from a command called at t exists until t + soon(d) at least. soon
 //     allows for timestamps of the leader that run ahead. In a run that sets clocks, soon is 0, because
 //     timestamps may jump forward with a new leader.
 //   - From then on the key may expire at any moment, once, and for all clients: the first one may find that
@@ -42,7 +41,7 @@ func normalClocks(d time.Duration) time.Duration { return max(0, d-d/10-20*time.
 // changedClocks is keyModel.soon for clocks that are set.
 func changedClocks(time.Duration) time.Duration { return 0 }
 
-// model converts keyModel to a model of Porcupine.
+// model converts keyModel to a Porcupine model.
 func (m keyModel) model() porcupine.Model {
 	seed := maphash.MakeSeed()
 	n := porcupine.NondeterministicModel{
@@ -55,8 +54,7 @@ func (m keyModel) model() porcupine.Model {
 	return n.ToModel()
 }
 
-// step returns the states that a key may have after an event. It returns none if the event's
-// answer is impossible.
+// step returns the states that a key may have after an event. It returns no states if the event's answer is impossible.
 func (m keyModel) step(s keyState, e *Event) []any {
 	var states []any
 	gone := s.from != 0 && (e.Outcome == Unknown || e.Returned >= s.from)
@@ -69,7 +67,7 @@ func (m keyModel) step(s keyState, e *Event) []any {
 	return states
 }
 
-// answered appends the state after an event that meets state s, if the event's answer fits.
+// answered appends the state that results from applying an event to state s, if the event's answer matches.
 func (m keyModel) answered(states []any, s keyState, e *Event) []any {
 	answer, next := m.apply(s, e)
 	if e.Outcome != Unknown && e.Answer != answer {
@@ -105,7 +103,7 @@ func (m keyModel) apply(s keyState, e *Event) (string, keyState) {
 	return m.applyText(s, e)
 }
 
-// deadline returns s with a time to live in ms, which counts from the event's call.
+// deadline returns s with a TTL in ms, which counts from the event's call.
 func (m keyModel) deadline(s keyState, e *Event, ms string) keyState {
 	n, _ := strconv.Atoi(ms)
 	s.from = max(1, e.Called+m.minLifetime(time.Duration(n)*time.Millisecond))
@@ -228,8 +226,8 @@ func applyHash(s keyState, w []string) (string, keyState) {
 	return answer, s
 }
 
-// operations converts the events of a key to operations of Porcupine: those that have a place in the single order. It leaves out
-// reads whose answer is unknown, and commands that were certainly not applied.
+// operations converts the events of a key to Porcupine operations, keeping those that have a place in the single order. It leaves out reads
+// whose answer is unknown, and commands that were certainly not applied.
 func operations(events []*Event) []porcupine.Operation {
 	var ops []porcupine.Operation
 	for _, e := range events {

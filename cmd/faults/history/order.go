@@ -14,7 +14,7 @@ type operation struct {
 	event  *Event       // its first command
 	before []*operation // the operations that must precede it
 
-	onPath bool       // the search is among its predecessors
+	onPath bool       // the search is currently among its predecessors
 	latest *Event     // the last call among it and all its predecessors; nil until the search has visited them
 	via    *operation // the predecessor that leads to latest; nil if that is its own call
 }
@@ -26,15 +26,15 @@ func (o *operation) follow(earlier *operation) {
 	}
 }
 
-// checkAcrossKeys looks for one order of the acknowledged writes and linearizable reads of all values. The order must agree with:
+// checkAcrossKeys looks for a single order of the acknowledged writes and linearizable reads of all values. The order must agree with:
 //
 //  1. the sizes in the replies for each value;
 //  2. the order in which a connection has sent its commands on keys with the same hash tag, or on keys without one;
 //  3. transactions and scripts, which have one place for all their commands;
 //  4. real time.
 //
-// The first three define the graph. The order exists if the graph has no cycle, and no path from an operation to one that had returned
-// before it was called. The result has at most one violation.
+// The first three define the graph. The order exists if the graph has no cycle, and no path from an operation to an operation that had
+// returned before it was called. The result has at most one violation.
 func checkAcrossKeys(values []*monotonicValue) []string {
 	g := &orderGraph{pipelined: map[[2]int]*operation{}}
 	for _, v := range values {
@@ -143,7 +143,7 @@ func (o *operation) visit(path []*operation) string {
 	return "the first had returned before the last was called: " + describe(chain)
 }
 
-// describe formats operations of which each must follow the next.
+// describe formats a chain of operations, each of which must come after the next.
 func describe(chain []*operation) string {
 	var parts []string
 	for _, o := range chain {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// pipelines returns a history from lines as for script, each with "conn/seq " before it.
+// pipelines returns a history from lines like those of script, each prefixed with "conn/seq ".
 func pipelines(lines []string) *History {
 	h := new(History)
 	for _, line := range lines {

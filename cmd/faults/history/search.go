@@ -15,7 +15,7 @@ import (
 //	FT.SEARCH index field class
 //
 // A search asks the index of one field for the documents of a class. It is a read of every key that the index covers, whether it has found
-// that key or not. Each of these reads may take effect at its own instant, because the groups of a spread cluster answer independently.
+// that key or not. Each of these reads may take effect at its own instant, because the groups of a sharded cluster answer independently.
 
 // The kinds of documents. Their keys begin with the kind and a colon, and the names of their indexes with the kind and a hyphen.
 const (
@@ -61,7 +61,7 @@ func (h *History) searches() []*Event {
 	return slices.DeleteFunc(slices.Clone(h.events), func(e *Event) bool { return !e.Searched() })
 }
 
-// readsOf returns what searches have read of one key. A read names the key instead of the index, and its answer is the version or "nil".
+// readsOf returns what searches have read from one key. A read names the key instead of the index, and its answer is the version or "nil".
 func readsOf(key string, searches []*Event) []*Event {
 	var reads []*Event
 	for _, e := range searches {
@@ -121,7 +121,8 @@ func (h *History) checkSearches() (violations []string) {
 	return violations
 }
 
-// checkResults returns what is wrong with the answer to a search, or an empty string. written has each "key=version" that may have existed.
+// checkResults returns what is wrong with the answer to a search, or an empty string. written contains each "key=version" that may have
+// existed.
 func checkResults(e *Event, written map[string]bool) string {
 	total, rest, _ := strings.Cut(e.Answer, " ")
 	results := strings.Fields(rest)

@@ -45,7 +45,7 @@ func TestSearches(t *testing.T) {
 	}
 }
 
-// TestSearchText: the text of a reply keeps doubled keys, and keys without content.
+// TestSearchText: the text of a reply keeps duplicated keys, and keys without content.
 func TestSearchText(t *testing.T) {
 	t.Parallel()
 	reply := []any{int64(3), "hdoc:a", []any{"version", "10"}, "hdoc:a", nil, "hdoc:b"}

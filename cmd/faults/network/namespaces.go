@@ -14,12 +14,12 @@ import (
 	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
-// Namespaces is a network of real TCP between kernels: each node has its own network namespace, and a bridge in another one
-// connects them. Packets are dropped on the bridge. So a kernel retransmits what a node has sent until it arrives, even if the
-// process is dead by then.
+// Namespaces is a network of real TCP between kernels: each node has its own network namespace, and a bridge in a further namespace
+// connects them. Packets are dropped on the bridge, so a kernel retransmits what a node has sent until it arrives, even if the process is
+// dead by then.
 //
-// The clients are on the bridge, so they reach a node that is cut off. The namespaces have no names outside this process, and
-// they end with the process at the latest.
+// The clients are on the bridge, so they reach a node that is cut off. The namespaces have no names outside this process, and they end with
+// the process at the latest.
 type Namespaces struct {
 	bridge *thread
 	nodes  map[string]*thread
@@ -53,8 +53,8 @@ link set bridge up
 `
 )
 
-// sendBuffer has the minimum, initial and maximum size of a connection's send buffer in the kernel, in bytes. The usual initial
-// size is 16 KB. This one has room for a snapshot, like that of a connection that has been busy for a while.
+// sendBuffer holds the minimum, initial and maximum size of a connection's send buffer in the kernel, in bytes. The usual initial size is
+// 16 KB. This buffer has room for a snapshot, like the buffer of a connection that has been busy for a while.
 const sendBuffer = "4096 1048576 4194304"
 
 func (n *Namespaces) setUp(ids []string, rate string) error {
@@ -118,7 +118,7 @@ func newNamespace() (*thread, error) {
 	return t, nil
 }
 
-// run runs a command in the thread's namespace and waits for its end.
+// run runs a command in the thread's namespace and waits for it to finish.
 func (t *thread) run(input, name string, args ...string) error {
 	return t.do(func() error {
 		cmd := exec.Command(name, args...)
@@ -133,7 +133,7 @@ func (t *thread) run(input, name string, args ...string) error {
 // Host returns the address of a node.
 func (n *Namespaces) Host(id string) string { return n.hosts[id] }
 
-// Start starts the process of a node. The process is killed when this one ends.
+// Start starts the process of a node. The process is killed when the current process exits.
 func (n *Namespaces) Start(id string, cmd *exec.Cmd) error { return n.nodes[id].start(cmd) }
 
 // Dial connects a client to an address.
@@ -183,7 +183,7 @@ func (n *Namespaces) apply() error {
 	return n.bridge.run(rules, "nft", "-f", "-")
 }
 
-// Close removes the namespaces, and ends what runs in them.
+// Close removes the namespaces, and kills whatever runs in them.
 func (n *Namespaces) Close() {
 	for _, t := range n.nodes {
 		t.close()

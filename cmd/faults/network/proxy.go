@@ -24,10 +24,10 @@ type Proxy struct {
 	mu        sync.Mutex
 	changed   chan struct{}          // closed and replaced when a link changes, or a connection ends
 	links     map[[2]string]Link     // by the ids of the sender and the receiver
-	conns     map[*relay]bool        // that are open
+	conns     map[*relay]bool        // the open connections
 	listeners []net.Listener         // one for each node
 	over      bool                   // Close was called
-	running   sync.WaitGroup         // of every goroutine
+	running   sync.WaitGroup         // counts all goroutines
 	backend   func(to string) string // where a node really listens
 	starter   *thread
 }
@@ -36,13 +36,13 @@ type Proxy struct {
 type Link struct {
 	Cut     bool
 	CutLong int           // hold back only what follows a piece of more than this many bytes; 0 for nothing
-	Delay   time.Duration // of each piece
+	Delay   time.Duration // the delay of each piece
 }
 
 // Loss describes which packets from one node to another are dropped. The zero Loss drops none. TCP sends the packets again, so
 // the processes see a delay.
 type Loss struct {
-	Percent    int // of the packets, at random
+	Percent    int // the share of packets to drop at random
 	LongerThan int // bytes; shorter packets pass
 }
 
@@ -116,7 +116,7 @@ func (n *Proxy) Close() {
 	n.starter.close()
 }
 
-// Start starts the process of a node. It ends when this one does.
+// Start starts the process of a node, which is killed when the current process exits.
 func (n *Proxy) Start(_ string, cmd *exec.Cmd) error { return n.starter.start(cmd) }
 
 // Dial connects a client to an address.
@@ -223,7 +223,7 @@ func (n *Proxy) serve(in net.Conn, to string) {
 	}
 	out, err := net.DialTimeout("tcp", n.backend(to), time.Second)
 	if err != nil {
-		return // the node is down, and its dialer is told so
+		return // the node is down, and the dialer finds out
 	}
 	n.mu.Lock()
 	if r.gone {
@@ -288,7 +288,7 @@ func (n *Proxy) delay(from, to string) time.Duration {
 	return n.links[[2]string{from, to}].Delay
 }
 
-// finish closes a connection of which one end has closed, unless the other end must not notice.
+// finish closes a connection after one end has closed, unless the other end must not notice.
 func (n *Proxy) finish(r *relay) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -317,8 +317,8 @@ func (n *Proxy) pass(r *relay, from, to string, size int) bool {
 	}
 }
 
-// readHello reads the first message of a connection between nodes, and the dialer's node id in it.
-// docs/internals/formats/link.md has its layout.
+// readHello reads the first message of a connection between nodes, and the dialer's node id in it. docs/internals/formats/link.md describes
+// its layout.
 func readHello(conn net.Conn) (hello []byte, from string, err error) {
 	const head = 4 + 1 + 2
 	hello = make([]byte, head)

@@ -66,8 +66,8 @@ func expectNothing(t *testing.T, c net.Conn) {
 	}
 }
 
-// TestProxy tests three faults. A cut must hold back the data of one direction, and keep their order. A half-closed connection
-// must be closed only for the dialer. A reset connection must be closed at both ends.
+// TestProxy tests three faults. A cut must hold back the data of one direction, and keep it in order. A half-closed connection must be
+// closed only for the dialer. A reset connection must be closed at both ends.
 func TestProxy(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

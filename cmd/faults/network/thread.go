@@ -8,11 +8,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/internal/linux"
 )
 
-// thread is a thread of this process that runs only what do is given. A process that it has started is killed when the thread
-// ends, so no such process outlives this one.
+// thread is a thread of this process that runs only the functions passed to do. Any process that it starts is killed when the thread ends,
+// so no such process outlives the current one.
 type thread struct {
 	calls chan func()
-	id    int // of the operating system
+	id    int // the operating system's thread ID
 }
 
 // newThread starts a thread. It may be moved to another namespace, because nothing else ever runs on it.

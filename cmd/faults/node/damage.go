@@ -18,7 +18,7 @@ type Damage struct {
 	do     func(*Node, *rand.Rand) (string, error)
 }
 
-// Damages returns all types of damage. A Silent one needs a Copy that was made earlier.
+// Damages returns all types of damage. Silent damage needs a Copy that was made earlier.
 func Damages() []Damage {
 	return []Damage{
 		{Name: "a sector of zeros", do: (*Node).zeroSector},
@@ -29,8 +29,8 @@ func Damages() []Damage {
 	}
 }
 
-// Damage damages the files of a node that has ended, and returns the place of the damage. The error matches fs.ErrNotExist if the node has
-// too little data.
+// Damage damages the files of a node that has stopped, and returns the place of the damage. The error matches fs.ErrNotExist if the node
+// has too little data.
 func (n *Node) Damage(d Damage, rnd *rand.Rand) (where string, err error) {
 	where, err = d.do(n, rnd)
 	if err != nil {
@@ -120,7 +120,7 @@ func (n *Node) truncateFile(rnd *rand.Rand) (string, error) {
 	return fmt.Sprintf("%s at %d of %d", e.path, at, len(e.data)), os.Truncate(e.path, at)
 }
 
-// Copy copies the data directory of a node that has ended, for a Damage that restores the old copy.
+// Copy copies the data directory of a node that has stopped, for a Damage that restores the old copy.
 func (n *Node) Copy() error {
 	if err := os.RemoveAll(n.Dir + ".copy"); err != nil {
 		return err

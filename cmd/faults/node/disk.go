@@ -48,7 +48,7 @@ func (n *Node) Unmount() error {
 	return failed
 }
 
-// FillDisk takes all free space of the node's disk except leave bytes.
+// FillDisk fills the node's disk until only leave bytes are free.
 func (n *Node) FillDisk(leave int64) error {
 	var space syscall.Statfs_t
 	if err := syscall.Statfs(n.Dir, &space); err != nil {
@@ -82,7 +82,7 @@ func (n *Node) FreeDisk() error {
 	return nil
 }
 
-// Empty removes everything from the data directory of a node that has ended.
+// Empty removes everything from the data directory of a node that has stopped.
 func (n *Node) Empty() error {
 	files, err := os.ReadDir(n.Dir)
 	for _, f := range files {
@@ -91,8 +91,8 @@ func (n *Node) Empty() error {
 	return err
 }
 
-// Save copies the data directory and the log of a node that has ended to a directory. The copies are sparse files, because a log
-// has many zeros.
+// Save copies the data directory and the log of a node that has stopped to a directory. The copies are sparse files, because a log has many
+// zeros.
 func (n *Node) Save(dir string) error {
 	for _, path := range []string{n.Dir, n.Log} {
 		if out, err := exec.Command("cp", "-R", "--sparse=always", path, dir).CombinedOutput(); err != nil {

@@ -47,8 +47,8 @@ func write(t *testing.T, path string, p []byte, sync bool) {
 	}
 }
 
-// TestLosePower: synced data must survive a power failure. Of a file that was overwritten and not synced, only some sectors may
-// have the new data.
+// TestLosePower: synced data must survive a power failure. In a file that was overwritten and not synced, only some sectors may have the
+// new data.
 func TestLosePower(t *testing.T) {
 	t.Parallel()
 	n := testNode(t, func(n *Node) error { return n.MountBlockDisk(64 << 20) })

@@ -19,7 +19,7 @@ import (
 type Node struct {
 	ID   string
 	Bin  string   // path of the program
-	Args []string // from the next start on
+	Args []string // takes effect at the next start
 	Env  []string // more variables of its environment, as NAME=value
 	Addr string   // where it listens for clients
 	Raft string   // where it listens for other nodes
@@ -38,8 +38,8 @@ type Node struct {
 	frozen bool // stopped by Suspend
 	killed bool // ended by Kill or Dump, or its exit is in failures
 	cmd    *exec.Cmd
-	done   chan struct{} // closed when the process has ended
-	err    error         // how it ended
+	done   chan struct{} // closed when the process has exited
+	err    error         // how it exited
 }
 
 // clockVariable is the environment variable that names the file with the offset of a node's clock.
@@ -107,7 +107,7 @@ func (n *Node) LastLogged(text string) string {
 	return string(line)
 }
 
-// lastLine returns the last line of the log, which says why a node has ended.
+// lastLine returns the last line of the log, which says why a node has exited.
 func (n *Node) lastLine() string {
 	log, err := os.ReadFile(n.Log)
 	if err != nil {
@@ -126,18 +126,18 @@ func (n *Node) Failure() error {
 // Answers reports whether the process runs and is not frozen.
 func (n *Node) Answers() bool { return !n.frozen && !n.Ended() }
 
-// Kill kills the process and waits for its end. Data that it has passed to the operating system survive.
+// Kill kills the process and waits for it to exit. Data that it has passed to the operating system survives.
 func (n *Node) Kill() {
 	if n.Ended() {
 		n.noteFailure()
 		return
 	}
 	n.killed = true
-	_ = n.cmd.Process.Kill() // unless it has ended since
+	_ = n.cmd.Process.Kill() // it may have exited by now
 	<-n.done
 }
 
-// Dump ends the process, which writes the stacks of its goroutines to its log.
+// Dump makes the process write the stacks of its goroutines to its log and exit.
 func (n *Node) Dump() {
 	if n.Ended() {
 		return
@@ -161,14 +161,14 @@ func (n *Node) Resume() { n.signal(syscall.SIGCONT, false) }
 func (n *Node) signal(s syscall.Signal, frozen bool) {
 	if n.frozen != frozen && !n.Ended() {
 		n.frozen = frozen
-		_ = n.cmd.Process.Signal(s) // unless it has ended since
+		_ = n.cmd.Process.Signal(s) // it may have exited by now
 	}
 }
 
 // clockFile returns the file with the offset of the node's wall clock.
 func (n *Node) clockFile() string { return n.Dir + ".clock" }
 
-// SetClock sets the offset of the node's wall clock, also for later starts.
+// SetClock sets the offset of the node's wall clock, which also applies to later starts.
 func (n *Node) SetClock(offset time.Duration) error {
 	if err := os.WriteFile(n.clockFile()+".new", []byte(offset.String()), 0o600); err != nil {
 		return err

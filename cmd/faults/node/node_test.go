@@ -43,7 +43,7 @@ func TestFailure(t *testing.T) {
 	}
 }
 
-// TestAwaitLog: AwaitLog must find only lines that were written after the call, also if they are written in pieces.
+// TestAwaitLog: AwaitLog must find only lines that were written after the call, even if they are written in pieces.
 func TestAwaitLog(t *testing.T) {
 	t.Parallel()
 	n := testProcess(t, "echo early; while :; do printf 'a sna'; sleep 0.1; echo pshot; done")

@@ -2,7 +2,7 @@ package node
 
 import "github.com/redraftdb/redraft/fsm/redistest"
 
-// FreePorts returns free TCP ports. Until this process ends, no other test gets them, and no outgoing connection.
+// FreePorts returns free TCP ports. Until this process exits, neither another test nor an outgoing connection can get them.
 func FreePorts(count int) ([]int, error) {
 	first, _, err := redistest.ClaimPorts(count)
 	if err != nil {

@@ -59,15 +59,14 @@ func (n *Node) mountImage() error {
 	return nil
 }
 
-// ext4Shutdown is EXT4_IOC_SHUTDOWN of Linux. Its flag withoutLog prevents that even the journal of the file
-// system is written.
+// ext4Shutdown is Linux's EXT4_IOC_SHUTDOWN. Its flag withoutLog keeps even the file system's journal from being written.
 const (
 	ext4Shutdown = 0x8004587d
 	withoutLog   = 2
 )
 
-// LosePower ends the node as a power failure would: only what the node has synced is certain to be on its disk. Of the data that
-// it has overwritten, some sectors are new, chosen by rnd. It needs MountBlockDisk.
+// LosePower stops the node as a power failure would: only what the node has synced is certain to be on its disk. Of the data that it has
+// overwritten, some sectors are new, chosen by rnd. It needs MountBlockDisk.
 func (n *Node) LosePower(rnd *rand.Rand) error {
 	n.Suspend() // it must not notice that its disk goes away
 	if !n.Ended() {
@@ -154,7 +153,7 @@ func writeSomeSectors(path string, data []byte, rnd *rand.Rand) error {
 	return f.Sync()
 }
 
-// run runs a program and waits for its end.
+// run runs a program and waits for it to finish.
 func run(name string, args ...string) error {
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w: %s", name, err, out)

@@ -1,6 +1,6 @@
-// Command gotest runs go test with its arguments, and prints a line for each package as soon as that has ended. go test itself reports
-// packages in the order in which it starts them, so a slow one hides the progress of all others. Of the tests' output, gotest prints only
-// that of failures.
+// Command gotest runs go test with its arguments, and prints a line for each package as soon as its tests finish. go test itself reports
+// packages in the order in which it starts them, so a slow one hides the progress of all others. gotest prints the output of failed tests
+// only.
 package main
 
 import (
@@ -57,10 +57,10 @@ func report(out io.Writer, in io.Reader) error {
 	return lines.Err()
 }
 
-// output has, for each package, its own output and that of the tests that have not passed.
+// output holds, for each package, its own output and that of the tests that have not passed.
 type output map[string][]event
 
-// add takes an event, and returns the text that is due.
+// add takes an event, and returns the text to print now.
 func (o output) add(e event) string {
 	kept := o[e.Package]
 	switch {

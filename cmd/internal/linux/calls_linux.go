@@ -26,5 +26,5 @@ func EnterNetwork(namespace *os.File) error {
 // ThreadID returns the ID of the calling thread.
 func ThreadID() int { return unix.Gettid() }
 
-// DieWithThread makes the system kill a new process when the thread that has started it ends.
+// DieWithThread makes the system kill a new process when the thread that started it exits.
 func DieWithThread(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }

@@ -1,2 +1,2 @@
-// Package linux has the system calls of the fault tests that only Linux has. On other systems they return an error that says so.
+// Package linux wraps the Linux-only system calls that the fault tests need. On other systems, they return an error that says so.
 package linux

@@ -18,10 +18,11 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// groupDirPrefix and the number name the archive of a data group. It is within that of group 0.
+// groupDirPrefix, followed by the group's number, is the directory of a data group's archive. It lies inside the archive of group 0.
 const groupDirPrefix = "group-"
 
-// logName returns what the files of a group have in the place of the cluster's id. To earlier versions, a data group is another cluster.
+// logName returns the name that the files of a group carry in place of the cluster's id. Older versions therefore see a data group as
+// another cluster.
 func logName(cluster string, group int) string {
 	if group == 0 {
 		return cluster
@@ -39,7 +40,7 @@ func parseLogName(name string) (cluster string, group int) {
 	return cluster, group
 }
 
-// groupArchive keeps the archive of one group: its entries, its bases, and its reach. It implements cluster.GroupArchive.
+// groupArchive keeps the archive of one group: its entries, its base backups, and its reach. It implements cluster.GroupArchive.
 type groupArchive struct {
 	service *Service
 	group   int
@@ -83,7 +84,7 @@ func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchi
 	s.archives[group] = a
 	s.running.Go(panics.Guard(s.options.Fatal, func() {
 		defer close(a.done)
-		if previous != nil { // its disk hangs
+		if previous != nil { // the previous archive's disk is hanging
 			<-previous.done
 		}
 		a.run()
@@ -94,7 +95,7 @@ func (s *Service) OpenArchive(group int, applied archive.Log) cluster.GroupArchi
 
 // run works until ctx ends, and then archives the last entries.
 func (a *groupArchive) run() {
-	// A new member of a data group often begins with a snapshot. That is no gap in its archive.
+	// A new member of a data group often starts from a snapshot, which does not count as a gap in its archive.
 	for a.group != 0 && a.isEmpty() {
 		if !awaitCheck(a.ctx) && a.isEmpty() {
 			return
@@ -136,14 +137,14 @@ func (a *groupArchive) Close(ctx context.Context) {
 	}
 }
 
-// openBase is Service.Open for a base. A base may be taken while a migration is loading, because the entries after it have the rest of the
-// data.
+// openBase is like Service.Open, for a base backup. A base backup may be taken while a migration is loading, because the entries after it
+// contain the rest of the data.
 func (a *groupArchive) openBase(ctx context.Context) (io.ReadCloser, int64, error) {
 	return a.service.open(ctx, a.group, func() error { return nil })
 }
 
-// maintain writes a base if the archive needs one, and prunes the archive. A base is needed if there is none, if the archive has a
-// gap after the newest one, or if that is old. A base of another node in the same directory counts.
+// maintain writes a base backup if the archive needs one, and prunes the archive. A base backup is needed if there is none yet, if the
+// newest one is old, or if the archive has a gap after it. Base backups of other nodes in the same directory count too.
 func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 	r := &a.bases
 	_, last := a.applied.Range()
@@ -156,7 +157,7 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 		hasNewEntries := entries.First != 0 && last > r.newest.Index
 		return hasNewEntries && (unconnected || old)
 	}
-	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that only fails may need the space
+	if entries == (archive.Status{}) || !needsBase() && now.Before(r.pruneAt) { // a Writer that has only ever failed may need the space
 		return
 	}
 	r.attempt(now, func() error {
@@ -164,7 +165,7 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 		if err == nil && needsBase() {
 			err = r.write(now, a.openBase)
 		}
-		if !now.Before(r.pruneAt) { // also after an error, which may be a full disk
+		if !now.Before(r.pruneAt) { // even after an error, which may be a full disk
 			r.pruneAt = now.Add(pruneInterval)
 			if a.group == 0 {
 				a.service.pruneFormerGroups(now, r.dir)
@@ -175,8 +176,8 @@ func (a *groupArchive) maintain(now time.Time, entries archive.Status) {
 	})
 }
 
-// prune finds the newest undamaged base that is older than Options.KeepArchive, and deletes the bases and entries before it. No restore to
-// a time within that period needs them. bases are in the order of list.
+// prune finds the newest undamaged base backup that is older than Options.KeepArchive, and deletes the base backups and entries before it.
+// No restore to a time within that period needs them. bases must be in the order that list returns.
 func (a *groupArchive) prune(now time.Time, bases []seriesFile) error {
 	keep := a.service.options.KeepArchive()
 	log := a.service.options.Log

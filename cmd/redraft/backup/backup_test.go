@@ -137,7 +137,7 @@ func TestDump(t *testing.T) {
 		t.Errorf("the file is %v, %v, and the directory has %v", about, err, names(t, dir))
 	}
 
-	must(t, os.WriteFile(path, testSnapshot(9), 0o600)) // as cp does it
+	must(t, os.WriteFile(path, testSnapshot(9), 0o600)) // as cp would
 	update(3, dumpForeign, testSnapshot(9))
 	update(4, dumpForeign, testSnapshot(9))
 	if n := strings.Count(lines.String(), "move it away"); n != 1 {
@@ -165,8 +165,8 @@ type testNode struct {
 	archive.Log
 	id      string
 	index   uint64
-	err     error // of WaitLinearizable
-	loadErr error // of Options.CheckNotLoading
+	err     error // returned by WaitLinearizable
+	loadErr error // returned by Options.CheckNotLoading
 }
 
 func (n *testNode) ID() string                                        { return n.id }
@@ -207,7 +207,8 @@ func wantIndexes(t *testing.T, r *series, want ...uint64) {
 	}
 }
 
-// TestNoBackupWhileLoading: a backup that cannot be restored must not take the place of one that can. The archive needs its base nevertheless.
+// TestNoBackupWhileLoading: a backup that cannot be restored must not take the place of one that can. The archive still needs its base
+// backup.
 func TestNoBackupWhileLoading(t *testing.T) {
 	n := &testNode{id: "a", index: 5, loadErr: errors.New("only a part")}
 	now := time.Date(2026, 12, 17, 10, 30, 0, 0, time.UTC)
@@ -304,7 +305,7 @@ func TestPruneBeforeFirstWrite(t *testing.T) {
 	wantIndexes(t, &s.archives[0].bases, 2)
 }
 
-// TestBaseAfterLostArchive: an archive that begins again, because its files are gone, needs a base at once.
+// TestBaseAfterLostArchive: an archive that starts over, because its files are gone, needs a base backup immediately.
 func TestBaseAfterLostArchive(t *testing.T) {
 	dir := t.TempDir()
 	n := &testNode{id: "a", index: 10}

@@ -17,23 +17,23 @@ import (
 type Catalog struct {
 	Cluster string
 	groups  map[int]*groupFiles // by number; there is always group 0
-	damaged []error             // of files whose beginning cannot be read, so that they may belong to any cluster
+	damaged []error             // errors of files with an unreadable header, which may belong to any cluster
 }
 
 // groupFiles are the files of one group.
 type groupFiles struct {
 	name      string   // see logName
-	bases     []Info   // for group 0, backups too
-	dirs      []string // that have files of the archive
+	bases     []Info   // base backups; for group 0, also ordinary backups
+	dirs      []string // the directories that contain archive files
 	reaches   []reach
 	histories []cluster.History
 }
 
-// Find looks for backups and archives. Each path is a backup, or a directory that is searched with all that is below it. If the files
-// are of several clusters, id has to name one; otherwise it may be empty.
+// Find looks for backups and archives. Each path is a backup, or a directory that is searched recursively. If the files come from several
+// clusters, id has to name one; otherwise it may be empty.
 func Find(paths []string, id string) (*Catalog, error) { return new(finder).find(paths, id) }
 
-// FindWithNodes is Find that also uses the data directories of nodes, which may be running.
+// FindWithNodes is like Find, but also uses the data directories of nodes, which may be running.
 func FindWithNodes(paths []string, id string) (*Catalog, error) {
 	return (&finder{nodes: true}).find(paths, id)
 }
@@ -45,7 +45,7 @@ type finder struct {
 	damaged  []error             // see Catalog
 }
 
-// of returns the files with a result of logName.
+// of returns the files of the group whose logName is name.
 func (f *finder) of(name string) *groupFiles {
 	id, group := parseLogName(name)
 	if f.catalogs[id] == nil {
@@ -116,7 +116,7 @@ func (f *finder) find(paths []string, id string) (*Catalog, error) {
 	return nil, fmt.Errorf("choose one of these clusters with --cluster, which needs the full id: %s", strings.Join(ids, "; "))
 }
 
-// IsArchiveFile reports whether path has the name of a file with entries of an archive.
+// IsArchiveFile reports whether path is named like an archive file that holds entries.
 func IsArchiveFile(path string) bool {
 	_, ok := archive.ParseName(path)
 	return ok
@@ -155,14 +155,14 @@ func (f *finder) addHistory(dir string) error {
 	return nil
 }
 
-// noteDamage records the error of a file, unless a running node has deleted that.
+// noteDamage records the error of a file, unless a running node has deleted the file.
 func (f *finder) noteDamage(err error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		f.damaged = append(f.damaged, err)
 	}
 }
 
-// add records a file. If the user has named it, it has to be a backup.
+// add records a file. If the user named it explicitly, it has to be a backup.
 func (f *finder) add(path string, named bool) error {
 	switch file, isEntries := archive.ParseName(path); {
 	case named || strings.HasSuffix(path, ".rdb"):
@@ -203,7 +203,7 @@ func (f *finder) addBackup(path string, named bool) error {
 // Damaged returns the errors of the files that were left out. A Rebuild warns of them by itself.
 func (c *Catalog) Damaged() []error { return c.damaged }
 
-// describe returns the id, and what helps to tell the cluster from others.
+// describe returns the id, with details that help to distinguish the cluster from others.
 func (c *Catalog) describe() string {
 	bases := c.groups[0].bases
 	if nodes := c.groups[0].histories; len(nodes) > 0 {
@@ -217,5 +217,5 @@ func (c *Catalog) describe() string {
 		slices.MinFunc(bases, byTime).Time.Format(TimeLayout), slices.MaxFunc(bases, byTime).Time.Format(TimeLayout))
 }
 
-// hasLogsOfGroups reports whether there are files that can take the place of the backup of a spread cluster.
+// hasLogsOfGroups reports whether there are files that can take the place of the backup of a sharded cluster.
 func (c *Catalog) hasLogsOfGroups() bool { return len(c.groups) > 1 || len(c.groups[0].histories) > 0 }

@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/fileutil"
 )
 
-// dumpRecord is the file in the data directory that lists the fingerprints of the dump.rdb that the node has written.
+// dumpRecord is the file in the data directory that lists the fingerprints of the dump.rdb files that the node has written.
 const dumpRecord = "dump.written"
 
 // The states of dump.rdb, as INFO shows them.
@@ -29,25 +29,25 @@ const (
 
 var errForeignDump = errors.New("this node has not written the file")
 
-// Dump keeps dump.rdb in the data directory as a hard link to the newest snapshot. So it takes no space and no time.
+// Dump keeps dump.rdb in the data directory as a hard link to the newest snapshot, so the file costs no space and no time.
 //
-// It replaces only a file that it has put there itself. Any other file, even one that redraft has written, may be the only copy of
-// somebody's data. It knows its own file by a fingerprint, which it records before the file gets its name:
+// It only replaces a file that it has put there itself. Any other file, even one that redraft has written, may be the only copy of
+// somebody's data. It recognizes its own file by a fingerprint, which it records before the file gets its name:
 //
-//  1. It records the fingerprints of the present file and the new one. After a crash, either is recognized.
-//  2. It links the snapshot under a temporary name, and renames that.
-//  3. It records only the new fingerprint. If the user puts a copy of the previous file back, that counts as foreign.
+//  1. It records the fingerprints of the current file and the new one. After a crash, either is recognized.
+//  2. It links the snapshot under a temporary name, and renames the link.
+//  3. It records only the new fingerprint. If the user puts a copy of the previous file back, the copy counts as foreign.
 type Dump struct {
 	// Disk changes the files. It must not be changed once the Dump is in use.
 	Disk fileutil.Disk
 
-	path  string // empty if there is to be no such file
+	path  string // empty if the file is disabled
 	log   *slog.Logger
 	state atomic.Pointer[string]
 	mu    sync.Mutex // held while the file is changed
 }
 
-// NewDump returns the Dump for the file with a name in the data directory dir. With an empty name it does nothing.
+// NewDump returns the Dump for the named file in the data directory dir. With an empty name, the Dump does nothing.
 func NewDump(dir, name string, log *slog.Logger) *Dump {
 	d := &Dump{log: log}
 	state := dumpOff
@@ -69,7 +69,7 @@ func (d *Dump) IsOwn() bool {
 	return present != ""
 }
 
-// Update makes the snapshot at path the dump.rdb. It logs a problem only when that begins. If the snapshot has only some slots, it
+// Update makes the snapshot at path the dump.rdb. It logs a problem only when it first occurs. If the snapshot has only some slots, it
 // calls Withdraw instead.
 func (d *Dump) Update(snapshot string) {
 	switch {
@@ -81,7 +81,7 @@ func (d *Dump) Update(snapshot string) {
 	}
 }
 
-// Withdraw removes the node's dump.rdb, because the cluster is spread. A script would take the file for a current copy of all keys.
+// Withdraw removes the node's dump.rdb because the cluster is sharded. A script would mistake the file for a current copy of all keys.
 func (d *Dump) Withdraw() {
 	if state := d.State(); state == dumpOff || state == dumpSpread {
 		return
@@ -94,7 +94,7 @@ func (d *Dump) Withdraw() {
 	})
 }
 
-// change calls do, and sets the state, which is the given one if do succeeds.
+// change calls do. If do succeeds, it sets the given state, and otherwise the state for the error.
 func (d *Dump) change(state string, do func() error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -125,13 +125,13 @@ func (d *Dump) update(snapshot string) error {
 	}
 	err = d.replace(present, snapshot)
 	if err != nil && present != "" {
-		// A script would take the old file for the new one. It would also hold the space of a snapshot that is removed.
+		// A script would mistake the old file for the new one. The file would also keep the space of a removed snapshot in use.
 		err = errors.Join(err, d.Disk.Remove(d.path))
 	}
 	return err
 }
 
-// ownFingerprint returns the fingerprint of the present file, or "" if there is none. It returns errForeignDump if that is not
+// ownFingerprint returns the fingerprint of the current file, or "" if there is none. It returns errForeignDump if the fingerprint is not
 // recorded.
 func (d *Dump) ownFingerprint() (string, error) {
 	about, err := os.Lstat(d.path)
@@ -183,7 +183,7 @@ func (d *Dump) replace(present, snapshot string) error {
 	if err := d.Disk.Sync(filepath.Dir(d.path)); err != nil {
 		return err
 	}
-	_ = d.Disk.WriteFile(d.recordPath(), []byte(next+"\n")) // the record of step 1 has the new file too
+	_ = d.Disk.WriteFile(d.recordPath(), []byte(next+"\n")) // the record from step 1 lists the new file too
 	return nil
 }
 

@@ -18,7 +18,7 @@ type groupReader struct {
 	files     *groupFiles
 	warn      func(error)
 	histories []*openHistory
-	bases     []Info // of the archive and of the histories, the newest first
+	bases     []Info // from the archive and the histories, newest first
 
 	archive     *archive.Reader // nil until it is needed
 	archiveNext uint64          // the entry that it reads next
@@ -31,7 +31,7 @@ type openHistory struct {
 	err error // why it is no longer used
 }
 
-// isStores reports whether h is the stores of a group, and not what is kept to undo flushes.
+// isStores reports whether h consists of the live stores of a group, as opposed to the files kept to undo flushes.
 func (h *openHistory) isStores() bool { return !h.Current.IsZero() }
 
 func (h *openHistory) open() {
@@ -52,7 +52,7 @@ func (h *openHistory) read(index uint64) (e archive.Entry, ok bool) {
 	return e, h.err == nil
 }
 
-// newGroupReader looks at the histories again, because their nodes may have gone on. The caller has to call close.
+// newGroupReader looks at the histories again, because their nodes may have moved on. The caller has to call close.
 func newGroupReader(files *groupFiles, warn func(error)) *groupReader {
 	r := &groupReader{files: files, warn: warn, bases: slices.Clone(files.bases)}
 	for _, found := range files.histories {
@@ -142,7 +142,7 @@ func (r *groupReader) skipped(first uint64) ([]string, error) {
 	return names, nil
 }
 
-// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if none is known.
+// reach returns a time, in ms since the epoch, up to which the group had no entries after the one at last; 0 if no such time is known.
 func (r *groupReader) reach(last uint64) (timestamp int64) {
 	for _, one := range r.files.reaches {
 		if one.Index <= last {

@@ -1,18 +1,18 @@
 // Package backup writes backups, and finds the state of a cluster at a point in time. docs/backups.md describes their use.
 //
-// A backup is a snapshot with one more auxiliary field, which names the cluster. So it is an RDB file that Redis loads, it has
-// everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it. A base is a backup
-// in the archive's directory, from which point-in-time recovery starts.
+// A backup is a snapshot with one extra auxiliary field, which names the cluster. It is therefore an RDB file that Redis can load, it
+// contains everything that a node has, and the entries of the cluster's archive (package archive) can be applied to it. A base backup
+// ("base" in the code) is a backup in the archive's directory, from which point-in-time recovery starts.
 //
-//	file.go     a backup as a file: how it is labeled, recognized, and written safely
-//	spread.go   the backup of a spread cluster, which is made of snapshots of its groups
-//	dump.go     dump.rdb in the data directory
-//	service.go  what a node does by itself: it runs the archive, and reports how that and the backups go
-//	series.go   backups on a schedule, and the bases of the archive; which of them are deleted
-//	archives.go the archive of each group; reach.go, the proof that an idle group's archive lacks nothing
-//	catalog.go  finds backups, archives and the files of nodes; entries.go reads their entries, and flushes.go lists their flushes
-//	restore.go  brings the machine of one group to a point in time
-//	rebuild.go  does that for all groups; state.go writes the result to one file
+//	file.go      a backup as a file: how it is labeled, recognized, and written safely
+//	spread.go    the backup of a sharded cluster, which is made of snapshots of its groups
+//	dump.go      dump.rdb in the data directory
+//	service.go   what a node does by itself: it runs the archive, and reports the state of the archive and the backups
+//	series.go    scheduled backups and base backups, and which of them are deleted
+//	archives.go  the archive of each group; reach.go proves that an idle group's archive is complete
+//	catalog.go   finds backups, archives and the files of nodes; entries.go reads their entries, and flushes.go lists their flushes
+//	restore.go   brings the machine of one group to a point in time
+//	rebuild.go   does that for all groups; state.go writes the result to one file
 package backup
 
 import (
@@ -56,20 +56,20 @@ var errNoBackup = errors.New("it is not a backup that redraft has written")
 type Info struct {
 	Path    string
 	Cluster string    // the id of the cluster
-	Index   uint64    // of the last entry that it includes
+	Index   uint64    // the index of the last entry that it includes
 	Time    time.Time // the timestamp of that entry
 	Size    int64     // in bytes
-	// Groups is 0 unless the cluster was spread. Then it is the number of groups in the backup, Index is that of group 0, and Time is the
-	// latest of all groups.
+	// Groups is 0 unless the cluster was sharded. In that case, it is the number of groups in the backup, Index refers to group 0, and Time
+	// is the latest time of all groups.
 	Groups int
 
-	exported bool // by State.Export, so it may have only a part of a state
+	exported bool // written by State.Export, so it may be incomplete
 }
 
 // ReadInfo reads the beginning of a backup. It does not verify the rest. It returns an error for all other files.
 func ReadInfo(path string) (Info, error) { return readInfo(path, "") }
 
-// readInfo is ReadInfo. With the id of a cluster, it also takes a snapshot, which names none.
+// readInfo is like ReadInfo. Given the id of a cluster, it also accepts a snapshot, which does not name its cluster.
 func readInfo(path, cluster string) (Info, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -103,8 +103,8 @@ func readInfo(path, cluster string) (Info, error) {
 type labeled struct {
 	snap io.ReadCloser
 	body io.Reader     // all but the checksum
-	left int64         // bytes of body
-	sum  uint64        // of what was read of body
+	left int64         // unread bytes of body
+	sum  uint64        // the checksum of what has been read from body
 	end  *bytes.Reader // the new checksum; nil until body has been read
 }
 
@@ -129,7 +129,7 @@ func (l *labeled) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if l.end == nil {
-		// Only the end of the snapshot tells whether it is damaged. Then the backup must not get a right checksum.
+		// Only the end of the snapshot tells whether it is damaged. If it is, the backup must not get a valid checksum.
 		if _, err := io.CopyN(io.Discard, l.snap, checksumBytes); err != nil {
 			return 0, fmt.Errorf("reading the end of the snapshot: %v", err)
 		}
@@ -140,7 +140,7 @@ func (l *labeled) Read(p []byte) (int, error) {
 
 func (l *labeled) Close() error { return l.snap.Close() }
 
-// CheckTarget returns an error unless a backup may be written to path: nothing is there, or a backup.
+// CheckTarget returns an error unless a backup may be written to path, which means that path is unused or holds another backup.
 func CheckTarget(path string) error {
 	about, err := os.Lstat(path)
 	switch {
@@ -176,7 +176,7 @@ type temporaryFile interface {
 	Sync() error
 }
 
-// writeVia is Write with a temporary file of the caller, which it closes, and renames or removes. name returns the final path.
+// writeVia is like Write, but uses the caller's temporary file, which it closes, and renames or removes. name returns the final path.
 func writeVia(disk fileutil.Disk, temporary temporaryFile, from io.Reader, name func(Info) string) (info Info, err error) {
 	defer func() {
 		if err != nil {

@@ -23,14 +23,14 @@ const (
 type Flush struct {
 	Command string
 	Time    time.Time // when it began
-	Keys    uint64    // that it has deleted or swapped, in the groups of which there are files
+	Keys    uint64    // keys that it deleted or swapped, in the groups for which there are files
 	Entries []string  // the names of its entries, the oldest first; see EntryName
 
 	steps []*flushStep
-	slots slots.Set // of all steps
+	slots slots.Set // the slots of all steps
 }
 
-// A flushStep is an entry of a Flush. In a spread cluster each group has one, or several while slots move.
+// A flushStep is an entry of a Flush. In a sharded cluster each group has one, or several while slots move.
 type flushStep struct {
 	group int
 	cluster.KeptFlush
@@ -74,7 +74,7 @@ func (c *Catalog) flushSteps() (steps []*flushStep) {
 }
 
 // continues reports whether s belongs to an earlier flush. The logs do not say so. But a flush empties each slot exactly once, so a step
-// that empties a slot again belongs to another one.
+// that empties a slot again belongs to another flush.
 func (s *flushStep) continues(f *Flush) bool {
 	last := f.steps[len(f.steps)-1]
 	if !s.Part || !last.Part || s.Time-last.Time > maxStepGap.Milliseconds() || !s.Slots.Intersect(f.slots).IsEmpty() {

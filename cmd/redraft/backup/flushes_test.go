@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// TestFlushesOfSpreadCluster: the entries of the groups must be sorted into the commands that have caused them.
+// TestFlushesOfSpreadCluster: the entries of the groups must be sorted into the commands that caused them.
 func TestFlushesOfSpreadCluster(t *testing.T) {
 	t.Parallel()
 	const low, high = "0-8191", "8192-16383"

@@ -7,17 +7,17 @@ import (
 	"path/filepath"
 )
 
-// reachSuffix follows the id of a node in the name of the file with its reach.
+// reachSuffix follows the id of a node in the name of its reach file.
 const reachSuffix = ".reach"
 
-// A reach says that the entries up to Index are all that a group had acknowledged at Time.
+// A reach records that, at Time, a group had acknowledged no entries after Index.
 //
-// An archive that ends before a time may lack writes, or its group may have been idle. In a spread cluster some group is nearly always
-// idle. So a restore could never be sure of a time without the reach.
+// An archive that ends before a given time may be missing writes, or its group may simply have been idle. In a sharded cluster, some group
+// is nearly always idle, so without the reach a restore could never be sure that it has everything.
 type reach struct {
 	Log   string `json:"log"` // see logName
 	Index uint64 `json:"index"`
-	Time  int64  `json:"time"` // of the log, in ms since the epoch
+	Time  int64  `json:"time"` // the log's time, in ms since the epoch
 }
 
 // A confirmer is an archive.Log that can find out the Index and the Time of a reach.
@@ -25,8 +25,8 @@ type confirmer interface {
 	Confirm(ctx context.Context) (index uint64, timestamp int64, err error)
 }
 
-// noteReach writes the reach if the cluster is spread, and the archive has all entries. In a busy group, the next entry proves the same.
-// After an error, the archive only reaches less far.
+// noteReach writes the reach if the cluster is sharded and the archive has all entries. In a busy group, the next entry proves the same
+// thing. An error only means that the archive does not reach as far.
 func (a *groupArchive) noteReach() {
 	log, ok := a.applied.(confirmer)
 	if !ok || !a.service.options.Map().IsSpread() {

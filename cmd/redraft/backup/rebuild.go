@@ -19,19 +19,21 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// The groups of a spread cluster have no common index. The same point in all of them is a time:
+// The groups of a sharded cluster have no common index, so a point that is common to all of them must be a time:
 //
-//  1. Each group is brought to its last entry that is not after the time. One group at a time is in memory.
-//  2. Each slot is taken from the group that owns it then.
-//  3. A slot that moves may have no owner: its source has given it, and its target has not taken it yet. Nobody can write to it in between.
-//     So it is taken from the source, as it was when it was given. That needs the target's log too, to prove that it has not taken it.
-//  4. It may also have two owners, if the target's clock is behind. The target's clock then jumps beyond the time, and the source counts.
+//  1. Each group is brought to its last entry that is not after that time. Only one group at a time is in memory.
+//  2. Each slot is taken from the group that owns it at that time.
+//  3. A moving slot may have no owner: its source has given it away, and its target has not taken it yet. Nobody can write to it in
+//     between, so it is taken from the source, as it was at the handover. The target's log is needed too, to prove that the target has
+//     not taken the slot.
+//  4. A moving slot may also have two owners, if the target's clock is behind. The target's clock then jumps past the time, and the source
+//     counts as the owner.
 
-// maxBehind is how much earlier than the others the files of a group may end, if the latest state is wanted. Those of a group that ends
-// earlier still are out of date: their node has left the group, or its archive has failed.
+// maxBehind is how much earlier than the others the files of a group may end, if the latest state is wanted. Files that end even earlier
+// are out of date: their node has left the group, or its archive has failed.
 const maxBehind = time.Minute
 
-// Rebuild makes an earlier state of a whole cluster from the files of a Catalog.
+// Rebuild reconstructs an earlier state of a whole cluster from the files of a Catalog.
 type Rebuild struct {
 	Catalog *Catalog
 	// NewMachine returns an empty machine for a group.
@@ -40,7 +42,7 @@ type Rebuild struct {
 	Dir string
 	// Skip names entries that are left out, as cluster.Options.SkipEntries does.
 	Skip []string
-	// Reading and Warn are those of Replay. Applied is called after each entry, with the machine's clock.
+	// Reading and Warn are passed on to Replay. Applied is called after each entry, with the machine's clock.
 	Reading func(base Info, r io.Reader, size int64) io.Reader
 	Applied func(group int, index uint64, timestamp int64)
 	Warn    func(error)
@@ -51,11 +53,11 @@ type groupState struct {
 	Result
 	path      string
 	ownership *fsm.Ownership
-	slots     slots.Set  // that may be taken from it
+	slots     slots.Set  // the slots that may be taken from it
 	handovers []handover // since the base, the oldest first
 }
 
-// A handover is an attempt whose slots a group has given. The group still had their keys after the entry at index.
+// A handover is an attempt whose slots a group has given away. The group still had their keys after the entry at index.
 type handover struct {
 	fsm.Attempt
 	index uint64
@@ -100,8 +102,8 @@ func (r *Rebuild) To(ctx context.Context, target Target) (*State, error) {
 	return s, ctx.Err()
 }
 
-// Before rebuilds the state just before a flush. It has the groups that the flush has reached, each before its first step. A later step
-// adds the slots that have arrived in between.
+// Before rebuilds the state just before a flush. The state contains the groups that the flush reached, each before its first step. A later
+// step adds the slots that arrived in between.
 func (r *Rebuild) Before(ctx context.Context, f *Flush) (*State, error) {
 	s := r.newState()
 	s.needsSlots = f.steps[0].Part
@@ -139,9 +141,9 @@ func (r *Rebuild) add(ctx context.Context, s *State, target Target, flush *clust
 	return g
 }
 
-// replay brings a new machine of a group to a target, and writes its snapshot. flush is that of Replay.
+// replay brings a new machine of a group to a target, and writes its snapshot. flush is passed on to Replay.
 func (r *Rebuild) replay(ctx context.Context, target Target, flush *cluster.KeptFlush) (_ *groupState, err error) {
-	runtime.GC() // the memory of the last machine is free for this one
+	runtime.GC() // free the memory of the previous machine for this one
 	m := r.NewMachine(target.Group)
 	g := new(groupState)
 	replay := Replay{Catalog: r.Catalog, Target: target, Machine: m, Skip: r.skipIn(target.Group), Reading: r.Reading, Warn: r.Warn,
@@ -190,7 +192,7 @@ func writeSnapshot(m *fsm.Machine, dir string) (path string, err error) {
 	return file.Name(), errors.Join(err, file.Close())
 }
 
-// addMovingSlots adds the slots that a source has given, and that their target has not taken.
+// addMovingSlots adds the slots that a source has given away, and that their target has not taken.
 func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
 	for _, source := range slices.Clone(s.groups) {
 		wanted := s.missing()
@@ -207,7 +209,7 @@ func (r *Rebuild) addMovingSlots(ctx context.Context, s *State) {
 	}
 }
 
-// mayHaveTaken reports whether the target of an attempt may have taken its slots. It remembers only the last attempt of each source.
+// mayHaveTaken reports whether the target of an attempt may have taken its slots. A target remembers only the last attempt of each source.
 func mayHaveTaken(target *fsm.Ownership, a fsm.Attempt) bool {
 	last := target.ArrivalFrom(a.From)
 	if last == nil {
@@ -217,7 +219,8 @@ func mayHaveTaken(target *fsm.Ownership, a fsm.Attempt) bool {
 	return taken || last.Number > a.Number
 }
 
-// dropOutdated removes the groups whose files end long before those of the others. It returns an error if a backup is newer than all.
+// dropOutdated removes the groups whose files end long before those of the others. It returns an error if a backup is newer than all of
+// them.
 func (r *Rebuild) dropOutdated(s *State) error {
 	newest := slices.MaxFunc(s.groups, func(a, b *groupState) int { return cmp.Compare(a.reach, b.reach) }).reach
 	for _, b := range r.Catalog.groups[0].bases {

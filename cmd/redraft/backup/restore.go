@@ -21,7 +21,7 @@ const TimeLayout = "2006-01-02T15:04:05.000Z07:00"
 type Target struct {
 	Index uint64    // all entries up to this one
 	Time  time.Time // all entries with a timestamp up to this one
-	Group int       // whose log Index refers to
+	Group int       // the group whose log Index refers to
 }
 
 func (t Target) isLatest() bool { return t.Index == 0 && t.Time.IsZero() }
@@ -53,15 +53,15 @@ type Replay struct {
 
 // Result describes the state that Run has reached.
 type Result struct {
-	Base  Info      // the zero value if the archive was applied from the first entry on
-	Index uint64    // of the last entry
+	Base  Info      // the zero value if the archive was applied from its first entry
+	Index uint64    // the index of the last entry
 	Time  time.Time // its timestamp
 	Group int
 
 	reach int64 // up to this timestamp the group is known to have no further entry
 }
 
-// Run loads the newest undamaged base that is not after the target, and applies the entries from there up to the target. It returns
+// Run loads the newest undamaged base backup that is not after the target, and applies the entries from there up to the target. It returns
 // an error if one of them is missing or damaged, and if the archive ends before the target.
 func (r *Replay) Run(ctx context.Context) (Result, error) {
 	for _, err := range r.Catalog.damaged {
@@ -99,7 +99,7 @@ func (r *Replay) run(ctx context.Context) (Result, error) {
 	return result, r.explain(result, err)
 }
 
-// loadBase loads one of the bases. It returns the zero value if there is none that fits.
+// loadBase loads one of the base backups. It returns the zero value if none of them is suitable.
 func (r *Replay) loadBase(ctx context.Context, bases []Info) Info {
 	index, timestamp := r.Target.limits()
 	if r.flush != nil {

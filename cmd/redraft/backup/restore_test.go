@@ -135,7 +135,8 @@ func TestReplay(t *testing.T) {
 	}
 }
 
-// TestDamagedBeginning: such a file does not say which cluster it belongs to. It may have had the newest state, so the user is told.
+// TestDamagedBeginning: a file with a damaged header does not say which cluster it belongs to. It may have had the newest state, so the
+// user is told.
 func TestDamagedBeginning(t *testing.T) {
 	for name, want := range map[string]string{
 		"backup-20261217T060000Z-9-a.rdb": "warning; 5 to 5.",

@@ -19,18 +19,19 @@ import (
 const (
 	// nameTime is the layout of the time in the name of a backup.
 	nameTime = "20060102T150405Z"
-	// After a failure, a node waits for minRetryPause. It doubles that each time, up to maxRetryPause: an attempt costs a snapshot.
+	// After a failure, a node waits for minRetryPause. It doubles the pause each time, up to maxRetryPause, because each attempt costs a
+	// snapshot.
 	minRetryPause = 2 * time.Second
 	maxRetryPause = 10 * time.Minute
-	// baseInterval is how old the newest base of an archive gets before there is a new one.
+	// baseInterval is the age at which the newest base backup of an archive is followed by a new one.
 	baseInterval = 24 * time.Hour
 	// pruneInterval is how often the archive is pruned.
 	pruneInterval = time.Hour
-	// clockSlack is by how much the clocks of nodes and of a shared disk may differ.
+	// clockSlack is how much the clocks of the nodes and of a shared disk may differ.
 	clockSlack = time.Hour
 )
 
-// The kinds of series, with which the names of their files begin.
+// The kinds of series. The names of their files start with the kind.
 const (
 	kindBackup = "backup"
 	kindBase   = "base"
@@ -38,29 +39,29 @@ const (
 
 // SeriesStatus is the state of a node's scheduled backups, or of the bases of its archive.
 type SeriesStatus struct {
-	Running bool      // one is being written
-	Newest  time.Time // when the newest one was begun; zero if none is known
-	Err     error     // of the last attempt, or nil
+	Running bool      // a backup is being written
+	Newest  time.Time // when the newest backup was started; zero if unknown
+	Err     error     // the error of the last attempt, or nil
 }
 
-// seriesFile is a backup in a series, with the time at which it was begun.
+// seriesFile is a backup in a series, with the time at which it was started.
 type seriesFile struct {
 	Info
 	began time.Time // from its name
 }
 
-// series is the backups of one kind in a directory. They are named KIND-TIME-INDEX-NODE.rdb. One goroutine works on a series;
-// others may call status.
+// series is the set of backups of one kind in a directory. They are named KIND-TIME-INDEX-NODE.rdb. One goroutine works on a series; others
+// may call status.
 type series struct {
 	service       *Service
 	ctx           context.Context // ends the work
 	kind, dir     string
-	cluster, node string // node is escaped, for names of files
+	cluster, node string // node is escaped for use in file names
 
 	newest  seriesFile // the zero value if none is known
 	retryAt time.Time
 	pause   time.Duration // after the last failure; 0 after a success
-	pruneAt time.Time     // of the archive
+	pruneAt time.Time     // when to prune the archive next
 
 	mu    sync.Mutex
 	state SeriesStatus
@@ -104,8 +105,8 @@ func (r *series) attempt(now time.Time, work func() error) {
 		"dir", r.dir, "pause", r.pause, "error", err)
 }
 
-// list returns the backups of the series, the oldest first, and updates newest. With own, it returns only those of this node. A file
-// counts only if both its name and its content fit.
+// list returns the backups of the series, the oldest first, and updates newest. With own, it returns only those of this node. A file counts
+// only if both its name and its content match.
 func (r *series) list(own bool) ([]seriesFile, error) {
 	names, err := os.ReadDir(r.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -171,8 +172,8 @@ func (r *series) remove(backups []seriesFile) error {
 	return nil
 }
 
-// backUpIfDue writes a backup if there is none since the last scheduled time, and then deletes old ones. So a node makes up for
-// a backup that it has missed. A backup from the future does not count: the clock was wrong.
+// backUpIfDue writes a backup if there has been none since the last scheduled time, and then deletes old backups. A node therefore makes up
+// for a missed backup. A backup dated in the future does not count, because the clock was wrong.
 func (s *Service) backUpIfDue(now time.Time) {
 	r := &s.backups
 	due := s.options.LastDue(now)

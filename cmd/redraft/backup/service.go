@@ -37,25 +37,25 @@ type Node interface {
 	AppliedLog(group int) (archive.Log, error)
 }
 
-// Options configure a Service. The functions are called each time that their value is needed.
+// Options configure a Service. The functions are called each time their value is needed.
 type Options struct {
-	// BackupDir and ArchiveDir are empty if there are to be no backups on a schedule, or no archive.
+	// BackupDir is empty if scheduled backups are disabled, and ArchiveDir is empty if the archive is disabled.
 	BackupDir, ArchiveDir string
 	// Disk changes the files in both.
 	Disk fileutil.Disk
 	// LastDue returns the last time, not after now, for which a backup was scheduled. It returns zero if there is no schedule.
 	LastDue func(now time.Time) time.Time
-	// KeepBackups returns how many backups of this node stay. 0 means all.
+	// KeepBackups returns how many of this node's backups to keep. 0 means all.
 	KeepBackups func() int
 	// KeepArchive returns how far back the archive has to reach. 0 means that nothing is deleted.
 	KeepArchive func() time.Duration
-	// CheckNotLoading returns an error while the node has only a part of the data, so that a backup could not be restored.
+	// CheckNotLoading returns an error while the node has only some of the data, so that a backup could not be restored.
 	CheckNotLoading func() error
 	// Map returns the node's cluster map.
 	Map func() *clustermap.Map
-	// OpenGroup opens a snapshot with everything that a group of a spread cluster has acknowledged before the call, and returns its size.
+	// OpenGroup opens a snapshot with everything that a group of a sharded cluster has acknowledged before the call, and returns its size.
 	OpenGroup func(ctx context.Context, number int) (io.ReadCloser, int64, error)
-	// Fatal gets a panic of a goroutine of the Service; see package panics. If it is nil, a panic ends the process.
+	// Fatal receives any panic in a goroutine of the Service; see package panics. If it is nil, a panic crashes the process.
 	Fatal func(error)
 	Log   *slog.Logger
 }
@@ -74,7 +74,7 @@ type Service struct {
 
 	mu       sync.Mutex            // guards archives and gaps, and orders OpenArchive and Close
 	archives map[int]*groupArchive // by the number of the group
-	gaps     uint64                // of the archives that were forgotten
+	gaps     uint64                // gaps in the archives that were forgotten
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -131,7 +131,7 @@ func (s *Service) archive(group int) *groupArchive {
 	return s.archives[group]
 }
 
-// forget removes the archive of a data group, which has ended.
+// forget removes the archive of a data group after that archive has stopped.
 func (s *Service) forget(a *groupArchive) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -141,8 +141,8 @@ func (s *Service) forget(a *groupArchive) {
 	}
 }
 
-// Close archives the entries that were applied so far, and gives up a backup that is being written. It returns an error if ctx
-// ends before that is done. The node has to be open until then.
+// Close archives the entries that were applied so far, and abandons any backup that is being written. It returns an error if ctx ends
+// before that is done. The node has to be open until then.
 func (s *Service) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.cancel()
@@ -160,8 +160,8 @@ func (s *Service) Close(ctx context.Context) error {
 	}
 }
 
-// Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader
-// holds only files, and fails when ctx ends. The caller has to close it. In a spread cluster, the size is an upper bound.
+// Open returns a backup with everything that the cluster has acknowledged before the call, and its size in bytes. The reader holds only
+// files, and fails when ctx ends. The caller has to close it. In a sharded cluster, the size is an upper bound.
 func (s *Service) Open(ctx context.Context) (io.ReadCloser, int64, error) {
 	var first *clustermap.Map
 	r, size, err := s.open(ctx, 0, func() error {
@@ -182,7 +182,7 @@ var errSpread = errors.New("the cluster is spread")
 
 // WarnOfArchive does nothing.
 //
-// Deprecated: a spread cluster has an archive of each group; see OpenArchive.
+// Deprecated: a sharded cluster has an archive of each group; see OpenArchive.
 func (s *Service) WarnOfArchive() {}
 
 // open returns the backup of one group. It calls check before and after the snapshot is taken.
@@ -234,8 +234,8 @@ func (s *Service) Flush(ctx context.Context) {
 	}
 }
 
-// Status returns the present state. It never waits for a disk. The indexes and the newest base are those of group 0. Gaps and errors are
-// those of all groups.
+// Status returns the current state. It never waits for a disk. The indexes and the newest base backup refer to group 0. Gaps and errors
+// cover all groups.
 func (s *Service) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()

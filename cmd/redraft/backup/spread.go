@@ -23,20 +23,20 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// The backup of a spread cluster is made of snapshots of its groups, which are called parts.
+// The backup of a sharded cluster is made of snapshots of its groups.
 //
-//  1. Each part is taken after the backup has begun, and says which slots its group owned then. So it has all writes to these slots that
-//     were acknowledged before the backup began.
-//  2. A slot that moves meanwhile may be in two parts, or in none. If it is in none, its group is asked for another part.
-//  3. Each slot is copied from one part: the newest that owns it. A part also has hidden keys of slots that it does not own.
+//  1. Each snapshot is taken after the backup has started, and records which slots its group owned at that moment. It therefore has all
+//     writes to those slots that were acknowledged before the backup started.
+//  2. A slot that moves in the meantime may be in two snapshots, or in none. If it is in none, its group is asked for another snapshot.
+//  3. Each slot is copied from the newest snapshot that owns it. A snapshot also contains hidden keys of slots that it does not own.
 
 const (
-	// collectRounds is how often groups are asked for parts, and collectFailures how many of these rounds may end with an error.
+	// collectRounds is how many times groups are asked for snapshots, and collectFailures is how many of these rounds may fail.
 	collectRounds   = 20
 	collectFailures = 3
 	// collectPause is the pause after the first round. It grows with each round.
 	collectPause = 50 * time.Millisecond
-	// copyBuffer is how many bytes of a part are read at once while it is copied.
+	// copyBuffer is the size of the read buffer while a snapshot is copied.
 	copyBuffer = 1 << 20
 )
 
@@ -44,15 +44,15 @@ const (
 type groupSnapshot struct {
 	file   io.Closer
 	size   int64
-	source struct{ io.Reader } // of in
+	source struct{ io.Reader } // what in reads from
 	in     *snapshot.Reader
-	next   snapshot.Entry // the first entry that is no auxiliary field
+	next   snapshot.Entry // the first entry that is not an auxiliary field
 
-	fields [][2]string // those that a backup keeps
+	fields [][2]string // the auxiliary fields that a backup keeps
 	clock  int64
 	group  int
 	owned  slots.Set
-	used   slots.Set // the slots that the backup takes from this part
+	used   slots.Set // the slots that the backup takes from this snapshot
 }
 
 // readHead reads the auxiliary fields at the beginning of a snapshot.
@@ -82,10 +82,10 @@ func readHead(r io.Reader) (p *groupSnapshot, err error) {
 	}
 }
 
-// auxIndexes has the definitions of search indexes. Every group has them, so they survive in an export without group 0.
+// auxIndexes holds the definitions of search indexes. Every group has them, so they survive in an export without group 0.
 const auxIndexes = "redraft-indexes"
 
-// keepsField reports whether an auxiliary field of group 0 is copied into the backup of a spread cluster.
+// keepsField reports whether an auxiliary field of group 0 is copied into the backup of a sharded cluster.
 func keepsField(name string) bool {
 	own, isOwn := strings.CutPrefix(name, "redraft-")
 	kept := []string{"format", "index", "term", "clock", "seed", "level", "library", "script", "source"}
@@ -113,7 +113,7 @@ func (all groupSnapshots) close() {
 	}
 }
 
-// assign gives each slot to a part, and returns the slots that no part owns.
+// assign gives each slot to a snapshot, and returns the slots that no snapshot owns.
 func (all groupSnapshots) assign() (missing slots.Set) {
 	missing = slots.All()
 	for _, p := range all {
@@ -123,7 +123,7 @@ func (all groupSnapshots) assign() (missing slots.Set) {
 	return missing
 }
 
-// root returns the newest part of group 0, or nil.
+// root returns the newest snapshot of group 0, or nil.
 func (all groupSnapshots) root() *groupSnapshot {
 	if i := slices.IndexFunc(all, func(p *groupSnapshot) bool { return p.group == 0 }); i >= 0 {
 		return all[i]
@@ -131,7 +131,7 @@ func (all groupSnapshots) root() *groupSnapshot {
 	return nil
 }
 
-// openSpread is Open for a spread cluster. The size is an upper bound.
+// openSpread is Open for a sharded cluster. The size is an upper bound.
 func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser, int64, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	all, err := s.collect(ctx)
@@ -156,7 +156,7 @@ func (s *Service) openSpread(ctx context.Context, cluster string) (io.ReadCloser
 	return merged{r, cancel}, size, nil
 }
 
-// merged reads the backup of a spread cluster.
+// merged reads the backup of a sharded cluster.
 type merged struct {
 	io.Reader
 	cancel context.CancelFunc
@@ -167,7 +167,7 @@ func (m merged) Close() error {
 	return nil
 }
 
-// collect opens parts until they have all slots. The caller closes them, also after an error.
+// collect opens snapshots until they cover all slots. The caller must close them, even after an error.
 func (s *Service) collect(ctx context.Context) (all groupSnapshots, err error) {
 	missing := slots.All()
 	for round, failures := 1, 0; ; round++ {
@@ -215,7 +215,7 @@ func groupsToAsk(m *clustermap.Map, wanted slots.Set, root bool) (numbers []int)
 	return numbers
 }
 
-// openSnapshots asks groups for parts, all at the same time. It returns those that it has got, also after an error.
+// openSnapshots asks groups for snapshots, all in parallel. It returns the snapshots that it got, even after an error.
 func (s *Service) openSnapshots(ctx context.Context, numbers []int) (groupSnapshots, error) {
 	opened, errs := make(groupSnapshots, len(numbers)), make([]error, len(numbers))
 	var running sync.WaitGroup
@@ -248,8 +248,8 @@ func (s *Service) openSnapshot(ctx context.Context, number int) (*groupSnapshot,
 	return p, nil
 }
 
-// write writes the backup. It has the auxiliary fields and the functions of group 0, and the latest clock of all parts. Without group
-// 0, the first part takes its place. more are further fields.
+// write writes the backup. The backup has the auxiliary fields and the functions of group 0, and the latest clock of all snapshots. If
+// group 0 is missing, the first snapshot takes its place. more holds additional fields.
 func (all groupSnapshots) write(w io.Writer, cluster string, more ...[2]string) error {
 	root := cmp.Or(all.root(), all[0])
 	clock := int64(0)
@@ -289,8 +289,8 @@ func (c *checkedWriter) Write(p []byte) (n int, err error) {
 	return n, c.err
 }
 
-// copyTo copies the keys of the slots that are used. With isRoot it also copies the functions and the databases other than 0. It stops
-// when to, which is below out, has failed.
+// copyTo copies the keys of the slots that are used. With isRoot it also copies the functions and the databases other than 0. It stops as
+// soon as to, the writer underneath out, fails.
 func (p *groupSnapshot) copyTo(out *snapshot.Writer, isRoot bool, to *checkedWriter) (err error) {
 	p.source.Reader = bufio.NewReaderSize(p.source.Reader, copyBuffer)
 	defer func() { p.source.Reader = nil }()

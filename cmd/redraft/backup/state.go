@@ -14,11 +14,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/slots"
 )
 
-// A State is what a Rebuild has found of an earlier state of a cluster.
+// A State is an earlier state of a cluster, as far as a Rebuild could reconstruct it.
 type State struct {
 	cluster  string
-	groups   []*groupState // each slot is taken from the first that has it
-	failures []error       // of the groups that are left out
+	groups   []*groupState // each slot is taken from the first group that has it
+	failures []error       // the errors of the groups that are left out
 
 	needsSlots, needsRoot bool // a flush may concern only database 0, or only other databases
 }
@@ -110,12 +110,12 @@ func (s *State) Export(ctx context.Context, path string) (Info, error) {
 		fields = append(fields, [2]string{auxOwnership, string((&ownership.State{Owned: slots.All().Minus(missing)}).Encode())})
 	}
 	r, w := io.Pipe()
-	defer func() { _ = r.Close() }() // which ends the goroutine
+	defer func() { _ = r.Close() }() // this ends the goroutine
 	go func() { w.CloseWithError(s.write(w, fields...)) }()
 	return Write(path, cancelable{r, ctx})
 }
 
-// write writes the state like the backup of a spread cluster, with further auxiliary fields.
+// write writes the state like the backup of a sharded cluster, with further auxiliary fields.
 func (s *State) write(w io.Writer, fields ...[2]string) error {
 	var all groupSnapshots
 	defer func() { all.close() }()

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// A failure is why a request gets no page: an HTTP status, and sentences for the viewer.
+// A failure is the reason why a request gets no page: an HTTP status, and an explanation for the viewer.
 type failure struct {
 	status int
 	text   string
@@ -21,7 +21,7 @@ type failure struct {
 
 func (f failure) Error() string { return f.text }
 
-// failureOf returns the failure that an error means.
+// failureOf converts an error to a failure.
 func failureOf(err error) failure {
 	var f failure
 	switch {
@@ -49,7 +49,8 @@ func loginOf(r *http.Request) observe.Login {
 	return observe.Login{User: user, Password: password}
 }
 
-// addresses returns the two ends of a request's connection. An address that is not known is the zero value, which is no loopback address.
+// addresses returns the two ends of a request's connection. An address that is not known is the zero value, which is not a loopback
+// address.
 func addresses(r *http.Request) (client, server *net.TCPAddr) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr)
 	server, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
@@ -104,7 +105,7 @@ func isFixedHost(host string) bool {
 	return err == nil || strings.EqualFold(host, "localhost")
 }
 
-// connect logs in at the node as the viewer. The connection is closed when the request ends.
+// connect logs in to the node as the viewer. The connection is closed when the request ends.
 func connect(r *http.Request, dial func(ctx context.Context, client, server net.Addr) (net.Conn, error)) (*observe.Conn, error) {
 	client, server := addresses(r)
 	conn, err := dial(r.Context(), client, server)
@@ -117,7 +118,7 @@ func connect(r *http.Request, dial func(ctx context.Context, client, server net.
 // A limit bounds how many requests of one kind are served at a time.
 type limit chan struct{}
 
-// enter counts a request, until leave is called. At the limit it returns a failure with the text instead.
+// enter counts a request until leave is called. If the limit has been reached, it returns a failure with the given text instead.
 func (l limit) enter(text string) error {
 	select {
 	case l <- struct{}{}:

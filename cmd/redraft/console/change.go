@@ -12,21 +12,22 @@ import (
 
 const writesAreOff = "This console is read-only. An operator can allow changes with CONFIG SET http-console-writes yes."
 
-// A change is the form for an edit or a deletion. The URL names the target, since fields of a form do not keep all bytes.
+// A change is the form for an edit or a deletion. The URL names the target, because form fields do not preserve all bytes.
 type change struct {
 	Target  edit.Target
 	Old     edit.Value
 	Draft   edit.Draft
 	Step    string // "edit", "review" or "delete"
-	Problem string // why the last step has failed
-	// New is the value of Draft, in the review.
+	Problem string // why the last step failed
+	// New is the value that Draft stands for. It is set in the review step.
 	New string
 }
 
 // isConfirmed reports whether the viewer has pressed the button of a confirmation. Only the body of a POST can say so.
 func isConfirmed(r *http.Request) bool { return r.PostForm.Get("confirm") == "yes" }
 
-// useCurrentData selects a database, and undoes the stale reads of observe.Open. A user who may not do that has no stale reads either.
+// useCurrentData selects a database, and turns off the stale reads that observe.Open enabled. A user who is not allowed to turn them off
+// could not have enabled them either.
 func useCurrentData(conn *observe.Conn, db int) error {
 	if _, err := conn.Do(0, "RAFT", "CONSISTENCY", "linearizable"); endsPage(err) {
 		return err
@@ -85,7 +86,7 @@ func editValue(r *http.Request, p *page, conn *observe.Conn) error {
 	return nil
 }
 
-// deleteValue serves the question, and then the confirmed deletion.
+// deleteValue asks for confirmation, and then deletes the value.
 func deleteValue(r *http.Request, p *page, conn *observe.Conn) error {
 	err := beginChange(r, p, conn, "delete")
 	if err == nil && isConfirmed(r) {

@@ -1,13 +1,13 @@
 // Package console serves web pages about a cluster and its keys, and a prompt for commands.
 //
-// The server makes all HTML, and charts as inline SVG. A live page gets new HTML every second as a server-sent event, which one short
-// script puts in place. Nothing is loaded from elsewhere.
+// The server renders all HTML, with charts as inline SVG. A live page receives new HTML every second as a server-sent event, and a short
+// script swaps it in. Nothing is loaded from other sites.
 //
-// Each request has its own connection to the node, on which it logs in with the viewer's user and password. So the node decides what a
-// viewer may see, as for any client. The console has no goroutine of its own: it does nothing while nobody looks.
+// Each request opens its own connection to the node, and logs in with the viewer's user and password. The node therefore decides what a
+// viewer may see, as it does for any client. The console has no background goroutines, so it costs nothing while nobody is looking.
 //
-// A request changes data or the server only if Options.AllowsWrites says so, and only if it is a POST from the console's own origin that
-// carries the viewer's confirmation.
+// A request can change data or the server only if Options.AllowsWrites permits it, and only if it is a POST from the console's own origin
+// that carries the viewer's confirmation.
 package console
 
 import (
@@ -28,15 +28,16 @@ var assets embed.FS
 
 // Limits of the console.
 const (
-	maxStreams   = 16      // pages that are live at a time
-	maxRequests  = 16      // other requests at a time
-	maxCommands  = 4       // of the prompt at a time
+	maxStreams   = 16      // concurrent live pages
+	maxRequests  = 16      // other concurrent requests
+	maxCommands  = 4       // concurrent commands from the prompt
 	maxFormBytes = 2 << 20 // enough for an edited value in which each byte is escaped
 	pageTimeout  = 20 * time.Second
 	writeTimeout = 10 * time.Second // for sending one event
 )
 
-// Files is how many open files the console uses at most, besides the connections of HTTP and those that count as the node's clients.
+// Files is the maximum number of files that the console keeps open, not counting HTTP connections and the connections that count as the
+// node's clients.
 const Files = maxStreams + maxRequests
 
 const securityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
@@ -57,7 +58,7 @@ type Options struct {
 
 	// DialPrompt is like Dial, for the commands of the prompt. The node should limit their replies to MaxPromptReply.
 	DialPrompt func(ctx context.Context, client, server net.Addr) (net.Conn, error)
-	// Catalog has the node's commands. There is a prompt only if both Catalog and DialPrompt are set.
+	// Catalog lists the node's commands. The prompt is available only if both Catalog and DialPrompt are set.
 	Catalog Catalog
 }
 
@@ -147,7 +148,7 @@ func (c *console) write(w http.ResponseWriter, p *page) {
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	w.WriteHeader(cmp.Or(p.httpStatus, http.StatusOK))
-	_ = c.templates().ExecuteTemplate(w, cmp.Or(p.template, "page"), p) // it fails if the viewer has left
+	_ = c.templates().ExecuteTemplate(w, cmp.Or(p.template, "page"), p) // this fails if the viewer has left
 }
 
 // A filler fills a page, over a connection on which the viewer has logged in.

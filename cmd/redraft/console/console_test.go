@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// options returns those of a console in front of a redis-server. TestConsole in cmd/redraft has real nodes.
+// options returns the options of a console in front of a redis-server. TestConsole in cmd/redraft uses real nodes.
 func options(t *testing.T) Options {
 	addr := redistest.StartTCP(t)
 	return Options{

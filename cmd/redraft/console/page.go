@@ -21,12 +21,12 @@ type page struct {
 
 	// What the request asks for.
 	Query   observe.Query
-	Minutes int    // that the charts cover; 0 for all of the history
-	Done    string // a sentence about the change that has led here
+	Minutes int    // the time span of the charts; 0 for the whole history
+	Done    string // a message about the change that led to this page
 
 	Failure   string // if it is set, the page shows nothing else
 	Status    observe.Cell
-	Sample    *observe.Sample // nil if the node has refused it
+	Sample    *observe.Sample // nil if the node refused to provide it
 	Charts    []observe.Chart // only on the overview
 	ChartNote string
 	Table     observe.Table
@@ -49,7 +49,7 @@ func parseTemplates() *template.Template {
 	return template.Must(template.New("").Funcs(functions).ParseFS(assets, "assets/*.html"))
 }
 
-// parse reads what a request asks for. It refuses a damaged request, whose readable part might name another key or database.
+// parse reads what a request asks for. It rejects a malformed request, whose readable part might name another key or database.
 func (p *page) parse(w http.ResponseWriter, r *http.Request) error {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
@@ -123,7 +123,7 @@ func (p *page) ChangeLink(form string, element *string) string {
 	return address
 }
 
-// A crumb is a link to a part of the prefix of the tree.
+// A crumb is a breadcrumb link to one level of the tree's prefix.
 type crumb struct{ Text, URL string }
 
 // Crumbs returns links to the root of the tree, and to the first levels down to the page's prefix.

@@ -39,8 +39,8 @@ func (p *PairListener) Close() error {
 // Addr implements net.Listener.
 func (p *PairListener) Addr() net.Addr { return &net.UnixAddr{Net: "unix", Name: "console"} }
 
-// Dial returns a connection whose other end has been accepted. That end seems to come from client, and to have arrived at server. After
-// Close the error is net.ErrClosed.
+// Dial returns a connection whose other end has been accepted. That end appears to come from client, and to have arrived at server. After
+// Close, the error is net.ErrClosed.
 func (p *PairListener) Dial(ctx context.Context, client, server net.Addr) (net.Conn, error) {
 	near, far := net.Pipe()
 	var err error

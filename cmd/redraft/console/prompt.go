@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// MaxPromptReply is the size in bytes at which the node should give up a reply to the prompt.
+// MaxPromptReply is the size in bytes at which the node should abandon a reply to the prompt.
 const MaxPromptReply = 8 << 20
 
 // A Catalog knows the commands of a node.
@@ -54,7 +54,7 @@ func (c *console) answerPrompt(r *http.Request, p *page, conn *observe.Conn) err
 	return nil
 }
 
-// answer decides whether a line may run, and runs it. A command that the table does not have is never sent.
+// answer decides whether a line may run, and runs it. A command that is not in the catalog is never sent.
 func (c *console) answer(r *http.Request, p *page) *exchange {
 	refuse := func(text string) *exchange { return &exchange{Answer: text, Tone: observe.Bad} }
 	help := func(subject string) string { return prompt.Help(prompt.Topics(c.Catalog.Commands()), subject) }
@@ -86,7 +86,7 @@ func (c *console) answer(r *http.Request, p *page) *exchange {
 	return &exchange{Answer: prompt.Format(spec, reply)}
 }
 
-// run runs a command on a new connection. Closing that ends the wait of a blocking command.
+// run runs a command on a new connection. Closing the connection ends the wait of a blocking command.
 func (c *console) run(r *http.Request, db int, args [][]byte) (observe.Reply, error) {
 	if err := c.commands.enter("too many commands are running; this one was not sent"); err != nil {
 		return observe.Reply{}, observe.Refusal(err.Error())
@@ -107,7 +107,7 @@ func (c *console) run(r *http.Request, db int, args [][]byte) (observe.Reply, er
 	return conn.Do(prompt.ShownBytes, words...)
 }
 
-// explain returns the text for an error of a command.
+// explain returns the text that the viewer sees when a command fails.
 func explain(err error, effect prompt.Effect) string {
 	text := "No reply: " + observe.Printable(err.Error()) + "."
 	switch {

@@ -62,7 +62,7 @@ func (c *console) send(w http.ResponseWriter, p *page) error {
 	return sendEvent(w, "message", html.String())
 }
 
-// sendEnd tells the page why its stream ends. If the viewer is no longer admitted, the page loads itself again, and so shows the refusal.
+// sendEnd tells the page why its stream ends. If the viewer is no longer admitted, the page reloads, and then shows the rejection.
 func sendEnd(w http.ResponseWriter, f failure) {
 	event := "paused"
 	if f.status != http.StatusServiceUnavailable {

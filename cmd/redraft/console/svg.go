@@ -11,7 +11,7 @@ import (
 // seriesColours is the number of colours that the style sheet has for the lines of a chart, and for groups.
 const seriesColours = 8
 
-// slotLegend returns one range for each colour and kind of bar. The ranges of a group follow each other.
+// slotLegend returns one range for each colour and kind of bar. The ranges of a group are adjacent.
 func slotLegend(ranges []observe.SlotRange) []observe.SlotRange {
 	alike := func(a, b observe.SlotRange) bool { return a.Group == b.Group && a.Incoming == b.Incoming }
 	return slices.CompactFunc(slices.Clone(ranges), alike)

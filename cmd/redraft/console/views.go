@@ -21,7 +21,7 @@ func (c *console) showView(r *http.Request, p *page, conn *observe.Conn) error {
 	return fillView(p, conn)
 }
 
-// fillSummary reads the sample of a page, and the charts of the overview. An error reply takes the place of the headline.
+// fillSummary reads the sample of a page, and the charts of the overview. An error reply replaces the headline.
 func fillSummary(p *page, conn *observe.Conn) (err error) {
 	isOverview := p.View.Name == ""
 	if !isOverview {

@@ -1,11 +1,11 @@
-// Package daemon runs a node in the background, and tells whoever has started it how the start went. That is systemd, or the command
-// that has called [Detach] and still has the terminal. Both wait until the node calls [Notifier.Started], or ends.
+// Package daemon runs a node in the background, and reports the outcome of its startup to whoever started it. That is either systemd, or
+// the command that called [Detach] and still has the terminal. Both wait until the node calls [Notifier.Started] or exits.
 //
-// The node sends systemd the datagrams of sd_notify(3). It never sends STOPPING=1: a node may restart itself with exec, and systemd
+// The node sends systemd the datagrams of sd_notify(3). It never sends STOPPING=1, because a node may restart itself with exec, and systemd
 // would kill the new program.
 //
-// After Detach, the standard error of the node is a pipe to the command. So the command gets any error with which the node ends, and
-// the pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe by /dev/null.
+// After Detach, the node's standard error is a pipe to the command. The command therefore sees any error with which the node exits, and the
+// pipe stays open across an exec. Started writes startedMark to the pipe, and replaces the pipe with /dev/null.
 package daemon
 
 import (
@@ -40,7 +40,7 @@ func Detached() bool { return os.Getenv(detachedVariable) != "" }
 func Supervised(mode string) bool { return mode != "no" && os.Getenv(socketVariable) != "" }
 
 // Detach starts this program again in the background, in a session of its own and without a terminal. It waits until that process has
-// started or ended, and returns what the process has written to its standard error. The error is nil if the process has started.
+// started or exited, and returns what the process has written to its standard error. The error is nil if the process has started.
 func Detach() (output string, err error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -69,10 +69,10 @@ func Detach() (output string, err error) {
 	return string(written), errors.New("the node was stopped during its start")
 }
 
-// Notifier tells whoever has started this process how the start goes. It does nothing for a process that is neither supervised nor detached. Its methods may be
-// called from any goroutine.
+// Notifier reports the progress of startup to whoever started this process. It does nothing for a process that is neither supervised nor
+// detached. Its methods may be called from any goroutine.
 type Notifier struct {
-	socket string // of systemd; empty for none
+	socket string // systemd's socket; empty without systemd
 	log    *slog.Logger
 
 	mu      sync.Mutex
@@ -105,7 +105,7 @@ func (n *Notifier) Waiting(why string) {
 	}
 }
 
-// Ready says that the node serves clients. It includes Started.
+// Ready says that the node serves clients. It implies Started.
 func (n *Notifier) Ready() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -143,7 +143,7 @@ func (n *Notifier) start() {
 	}
 }
 
-// discardStderr replaces the standard error of this process by /dev/null.
+// discardStderr replaces the standard error of this process with /dev/null.
 func discardStderr() error {
 	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
@@ -152,7 +152,7 @@ func discardStderr() error {
 	return errors.Join(unix.Dup2(int(null.Fd()), syscall.Stderr), null.Close())
 }
 
-// notify sends systemd one assignment. Package net takes a leading @ for an abstract socket, as systemd does.
+// notify sends systemd one assignment. Package net treats a leading @ as an abstract socket, as systemd does.
 func (n *Notifier) notify(assignment string) {
 	if n.socket == "" {
 		return

@@ -1,8 +1,8 @@
-// Package datafile loads the files from which a new cluster is created: an RDB file, the AOF directory of Redis 7 and later, or
-// the single AOF of earlier versions.
+// Package datafile loads the files from which a new cluster is created: an RDB file, the AOF directory of Redis 7 and later, or the single
+// AOF of earlier versions.
 //
-// Each of these is a list of files. A file contains an RDB, commands, or an RDB followed by commands. Only the first file
-// may have an RDB. The content says what a file is, and not its name.
+// Each of these is a list of files. A file contains an RDB, commands, or an RDB followed by commands. Only the first file may have an RDB.
+// Files are recognized by their content, not by their names.
 package datafile
 
 import (
@@ -22,7 +22,7 @@ import (
 // Files is a list of open files. Only one goroutine may use it.
 type Files struct {
 	files []file
-	size  int64 // of all files, in bytes
+	size  int64 // the total size of all files, in bytes
 }
 
 // file is an open file. Only the bytes that it had when it was opened are read.
@@ -31,8 +31,8 @@ type file struct {
 	size int64
 }
 
-// Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. It refuses a
-// single file that is only a part of an AOF. The caller has to call Close.
+// Open opens the files at path, which is a single file, the manifest of an AOF, or the directory of such a manifest. It rejects a single
+// file that belongs to a multi-file AOF. The caller has to call Close.
 func Open(path string) (*Files, error) {
 	paths, err := list(path)
 	if err != nil {
@@ -108,7 +108,7 @@ func readManifest(path string) ([]string, error) {
 func manifestsIn(dir string) (names []string, err error) {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), aof.ManifestSuffix) && !strings.HasPrefix(e.Name(), "temp-") { // that is one being written
+		if strings.HasSuffix(e.Name(), aof.ManifestSuffix) && !strings.HasPrefix(e.Name(), "temp-") { // a temporary manifest is still being written
 			names = append(names, e.Name())
 		}
 	}
@@ -131,7 +131,7 @@ func findManifest(dir string) (string, error) {
 	return "", fmt.Errorf("directory %s has the manifests %s: name the one to load", dir, strings.Join(names, ", "))
 }
 
-// openRegular opens a file. It refuses a pipe or a device, which could block, and has no length.
+// openRegular opens a file. It rejects a pipe or a device, which could block, and has no length.
 func openRegular(path string) (*os.File, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file: copy the data to one", path)
@@ -164,8 +164,8 @@ func (fs *Files) Close() {
 // digestBytes is how many bytes at the end of each file Digest reads.
 const digestBytes = 64 << 10
 
-// Digest returns a short text that tells these files from others, wherever they are stored. It is made of the length and the end
-// of each file. The end of an RDB file is a checksum of all its bytes.
+// Digest returns a short text that distinguishes these files from others, wherever they are stored. It is made of the length and the end of
+// each file. The end of an RDB file is a checksum of all its bytes.
 func (fs *Files) Digest() (string, error) {
 	sum := sha256.New()
 	for _, f := range fs.files {

@@ -51,7 +51,7 @@ func write(t testing.TB, dir string, files ...string) string {
 	return filepath.Join(dir, files[0])
 }
 
-// load loads the files at path, and returns the numbers of keys of the databases that have some, and the log.
+// load loads the files at path, and returns the key counts of the non-empty databases, and the log.
 func load(ctx context.Context, path string) (keys []int, log string, err error) {
 	s, err := Open(path)
 	if err != nil {
@@ -83,8 +83,8 @@ func TestDirectory(t *testing.T) {
 	one := commands("SELECT 3", "SET a 1")
 	two := "#TS:1\r\n" + commands("SET b 1", "SET c 1")
 	for name, c := range map[string]struct {
-		files []string // replace those of a whole directory
-		want  string   // in the numbers of keys, the log and the error
+		files []string // these replace the files of a complete directory
+		want  string   // expected in the key counts, the log or the error
 	}{
 		"whole":                 {nil, "[3 1]  <nil>"},
 		"a base of commands":    {[]string{"base", commands("MSET x 1 y 2")}, "[4 1]  <nil>"},
@@ -214,7 +214,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// TestEndMark: `redis-cli --rdb -` leaves the mark that ends a transfer behind the RDB, and redis-server loads such a file.
+// TestEndMark: `redis-cli --rdb -` leaves the mark that ends a transfer after the RDB, and redis-server loads such a file.
 func TestEndMark(t *testing.T) {
 	t.Parallel()
 	mark := strings.Repeat("0123456789abcdef", 3)[:40]

@@ -13,13 +13,13 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// gzipMagic is how a file of gzip begins.
+// gzipMagic is the start of a gzip file.
 const gzipMagic = "\x1f\x8b"
 
 // Load reads all files into a Loader, and counts their bytes with m. It does not call Finish. Errors name the file and the offset.
 //
-// If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that has crashed
-// leaves such a file, and loads it in the same way.
+// If the last file ends in the middle of a command or transaction, Load leaves that out, with a warning. A server that crashes leaves such
+// a file, and loads it in the same way.
 func (fs *Files) Load(ctx context.Context, into *fsm.Loader, m *meter.Meter, log *slog.Logger) error {
 	p := &progress{ctx: ctx, meter: m}
 	for i, f := range fs.files {
@@ -75,7 +75,7 @@ func isEndMark(f file, offset int64) bool {
 	return err == nil && strings.Trim(string(mark[:]), "0123456789abcdef") == ""
 }
 
-// loadCommands runs the commands of a file. It returns the offset up to which they were whole.
+// loadCommands runs the commands of a file. It returns the offset up to which they were complete.
 func loadCommands(into *fsm.Loader, r *aof.Reader) (end int64, err error) {
 	var stream fsm.ForeignStream // each file begins in database 0
 	for {

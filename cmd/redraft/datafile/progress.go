@@ -13,10 +13,10 @@ import (
 type progress struct {
 	ctx   context.Context
 	meter *meter.Meter
-	done  int64 // bytes of the files before the present one
+	done  int64 // bytes in the files before the current one
 }
 
-// reader returns a reader for the present file, which begins at an offset.
+// reader returns a reader for the current file, starting at offset.
 func (p *progress) reader(f file, offset int64) io.Reader {
 	p.meter.Set(p.done + offset) // the reader of an RDB may have read further
 	return p.meter.Reader(cancelable{p.ctx, io.NewSectionReader(f, offset, f.size-offset)})
@@ -48,7 +48,7 @@ func usedMemory(f file) int64 {
 			return 0
 		}
 		if string(e.Key) == "used-mem" {
-			bytes, _ := strconv.ParseInt(string(e.Value), 10, 64) // 0 if it is no number
+			bytes, _ := strconv.ParseInt(string(e.Value), 10, 64) // 0 if it is not a number
 			return bytes
 		}
 	}

@@ -6,10 +6,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// prefix begins the name of every metric of the table.
+// prefix starts the name of every metric in the table.
 const prefix = "redraft_"
 
-// kind is the type of a metric, in the words of Prometheus.
+// kind is the type of a metric, as Prometheus names it.
 type kind string
 
 const (
@@ -21,7 +21,7 @@ const (
 // section is a group of metrics about one subject.
 type section struct {
 	title   string             // for the docs; it says when the metrics are present
-	present func(*sample) bool // nil for always
+	present func(*sample) bool // nil if the metrics are always present
 	metrics []metric
 }
 
@@ -38,7 +38,7 @@ func (m metric) desc() *prometheus.Desc {
 	return prometheus.NewDesc(prefix+m.name, m.help, m.labels, nil)
 }
 
-// series takes the values of one metric at one scrape.
+// series receives the values of one metric during one scrape.
 type series struct {
 	desc *prometheus.Desc
 	kind kind
@@ -54,7 +54,7 @@ func (s series) add(value float64, labels ...string) {
 	s.send(prometheus.NewConstMetric(s.desc, valueType, value, labels...))
 }
 
-// send passes on the result of a constructor. After an error, the scrape lacks this value only.
+// send passes on the result of a constructor. After an error, the scrape lacks only this value.
 func (s series) send(m prometheus.Metric, err error) {
 	if err != nil {
 		m = prometheus.NewInvalidMetric(s.desc, err)

@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// This file has the part of the table about spread clusters.
+// This file contains the metrics of sharded clusters.
 
 func (s *sample) isSpread() bool { return s.Spread != nil }
 

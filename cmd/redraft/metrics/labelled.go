@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server"
 )
 
-// This file has the parts of the table that need more than one line: metrics with labels, and values that are calculated.
+// This file contains the metrics that need more than one line of the table: those with labels, and those with calculated values.
 
 func buildInfo(s *sample, out series) { out.add(1, s.version, runtime.Version(), s.RedisVersion) }
 
@@ -28,8 +28,8 @@ func perFollower(name, help string, value func(cluster.Peer) (float64, bool)) me
 	}}
 }
 
-// peerAddresses returns a unique name for each of the other members: its address for clients, or its address for nodes while the
-// first is unknown. If two members have the same one, as when a node takes the place of a dead one, the second gets its ID appended.
+// peerAddresses returns a unique name for each of the other members: its client address, or its cluster address while the client address is
+// unknown. If two members have the same address, as when a node replaces a dead one, the second gets its ID appended.
 func (s *sample) peerAddresses() []string {
 	recorded := map[string]string{}
 	for _, n := range s.machine.Nodes {
@@ -62,7 +62,7 @@ func (s *sample) voters() (all, reachable int) {
 	return all, reachable
 }
 
-// perDatabase declares a gauge with a value for database 0, and for each other one that has keys.
+// perDatabase declares a gauge with a value for database 0, and for every other database that has keys.
 func perDatabase(name, help string, value func(keys, expiring int) int) metric {
 	return metric{gauge, name, help, []string{"db"}, func(s *sample, out series) {
 		databases := s.machine.Stats.Databases
@@ -84,8 +84,8 @@ func perCommand(name, help string, value func(server.CommandFigures) uint64) met
 	}}
 }
 
-// commandDurations converts the server's fine histograms to coarse ones. The server cannot tell durations of 1 s and more apart, so all
-// bounds are below that.
+// commandDurations converts the server's fine-grained histograms to coarser ones. The server cannot tell durations of 1 s and more apart,
+// so all bounds are below that.
 func commandDurations(s *sample, out series) {
 	const µs, ms = time.Microsecond, time.Millisecond
 	bounds := []time.Duration{µs, 5 * µs, 10 * µs, 25 * µs, 100 * µs, 250 * µs, ms, 5 * ms, 10 * ms, 25 * ms, 100 * ms, 500 * ms}
@@ -101,8 +101,8 @@ func commandDurations(s *sample, out series) {
 	}
 }
 
-// errorReplies counts the errors that concern operators by their first word, and all others together. A script can make any text the
-// first word of an error, including the value of a key.
+// errorReplies counts the errors that matter to operators by their first word, and all other errors together. The labels are fixed because
+// a script can make any text the first word of an error, including the value of a key.
 func errorReplies(s *sample, out series) {
 	named := []string{"BUSY", "CLUSTERDOWN", "LOADING", "MISCONF", "NOAUTH", "NOPERM", "NOREPLICAS", "OOM", "TRYAGAIN", "UNCERTAIN", "WRONGPASS"}
 	for _, word := range named {

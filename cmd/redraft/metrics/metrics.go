@@ -1,11 +1,11 @@
-// Package metrics serves the metrics of a node in the format of Prometheus.
+// Package metrics serves the metrics of a node in the Prometheus format.
 //
-// Each metric is declared once, in table.go or groups.go. The list in docs/reference/metrics.md is generated from there.
+// Each metric is declared once, in table.go or groups.go. The list in docs/reference/metrics.md is generated from these declarations.
 //
-// A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample. So commands
-// do no work for the metrics. Only four histograms about the log get their values earlier: the cluster adds them for each entry.
+// A scrape takes one sample of what the server and the cluster count anyway, and each metric reads its value from the sample, so commands
+// do no extra work for the metrics. The only exceptions are four histograms about the log, which the cluster updates for each entry.
 //
-// Anybody who reaches the HTTP port can read the metrics. So no label has a text that a client chose.
+// Anyone who can reach the HTTP port can read the metrics, so no label contains text that a client chose.
 package metrics
 
 import (
@@ -25,16 +25,16 @@ import (
 )
 
 const (
-	group = 0 // the group of the metrics about consensus that have no label
+	group = 0 // the group that the unlabelled consensus metrics describe
 
 	machineWait   = time.Second     // how long a scrape waits for the machine's lock
-	scrapeTimeout = 8 * time.Second // below the default of Prometheus, so that it gets an answer
+	scrapeTimeout = 8 * time.Second // below Prometheus' default timeout, so that it gets an answer
 	maxScrapes    = 8
 )
 
 // Metrics are the metrics of one node. Its methods may be called from any goroutine. Observe and Attach do nothing on a nil Metrics.
 type Metrics struct {
-	// Fatal gets a panic during a scrape; see package panics. It may be set before the first scrape.
+	// Fatal receives any panic during a scrape; see package panics. It may be set before the first scrape.
 	Fatal func(error)
 
 	server  *server.Server
@@ -50,7 +50,7 @@ type Metrics struct {
 // observed are the histograms to which the cluster adds values.
 type observed struct{ fsync, commit, items, bytes prometheus.Histogram }
 
-// New returns the metrics of a node that may still be loading. version is that of redraft.
+// New returns the metrics of a node that may still be loading. version is the redraft version.
 func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
 	m := &Metrics{server: srv, version: version, log: log}
 	m.machine.read = func() server.MachineFigures {
@@ -61,7 +61,7 @@ func New(srv *server.Server, version string, log *slog.Logger) *Metrics {
 	return m
 }
 
-// Observe makes the cluster report its writes to the log and its commits. Functions that are set for these already are still called.
+// Observe makes the cluster report its writes to the log and its commits. Hooks that are already set are still called.
 func (m *Metrics) Observe(o *cluster.Options) {
 	if m == nil {
 		return
@@ -110,7 +110,7 @@ type sample struct {
 	machine server.MachineFigures
 	stale   bool // machine is from an earlier scrape, or empty
 	ready   bool
-	safe    bool // to stop
+	safe    bool // the node is safe to stop
 	version string
 
 	migration server.MigrationFigures

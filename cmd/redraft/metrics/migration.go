@@ -1,6 +1,6 @@
 package metrics
 
-// This file has the part of the table about live migrations.
+// This file contains the metrics of live migrations.
 
 func (s *sample) migrates() bool { return s.attached && s.migration.Running }
 

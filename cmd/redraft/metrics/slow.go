@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// slowValue is a value whose reading may block for long. One goroutine at a time reads it, however many callers ask.
+// slowValue is a value that may take a long time to read. Only one goroutine at a time reads it, however many callers ask for it.
 type slowValue[T any] struct {
 	read func() T
 
@@ -26,7 +26,7 @@ func (v *slowValue[T]) get(wait time.Duration) (value T, stale bool) {
 	return v.last, stale
 }
 
-// startReading starts a goroutine that reads the value, unless there is one. It returns a channel that the goroutine closes.
+// startReading starts a goroutine that reads the value, unless one is running. It returns a channel that the goroutine closes.
 func (v *slowValue[T]) startReading() <-chan struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 const (
 	censusTime  = 5 * time.Second
 	censusKeys  = 200_000
-	censusBytes = 16 << 20 // of names
+	censusBytes = 16 << 20 // total size of the key names
 )
 
 // A cursor of SCAN is slot<<32 plus a position in the slot. A census divides the cursors into stripes, and scans these in turn. So a
@@ -21,11 +21,11 @@ const (
 	stripeWidth = 16384 << 32 / stripes
 )
 
-// A census has the sizes of the keys with a prefix.
+// A census holds the sizes of the keys with a given prefix.
 type census struct {
 	memory    map[string]int64 // bytes, by name
 	nameBytes int
-	partial   bool // a limit has ended it before the last key
+	partial   bool // a limit ended the census before the last key
 }
 
 // takeCensus measures up to about maxKeys keys with a prefix. Like Conn.scan, it pauses for other clients.
@@ -55,7 +55,7 @@ func takeCensus(c *Conn, prefix string, maxKeys int) (*census, error) {
 	return s, nil
 }
 
-// add measures the keys that are new. The last SCAN of a stripe also returns keys of the next one.
+// add measures the keys that are new. The last SCAN of a stripe also returns keys of the next stripe.
 func (s *census) add(c *Conn, names []value) error {
 	keys, err := c.measure(slices.DeleteFunc(names, func(name value) bool { return s.memory[name.text] != 0 }))
 	for _, k := range keys {

@@ -31,8 +31,8 @@ type axis struct {
 	height      func(v float64) float64
 }
 
-// linear returns a function that makes an axis from 0 to the smallest round number that is not below most. The round numbers are
-// least × a power of step × one of factors.
+// linear returns a function that makes an axis from 0 to the smallest round number that is not below most. The round numbers are least
+// times a power of step times one of factors.
 func linear(least, step float64, factors ...float64) func(most float64) axis {
 	return func(most float64) axis {
 		for base := least; ; base *= step {
@@ -59,7 +59,7 @@ type namedCurve struct {
 	values curve
 }
 
-// A timeAxis makes charts that cover span, of curves with one value for each step.
+// A timeAxis makes charts that cover span, from curves that have one value per step.
 type timeAxis struct{ span, step time.Duration }
 
 // visible returns the values that are within the span.

@@ -1,10 +1,10 @@
-// Package observe reads the state of a cluster as an ordinary client, and describes it as tables and charts. The web console and
-// `redraft top` draw these, so both show the same.
+// Package observe reads the state of a cluster as an ordinary client, and describes it as tables and charts. The web console and `redraft
+// top` both draw these, so they show the same information.
 //
-// [Open] logs in. [Conn.Sample] takes the figures of one moment, and a [History] makes charts of them. [Views] lists the other things
-// to look at. Only [Conn.Do] can change data. The node applies the user's ACL rules to each command.
+// [Open] logs in. [Conn.Sample] takes a snapshot of the figures, and a [History] turns them into charts. [Views] lists the other things to
+// look at. Only [Conn.Do] can change data. The node applies the user's ACL rules to each command.
 //
-// All texts in tables, charts and facts are printable: they contain no control characters, and are valid UTF-8.
+// All text in tables, charts and facts is printable: it is valid UTF-8, and contains no control characters.
 package observe
 
 import (
@@ -28,7 +28,7 @@ const (
 	replyBytes   = 8 << 20 // memory for all replies
 	valueCost    = 96      // bytes of memory for a value, besides its text
 	replyDepth   = 16      // arrays within arrays
-	textBytes    = 4 << 20 // kept of a reply that is a text, such as that to INFO
+	textBytes    = 4 << 20 // how much of a text reply, such as INFO's, is kept
 )
 
 var (
@@ -102,19 +102,19 @@ func number(text string) int64 {
 	return n
 }
 
-// A Conn is a connection to a node. One goroutine at a time may use it. After an error that is no Refusal it is closed.
+// A Conn is a connection to a node. One goroutine at a time may use it. It is closed after any error other than a Refusal.
 //
-// It keeps only the beginning of long strings, so a value of any size costs little memory. Its reads are answered from the node's own
-// copy of the data, which works without a leader. They do not change the access times of keys.
+// It keeps only the beginning of long strings, so a value of any size costs little memory. Its reads are answered from the node's own copy
+// of the data, which works without a leader. They do not change the access times of keys.
 type Conn struct {
 	conn     net.Conn
 	in       *bufio.Reader
 	login    Login
 	stop     func() bool // detaches the Conn from its context
 	budget   int64       // bytes that the replies of this round trip may still take
-	starting bool        // the last Sample has shown that the node has not caught up yet
+	starting bool        // the last Sample showed that the node has not caught up yet
 
-	past      *past // of the last Sample
+	past      *past // the history from the last Sample
 	skipsPast bool
 }
 
@@ -128,7 +128,7 @@ func Open(ctx context.Context, conn net.Conn, name string, login Login) (*Conn, 
 	}
 	replies, err := c.pipeline(itemBytes, commands...)
 	if len(replies) > 0 {
-		// An ACL may deny the settings; that is no error. A node that refuses a client says why, and then closes the connection.
+		// An ACL may deny the settings, which is not an error. A node that rejects a client says why, and then closes the connection.
 		first := replies[0].err
 		firstMatters := err != nil || login != Login{} || NeedsLogin(first)
 		if first != nil && firstMatters {
@@ -146,7 +146,7 @@ func (c *Conn) auth() command { return command{"AUTH", c.login.Name(), c.login.P
 
 // CheckLogin returns an error if the password is no longer right. The node itself does not disconnect a client for that reason.
 func (c *Conn) CheckLogin() error {
-	if c.starting { // AUTH might wait for the end of the start. Until then the node checks the password with every command.
+	if c.starting { // AUTH might block during startup, when the node checks the password with every command anyway
 		return nil
 	}
 	_, err := c.do(itemBytes, c.auth()...)

@@ -81,7 +81,7 @@ func TestNoReply(t *testing.T) {
 	})
 }
 
-// TestSearchEndsWithItsContext: a search in a database without end must stop when nobody waits for it.
+// TestSearchEndsWithItsContext: a search in an endless database must stop when nobody waits for it.
 func TestSearchEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// groups returns the groups if the cluster is spread, and otherwise nil.
+// groups returns the groups if the cluster is sharded, and otherwise nil.
 func (s *Sample) groups() []overview.Group {
 	if s.cluster.Mode == overview.Single {
 		return nil
@@ -16,7 +16,7 @@ func (s *Sample) groups() []overview.Group {
 	return s.cluster.Groups
 }
 
-// Groups returns the groups of a spread cluster. The table has no title if the cluster is not spread.
+// Groups returns the groups of a sharded cluster. The table has no title if the cluster is not sharded.
 func (s *Sample) Groups() Table {
 	if len(s.groups()) == 0 {
 		return Table{}
@@ -57,18 +57,18 @@ func (s *Sample) members(g overview.Group) Cell {
 	return plain(strings.Join(names, ", "))
 }
 
-// A SlotRange is consecutive slots of one group.
+// A SlotRange is a run of consecutive slots of one group.
 type SlotRange struct {
 	First, Last int64
 	Group       int64
-	Series      int  // the index of the group among those of the cluster
-	Incoming    bool // the slots are to move to the group
+	Series      int  // the position of the group in the cluster's list of groups
+	Incoming    bool // the slots are waiting to move to the group
 }
 
 // Len returns the number of slots.
 func (r SlotRange) Len() int64 { return r.Last - r.First + 1 }
 
-// Slots returns which groups have the slots, and to which they are to move. It returns none if the cluster is not spread.
+// Slots returns which groups own the slots, and where slots are moving. It returns nil if the cluster is not sharded.
 func (s *Sample) Slots() (list []SlotRange) {
 	for i, g := range s.groups() {
 		add := func(ranges string, incoming bool) {

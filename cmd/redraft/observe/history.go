@@ -15,11 +15,11 @@ const (
 	Window = time.Hour
 )
 
-// A History has the figures of a cluster during the last Window. The nodes record them, so one sample fills it. The zero value is empty.
+// A History holds the figures of a cluster during the last Window. The nodes record them, so one sample fills it. The zero value is empty.
 // Several goroutines may use it.
 type History struct{ past atomic.Pointer[past] }
 
-// Add takes the figures of a sample, in place of the earlier ones.
+// Add replaces the figures with those of a sample.
 func (h *History) Add(s *Sample) { h.past.Store(s.past) }
 
 func (h *History) newest() *past { return cmp.Or(h.past.Load(), &past{}) }

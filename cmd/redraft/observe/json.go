@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Limits of JSON that is formatted. Indentation multiplies the size by the depth.
+// Limits on the JSON that gets formatted. Indentation multiplies the size by the depth.
 const (
 	jsonBytes = 256 << 10
 	jsonDepth = 24
@@ -18,7 +18,7 @@ func beginsAsJSON(text string) bool {
 	return strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[")
 }
 
-// formatJSON returns an object or an array as indented, printable lines. It returns nil for any other value, and for one that is cut.
+// formatJSON returns an object or an array as indented, printable lines. It returns nil for any other value, and for a truncated value.
 // Numbers, escapes and the order of fields stay as they are.
 func formatJSON(v value) (lines []string) {
 	var indented bytes.Buffer

@@ -11,15 +11,15 @@ import (
 
 // Limits of the views about keys.
 const (
-	pageRows    = 50      // keys or elements on a page; a SCAN may return some more
-	pageBytes   = 1 << 20 // about how much the node is asked to send for a page of large elements
-	itemBytes   = 512     // shown of an element
-	keyBytes    = 4 << 10 // shown of a key's name; a key with a longer name cannot be opened
-	stringBytes = 4 << 10 // of a string on a page
+	pageRows    = 50      // keys or elements per page; a SCAN may return a few more
+	pageBytes   = 1 << 20 // roughly how much the node is asked to send for a page of large elements
+	itemBytes   = 512     // how much of an element is shown
+	keyBytes    = 4 << 10 // how much of a key's name is shown; a key with a longer name cannot be opened
+	stringBytes = 4 << 10 // how much of a string is shown per page
 	scanCount   = 250     // keys that one SCAN looks at in a search
 	bigRows     = 25
 
-	searchTime  = 2 * time.Second // for keys that match a pattern
+	searchTime  = 2 * time.Second // how long to search for keys that match a pattern
 	bigKeysTime = 10 * time.Second
 )
 
@@ -28,7 +28,7 @@ type keyInfo struct {
 	name, kind, ttl, memory, length value
 }
 
-// describe returns what the node tells about keys. It leaves out those that are gone, and those that the user must not read.
+// describe returns what the node reports about keys. It leaves out keys that are gone, and keys that the user is not allowed to read.
 func (c *Conn) describe(names []value) ([]keyInfo, error) {
 	var commands, lengths []command
 	for _, name := range names {
@@ -44,7 +44,7 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 	for i, name := range names {
 		k := keyInfo{name: name, kind: replies[3*i], ttl: replies[3*i+1], memory: replies[3*i+2]}
 		switch t, known := types[k.kind.text]; {
-		case isKeyDenied(k.kind.err): // a name that is cut is judged by its beginning
+		case isKeyDenied(k.kind.err): // a truncated name is judged by its beginning
 			continue
 		case name.isCut(): // the replies are about another key
 			k = keyInfo{name: name}
@@ -65,7 +65,7 @@ func (c *Conn) describe(names []value) ([]keyInfo, error) {
 	return keys, err
 }
 
-// figures returns the key's length, memory and time to live as texts.
+// figures returns the key's length, memory and TTL as text.
 func (k keyInfo) figures() (length, memory, ttl string) {
 	length, memory, ttl = unknown, unknown, unknown
 	if k.length.text != "" {
@@ -119,8 +119,8 @@ func (c *Conn) selectDB(db int) error {
 	return err
 }
 
-// scan calls visit with the names from each SCAN, until visit returns false, the time is over, or there are no more keys. It
-// returns the query for the rest, or nil. Between two calls it pauses as long as it has worked, so that other clients get their share.
+// scan calls visit with the names from each SCAN, until visit returns false, the time is up, or there are no more keys. It returns the
+// query for the rest, or nil. Between two calls it pauses for as long as it worked, so that other clients get their share.
 func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []value) (more bool, err error)) (*Query, error) {
 	if err := c.selectDB(q.DB); err != nil {
 		return nil, err
@@ -143,10 +143,11 @@ func (c *Conn) scan(q Query, count int, limit time.Duration, visit func(names []
 	}
 }
 
-// pause waits about as long as a step of a scan has taken.
+// pause waits about as long as a step of a scan took.
 func pause(began time.Time) { time.Sleep(min(time.Since(began), 10*time.Millisecond)) }
 
-// measure returns keys with their memory. It leaves out those that are gone, whose names are cut, or that the user must not read.
+// measure returns keys with their memory usage. It leaves out keys that are gone, whose names are truncated, or that the user is not
+// allowed to read.
 func (c *Conn) measure(names []value) (keys []keyInfo, err error) {
 	var commands []command
 	for _, name := range names {
@@ -191,7 +192,7 @@ func browse(c *Conn, q Query) (t Table, err error) {
 	return t, err
 }
 
-// bigKeys lists the keys that use the most memory, of those that it can look at in bigKeysTime.
+// bigKeys lists the keys that use the most memory, among those that it can look at in bigKeysTime.
 func bigKeys(c *Conn, q Query) (t Table, err error) {
 	if q.HasKey {
 		return readKey(c, q)

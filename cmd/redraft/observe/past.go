@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// A past is the content of INFO history. It does not change.
+// A past holds the content of INFO history. It is immutable.
 type past struct {
 	read  time.Time
 	step  time.Duration // 0 if the node keeps no history
 	nodes []nodePast    // sorted by name
 }
 
-// A nodePast has the figures of one node, by their names in INFO.
+// A nodePast holds the figures of one node, by their names in INFO.
 type nodePast struct {
 	name    string
 	figures map[string]curve
 }
 
-// A curve has the values of a figure for each step, the newest first. Those that are not known are NaN.
+// A curve holds a figure's value for each step, newest first. Unknown values are NaN.
 type curve []float64
 
 func parsePast(info map[string]string, now time.Time) *past {
@@ -86,7 +86,7 @@ func (p *past) combine(join func(a, b float64) float64, figures ...string) (all 
 	return all
 }
 
-// rate returns the sum of a figure over all nodes, for one second.
+// rate returns the sum of a figure over all nodes, per second.
 func (p *past) rate(figure string) curve {
 	c := p.sum(figure)
 	for i := range c {

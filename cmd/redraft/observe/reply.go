@@ -16,7 +16,7 @@ const (
 // A Reply is the answer to Conn.Do, or an element of it.
 type Reply struct {
 	Kind     ReplyKind
-	Text     string // as the node has sent it, so it need not be printable
+	Text     string // as the node sent it, so it may not be printable
 	Omitted  int64  // bytes of a string that follow Text
 	Elements []Reply
 }

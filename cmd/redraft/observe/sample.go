@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// A Sample is the state of a cluster at one moment, as one node has found it. Package overview has judged it.
+// A Sample is the state of a cluster at one moment, as one node sees it and as package overview assesses it.
 type Sample struct {
 	info    map[string]string // fields of INFO
 	cluster overview.Cluster
@@ -51,7 +51,7 @@ func (c *Conn) Sample() (*Sample, error) {
 // SkipHistory makes later samples cheaper, for a caller that draws no charts.
 func (c *Conn) SkipHistory() { c.skipsPast = true }
 
-// earlierOverview gets the state of the cluster from a node of an earlier version. It asks no other node.
+// earlierOverview gets the state of the cluster from a node that runs an older version. It asks no other node.
 func (c *Conn) earlierOverview() (overview.Cluster, error) {
 	const self = "this node"
 	cluster, err := overview.Fetch(context.Background(), func(_ context.Context, addr string) (*client.Conn, error) {
@@ -62,7 +62,7 @@ func (c *Conn) earlierOverview() (overview.Cluster, error) {
 	}, self)
 	if refusal, ok := errors.AsType[client.Error](err); ok {
 		return cluster, Refusal(refusal)
-	} else if errors.Is(err, overview.ErrNotRedraft) { // the views of keys and clients work all the same
+	} else if errors.Is(err, overview.ErrNotRedraft) { // the views of keys and clients still work
 		return overview.Cluster{Headline: "This server is not a redraft node", Severity: overview.Warning}, nil
 	} else if err != nil {
 		c.Close()
@@ -70,7 +70,7 @@ func (c *Conn) earlierOverview() (overview.Cluster, error) {
 	return cluster, err
 }
 
-// A borrowed connection stays open when it is closed.
+// A borrowed connection ignores Close.
 type borrowed struct{ net.Conn }
 
 func (borrowed) Close() error { return nil }
@@ -88,8 +88,8 @@ func (s *Sample) Name() string {
 	return ""
 }
 
-// Others returns the addresses for clients of the other members. The first is the one that follows this node in Nodes. Members that are
-// down come last.
+// Others returns the client addresses of the other members. The first is the one that follows this node in Nodes. Members that are down
+// come last.
 func (s *Sample) Others() []string {
 	var up, down []string
 	for _, n := range slices.Concat(s.cluster.Nodes[s.self()+1:], s.cluster.Nodes[:max(0, s.self())]) {

@@ -39,7 +39,7 @@ func expectRows(t *testing.T, rows []Row, want ...string) {
 	}
 }
 
-// TestNodes: the tables show the judgement of package overview, which has its own tests.
+// TestNodes: the tables show the assessment of package overview, which has its own tests.
 func TestNodes(t *testing.T) {
 	t.Parallel()
 	s := &Sample{cluster: overview.Cluster{Headline: "No leader", Severity: overview.Critical,

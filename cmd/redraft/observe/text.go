@@ -29,7 +29,7 @@ func Printable(s string) string {
 	return b.String()
 }
 
-// shown returns a string for a table. If it is cut, its length follows.
+// shown returns a string for a table. A truncated string is followed by its length.
 func (v value) shown() string {
 	if v.isCut() {
 		return Printable(v.text) + "… (" + formatBytes(float64(v.size)) + ")"
@@ -59,7 +59,7 @@ func formatCount(n int64) string {
 	return s
 }
 
-// countCell returns the cell of a number. A negative one is not known.
+// countCell returns the cell for a number. A negative number means unknown.
 func countCell(n int64) Cell {
 	if n < 0 {
 		return Cell{unknown, Faint}
@@ -103,7 +103,7 @@ func formatSeconds(s int64) string {
 
 func formatTime(t time.Time) string { return t.Format("Jan 2 15:04:05 MST") }
 
-// pairs parses a list such as "a=1,b=2". sep is between the pairs, and equals within them.
+// pairs parses a list such as "a=1,b=2". sep separates the pairs, and equals separates a name from its value.
 func pairs(text, sep, equals string) map[string]string {
 	m := map[string]string{}
 	for pair := range strings.SplitSeq(text, sep) {

@@ -13,8 +13,8 @@ const Separators = ":/"
 
 // The shape of the tree of keys.
 const (
-	treeLevels = 3 // on one page
-	nestedRows = 6 // of a prefix below the first level
+	treeLevels = 3 // levels per page
+	nestedRows = 6 // rows per prefix below the first level
 )
 
 // keyTree lists the keys with a prefix as a tree, with the largest branches first.
@@ -54,7 +54,7 @@ type tree struct {
 	total  int64
 }
 
-// A branch is the keys with a prefix.
+// A branch is the set of keys with a given prefix.
 type branch struct {
 	prefix string
 	names  []string // sorted
@@ -69,7 +69,7 @@ func (t tree) branch(prefix string, names []string) branch {
 	return b
 }
 
-// split divides a branch at the next separator. A key that has none is a branch of its own.
+// split divides a branch at the next separator. A key without another separator is a branch of its own.
 func (t tree) split(parent branch) (branches []branch) {
 	for names := parent.names; len(names) > 0; {
 		prefix := names[0]

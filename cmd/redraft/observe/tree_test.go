@@ -27,7 +27,7 @@ func TestPrefixIsNoPattern(t *testing.T) {
 	}
 }
 
-// TestCensusIsBounded: in a database without end, a census must stop, say so, and have looked at all parts of the slots.
+// TestCensusIsBounded: in an endless database, a census must stop, say so, and have looked across all the slots.
 func TestCensusIsBounded(t *testing.T) {
 	t.Parallel()
 	c, _ := Open(t.Context(), scripted(t, func(command string) string {

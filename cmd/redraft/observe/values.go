@@ -10,12 +10,12 @@ import (
 // A dataType says how to read the keys of one type.
 type dataType struct {
 	length  string // the command that returns the length; empty if there is none
-	unit    string // of the length
+	unit    string // the unit of the length
 	columns []Column
 	read    reader
 }
 
-// A reader returns about count rows from cursor on, of a key with a length. next is the cursor of the following rows, or empty.
+// A reader returns about count rows of a key with the given length, starting at cursor. next is the cursor of the following rows, or empty.
 type reader func(c *Conn, key, cursor string, count, length int64) (rows []Row, next string, err error)
 
 // dataTypes returns the types by the names that TYPE has for them.
@@ -89,7 +89,7 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 	}
 	row := Row{Cells: []Cell{{formatCount(from), Faint}, plain(part.shown())}}
 	if from == 0 && length <= jsonBytes && beginsAsJSON(part.text) {
-		whole, _ := c.do(jsonBytes, "GETRANGE", key, "0", fmt.Sprint(jsonBytes)) // after an error, the page has the first part
+		whole, _ := c.do(jsonBytes, "GETRANGE", key, "0", fmt.Sprint(jsonBytes)) // after an error, the page shows only the beginning
 		row.JSON = formatJSON(whole)
 		if row.JSON != nil {
 			return []Row{row}, "", nil
@@ -100,7 +100,7 @@ func readString(c *Conn, key, cursor string, _, length int64) ([]Row, string, er
 
 // readDocument returns a JSON document. It does not ask for a large one, because the node would have to print all of it.
 func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
-	if memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key); memory.number() > 4*jsonBytes { // after an error, the reply is cut instead
+	if memory, _ := c.do(itemBytes, "MEMORY", "USAGE", key); memory.number() > 4*jsonBytes { // after an error, the reply is truncated instead
 		return []Row{{Cells: []Cell{{"The document is too large to show. Use JSON.GET to read part of it.", Faint}}}}, "", nil
 	}
 	text, err := c.do(jsonBytes, "JSON.GET", key)
@@ -111,7 +111,7 @@ func readDocument(c *Conn, key, _ string, _, _ int64) ([]Row, string, error) {
 	return []Row{{Cells: []Cell{plain(beginning.shown())}, JSON: formatJSON(text)}}, "", nil
 }
 
-// readFilter returns the properties of a Bloom filter. It does not store its items.
+// readFilter returns the properties of a Bloom filter. A filter does not store its items.
 func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err error) {
 	info, err := c.do(itemBytes, "BF.INFO", key)
 	for i := 0; i < len(info.list); i += 2 {
@@ -120,7 +120,7 @@ func readFilter(c *Conn, key, _ string, _, _ int64) (rows []Row, _ string, err e
 	return rows, "", err
 }
 
-// rowsOf returns a row for each width values. The first of them names the element.
+// rowsOf returns one row for every width values. The first value of a row names the element.
 func rowsOf(values []value, width int) (rows []Row) {
 	for group := range slices.Chunk(values[:len(values)-len(values)%width], width) {
 		row := Row{JSON: formatJSON(group[width-1])}

@@ -48,12 +48,13 @@ type Column struct {
 type Row struct {
 	Cells []Cell
 	Opens *Query // the key or the prefix that the row is about; nil for none
-	URL   string // of the console of the node that the row is about; empty for none
+	URL   string // the console of the node that the row is about; may be empty
 
 	Share    *float64 // from 0 to 1, for a bar beside the last cell; nil for none
 	Children []Row    // in a tree
 	JSON     []string // the last cell as formatted lines, if it is JSON
-	// Element names a part of a value: a field, a member, an index or an ID. It need not be printable. It is nil if the name is cut.
+	// Element names an element of a value: a field, a member, an index or an ID. It need not be printable. It is nil if the name is
+	// truncated.
 	Element *string
 }
 
@@ -65,7 +66,7 @@ type Table struct {
 	Note    string // a sentence about the rows, or why there are none
 	Next    *Query // the following rows; nil if there are none
 
-	Partial bool    // the figures are those of a sample, as Note explains
+	Partial bool    // the figures come from a sample, as Note explains
 	Type    string  // as TYPE names it, if the rows are the value of a key
 	Details []Table // further tables about that key
 }
@@ -74,7 +75,7 @@ type Table struct {
 type Query struct {
 	DB      int
 	Pattern string // as for SCAN; empty for all keys
-	Prefix  string // of the keys in the tree
+	Prefix  string // the prefix of the keys in the tree
 	HasKey  bool   // the query is for the value of Key, which may be the empty string
 	Key     string
 	Cursor  string // empty for the beginning
@@ -110,7 +111,7 @@ func Views() []View {
 // Numbers of rows.
 const (
 	recentRows = 6
-	listRows   = 200 // of the slow log and the clients
+	listRows   = 200 // for the slow log and the clients
 )
 
 func (t *Table) add(cells ...Cell) { t.Rows = append(t.Rows, Row{Cells: cells}) }

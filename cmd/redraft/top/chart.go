@@ -20,8 +20,8 @@ func seriesColour(i int) string {
 	return colours[i%len(colours)]
 }
 
-// drawCharts draws charts, two side by side, in at most height lines. If room is short, it leaves out the last ones. If there is no room
-// for plots, it draws the present figures.
+// drawCharts draws charts in two columns, in at most height lines. If space is short, it leaves out the last charts. If there is no room
+// for plots, it draws only the current figures.
 func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	const around = 3 // title, legend and the empty line below
 	charts = charts[:min(len(charts), max(4, height/(around+tallestPlot/2)*2))]
@@ -47,7 +47,7 @@ func drawCharts(charts []observe.Chart, width, height int) (lines []string) {
 	return lines
 }
 
-// drawLegend returns the names and present figures of the series, in up to most lines. The last line may be longer than width.
+// drawLegend returns the names and current figures of the series, using no more lines than most. The last line may be longer than width.
 func drawLegend(c observe.Chart, width, most int) []string {
 	lines := []string{""}
 	for i, s := range c.Series {
@@ -116,7 +116,7 @@ func newPlot(width, height int) plot {
 
 // connect draws a straight line.
 func (p plot) connect(from, to observe.Point, colour string) {
-	bits := [4][2]rune{{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}} // of the dots, by row and column
+	bits := [4][2]rune{{0x01, 0x08}, {0x02, 0x10}, {0x04, 0x20}, {0x40, 0x80}} // the bit of each dot, by row and column
 	right, bottom := float64(2*len(p[0])-1), float64(4*len(p)-1)
 	steps := math.Ceil(max(1, math.Abs(to.X-from.X)*right, math.Abs(to.Y-from.Y)*bottom))
 	dot := func(share, last float64) int { return int(math.Round(min(max(share, 0), 1) * last)) }

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/observe"
 )
 
-// Parameters of the escape sequence SGR (ECMA-48). The colours are those of the terminal's own palette, so they suit its background.
+// Parameters of the escape sequence SGR (ECMA-48). The colours come from the terminal's own palette, so they suit its background.
 const (
 	bold    = "1"
 	faint   = "2"
@@ -38,7 +38,7 @@ func styleOf(t observe.Tone) string {
 		observe.Accent: blue}[t]
 }
 
-// fit cuts a text, or pads it with spaces, to a width in cells.
+// fit truncates a text, or pads it with spaces, to a width in cells.
 func fit(text string, width int) string {
 	if ansi.StringWidth(text) > width {
 		text = ansi.Truncate(text, width, "…")
@@ -154,8 +154,8 @@ func (m *model) drawHelp() string {
 	return strings.Join(keys, gap)
 }
 
-// drawTable returns the lines of a table: as many rows as fit into height, among them the selected one. That row is highlighted, and its
-// long texts wrap. selected is -1 for none.
+// drawTable returns the lines of a table: as many rows as fit into height, including the selected row. That row is highlighted, and its
+// long texts wrap. selected is -1 if no row is selected.
 func drawTable(t observe.Table, selected, width, height int) []string {
 	lines := []string{styled(bold, t.Title)}
 	if t.Note != "" {

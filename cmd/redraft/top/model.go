@@ -27,8 +27,8 @@ type model struct {
 type nodeState struct {
 	watcher       *watcher
 	wantsNextNode bool
-	addr          string          // of the node that has answered last
-	sample        *observe.Sample // the last one that has worked; nil if there is none
+	addr          string          // the address of the node that answered last
+	sample        *observe.Sample // the last successful sample; nil if there is none
 	status        observe.Cell
 	history       observe.History
 }
@@ -37,10 +37,10 @@ type nodeState struct {
 type viewState struct {
 	current int // index into observe.Views
 	place
-	earlier []place            // to which Esc goes back
+	earlier []place            // the places that Esc goes back to
 	request int                // counts the changes of view and query; the table of an earlier request is dropped
 	cancel  context.CancelFunc // ends the command that loads the table
-	editing bool               // the user types a pattern
+	editing bool               // the user is typing a pattern
 	input   string
 }
 
@@ -176,7 +176,7 @@ func (m *model) pressInBrowser(key string) tea.Cmd {
 	return nil
 }
 
-// filter returns how the present view selects keys.
+// filter returns how the current view selects keys.
 func (m *model) filter() (name, text string) {
 	if m.view().Tree {
 		return "Prefix", m.query.Prefix
@@ -204,7 +204,7 @@ func (m *model) edit(key tea.KeyPressMsg) tea.Cmd {
 	return nil
 }
 
-// goTo shows a place, and cancels the loading of the present one.
+// goTo shows a place, and cancels the loading of the current one.
 func (m *model) goTo(p place) {
 	m.cancel()
 	m.request++
@@ -216,7 +216,7 @@ func (m *model) switchTo(view int) tea.Cmd {
 	return m.start(observe.Query{DB: m.query.DB})
 }
 
-// start shows the present view with a new query. It does not load a view for which the user must ask.
+// start shows the current view with a new query. It does not load a view that is only loaded on request.
 func (m *model) start(q observe.Query) tea.Cmd {
 	m.earlier = nil
 	m.goTo(place{query: q})

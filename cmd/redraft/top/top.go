@@ -1,8 +1,8 @@
-// Package top shows a node and its cluster in a terminal. It has the views of the web console.
+// Package top shows a node and its cluster in a terminal. It has the same views as the web console.
 //
-// It is a program of Bubble Tea: Update changes the model for each message, and View draws the model. Whatever waits for the network
-// runs as a command on another goroutine, and returns a message. One chain of such commands takes a sample every second. Others load
-// the table of a view, each over a connection of its own, so that they can be cancelled.
+// It is a Bubble Tea program: Update changes the model for each message, and View draws the model. Anything that waits for the network runs
+// as a command on another goroutine, and returns a message. One chain of such commands takes a sample every second. Other commands load the
+// table of a view, each over its own connection, so that they can be cancelled.
 package top
 
 import (
@@ -25,8 +25,8 @@ type Options struct {
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// Run uses the terminal until the user quits. It fails if the node cannot be reached at the start, or refuses the user. If the node
-// stops answering later, Run goes on with another member.
+// Run uses the terminal until the user quits. It fails if the node cannot be reached at the start, or rejects the user. If the node stops
+// answering later, Run switches to another member.
 func Run(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -52,7 +52,7 @@ func (o Options) connect(ctx context.Context, addr string) (*observe.Conn, error
 // A watcher takes the samples. One command at a time uses it.
 type watcher struct {
 	Options
-	conn   *observe.Conn // to Addr; nil if there is none
+	conn   *observe.Conn // the connection to Addr; may be nil
 	others []string      // the members to try next
 }
 
@@ -66,7 +66,7 @@ func (w *watcher) sample(ctx context.Context) (s *observe.Sample, err error) {
 	}
 	stillUsable := w.conn != nil && observe.Refused(err) && !observe.NeedsLogin(err)
 	switch {
-	case err == nil && len(s.Others()) > 0: // a node that starts does not know them yet
+	case err == nil && len(s.Others()) > 0: // a node that is starting does not know them yet
 		w.others = s.Others()
 	case err != nil && !stillUsable:
 		w.moveOn()
@@ -74,7 +74,7 @@ func (w *watcher) sample(ctx context.Context) (s *observe.Sample, err error) {
 	return s, err
 }
 
-// moveOn leaves the node for the next member, if there is one.
+// moveOn switches to the next member, if there is one.
 func (w *watcher) moveOn() {
 	if w.conn != nil {
 		w.conn.Close()
@@ -93,7 +93,7 @@ type sampled struct {
 	began  time.Time
 	sample *observe.Sample // nil if there is an error
 	err    error
-	loaded *loaded // the table of the view, if that is live
+	loaded *loaded // the table of the view, if the view is live
 }
 
 // due is the message that the next sample is due.
@@ -143,7 +143,7 @@ func (m *model) sampleCommand() tea.Cmd {
 	}
 }
 
-// loadCommand returns the command that loads the present view with the present query.
+// loadCommand returns the command that loads the current view with the current query.
 func (m *model) loadCommand() tea.Cmd {
 	ctx, cancel := context.WithCancel(m.ctx)
 	m.cancel = cancel

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// startModel returns a model that has taken one sample of a redis-server with some keys. TestOperationsTop has real nodes.
+// startModel returns a model that has taken one sample of a redis-server with some keys. TestOperationsTop uses real nodes.
 func startModel(t *testing.T) *model {
 	t.Helper()
 	addr := redistest.StartTCP(t)

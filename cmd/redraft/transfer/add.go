@@ -15,8 +15,8 @@ import (
 type AddOptions struct {
 	Options
 	Selection Selection
-	// Files are the paths of RDB files. If there are any, they take the place of Source. If several have a key or a library, only the
-	// first one counts.
+	// Files are the paths of RDB files. If there are any, they are used instead of Source. If several files have the same key or library,
+	// only the first one counts.
 	Files []string
 	// KeepExisting allows a target that holds keys or libraries.
 	KeepExisting bool
@@ -26,17 +26,17 @@ type AddOptions struct {
 type Added struct {
 	Restored int64 // keys that were missing
 	Kept     int64 // keys that the target had already
-	// Uncertain counts the keys that existed when their write was repeated after a lost reply. Each was either restored or kept.
+	// Uncertain counts the keys that existed when their write was retried after a lost reply. Each was either restored or kept.
 	Uncertain int64
-	Expired   int64    // keys that were left out, because their deadlines or those of all their fields had passed
-	Skipped   int      // keys that redraft has no place for, with SkipUnsupported
-	Bytes     int64    // of the payloads of the restored keys
+	Expired   int64    // keys left out because they, or all their fields, had expired
+	Skipped   int      // keys that redraft cannot represent, with SkipUnsupported
+	Bytes     int64    // total payload size of the restored keys
 	FirstKept []string // describes a few kept keys; safe to print
 
 	RestoredLibraries, KeptLibraries int
 }
 
-// A source has the keys and libraries for Add.
+// A source provides the keys and libraries for Add.
 type source interface {
 	// survey finds out what is selected. It writes nothing to the target.
 	survey(ctx context.Context) (contents, error)
@@ -55,7 +55,7 @@ type contents struct {
 // An adder is the state of Add.
 type adder struct {
 	writer
-	clockOffset int64 // by how many ms the target's clock is ahead of this machine's
+	clockOffset int64 // how many ms the target's clock is ahead of this machine's
 	expired     atomic.Int64
 }
 
@@ -154,7 +154,8 @@ func (a *adder) readClock(ctx context.Context) {
 // now returns the time of the target, in ms since the epoch.
 func (a *adder) now() int64 { return time.Now().UnixMilli() + a.clockOffset }
 
-// addLibraries loads the libraries whose names the target lacks. It leaves out a library if another one has one of its functions.
+// addLibraries loads the libraries whose names the target lacks. It leaves out a library if another library already defines one of its
+// functions.
 func (a *adder) addLibraries(ctx context.Context, from librarySet) (restored, kept int, err error) {
 	if len(from) == 0 {
 		return 0, 0, nil

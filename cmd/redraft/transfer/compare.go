@@ -13,22 +13,22 @@ import (
 )
 
 const (
-	// clockSlack is by how many ms the clocks of two servers, or a deadline that was calculated from PTTL, may be off.
+	// clockSlack is the tolerance, in ms, for the clocks of two servers, and for an expiry time that was calculated from PTTL.
 	clockSlack = 1000
-	// maxReads is how often Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
+	// maxReads is how many times Compare reads a key before it reports a difference. A write may be on its way from one side to the other.
 	maxReads = 3
 )
 
 // A Comparison is the result of Compare.
 type Comparison struct {
-	Keys        int64 // of the source; SCAN may count a key twice
-	Libraries   int   // of the source
+	Keys        int64 // keys at the source; SCAN may count a key twice
+	Libraries   int   // libraries at the source
 	Differences int   // keys, libraries and indexes that differ, or that only one side has
 	Skipped     int   // keys of types that redraft does not have, with SkipUnsupported
 }
 
-// Compare compares all keys, libraries and indexes of both sides. It calls report with a sentence for each difference, from one
-// goroutine at a time. Keys that are being written may be reported although both sides get the same writes.
+// Compare compares all keys, libraries and indexes of both sides. It calls report with a sentence for each difference, from one goroutine
+// at a time. Keys that are being written may be reported even if both sides get the same writes.
 func Compare(ctx context.Context, o Options, report func(difference string)) (Comparison, error) {
 	s, err := open(ctx, o)
 	if err != nil {
@@ -173,7 +173,7 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 	if err != nil {
 		return nil, nil, err
 	}
-	types := map[string]string{} // of the keys whose values must be compared
+	types := map[string]string{} // the types of the keys whose values must be compared
 	for i, key := range keys {
 		if from[i].typ == "stream" {
 			streams = append(streams, key)
@@ -195,7 +195,7 @@ func (s *sides) differences(ctx context.Context, p pair, keys []string) (found [
 	return found, streams, err
 }
 
-// compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's deadline was calculated.
+// compareKeyInfo says how a key differs, or returns an empty string. exact is false if the source's expiry time was calculated.
 func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	deadline := max(from.deadline, to.deadline)
 	oneIsMissing := from.typ == "" || to.typ == ""
@@ -213,7 +213,7 @@ func compareKeyInfo(from, to keyInfo, exact bool, now int64) string {
 	return "the deadline is " + deadlineText(to.deadline) + " in redraft, and " + deadlineText(from.deadline) + " at the other server"
 }
 
-// missingOr says which side lacks something. If neither does, it returns the argument both.
+// missingOr says which side lacks something. If neither does, it returns the text in both.
 func missingOr(atSource, atTarget bool, both string) string {
 	switch {
 	case !atTarget:

@@ -11,18 +11,18 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/rdbkeys"
 )
 
-// Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also
-// finds a payload that RESTORE has understood wrongly. The values of modules are the exception.
+// Values are read with the commands that applications use, and not with DUMP. So the encoding does not matter, and a comparison also finds
+// a payload that RESTORE has misread. The values of modules are the exception.
 
 // pageElements is the number of elements that one command reads, so that no server is blocked for long.
 const pageElements = 512
 
-// A content has digests of what a key holds. It is the zero value if the key could not be read, because it changed.
+// A content holds digests of what a key holds. It is the zero value if the key could not be read, because it changed.
 type content struct {
 	read           bool
 	value          uint64
 	fieldDeadlines uint64
-	groups         uint64 // of a stream
+	groups         uint64 // the consumer groups of a stream
 
 	// A server does not tell its replicas that a consumer has read its pending entries again, or was created by a read that found
 	// nothing. So these parts of the groups are kept apart.
@@ -185,8 +185,8 @@ func readHash(r *reader) content {
 	return content{read: true, value: fields.sum(), fieldDeadlines: deadlines.sum()}
 }
 
-// readStream reads the entries, the last id, and the groups with their consumers and pending entries. It leaves out the times and
-// counters that XINFO has only for information: they differ between versions, and even between a master and its replica.
+// readStream reads the entries, the last id, and the groups with their consumers and pending entries. It leaves out the times and counters
+// that XINFO shows only for information: they differ between versions, and even between a master and its replica.
 func readStream(r *reader) content {
 	c := content{read: true, value: digestOf(asText(mapValue(r.ask("XINFO", "STREAM", r.key), "last-generated-id")))}
 	eachByID(func(from string) any { return r.ask("XRANGE", r.key, from, "+", "COUNT", pageElements) },
@@ -206,7 +206,7 @@ func readStream(r *reader) content {
 	return c
 }
 
-// eachByID visits arrays that begin with an id of a stream. page returns up to pageElements of them, from an id on.
+// eachByID visits arrays that begin with a stream id. page returns up to pageElements of them, starting at the given id.
 func eachByID(page func(from string) any, visit func(entry any)) {
 	for from := "-"; from != ""; {
 		entries := asList(page(from))
@@ -220,7 +220,7 @@ func eachByID(page func(from string) any, visit func(entry any)) {
 	}
 }
 
-// nextID returns the id after another, or an empty string if there is none. Servers before 6.2 have no exclusive ranges.
+// nextID returns the id that follows id, or an empty string if there is none. Servers before 6.2 have no exclusive ranges.
 func nextID(id string) string {
 	var ms, seq uint64
 	if _, err := fmt.Sscanf(id, "%d-%d", &ms, &seq); err != nil || ms == math.MaxUint64 && seq == math.MaxUint64 {

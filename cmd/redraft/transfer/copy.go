@@ -50,7 +50,7 @@ func (im *importer) copyKeys(ctx context.Context, p pair, keys []string) error {
 	})
 }
 
-// repairKeys copies those of the keys that differ. It is a visitor.
+// repairKeys copies the keys that differ. It is a visitor.
 func (im *importer) repairKeys(ctx context.Context, p pair, keys []string) error {
 	found, streams, err := im.differences(ctx, p, keys)
 	if err != nil {
@@ -62,7 +62,7 @@ func (im *importer) repairKeys(ctx context.Context, p pair, keys []string) error
 	return im.copyKeys(ctx, p, keysOf(found))
 }
 
-// noteStream remembers a stream for the last pass. No event tells when a consumer reads, claims or acknowledges its entries.
+// noteStream remembers a stream for the last pass. No event is published when a consumer reads, claims or acknowledges its entries.
 func (im *importer) noteStream(p pair, key string) {
 	if w := im.watchers[p.from.server]; w != nil {
 		w.streams.add(p.from.number, key)

@@ -74,13 +74,13 @@ func (s *keySet) takeOverflow() bool {
 	return overflowed
 }
 
-// A watcher collects the keys that change on one master, by keyspace events. Its methods are called by one goroutine at a time.
+// A watcher collects the keys that change on one master, using keyspace events. Its methods are called by one goroutine at a time.
 type watcher struct {
 	master  *server
 	changed keySet
 	streams keySet // all streams that were seen; see importer.noteStream
 
-	switched      bool   // CONFIG SET was sent, and not refused
+	switched      bool   // CONFIG SET was sent, and not rejected
 	original, own string // the value of eventsParameter before and after that; own is empty if it is unknown
 	trusted       bool   // the parameter cannot be read, and the user says that events are on
 	fingerprint   string // the result of readFingerprint at the last call of missed
@@ -106,8 +106,8 @@ func (w *watcher) setting(ctx context.Context) (string, error) {
 	return asText(element(reply, 1)), err
 }
 
-// start switches events on if they are not, and subscribes. With trust, a setting that cannot be read counts as on. The caller calls
-// close, even after an error.
+// start enables events if they are off, and subscribes. With trust, a setting that cannot be read counts as on. The caller calls close,
+// even after an error.
 func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error) {
 	w.original, err = w.setting(ctx)
 	switch {
@@ -123,7 +123,7 @@ func (w *watcher) start(ctx context.Context, trust bool, p *progress) (err error
 		}
 		p.say("%s: keyspace events are switched on; at the end %s is set to %q again", w.master.addr, eventsParameter, w.original)
 		w.own, err = w.setting(ctx)
-		if err != nil { // the server has its own order of the letters
+		if err != nil { // the server reorders the letters
 			return err
 		}
 	}
@@ -229,7 +229,7 @@ func (w *watcher) readFingerprint(ctx context.Context) (string, error) {
 var errEventsOff = errors.New("keyspace events were switched off")
 
 // missed waits until the events of all earlier writes have arrived. If w.changed may lack a change that happened since the last call,
-// missed returns the reason. After an error the watcher is of no use any more.
+// missed returns the reason. After an error the watcher is no longer usable.
 func (w *watcher) missed(ctx context.Context) (reason string, err error) {
 	if !w.answersPing(ctx) {
 		reason = "the subscription to keyspace events was lost"
@@ -265,7 +265,7 @@ func (w *watcher) answersPing(ctx context.Context) bool {
 	return false
 }
 
-// close ends the subscription, and puts the setting back unless somebody else has changed it since.
+// close ends the subscription, and restores the setting unless somebody else has changed it since.
 func (w *watcher) close(ctx context.Context, p *progress) {
 	w.unsubscribe()
 	if !w.switched {

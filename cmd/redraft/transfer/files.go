@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// A fileSource is some RDB files. It reads them twice: first to check them, and then to write their keys.
+// A fileSource is a list of RDB files. It reads them twice: first to check them, and then to write their keys.
 type fileSource struct {
 	*adder
 	paths []string
@@ -79,7 +79,7 @@ func (s *fileSource) check(ctx context.Context, f *rdbkeys.File, counts map[int]
 	})
 }
 
-// skip reports something that redraft has no place for, or returns an error if the user does not allow that.
+// skip reports something that redraft cannot represent, or returns an error if the user does not allow that.
 func (s *fileSource) skip(u rdbkeys.Unsupported) error {
 	switch {
 	case u.IsKey && !s.selection.hasKey(u.DB, []byte(u.Name)), !u.IsKey && !s.selection.hasIndexes():
@@ -124,7 +124,7 @@ type batcher struct {
 	writer  *writer
 	workers *workers
 	next    batch
-	bytes   int // of the keys and payloads in next
+	bytes   int // the size of the keys and payloads in next
 }
 
 // add adds a key. A value above batchBytes gets a batch of its own, and add waits for it, so that only one such value is in memory.
@@ -152,8 +152,8 @@ func (b *batcher) flush() {
 	b.bytes = 0
 }
 
-// seenKeys has the keys of earlier files. Without it, a key of two files would count as restored and as kept, and either value could win.
-// It keeps only digests. They have 128 bits, because a collision would leave out a key.
+// seenKeys holds the keys of earlier files. Without it, a key that is in two files would count as restored and as kept, and either value
+// could win. It keeps only digests. They have 128 bits, because a collision would leave out a key.
 type seenKeys struct {
 	seeds   [2]maphash.Seed
 	digests map[[2]uint64]struct{}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// No keyspace event tells that a Bloom filter was created or changed. The counters of the commands tell whether any was.
+// No keyspace event is published when a Bloom filter is created or changed. The command counters show whether any filter was written.
 
 // filterType is the reply to TYPE for a Bloom filter.
 const filterType = "MBbloom--"
@@ -19,7 +19,7 @@ func (w *watcher) readFilterWrites(ctx context.Context) (writes string, err erro
 	return writes, err
 }
 
-// addFilters adds all Bloom filters to w.changed, unless none was written since the start.
+// addFilters adds all Bloom filters to w.changed, if any filter has been written since the start.
 func (w *watcher) addFilters(ctx context.Context) error {
 	raft, _ := w.master.info(ctx, "raft") // only redraft has this section; its counters may lack the clients of other nodes
 	if writes, err := w.readFilterWrites(ctx); err != nil || writes == w.filterWrites && len(raft) == 0 {

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// librarySet has the code of function libraries by their names.
+// librarySet maps the names of function libraries to their code.
 type librarySet map[string]string
 
 // readLibraries returns the libraries of a server. A server before version 7.0 has none.
@@ -23,8 +23,8 @@ func readLibraries(ctx context.Context, s *server) (librarySet, error) {
 	return set, nil
 }
 
-// libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it
-// warns, and returns none for both. It also returns none if libraries are not selected.
+// libraries returns the libraries of all masters together, and those of the target. If the source does not allow FUNCTION LIST, it warns,
+// and returns nil for both. It also returns nil if libraries are not selected.
 func (s *sides) libraries(ctx context.Context) (from, to librarySet, err error) {
 	if !s.selection.isAll() {
 		return nil, nil, nil
@@ -69,7 +69,7 @@ func (s *sides) copyLibraries(ctx context.Context) (int, error) {
 	differing := from.differing(to)
 	target := s.target.database(0)
 	for _, name := range differing { // first, because a function may have moved to another library
-		if _, err := target.do(ctx, "FUNCTION", "DELETE", name); err != nil && !hasCode(err, "ERR") { // ERR: it is not there
+		if _, err := target.do(ctx, "FUNCTION", "DELETE", name); err != nil && !hasCode(err, "ERR") { // ERR means that the library does not exist
 			return 0, err
 		}
 	}

@@ -13,9 +13,9 @@ import (
 
 // The values of ImportOptions.Changes.
 const (
-	ByAuto      = "auto"    // by events if they are on or can be switched on, else by comparing
-	ByEvents    = "events"  // the same, but a setting that cannot be read counts as on, and it is an error if there are no events
-	ByComparing = "compare" // by comparing; the source's configuration is not changed
+	ByAuto      = "auto"    // use events if they are on or can be enabled; otherwise compare
+	ByEvents    = "events"  // use events or fail; a setting that cannot be read counts as on
+	ByComparing = "compare" // compare keys, without changing the source's configuration
 )
 
 // followPause is the time between two passes while the import follows the source.
@@ -28,20 +28,20 @@ type ImportOptions struct {
 	Selection Selection
 	// Overwrite allows a target that holds keys or libraries. Those that the source does not have are deleted.
 	Overwrite bool
-	// Changes says how keys are found that change during the import.
+	// Changes says how to find the keys that change during the import.
 	Changes string
-	// Follow, if not nil, is called after the first pass. The import goes on copying changes until the channel that it returns is closed.
+	// Follow, if not nil, is called after the first pass. The import keeps copying changes until the channel that it returns is closed.
 	Follow func() <-chan struct{}
 }
 
 // A Summary is the result of Import.
 type Summary struct {
-	Keys      int64 // that the target has at the end
-	Libraries int   // likewise
-	Copied    int64 // keys that were copied; one that has changed counts again
+	Keys      int64 // keys that the target has at the end
+	Libraries int   // libraries that the target has at the end
+	Copied    int64 // keys that were copied; a key that changes counts again
 	Deleted   int64 // keys that were deleted at the target
-	Skipped   int   // keys that the target has refused, with SkipUnsupported
-	Bytes     int64 // of all payloads
+	Skipped   int   // keys that the target rejected, with SkipUnsupported
+	Bytes     int64 // the total size of all payloads
 	LastPass  time.Duration
 }
 
@@ -49,13 +49,13 @@ type Summary struct {
 type importer struct {
 	writer
 	watchers    map[*server]*watcher // for each master; nil if changes are found by comparing
-	mustCompare bool                 // a pass by comparing is needed, or has not ended
+	mustCompare bool                 // a comparison pass is needed, or has not finished
 	evicted     int64                // evicted_keys of the target before the import
 	keptIndexes indexSet             // see copyIndexes; nil until they are known
 }
 
-// Import copies all keys, libraries and indexes. If it returns no error, the target has every write that the source took before the
-// last pass began. After an error the target keeps what was copied, and an import with Overwrite goes on from there.
+// Import copies all keys, libraries and indexes. If it returns no error, the target has every write that the source accepted before the
+// last pass began. After an error the target keeps what was copied, and an import with Overwrite resumes from there.
 func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	s, err := open(ctx, o.Options)
 	if err != nil {
@@ -90,7 +90,7 @@ func Import(ctx context.Context, o ImportOptions) (Summary, error) {
 	return im.lastPass(ctx)
 }
 
-// checkTarget reports whether the target holds keys. That, or a library, is an error unless overwrite is set.
+// checkTarget reports whether the target holds keys. Unless overwrite is set, it is an error if the target has any key or library.
 func (im *importer) checkTarget(ctx context.Context, overwrite bool) (hasKeys bool, err error) {
 	counts, err := im.target.keyCounts(ctx)
 	if err != nil {
@@ -127,7 +127,7 @@ func (im *importer) startWatching(ctx context.Context, changes string) error {
 	return nil
 }
 
-// giveUpEvents lets all further passes compare. It returns an error only if ctx has ended.
+// giveUpEvents makes all further passes comparison passes. It returns an error only if ctx has ended.
 func (im *importer) giveUpEvents(ctx context.Context, reason error) error {
 	if ctx.Err() == nil {
 		im.progress.say("changes are found by comparing all keys, because keyspace events cannot be used: %.200v", reason)
@@ -183,7 +183,7 @@ func (im *importer) copyAll(ctx context.Context, master *server, keys map[int]ma
 	return nil
 }
 
-// errStop ends a pass by comparing early, because the last pass is due.
+// errStop ends a comparison pass early, because the last pass is due.
 var errStop = errors.New("the last pass is due")
 
 // follow makes passes until stop is closed.
@@ -220,7 +220,7 @@ func (im *importer) follow(ctx context.Context, stop <-chan struct{}) error {
 	}
 }
 
-// catchUp makes a pass by events if no change can have been missed, and otherwise one by comparing. See scanSource for afterPage.
+// catchUp runs an event pass if no change can have been missed, and otherwise a comparison pass. See scanSource for afterPage.
 func (im *importer) catchUp(ctx context.Context, afterPage func(context.Context, *server) error) (err error) {
 	if err := im.checkWatchers(ctx); err != nil {
 		return err
@@ -258,7 +258,8 @@ func (im *importer) checkWatchers(ctx context.Context) error {
 	return nil
 }
 
-// lastPass is catchUp, and also copies what changes without events: the consumer groups of streams, Bloom filters, libraries and indexes.
+// lastPass is like catchUp, but also copies what changes without events: the consumer groups of streams, Bloom filters, libraries and
+// indexes.
 func (im *importer) lastPass(ctx context.Context) (Summary, error) {
 	began := time.Now()
 	im.progress.say("last pass")

@@ -18,10 +18,10 @@ type index struct {
 	hidden       []string // the options that it may have, but its server does not show
 }
 
-// indexSet has indexes by their names.
+// indexSet maps names to indexes.
 type indexSet map[string]index
 
-// readIndexes returns the indexes of a server. A server without search has none.
+// readIndexes returns the indexes of a server. A server without search has no indexes.
 func readIndexes(ctx context.Context, s *server) (indexSet, error) {
 	db := s.database(0)
 	set := indexSet{}
@@ -66,8 +66,8 @@ func readIndex(ctx context.Context, s *server, name string) (index, error) {
 	return x, nil
 }
 
-// indexes returns the indexes of the source and of the target. All masters of a Redis Cluster have the same. Both sets are nil if indexes
-// are not selected, or if the user may not read them.
+// indexes returns the indexes of the source and of the target. All masters of a Redis Cluster have the same indexes. Both sets are nil if
+// indexes are not selected, or if the user may not read them.
 func (s *sides) indexes(ctx context.Context) (from, to indexSet, err error) {
 	if !s.selection.hasIndexes() {
 		return nil, nil, nil
@@ -123,7 +123,7 @@ func (set indexSet) sorted() []index {
 }
 
 // copyIndexes gives the target the indexes of the source, and no others. Without overwrite, those that the target had at the first call
-// stay as they are: the user has made them to replace indexes of the source.
+// stay as they are: the user created them to replace indexes of the source.
 func (im *importer) copyIndexes(ctx context.Context) error {
 	from, to, err := im.indexes(ctx)
 	if err != nil {
@@ -207,7 +207,7 @@ func (s *sides) createIndex(ctx context.Context, x index) (created bool, err err
 			create = append(create, arg)
 		}
 		switch _, err := s.target.database(0).do(ctx, create...); {
-		case isUnknown(err): // the cluster has an earlier feature level
+		case isUnknown(err): // the cluster's feature level is too low
 			x.Problem = err
 		case err != nil && !strings.Contains(replyText(err), "Index already exists"): // the first reply may have been lost
 			return false, fmt.Errorf("%v: %w", x, err)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// createArguments returns what follows the name in FT.CREATE, for an index with this reply to FT.INFO. No command of Redis returns that.
+// createArguments returns what follows the name in FT.CREATE, for an index with this reply to FT.INFO. No Redis command returns that.
 func createArguments(info any) []string {
 	definition := mapValue(info, "index_definition")
 	args := append(asTexts(mapValue(info, "index_options")), counted("PREFIX", asTexts(mapValue(definition, "prefixes")))...)
@@ -29,14 +29,14 @@ func createArguments(info any) []string {
 	return args
 }
 
-// fieldArguments returns the definition of a field. Its description has three names with their values, and then the options. What is
-// unknown is passed on, so that FT.CREATE refuses it.
+// fieldArguments returns the definition of a field. Its description has three names with their values, and then the options. Unknown
+// options are passed on, so that FT.CREATE rejects them.
 func fieldArguments(attribute any) []string {
 	get := func(name string) string { return asText(mapValue(attribute, name)) }
 	args := []string{get("identifier"), "AS", get("attribute"), get("type")}
 	options := asTexts(attribute)
 	options = options[min(6, len(options)):]
-	if get("type") == "TAG" && len(options) >= 2 && options[1] == "" { // SEPARATOR, of which JSON has none by default
+	if get("type") == "TAG" && len(options) >= 2 && options[1] == "" { // an empty SEPARATOR, which is the default for JSON
 		options = options[2:]
 	}
 	if get("type") != "VECTOR" {

@@ -10,7 +10,7 @@ import (
 
 func indexOf(args []string) index { return index{ForeignIndex: fsm.NewForeignIndex("i", args, nil)} }
 
-// TestCreateArguments has fields as Redis describes them. An empty result stands for an index that must be refused.
+// TestCreateArguments uses fields as Redis describes them. An empty result stands for an index that must be refused.
 func TestCreateArguments(t *testing.T) {
 	const vector = "VECTOR|algorithm|HNSW|data_type|FLOAT16|dim|3|distance_metric|L2|M|8|ef_construction|9"
 	for described, want := range map[string]string{

@@ -17,7 +17,7 @@ type errorReply string
 func (e errorReply) Error() string { return string(e) }
 func (errorReply) RedisError()     {}
 
-// A script answers the commands for one database in the place of a server. It gets the words of a command with spaces between them.
+// A script answers the commands for one database in place of a server. It gets the words of a command with spaces between them.
 type script func(command string) any
 
 func (script) DialHook(next redis.DialHook) redis.DialHook          { return next }

@@ -13,9 +13,9 @@ import (
 
 // progress writes lines for the user. Any goroutine may use it, but only one may call begin and end.
 type progress struct {
-	keys  atomic.Pointer[meter.Meter] // counts the keys that the present step has visited; nil between steps
-	stop  func()                      // ends the reports on the present step
-	bytes atomic.Int64                // that were copied since the start
+	keys  atomic.Pointer[meter.Meter] // counts the keys that the current step has visited; nil between steps
+	stop  func()                      // stops the reports on the current step
+	bytes atomic.Int64                // bytes copied since the start
 
 	mu  sync.Mutex
 	out io.Writer
@@ -28,7 +28,7 @@ func (p *progress) say(format string, args ...any) {
 	_, _ = fmt.Fprintln(p.out, resp.OneLine(fmt.Sprintf(format, args...)))
 }
 
-// begin begins a step that visits about total keys, and reports on it from time to time. It ends the step before it.
+// begin starts a step that visits about total keys, and reports on it from time to time. It ends the step before it.
 func (p *progress) begin(step string, total int64) {
 	p.end()
 	m := meter.New(total, "keys")
@@ -36,7 +36,7 @@ func (p *progress) begin(step string, total int64) {
 	p.stop = m.Report(func(r meter.Reading) { p.say("%s", p.line(step, r)) })
 }
 
-// end ends the present step, if there is one, and returns how many keys it has visited.
+// end ends the current step, if there is one, and returns how many keys it has visited.
 func (p *progress) end() (keys int64) {
 	m := p.keys.Swap(nil)
 	if m == nil {
@@ -46,14 +46,14 @@ func (p *progress) end() (keys int64) {
 	return m.At(time.Now()).Done
 }
 
-// visited counts keys that the present step has visited.
+// visited counts keys that the current step has visited.
 func (p *progress) visited(keys int) {
 	if m := p.keys.Load(); m != nil {
 		m.Add(int64(keys))
 	}
 }
 
-// line describes how far a step is.
+// line describes the progress of a step.
 func (p *progress) line(step string, r meter.Reading) string {
 	line := fmt.Sprintf("%s: %v, %.0f keys/s", step, r, float64(r.Done)/r.Elapsed.Seconds())
 	if bytes := p.bytes.Load(); bytes > 0 {

@@ -17,7 +17,7 @@ type reader struct {
 	key string
 
 	yield   func([]command) bool
-	results []result // of the commands that were yielded last
+	results []result // the results of the commands that were yielded last
 	failed  error    // the first error reply
 	stopped bool
 }
@@ -46,7 +46,7 @@ func (r *reader) askAll(commands ...command) []any {
 // ask sends a command, and returns its reply.
 func (r *reader) ask(args ...any) any { return r.askAll(args)[0] }
 
-// askWithDeadline is ask, and also returns the key's deadline in ms since the epoch: 0 for none, and -1 if there is no such key.
+// askWithDeadline is like ask, but also returns the key's expiry time in ms since the epoch: 0 for none, and -1 if there is no such key.
 func (r *reader) askWithDeadline(args ...any) (value any, deadline int64) {
 	var replies []any
 	var now int64
@@ -101,10 +101,10 @@ func readEach[T any](ctx context.Context, d database, keys []string, read func(r
 type coroutine struct {
 	reader *reader
 	next   func() ([]command, bool)
-	asked  int // commands in the present pipeline
+	asked  int // commands in the current pipeline
 }
 
-// resumeAll runs readers to their ends. Each pipeline has the next commands of all that have not ended.
+// resumeAll runs readers to completion. Each pipeline carries the next commands of all readers that are still running.
 func resumeAll(ctx context.Context, d database, running []coroutine) error {
 	for {
 		var commands []command

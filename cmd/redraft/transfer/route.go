@@ -14,7 +14,7 @@ import (
 	redisspec "github.com/redraftdb/redraft/fsm/command"
 )
 
-// This file decides which node of redraft gets a command, and repeats writes that have failed.
+// This file decides which redraft node gets a command, and retries failed writes.
 
 // routes is what is known about the nodes of a cluster. With the zero value, all commands go to the node that the user has named.
 type routes struct {
@@ -47,8 +47,9 @@ func (s *server) currentNode() string {
 	return cmp.Or(s.routes.leader, s.addr)
 }
 
-// reroute changes currentNode after an error of the node at addr. After MOVED from a node of redraft, it is the node that MOVED names.
-// After any other error it is a member again, which knows the new leader: the next one, if this one is down or has no majority.
+// reroute changes currentNode after an error from the node at addr. After MOVED from a redraft node, it switches to the node that MOVED
+// names. After any other error it goes back to a member, which knows the new leader. If the current member is down or has no majority, it
+// picks the next member.
 func (s *server) reroute(addr string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +61,7 @@ func (s *server) reroute(addr string, err error) {
 	}
 }
 
-// movedTo returns the address in a MOVED from a node of redraft, or an empty string for any other error.
+// movedTo returns the address in a MOVED from a redraft node, or an empty string for any other error.
 func (s *server) movedTo(err error) string {
 	words := strings.Fields(replyText(err))
 	if s.clusterID == "" || len(words) != 3 || words[0] != "MOVED" {
@@ -80,7 +81,7 @@ func (s *server) slotOwners() []string {
 	return s.routes.owners
 }
 
-// learnOwners asks for the masters of the slots. If the node does not tell, the commands only follow MOVED.
+// learnOwners asks for the masters of the slots. If the node does not report them, the commands only follow MOVED.
 func (s *server) learnOwners(ctx context.Context) {
 	owners, _ := s.readOwners(ctx)
 	s.mu.Lock()
@@ -104,11 +105,11 @@ type keyWrite struct {
 	key     string
 	command command
 	result
-	uncertain bool // an attempt has failed, and may have been applied all the same
+	uncertain bool // an attempt failed, but may still have been applied
 }
 
-// writeEach sends each write to the node for its key, and sets its result. After a temporary failure it repeats only the writes that have
-// failed, so the results of the others stay true. It gives up when no write has ended for retryFor.
+// writeEach sends each write to the node for its key, and sets its result. After a temporary failure it retries only the writes that have
+// failed, so the results of the others stay valid. It gives up when no write has completed for retryFor.
 func (d database) writeEach(ctx context.Context, writes []*keyWrite) error {
 	var giveUp time.Time
 	for attempt := 0; ; attempt++ {
@@ -151,7 +152,7 @@ func (s *server) byNode(writes []*keyWrite) map[string][]*keyWrite {
 	return groups
 }
 
-// tryWrites sends writes once to d.node, and returns those that have to be repeated.
+// tryWrites sends writes once to d.node, and returns those that have to be retried.
 func (d database) tryWrites(ctx context.Context, writes []*keyWrite) (failed []*keyWrite) {
 	commands := make([]command, len(writes))
 	for i, w := range writes {

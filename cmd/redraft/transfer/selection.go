@@ -8,7 +8,7 @@ import (
 )
 
 // A Selection restricts an import to some keys. The zero value selects all keys, function libraries and search indexes. Any other value
-// selects no libraries, and indexes only with the whole of database 0.
+// selects no libraries, and selects indexes only if it includes all of database 0.
 type Selection struct {
 	Databases []int    // a key must be in one of them; empty for all
 	Patterns  []string // a key must match one of them, as for KEYS; empty for all

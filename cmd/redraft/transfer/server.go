@@ -28,7 +28,7 @@ type Endpoint struct {
 	PasswordVariable string // the environment variable that may hold the password; only for errors
 }
 
-// advise adds to an error of connect what the user can do about it.
+// advise adds advice for the user to an error from connect.
 func (e Endpoint) advise(err error) error {
 	failure, isNet := errors.AsType[net.Error](err)
 	switch {
@@ -59,7 +59,7 @@ func ParseURL(text string) (Endpoint, error) {
 const (
 	dialTimeout  = 10 * time.Second
 	replyTimeout = 10 * time.Minute // for a pipeline, which may carry a value of hundreds of megabytes
-	retryFor     = time.Minute      // for how long a pipeline is repeated after a temporary failure
+	retryFor     = time.Minute      // how long a pipeline is retried after a temporary failure
 	retryPause   = 200 * time.Millisecond
 )
 
@@ -80,9 +80,9 @@ type server struct {
 	options redis.Options
 
 	// connect sets these, and they do not change afterwards.
-	connected      bool   // the first connection has worked, so pipeline repeats commands after a failure
-	runID          string // of the process; empty if it does not tell
-	clusterID      string // empty unless it is a node of redraft
+	connected      bool   // the first connection worked, so pipeline retries commands after a failure
+	runID          string // the process's run_id; empty if it is not reported
+	clusterID      string // empty unless it is a redraft node
 	hasExpireTime  bool   // it has PEXPIRETIME
 	fieldDeadlines bool   // it has HPEXPIRETIME
 	functions      bool   // its version has functions, even if it hides FUNCTION
@@ -143,7 +143,7 @@ func (s *server) dial(ctx context.Context, network, addr string, secure *tls.Con
 // prepare is called for each new connection. The cursors of SCAN are valid for all nodes of redraft, but only for one process of Redis.
 func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	switch {
-	case s.clusterID != "": // a follower must not answer with old data
+	case s.clusterID != "": // a follower must not answer with stale data
 		if err := c.Do(ctx, "RAFT", "CONSISTENCY", "linearizable").Err(); !hasCode(err, "NOPERM") {
 			return err
 		}
@@ -157,7 +157,7 @@ func (s *server) prepare(ctx context.Context, c *redis.Conn) error {
 	return nil
 }
 
-// prepareMember is prepare for an address that the cluster has named. From this machine, it may lead to another server.
+// prepareMember is like prepare, for an address that the cluster has named. From this machine, it may lead to another server.
 func (s *server) prepareMember(ctx context.Context, c *redis.Conn) error {
 	text, err := c.Info(ctx, "raft").Result()
 	if err != nil {
@@ -195,7 +195,7 @@ func parseInfo(text string) map[string]string {
 	return fields
 }
 
-// keyCounts returns the number of keys by database. It has database 0, and all others that have keys.
+// keyCounts returns the number of keys by database. The result includes database 0, and all others that have keys.
 func (s *server) keyCounts(ctx context.Context) (map[int]int64, error) {
 	info, err := s.info(ctx, "keyspace")
 	return parseKeyCounts(info), err
@@ -213,7 +213,7 @@ func parseKeyCounts(info map[string]string) map[int]int64 {
 	return counts
 }
 
-// evictedKeys returns evicted_keys of INFO. A read comes first, for which a follower of redraft catches up.
+// evictedKeys returns evicted_keys of INFO. It sends a read first, which makes a redraft follower catch up.
 func (s *server) evictedKeys(ctx context.Context) (int64, error) {
 	// Not DBSIZE, which a former master refuses in cluster mode.
 	if _, err := s.database(0).pipeline(ctx, []command{{"SCAN", 0, "COUNT", 1}}); err != nil {
@@ -265,8 +265,8 @@ func (d database) do(ctx context.Context, args ...any) (any, error) {
 	return results[0].value, nil
 }
 
-// pipeline sends commands together, and returns a result for each. It repeats all of them after a temporary failure, such as a
-// change of the leader. So it must not matter if they run twice.
+// pipeline sends commands together, and returns a result for each. It retries all of them after a temporary failure, such as a leader
+// change, so they must be safe to run twice.
 func (d database) pipeline(ctx context.Context, commands []command) ([]result, error) {
 	var giveUp time.Time
 	for {
@@ -330,7 +330,7 @@ func (d database) send(ctx context.Context, commands []command) []result {
 var errMoved = errors.New("the key is at another node. " +
 	"For a Redis Cluster, wait until no slots move, and " + adviceRepeat)
 
-// isTemporary reports whether an error of a command may be gone at the next attempt.
+// isTemporary reports whether a command's error may go away on a retry.
 func isTemporary(err error) bool {
 	if isReply(err) {
 		return hasCode(err, "LOADING", "TRYAGAIN", "CLUSTERDOWN", "UNCERTAIN", "BUSY", "MASTERDOWN", "NOREPLICAS")

@@ -25,7 +25,7 @@ type Options struct {
 	Target Endpoint // any node of redraft
 	// TLS returns the configuration for connections to a host. It is called only for endpoints that are Secure.
 	TLS func(host string) (*tls.Config, error)
-	// SkipUnsupported makes keys that have no place in redraft's data types count as skipped, and not as errors or differences.
+	// SkipUnsupported makes keys that redraft cannot represent count as skipped, and not as errors or differences.
 	SkipUnsupported bool
 	// Log gets lines about the progress. It is written to by one goroutine at a time.
 	Log io.Writer
@@ -43,7 +43,7 @@ const (
 // sides are the two sides of an import or a comparison.
 type sides struct {
 	Options
-	masters   []*server // of the source
+	masters   []*server // the masters of the source
 	owners    []string  // the address of the master for each slot; nil unless the source is a Redis Cluster
 	target    *server
 	selection Selection
@@ -68,7 +68,7 @@ func open(ctx context.Context, o Options) (*sides, error) {
 	return s, nil
 }
 
-// openTarget is open for the target alone.
+// openTarget is like open, for the target alone.
 func openTarget(ctx context.Context, o Options) (*sides, error) {
 	logging.Disable() // the library would print what it also returns as errors
 	s := &sides{Options: o, progress: &progress{out: o.Log}}
@@ -91,7 +91,8 @@ func (s *sides) openSource(ctx context.Context) error {
 	return checkAllKeys(ctx, s.masters...)
 }
 
-// checkAllKeys returns an error for a node of a spread cluster in cluster mode. It shows only the keys of the groups that it leads.
+// checkAllKeys returns an error for a node of a sharded cluster in cluster mode. Such a node shows only the keys of the groups that it
+// leads.
 func checkAllKeys(ctx context.Context, nodes ...*server) error {
 	for _, node := range nodes {
 		if node.clusterID == "" {
@@ -194,7 +195,7 @@ func (s *sides) checkOwners(ctx context.Context) error {
 	return s.checkSource(ctx)
 }
 
-// checkSource returns an error if a slot of the source has another master than at the start, or if checkAllKeys does.
+// checkSource returns an error if a slot of the source has a different master than at the start, or if checkAllKeys does.
 func (s *sides) checkSource(ctx context.Context) error {
 	if err := checkAllKeys(ctx, s.masters...); err != nil || s.owners == nil {
 		return err
@@ -214,7 +215,8 @@ func (s *sides) owns(master *server, key string) bool {
 // A pair is a database of a master, and the same database of the target.
 type pair struct {
 	from, to database
-	// empty is set if the master had no keys in the database when they were last counted. It is not asked then: it may lack the database.
+	// empty is set if the master had no keys in the database when they were last counted. The master is then not asked, because it may not
+	// have that database.
 	empty bool
 }
 
@@ -225,7 +227,7 @@ func (s *sides) pair(master *server, db int) pair {
 // A visitor works on some keys. It is called from several goroutines at a time.
 type visitor func(ctx context.Context, p pair, keys []string) error
 
-// sourceCounts has the result of keyCounts for each master.
+// sourceCounts holds the result of keyCounts for each master.
 type sourceCounts map[*server]map[int]int64
 
 // countSourceKeys counts the keys in the selected databases of the source, and checks that the target has these databases.
@@ -305,7 +307,7 @@ func (s *sides) scanTarget(ctx context.Context, c sourceCounts, counts map[int]i
 	return nil
 }
 
-// missingAtSource returns those of the keys that the source does not have.
+// missingAtSource returns the keys that the source does not have.
 func (p pair) missingAtSource(ctx context.Context, keys []string) (missing []string, err error) {
 	if p.empty {
 		return keys, nil
@@ -349,14 +351,14 @@ func scan(ctx context.Context, d database, page func(keys []string) error, optio
 	}
 }
 
-// visitChunks visits those of the keys that are selected, in chunks, several at a time.
+// visitChunks visits the selected keys in chunks, several chunks at a time.
 func (s *sides) visitChunks(ctx context.Context, p pair, keys []string, visit visitor) error {
 	chunks := slices.Collect(slices.Chunk(s.selection.keysAmong(p.to.number, keys), chunkKeys))
 	return inParallel(ctx, chunks, parallelChunks, func(ctx context.Context, chunk []string) error { return visit(ctx, p, chunk) })
 }
 
 const (
-	batchBytes  = 4 << 20         // of the values that one pipeline carries, unless it is a single one
+	batchBytes  = 4 << 20         // the size of the values in one pipeline, unless it carries only one
 	unknownSize = batchBytes / 16 // the assumed size of a value if the source hides MEMORY USAGE
 )
 

@@ -11,7 +11,7 @@ import (
 
 const (
 	shownSkips = 20 // the number of skipped keys that are named
-	shownKept  = 5  // likewise for keys that the target has already
+	shownKept  = 5  // the number of kept keys that are named
 )
 
 // A writer writes keys to the target, and counts the results. All kinds of import use it. Any goroutine may call its methods.
@@ -27,7 +27,7 @@ type writer struct {
 	firstKept []string
 }
 
-// A batch is some keys of one database, with their values. from has no server if they come from a file.
+// A batch is a list of keys from one database, with their values. from has no server if the keys come from a file.
 type batch struct {
 	pair
 	keys  []string
@@ -97,8 +97,8 @@ func (w *writer) countExisting(db int, r *keyWrite) {
 	}
 }
 
-// isUnsupported reports whether RESTORE has failed because of the value. Other errors, such as a limit or a version of payloads that
-// the cluster does not read, are no reason to skip a key.
+// isUnsupported reports whether RESTORE has failed because of the value. Other errors, such as a limit or a version of payloads that the
+// cluster does not read, are not a reason to skip a key.
 func isUnsupported(err error) bool { return strings.HasPrefix(replyText(err), "ERR Bad data format") }
 
 // skipRefused counts a key that the target has refused, or returns an error if the user does not allow that.
@@ -129,8 +129,8 @@ func (w *writer) countSkipped(db int, key string) bool {
 
 var errEvicted = errors.New("redraft has evicted keys during the import, so they are missing")
 
-// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned before. Its counter may have been reset
-// meanwhile.
+// checkEvictions returns errEvicted if the target has evicted keys since evictedKeys returned the count in before. The target's counter may
+// have been reset in the meantime.
 func (w *writer) checkEvictions(ctx context.Context, before int64) error {
 	now, err := w.target.evictedKeys(ctx)
 	if err == nil && now != before && now > 0 {

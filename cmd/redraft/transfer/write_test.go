@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// Only failed writes are repeated. A key counts as kept only if no earlier attempt can have created it.
+// Only failed writes are retried. A key counts as kept only if no earlier attempt could have created it.
 func TestCountsAfterFailure(t *testing.T) {
 	t.Parallel()
 	const busy = errorReply("BUSYKEY Target key name already exists.")

@@ -11,8 +11,7 @@ import (
 // Active is a fault of one node that lasts until End is called. Several can last at the same time.
 type Active struct{ End func() }
 
-// timeouts returns timeouts of the program that a fault may exceed: those of heartbeats, dials, calls
-// and handshakes.
+// timeouts returns the program's timeouts that a fault may exceed: for heartbeats, dials, calls and handshakes.
 func timeouts() []time.Duration {
 	return []time.Duration{300 * time.Millisecond, time.Second, 3 * time.Second, 5 * time.Second}
 }
@@ -22,7 +21,7 @@ func messageTimeouts() []time.Duration {
 	return []time.Duration{10 * time.Second, 10400 * time.Millisecond}
 }
 
-// Stop kills a node. The end of the fault starts it again.
+// Stop kills a node. Ending the fault starts the node again.
 func (i *Injector) Stop(n *testbed.Node) Active {
 	n.Kill()
 	i.Note("killed %s", n.ID)
@@ -53,7 +52,7 @@ func (i *Injector) lose(n *testbed.Node, loss network.Loss) Active {
 	return i.loseEach(n, loss, loss)
 }
 
-// loseEach sets the losses of packets from a node and to it. They replace an earlier loss of that node.
+// loseEach sets the packet loss from and to a node. This replaces any earlier loss at that node.
 func (i *Injector) loseEach(n *testbed.Node, from, to network.Loss) Active {
 	self := []string{n.ID}
 	others := i.Rest([]*testbed.Node{n})
@@ -108,8 +107,8 @@ func Partition(i *Injector) {
 	}
 }
 
-// End ends faults one after the other, in the order in which they began. The pauses between them are mostly long enough for an
-// election, even if a node has to restart first.
+// End ends faults one after the other, in the order in which they began. The pauses between them are usually long enough for an election,
+// even if a node has to restart first.
 func (i *Injector) End(faults []Active) {
 	for at, f := range faults {
 		if at > 0 {
@@ -119,16 +118,16 @@ func (i *Injector) End(faults []Active) {
 	}
 }
 
-// disturbRest disturbs a majority that excludes a node that has just returned, in quick succession, and ends the faults in the order in
-// which they began. Mostly the leader is the last: until then it works with the returned node. Messages that arrive there late meet a cluster
-// that has lost its majority and finds another.
+// disturbRest disturbs a majority of the nodes in quick succession, sparing a node that has just returned, and ends the faults in the order
+// in which they began. The leader usually comes last, and works with the returned node until then. Messages that reach that node late
+// therefore meet a cluster that has lost its majority and is forming another.
 func (i *Injector) disturbRest(returned *testbed.Node) {
 	rest := i.Others(returned)
 	if leader := i.Leader(); leader != nil && leader != returned && i.Chance(70) {
 		rest = append(slices.DeleteFunc(rest, func(n *testbed.Node) bool { return n == leader }), leader)
 	}
 	var faults []Active
-	for _, n := range rest[max(0, len(rest)-1-len(i.Nodes)/2):] { // a majority: the last ones of rest
+	for _, n := range rest[max(0, len(rest)-1-len(i.Nodes)/2):] { // a majority: the last nodes of rest
 		i.Wait(i.Between(10*time.Millisecond, 600*time.Millisecond))
 		if n == rest[len(rest)-1] && i.Chance(60) {
 			faults = append(faults, i.silence(n))

@@ -9,9 +9,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file has the runs in which a minority of the wall clocks is wrong. No key may expire early in them.
+// This file implements the runs in which a minority of the wall clocks is wrong. No key may expire early in them.
 
-// drawOffset returns the offset of a wrong clock: one to nine hours, mostly ahead.
+// drawOffset returns the offset of a wrong clock: one to nine hours, usually ahead.
 func drawOffset(rnd *rand.Rand) time.Duration {
 	offset := time.Duration(1+rnd.IntN(9)) * time.Hour
 	if rnd.IntN(3) == 0 {
@@ -22,7 +22,7 @@ func drawOffset(rnd *rand.Rand) time.Duration {
 
 // WrongClocks is the minority of a cluster whose clocks may be wrong. Its members must not change.
 type WrongClocks struct {
-	// BeganBehind says that the clock of the node that has created the cluster was behind.
+	// BeganBehind says that the clock of the node that created the cluster was behind.
 	BeganBehind bool
 
 	nodes []*testbed.Node
@@ -41,8 +41,8 @@ func SetWrongClocks(c *testbed.Cluster, rnd *rand.Rand) (w *WrongClocks, err err
 	return w, err
 }
 
-// clockTurnPause is the least time between the correction of one clock and an error of another. A node reads the clocks one after the
-// other, and must not find a majority of wrong ones.
+// clockTurnPause is the minimum time between correcting one clock and making another one wrong. A node reads the clocks one after the
+// other, and must not see a majority of wrong clocks.
 const clockTurnPause = 2 * time.Second
 
 // Disturb is a Fault. It changes a wrong clock, or corrects it and makes another one wrong. Then it makes that node lead, or causes

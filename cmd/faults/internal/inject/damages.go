@@ -13,8 +13,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// DamageOne damages the files of one node while it is stopped, and waits until the node has recovered. So at most one node, which
-// is a minority, lacks something that it has acknowledged.
+// DamageOne damages the files of one node while it is stopped, and waits until the node has recovered. At most one node, a minority,
+// therefore lacks something that it has acknowledged.
 func DamageOne(i *Injector) {
 	n := i.Minority()[0]
 	all := node.Damages()
@@ -44,8 +44,9 @@ func EmptyBeforeElection(i *Injector) {
 	i.awaitRepair(n, d)
 }
 
-// CorruptBeforeElection zeroes a sector of a follower just before another one, which has been down, needs its vote. The leader is cut off,
-// so no node can tell the damaged follower that it has had more entries. It has to find the damage itself. The cluster has three nodes.
+// CorruptBeforeElection zeroes a sector of a follower just before another follower, which has been down, needs its vote. The leader is cut
+// off, so no node can tell the damaged follower that it used to have more entries. It has to find the damage itself. The cluster has three
+// nodes.
 func CorruptBeforeElection(i *Injector) {
 	leader := i.Leader()
 	if leader == nil {
@@ -78,9 +79,9 @@ func (i *Injector) awaitRepair(n *testbed.Node, d node.Damage) {
 	i.Violate(err)
 }
 
-// damageAmidFaults damages a node while others are disturbed: one before, which may lack entries that the damaged node has
-// acknowledged, and one after, which may be the last to have them. The second one is mostly the leader. Often it is disturbed as
-// soon as the damaged node takes part again, perhaps before that node has received the lost entries.
+// damageAmidFaults damages a node while two others are disturbed. The first is disturbed beforehand, and may lack entries that the damaged
+// node has acknowledged. The second, usually the leader, is disturbed afterwards, and may be the last node that has those entries. It is
+// often disturbed as soon as the damaged node rejoins, perhaps before that node has received the lost entries.
 func (i *Injector) damageAmidFaults(n *testbed.Node, d node.Damage) {
 	var before, after []Active
 	others := i.Others(n)
@@ -132,7 +133,7 @@ func (i *Injector) damageBeforeElection(n *testbed.Node, d node.Damage, leader *
 	cut.End()
 }
 
-// stopAndDamage kills a node and damages its files. The end of the fault starts the node.
+// stopAndDamage kills a node and damages its files. Ending the fault starts the node.
 func (i *Injector) stopAndDamage(n *testbed.Node, d node.Damage) Active {
 	stopped := i.Stop(n)
 	where, err := n.Damage(d, i.Rand)
@@ -197,7 +198,7 @@ func hasDigest(n *testbed.Node, index int64) error {
 	return err
 }
 
-// othersHaveGroups is othersHaveAll for a spread cluster.
+// othersHaveGroups is like othersHaveAll, for a sharded cluster.
 func (i *Injector) othersHaveGroups(n *testbed.Node) error {
 	return testbed.Await("the other members", func() error {
 		groups, err := i.Groups()

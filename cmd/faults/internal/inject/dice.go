@@ -18,7 +18,7 @@ func (d Dice) Between(least, most time.Duration) time.Duration {
 // Chance returns true with a probability of p percent.
 func (d Dice) Chance(p int) bool { return d.Rand.IntN(100) < p }
 
-// FaultDuration returns the random duration of a pause or a partition: 0.2 to 10 s, mostly up to 3 s.
+// FaultDuration returns the random duration of a pause or a partition: 0.2 to 10 s, usually up to 3 s.
 func (d Dice) FaultDuration() time.Duration {
 	if d.Chance(80) {
 		return d.Between(200*time.Millisecond, 3*time.Second)
@@ -26,7 +26,7 @@ func (d Dice) FaultDuration() time.Duration {
 	return d.Between(3*time.Second, 10*time.Second)
 }
 
-// around returns a random duration just below or above one of some timeouts, and sometimes any duration up to 30 s.
+// around returns a random duration just below or above one of the given timeouts, and sometimes any duration up to 30 s.
 func (d Dice) around(timeouts []time.Duration) time.Duration {
 	if d.Chance(20) {
 		return d.Between(100*time.Millisecond, 30*time.Second)
@@ -35,8 +35,7 @@ func (d Dice) around(timeouts []time.Duration) time.Duration {
 	return d.Between(timeout*98/100, timeout*107/100)
 }
 
-// drawLoss chooses which packets are lost: all, a random part, or only long ones, as on a path whose MTU is smaller than
-// its ends assume.
+// drawLoss chooses which packets are lost: all, a random share, or only long ones, as on a path whose MTU is smaller than its ends assume.
 func (d Dice) drawLoss() network.Loss {
 	switch {
 	case d.Chance(40):

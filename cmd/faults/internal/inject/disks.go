@@ -35,14 +35,14 @@ func FillSome(i *Injector) {
 	i.Note("room again for %v", testbed.IDs(v))
 }
 
-// FillAll returns a fault that takes the space of all disks for a while, except for least to most MiB. The clients keep writing, so all nodes
-// run short of space together. None of them may exit because of that.
+// FillAll returns a fault that fills all disks for a while, leaving between least and most MiB. The clients keep writing, so all nodes run
+// short of space together. None of them may exit because of that.
 func FillAll(least, most int) Fault {
 	return func(i *Injector) {
 		leave := int64(least+i.Rand.IntN(most-least+1)) << 20
 		i.Note("leave %d MiB on all disks", leave>>20)
-		// The disks are filled in turns, in steps that get smaller. Filling one takes seconds on a busy machine, and a node may exit if
-		// its disk is the only full one for so long.
+		// The disks are filled in turn, in steps that get smaller. Filling a disk takes seconds on a busy machine, and a node may exit if
+		// its disk is the only full one for that long.
 		for _, extra := range []int64{64 << 20, 32 << 20, 16 << 20, 8 << 20, 4 << 20, 2 << 20, 1 << 20, 0} {
 			for _, n := range i.Nodes {
 				i.Fail(n.FillDisk(leave + extra))

@@ -13,11 +13,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file has the runs in which clients give up while there is no majority. Their writes must never be applied.
+// This file implements the runs in which clients give up while there is no majority. Their writes must never be applied.
 //
-// A write that has reached a leader may rightly be applied later. These steps prove that none has:
+// A write that has reached a leader may legitimately be applied later. These steps prove that no write reached a leader:
 //
-//  1. So many nodes are killed that no group has a majority. A node that is only suspended or cut off could get a write late.
+//  1. Enough nodes are killed that no group has a majority. A node that is only suspended or cut off could get a write late.
 //  2. The other nodes lead no group for leaderlessPeriod, so no vote is on its way to them. They cannot be elected from then on.
 //  3. Clients send writes, time out, and close their connections.
 //  4. The dead nodes start only after abandonedPeriod.
@@ -26,14 +26,14 @@ const (
 	impatientClients = 12
 	leaderlessPeriod = 500 * time.Millisecond
 	longestPatience  = 2500 * time.Millisecond
-	// abandonedPeriod begins when all clients have closed their connections. With their patience it is well over an election, and under
-	// the request timeout, after which a node refuses a write anyway.
+	// abandonedPeriod starts when all clients have closed their connections. Together with their timeout, it is much longer than an
+	// election, but shorter than the request timeout, after which a node rejects a write anyway.
 	abandonedPeriod = 2 * time.Second
 )
 
-// AbandonWrites takes the majority away, and lets clients give up on their writes meanwhile.
+// AbandonWrites takes the majority away, and lets clients give up on their writes in the meantime.
 func AbandonWrites(i *Injector) {
-	count := 1 // two nodes of a spread cluster may be the majority of a group
+	count := 1 // two nodes of a sharded cluster may be the majority of a group
 	if !i.Spread {
 		count += i.Rand.IntN((len(i.Nodes) - 1) / 2)
 	}
@@ -57,7 +57,7 @@ func AbandonWrites(i *Injector) {
 	i.Wait(i.Between(time.Second, 4*time.Second))
 }
 
-// awaitLeaderless waits until some nodes have led no group for leaderlessPeriod.
+// awaitLeaderless waits until the given nodes have led no group for leaderlessPeriod.
 func awaitLeaderless(nodes []*testbed.Node) error {
 	since := time.Now()
 	return testbed.AwaitFor(3*time.Second, 20*time.Millisecond, "a group may have a leader", func() error {
@@ -80,7 +80,8 @@ func awaitLeaderless(nodes []*testbed.Node) error {
 	})
 }
 
-// sendAndLeave lets clients send writes to some nodes, and returns when longestPatience is over and all have closed their connections.
+// sendAndLeave lets clients send writes to some nodes, and returns when longestPatience has passed and all clients have closed their
+// connections.
 func (i *Injector) sendAndLeave(nodes []*testbed.Node) {
 	var clients sync.WaitGroup
 	for c := range impatientClients {

@@ -1,7 +1,7 @@
-// Package inject has the faults that clusters of processes and simulated clusters share.
+// Package inject implements the faults that clusters of processes and simulated clusters share.
 //
-// A [Fault] is a short story: it harms some nodes, waits, and undoes the harm. Some are random, and others play a schedule that random
-// faults rarely bring about. An [Injector] plays one after the other.
+// A [Fault] is a short story: it harms some nodes, waits, and undoes the harm. Some faults are random, and others play a schedule that
+// random faults rarely produce. An [Injector] plays them one after the other.
 package inject
 
 import (
@@ -18,7 +18,7 @@ import (
 // A Fault disturbs a cluster for a while. When it returns, all nodes run, and the network works.
 type Fault func(*Injector)
 
-// OneOf returns a fault that is a random one of some others.
+// OneOf returns a fault that picks one of the given faults at random.
 func OneOf(faults ...Fault) Fault {
 	return func(i *Injector) { faults[i.Rand.IntN(len(faults))](i) }
 }
@@ -37,13 +37,13 @@ type Options struct {
 
 // Tally says what the faults of a run have achieved.
 type Tally struct {
-	Faults        int            // without those that were skipped
+	Faults        int            // not counting skipped faults
 	Steps         map[string]int // the number of faults at each step of a move
 	Replays       int            // groups whose digests Replay has compared
 	Probes        int            // reads at a deposed leader after a write of its successor
 	Abandoned     int            // writes whose clients have given up; see AbandonWrites
 	Replaced      int            // nodes that ReplaceInTurn has replaced
-	LateSnapshots int            // how often DelaySnapshot has got a commit that depends on the node with the late snapshot
+	LateSnapshots int            // how often DelaySnapshot got a commit that depends on the node with the late snapshot
 }
 
 // Injector injects faults into a cluster, and records what it does in the cluster's journal.
@@ -54,7 +54,7 @@ type Injector struct {
 
 	options   Options
 	until     time.Time
-	skipped   bool     // the present fault has done nothing
+	skipped   bool     // the current fault has done nothing
 	abandoned []string // the keys of writes that must never be applied
 
 	err        error // why a fault could not be injected
@@ -95,7 +95,7 @@ func (i *Injector) Violations() error { return i.violations }
 // Note records an action.
 func (i *Injector) Note(format string, args ...any) { i.Journal.Note(format, args...) }
 
-// Skip records why the present fault has found no occasion to harm anything. The fault does not count.
+// Skip records why the current fault found no opportunity to do harm. The fault does not count.
 func (i *Injector) Skip(reason string) {
 	i.Note("skipped: %s", reason)
 	i.skipped = true
@@ -114,8 +114,8 @@ func (i *Injector) Wait(d time.Duration) {
 	time.Sleep(min(d*time.Duration(i.options.Stretch), time.Until(i.until)))
 }
 
-// Minority returns random nodes for a fault: mostly the leader, with or without followers. Of three or more nodes, the others are always a
-// majority, so that one of them can lead. A data group may be without a majority meanwhile.
+// Minority returns random nodes for a fault: usually the leader, with or without followers. With three or more nodes, the others are always
+// a majority, so that one of them can lead. A data group may still lose its majority.
 func (i *Injector) Minority() []*testbed.Node {
 	nodes := i.Others(nil)
 	count := 1 + i.Rand.IntN(max(1, (len(nodes)-1)/2))
@@ -136,7 +136,7 @@ func (i *Injector) Others(n *testbed.Node) (list []*testbed.Node) {
 	return list
 }
 
-// Rest returns the IDs of all nodes except some.
+// Rest returns the IDs of all nodes except the given ones.
 func (i *Injector) Rest(some []*testbed.Node) (ids []string) {
 	for _, n := range i.Nodes {
 		if !slices.Contains(some, n) {

@@ -88,8 +88,9 @@ func DelaySnapshot(i *Injector) {
 	killed.End()
 }
 
-// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether
-// the leader has. Two messages time out until then: the entries that the leader was sending when the follower was killed, and the snapshot.
+// loseSnapshot makes a follower need a snapshot, and drops long packets to it until the leader gives up sending one. It reports whether the
+// leader gave up. Two messages time out before that: the entries that the leader was sending when the follower was killed, and the
+// snapshot.
 func (i *Injector) loseSnapshot(leader, n *testbed.Node) bool {
 	gone := i.Stop(n)
 	if !i.awaitTruncation() {
@@ -130,15 +131,15 @@ func (i *Injector) awaitSnapshot(n *testbed.Node) {
 	i.Note("%s logged %q: %v", n.ID, point, found)
 }
 
-// WriteBallast makes the log of the group with a busy slot grow, and leaves the data as they are. Errors only mean that it does not.
+// WriteBallast grows the log of the group that has a busy slot, and leaves the data unchanged. Errors only mean that the log does not grow.
 func WriteBallast(n *testbed.Node, tag int) {
 	const ballastBytes = 256 << 10
 	key := "ballast{" + testbed.BusyTag(tag) + "}"
 	_, _ = n.Ask(time.Second, "EVAL", "return redis.call('DEL', KEYS[1])", "1", key, strings.Repeat("x", ballastBytes))
 }
 
-// TruncateLogs makes the logs of all groups grow, and lets the nodes take snapshots. So a node that is away mostly needs snapshots when it
-// returns.
+// TruncateLogs makes the logs of all groups grow, and lets the nodes take snapshots. A node that is away therefore usually needs snapshots
+// when it returns.
 func (i *Injector) TruncateLogs(away *testbed.Node) {
 	others := i.Others(away)
 	slots := 1
@@ -151,7 +152,7 @@ func (i *Injector) TruncateLogs(away *testbed.Node) {
 			WriteBallast(others[tag%len(others)], tag)
 		}
 		for _, other := range others {
-			_, _ = other.Ask(time.Second, "RAFT", "SNAPSHOT") // it may be taking one
+			_, _ = other.Ask(time.Second, "RAFT", "SNAPSHOT") // it may already be taking a snapshot
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// AnswerLate delays the replies to a node, mostly the leader. Then it suspends the node, or blocks its messages. The replies that still
+// AnswerLate delays the replies to a node, usually the leader. Then it suspends the node, or blocks its messages. The replies that still
 // arrive make the node believe that it has a majority, which has already elected another leader.
 func AnswerLate(i *Injector) {
 	n := i.Minority()[0]
@@ -55,7 +55,7 @@ func (i *Injector) probeTransfer(old *testbed.Node) {
 }
 
 // delayReplies delays the messages to a node, and lets the cluster run like that for a while. Each sender gets its own delay, so that the
-// replies to one round of heartbeats arrive apart, and a read can begin between them. The end of the fault heals the whole network.
+// replies to one round of heartbeats arrive apart, and a read can begin between them. Ending the fault heals the whole network.
 func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Active {
 	for _, from := range i.Others(n) {
 		delay := i.Between(least, most)
@@ -69,8 +69,8 @@ func (i *Injector) delayReplies(n *testbed.Node, least, most time.Duration) Acti
 	}}
 }
 
-// probe writes at the other nodes until one succeeds, for up to a second. At once it reads at a node that may still believe that it leads.
-// The clients of the workloads seldom meet that moment, because most of them are waiting for the old leader.
+// probe sends writes to the other nodes until one succeeds, for up to a second. It then immediately reads from a node that may still
+// believe that it leads. The workloads' clients seldom hit that moment, because most of them are waiting for the old leader.
 func (i *Injector) probe(old *testbed.Node) {
 	patience := 40 * time.Millisecond * time.Duration(i.options.Stretch)
 	key := "probe{" + testbed.BusyTag(0) + "}"

@@ -6,11 +6,11 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// changePatience is how long the injector retries a change of the membership.
+// changePatience is how long the injector retries a membership change.
 const changePatience = 5 * time.Second
 
-// ChangeMembers changes the membership: it transfers the leadership, takes away a node's vote and gives it back, or removes a
-// node and adds it again with an empty directory.
+// ChangeMembers changes the membership: it transfers the leadership, demotes a node and promotes it again, or removes a node and adds it
+// again with an empty directory.
 func ChangeMembers(i *Injector) {
 	switch i.Rand.IntN(3) {
 	case 0:
@@ -34,7 +34,7 @@ func Transfer(i *Injector) {
 	}
 }
 
-// demoteOne takes away a node's vote for a while.
+// demoteOne demotes a node for a while.
 func (i *Injector) demoteOne() {
 	n := i.Nodes[i.Rand.IntN(len(i.Nodes))]
 	i.Change("DEMOTE", n)
@@ -54,8 +54,8 @@ func (i *Injector) replaceOne() {
 	i.Fail(n.Replace())
 }
 
-// administered returns the node that gets a command about the members: the leader, or any node, which forwards it. It returns nil if
-// nobody leads, or if the chosen node does not run.
+// administered returns the node that gets a membership command: the leader, or any node, which forwards it. It returns nil if nobody leads,
+// or if the chosen node is not running.
 func (i *Injector) administered() *testbed.Node {
 	n := i.Leader()
 	if n != nil && i.Chance(50) {
@@ -67,8 +67,8 @@ func (i *Injector) administered() *testbed.Node {
 	return n
 }
 
-// Change asks for a change of the membership until it is acknowledged or the time is over. It waits for each answer: a node that is still
-// looking for the leader could otherwise make the change after the cluster has been healed.
+// Change asks for a membership change until it is acknowledged or the time is over. It waits for each answer: a node that is still looking
+// for the leader could otherwise make the change after the cluster has been healed.
 func (i *Injector) Change(verb string, n *testbed.Node) bool {
 	n.MayBeDemoted = n.MayBeDemoted || verb == "DEMOTE"
 	n.MayBeRemoved = n.MayBeRemoved || verb == "REMOVE"

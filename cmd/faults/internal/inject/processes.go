@@ -61,8 +61,8 @@ func PauseSome(i *Injector) {
 	i.Fail(i.Network.Heal())
 }
 
-// SetClocks sets clocks off by an hour or by seconds, forward or back, and makes another node lead, which takes its first
-// timestamp from its own clock.
+// SetClocks shifts clocks by an hour or by seconds, forward or back, and makes another node lead, which takes its first timestamp from its
+// own clock.
 func SetClocks(i *Injector) {
 	offsets := []time.Duration{-time.Hour, -3 * time.Second, 0, 0, 3 * time.Second, time.Hour}
 	for _, n := range i.Nodes {

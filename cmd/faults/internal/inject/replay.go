@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file checks that a copy which has loaded a snapshot goes on exactly as one that has not.
+// This file checks that a copy which has loaded a snapshot behaves exactly like a copy that has not.
 
 // Replay lets a node take a snapshot and apply some entries, and restarts it. It must compute the same digests when it applies them again.
 func Replay(i *Injector) { i.replay(i.Others(nil)[0], i.Between(0, 500*time.Millisecond)) }
@@ -39,7 +39,7 @@ func (i *Injector) replay(n *testbed.Node, pause time.Duration) {
 	}
 }
 
-// readDigests returns the latest digests of a node, by group. It returns none if the node does not answer.
+// readDigests returns the latest digests of a node, by group. It returns no digests if the node does not answer.
 func readDigests(n *testbed.Node) map[int]testbed.Digests {
 	answer, _ := n.Ask(time.Second, "INFO", "raft")
 	info := fmt.Sprint(answer)
@@ -52,7 +52,7 @@ func readDigests(n *testbed.Node) map[int]testbed.Digests {
 	return all
 }
 
-// RestoreWhilePaused holds a mover while its slots are paused, until a deadline in them is due. Then the other members of its group
+// RestoreWhilePaused holds a mover while its slots are paused, until a key in them is due to expire. Then the other members of its group
 // replay in turn. They do so several times, because what else is due or about to expire changes while the slots stay paused.
 func RestoreWhilePaused(i *Injector) {
 	h := i.holdWithDeadline()

@@ -14,8 +14,8 @@ const LeastReplacements = 2
 // leaseOver is how long after the death of a node no leader has a lease that needed that node.
 const leaseOver = 500 * time.Millisecond
 
-// ReplaceInTurn replaces one node after the other by one with an empty directory. Between two of them it waits for nothing but
-// RAFT SAFETOSTOP on the node that goes next. While that node is down, every group must have a majority.
+// ReplaceInTurn replaces each node in turn with a node that has an empty directory. Between two replacements, it waits only for RAFT
+// SAFETOSTOP on the next node. While that node is down, every group must have a majority.
 func ReplaceInTurn(i *Injector) {
 	for count, n := range i.Others(nil) {
 		if count >= LeastReplacements && i.isOver() {

@@ -15,7 +15,7 @@ import (
 // step is a step of a move.
 type step struct {
 	name string
-	// A step that few attempts have is brought about: a mover is held before the step after, and provoke is called.
+	// A rare step has to be provoked: a mover is held before the step named by after, and provoke is called.
 	after   string
 	provoke func(*Injector, *HeldMover)
 }
@@ -44,26 +44,26 @@ func StepNames() (names []string) {
 type HeldMover struct {
 	Node      *testbed.Node
 	Group, To int
-	Slots     string // of its attempt
+	Slots     string // the slots of its attempt
 }
 
-// Holds lets the movers of a cluster wait before steps. The rest of their nodes goes on.
+// Holds makes the movers of a cluster wait before steps. The rest of each node keeps running.
 type Holds interface {
-	// Arm makes the next mover wait that comes to a step.
+	// Arm holds the next mover that reaches a step.
 	Arm(step string) error
-	// Held returns the mover that has come to a step after Arm, or nil.
+	// Held returns the mover that has reached a step after Arm, or nil.
 	Held(step string) *HeldMover
-	// Release undoes Arm, and lets the mover go on.
+	// Release undoes Arm, and lets the mover continue.
 	Release(step string) error
 }
 
-// holdPatience is how long the injector waits for a mover to come to a step.
+// holdPatience is how long the injector waits for a mover to reach a step.
 const holdPatience = 2 * time.Second
 
 func (i *Injector) arm(step string)     { i.Fail(i.options.Holds.Arm(step)) }
 func (i *Injector) release(step string) { i.Fail(i.options.Holds.Release(step)) }
 
-// awaitHeld returns the mover that has come to a step after arm, or nil if none does.
+// awaitHeld returns the mover that has reached a step after arm, or nil if none does.
 func (i *Injector) awaitHeld(step string) *HeldMover {
 	patience := holdPatience * time.Duration(i.options.Stretch)
 	for till := time.Now().Add(patience); time.Now().Before(till); time.Sleep(time.Millisecond) {
@@ -102,7 +102,7 @@ func (i *Injector) cancelMove(h *HeldMover) {
 	i.Note("the move is cancelled: %v", err)
 }
 
-// hold holds a mover before a step. It returns nil if none comes there.
+// hold holds a mover before a step. It returns nil if no mover gets there.
 func (i *Injector) hold(s step) *HeldMover {
 	if s.provoke != nil {
 		i.arm(s.after)
@@ -133,7 +133,7 @@ func DisturbStep(i *Injector) {
 	}
 }
 
-// disturbStep is DisturbStep. It reports whether a mover has come to the step.
+// disturbStep implements DisturbStep. It reports whether a mover reached the step.
 func (i *Injector) disturbStep() bool {
 	groups, _ := i.Groups() // now, so that the mover is not held for long
 	all := steps()
@@ -193,8 +193,8 @@ func (i *Injector) disturbBriefly(n *testbed.Node) Active {
 	return i.lose(n, network.Cut())
 }
 
-// aim returns the node that a fault mostly affects: the leader. In a spread cluster that is the leader of group 0, or of a group that slots
-// are to leave or to reach. It returns nil if there is none.
+// aim returns the node that a fault usually affects: the leader. In a sharded cluster, that is the leader of group 0, or of a group that
+// slots are moving from or to. It returns nil if there is no such node.
 func (i *Injector) aim() *testbed.Node {
 	if !i.Spread || i.Chance(30) {
 		return i.Leader()

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// mostNamed is the number of different keys that an error names for each database.
+// mostNamed is the maximum number of differing keys that an error names per database.
 const mostNamed = 10
 
 // Compare returns an error that names the keys in which the server differs from the cluster. The consumer must have caught up, and the data
@@ -27,7 +27,7 @@ func (m *Mirror) Compare() error {
 	if err != nil {
 		return err
 	}
-	properties := []property{deadlineOf} // a digest says only whether a key has one
+	properties := []property{deadlineOf} // a digest says only whether a key has a TTL
 	if got[0] != want[0] {
 		err = fmt.Errorf("redis-server has the digest %v, and the cluster has %v", got[0], want[0])
 		properties = []property{digestOf, deadlineOf}
@@ -69,7 +69,7 @@ func replay(journals, into database, key string) error {
 	if err != nil {
 		return err
 	}
-	commands := [][]string{{"DEL", key}} // so that the transaction may be repeated
+	commands := [][]string{{"DEL", key}} // so that the transaction can be retried
 	for _, text := range texts(answers[0]) {
 		words, err := decodeCommand(text)
 		if err != nil {
@@ -80,7 +80,7 @@ func replay(journals, into database, key string) error {
 	return into.use(func(conn *node.Client) error { return transact(conn, commands) })
 }
 
-// A property returns the command that reads something of a key. Positive integers in the answer are deadlines.
+// A property returns the command that reads one aspect of a key. Positive integers in the answer are expiry times.
 type property func(key string) []string
 
 func digestOf(key string) []string   { return []string{"DEBUG", "DIGEST-VALUE", key} }
@@ -120,7 +120,7 @@ func compareKeys(original, mirrored database, keys []string, properties ...prope
 	return fmt.Errorf("%d keys of database %d differ: %s", len(lines), original.number, strings.Join(lines[:min(len(lines), mostNamed)], "\n"))
 }
 
-// allKeys returns the keys that any of some databases has, sorted.
+// allKeys returns the keys that any of the given databases has, sorted.
 func allKeys(databases ...database) (keys []string, err error) {
 	for _, d := range databases {
 		answers, err := d.ask([]string{"KEYS", "*"})
@@ -138,7 +138,7 @@ type database struct {
 	dial      node.Dialer
 	addr      string
 	number    int
-	shift     int64 // what was added to its deadlines
+	shift     int64 // what was added to its expiry times
 	transient func(error) bool
 }
 

@@ -23,8 +23,8 @@ type consumer struct {
 	m      *Mirror
 	life   context.Context
 	target *node.Client
-	source *node.Client // nil between two nodes
-	addr   string       // of source
+	source *node.Client // nil while switching nodes
+	addr   string       // the address of source
 	cursor string
 }
 
@@ -139,7 +139,7 @@ func (c *consumer) apply(p page) error {
 	return nil
 }
 
-// dieApplying sends a part of the transaction for a page, or all of it, and reads no reply.
+// dieApplying sends some of the transaction for a page, or all of it, and reads no reply.
 func (c *consumer) dieApplying(p page) error {
 	commands := inTransaction(c.m.commandsFor(p))
 	if c.m.Rand.IntN(3) > 0 {

@@ -21,7 +21,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// The start of a consumer that finds no cursor.
+// Where a consumer starts if it finds no cursor.
 const (
 	Now  = "NOW"
 	Copy = "COPY"
@@ -44,19 +44,19 @@ type Mirror struct {
 	Rand      *rand.Rand
 	Start     string           // Now or Copy
 	Journaled []string         // prefixes of the keys that get a journal; they are in database 0, which must not be flushed or swapped
-	Transient func(error) bool // reports whether a request to a node may be repeated after an error
+	Transient func(error) bool // reports whether a request to a node may be retried after an error
 	MostLag   int64            // in bytes; see Admit
 	Pace      int              // multiplies the pauses of the consumer; 0 means 1
 
-	Changes  int // that the server has applied
-	Restarts int // of the consumer
+	Changes  int // changes that the server has applied
+	Restarts int // restarts of the consumer
 
 	following          atomic.Bool
 	admitted, consumed atomic.Int64 // bytes
 }
 
-// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer is more than MostLag of
-// such bytes behind. So the feed has no reason to discard changes that the consumer still needs.
+// Admit reports whether a client may write some bytes now, and counts them if so. It refuses while the consumer is more than MostLag such
+// bytes behind, so the feed has no reason to discard changes that the consumer still needs.
 func (m *Mirror) Admit(bytes int) bool {
 	if !m.following.Load() {
 		return true
@@ -84,10 +84,10 @@ func (m *Mirror) Follow(ctx context.Context) error {
 	return nil
 }
 
-// CatchUp applies changes until a random node says that none wait. The cluster must be free of faults.
+// CatchUp applies changes until a random node says that no more are waiting. The cluster must be free of faults.
 func (m *Mirror) CatchUp() error { return m.consume(context.Background(), (*consumer).catchUp) }
 
-// consume lets a new consumer work. The end of life closes its connections, whatever it is doing.
+// consume lets a new consumer work. When life ends, its connections are closed, whatever it is doing.
 func (m *Mirror) consume(life context.Context, work func(*consumer) error) error {
 	target, err := connect(m.Target.Dialer, m.Target.Addr)
 	if err != nil {
@@ -103,7 +103,7 @@ func (m *Mirror) consume(life context.Context, work func(*consumer) error) error
 	return work(c)
 }
 
-// rest pauses for up to a time, times the pace.
+// rest pauses for a random time up to a limit, multiplied by the pace.
 func (m *Mirror) rest(most time.Duration) { time.Sleep(m.upTo(most * time.Duration(max(m.Pace, 1)))) }
 
 func (m *Mirror) upTo(most time.Duration) time.Duration {

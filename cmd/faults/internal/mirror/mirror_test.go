@@ -25,7 +25,7 @@ func newMirror(t *testing.T) (*Mirror, *redistest.Server) {
 		Rand: rand.New(rand.NewPCG(1, 1)), Journaled: []string{"j:"}, Transient: func(error) bool { return false }}, cluster
 }
 
-// pageOf returns a page with a change for each of some commands, which are separated by commas.
+// pageOf returns a page with a change for each of the given commands, which are separated by commas.
 func pageOf(t *testing.T, cursor, commands string) page {
 	t.Helper()
 	var changes []any
@@ -91,7 +91,7 @@ func TestKilledConsumer(t *testing.T) {
 	}
 }
 
-// TestFollowEndsAtRefusal: an error that is not transient must not be repeated in silence.
+// TestFollowEndsAtRefusal: an error that is not transient must not be retried silently.
 func TestFollowEndsAtRefusal(t *testing.T) {
 	m, _ := newMirror(t)
 	m.Transient = func(err error) bool { return !errors.As(err, new(node.ErrorReply)) }

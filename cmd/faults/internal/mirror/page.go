@@ -15,7 +15,7 @@ const century = 100 * 365 * 86_400_000
 type page struct {
 	cursor  string
 	changes []change
-	current bool // no more changes wait
+	current bool // no more changes are waiting
 }
 
 type change struct {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// Counts says what some clients have done.
+// Counts says what a set of clients has done.
 type Counts struct {
 	Writes      int
 	Repetitions int // how often a write was sent again
@@ -23,7 +23,7 @@ func (c *Counts) Add(other Counts) {
 }
 
 // Check finishes clients that share their keys, and compares the keys with their replies. read answers a linearizable read. No write may be
-// lost, and none with a token may be doubled.
+// lost, and no write with a token may be applied twice.
 func Check(clients []*Client, read func(words ...string) (any, error)) (counts Counts, err error) {
 	byKey := map[string][]write{}
 	for _, c := range clients {
@@ -52,13 +52,13 @@ func Check(clients []*Client, read func(words ...string) (any, error)) (counts C
 	return counts, err
 }
 
-// checkKey compares the final value of a key with all its writes. Their replies must differ, and none may exceed the size of the value. So
-// they are 1 to n if nothing is doubled.
+// checkKey compares the final value of a key with all its writes. Their replies must differ, and none may exceed the size of the value.
+// They are therefore 1 to n if no write was applied twice.
 func checkKey(writes []write, value any, tokens bool) (doubled int, err error) {
 	list, _ := value.([]any)
 	size := len(list)
 	if text, ok := value.(string); ok {
-		size, _ = strconv.Atoi(text) // anything else has lost all writes
+		size, _ = strconv.Atoi(text) // any other value has lost all writes
 	}
 	doubled = size - len(writes)
 	if doubled < 0 || doubled > 0 && tokens {

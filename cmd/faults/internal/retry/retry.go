@@ -1,7 +1,7 @@
-// Package retry has clients that repeat INCR and LPUSH until they get a reply, and checks how often each write was applied.
+// Package retry provides clients that retry INCR and LPUSH until they get a reply, and checks how often each write was applied.
 //
-// A client with tokens sends its writes with RAFT ONCE, so each must be applied exactly once. A client without tokens is the control: its
-// doubled writes show that the run had repetitions of writes that were applied already.
+// A client with tokens sends its writes with RAFT ONCE, so each write must be applied exactly once. A client without tokens is the control:
+// its duplicated writes show that the run retried writes that had already been applied.
 package retry
 
 import (
@@ -28,7 +28,7 @@ type Client struct {
 	Nodes     []string // addresses
 	Dial      node.Dialer
 	Rand      *rand.Rand
-	Transient func(error) bool // reports whether a command must be repeated after an error
+	Transient func(error) bool // reports whether a command must be retried after an error
 	Pace      int              // multiplies the pauses; at least 1
 	Answered  func()           // is called for each reply
 
@@ -54,14 +54,14 @@ func (c *Client) Run(ctx context.Context) {
 		c.writes = append(c.writes, c.draw())
 		err := c.repeat(ctx, &c.writes[len(c.writes)-1])
 		if err == nil && c.Tokens && c.Rand.IntN(10) == 0 {
-			_ = c.repeat(ctx, c.earlier()) // the condition of the loop has the reasons for an error
+			_ = c.repeat(ctx, c.earlier()) // the loop's condition covers the reasons for an error
 		}
 		time.Sleep(c.upTo(20*time.Millisecond) * time.Duration(c.Pace))
 	}
 }
 
-// finish gets the reply to the last write, after Run has returned and the faults are over. With tokens, it also repeats some earlier
-// writes. It returns an error if the client has ever got a wrong reply, or gets none now.
+// finish gets the reply to the last write, after Run has returned and the faults are over. With tokens, it also resends some earlier
+// writes. It returns an error if the client has ever received a wrong reply, or gets no reply now.
 func (c *Client) finish() error {
 	defer c.leaveNode()
 	if c.violation != nil || len(c.writes) == 0 {
@@ -142,7 +142,7 @@ func (c *Client) attempt(w *write) (answer any, err error) {
 	}
 	timeout := 20*time.Millisecond + c.upTo(480*time.Millisecond)
 	if c.Rand.IntN(10) == 0 {
-		timeout = c.upTo(5 * time.Millisecond) // so that the repetition meets a write in flight
+		timeout = c.upTo(5 * time.Millisecond) // so that the retry overlaps a write in flight
 	}
 	c.conn.SetDeadline(time.Now().Add(timeout))
 	if err := c.conn.Send(words); err != nil {

@@ -25,9 +25,9 @@ type Run struct {
 	Load     *workload.Load
 	Injector *inject.Injector
 
-	// Violations has what went wrong: a wrong answer to a client, or a mistake of a node.
+	// Violations lists what went wrong: a wrong answer to a client, or a mistake by a node.
 	Violations []string
-	// Took is for how long the clients were at work.
+	// Took is how long the clients were working.
 	Took time.Duration
 
 	hasFinalValues bool // the final values are in the history
@@ -38,7 +38,7 @@ func New(c *testbed.Cluster, load workload.Options, faults inject.Options) *Run 
 	return &Run{Cluster: c, Load: workload.New(c, load), Injector: inject.New(c, faults)}
 }
 
-// Play takes steps 1 to 4. An error means that the run was not possible, for instance for lack of permission.
+// Play performs steps 1 to 4. An error means that the run could not be played, for instance for lack of permission.
 func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
 	defer r.checkNodes()
 	if err := r.Load.Prepare(); err != nil {
@@ -57,7 +57,7 @@ func (r *Run) Play(faults iter.Seq[inject.Fault]) error {
 	return nil
 }
 
-// work lets the clients work from before the first fault until the cluster has recovered, and reports whether it has.
+// work lets the clients work from before the first fault until the cluster has recovered, and reports whether it recovered.
 func (r *Run) work(faults iter.Seq[inject.Fault]) (recovered bool, err error) {
 	r.Load.Start()
 	defer func() {
@@ -85,7 +85,7 @@ func (r *Run) checkNodes() {
 	}
 }
 
-// CheckHistory takes step 5, if Play has got as far as the final values. It has to run in real time.
+// CheckHistory performs step 5, if Play got as far as the final values. It has to run in real time.
 func (r *Run) CheckHistory() {
 	if r.hasFinalValues {
 		r.Violations = append(r.Violations, r.Load.CheckHistory()...)

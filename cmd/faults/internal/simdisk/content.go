@@ -16,9 +16,9 @@ const (
 // content says how a real file differs from what is on the disk.
 type content struct {
 	size, syncedSize int64
-	// dirty has the bytes on the disk for each page that has changed since the last sync, by its number. They end where the file did.
+	// dirty maps the number of each page that has changed since the last sync to its bytes on the disk. The bytes end where the file ended.
 	dirty map[int64][]byte
-	// lost is the same for the pages that a failed sync has given up.
+	// lost is the same for the pages that a failed sync has dropped.
 	lost map[int64][]byte
 }
 
@@ -52,7 +52,7 @@ func (c *content) sync() {
 	c.syncedSize = c.size
 }
 
-// failSync gives up the dirty pages.
+// failSync drops the dirty pages.
 func (c *content) failSync() {
 	if c.lost == nil {
 		c.lost = map[int64][]byte{}
@@ -66,8 +66,8 @@ func (c *content) isSynced() bool {
 	return len(c.dirty) == 0 && len(c.lost) == 0 && c.size == c.syncedSize
 }
 
-// crash rewrites the real file with a size. It restores each dirty sector for which survives returns false, and returns how many did not
-// survive, and how many did.
+// crash rewrites the real file with the given size. It restores each dirty sector for which survives returns false, and returns how many
+// did not survive, and how many did.
 func (c *content) crash(real *os.File, size int64, survives func() bool) (dropped, kept int, err error) {
 	for _, page := range slices.Sorted(maps.Keys(c.dirty)) {
 		for sector := range int64(pageSize / sectorSize) {

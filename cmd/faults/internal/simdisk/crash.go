@@ -11,8 +11,8 @@ import (
 
 // Losses says what a crash has undone. Paths are relative to the root.
 type Losses struct {
-	Names   int      // changes of names
-	Renames int      // those of them that were renames
+	Names   int      // changes to names
+	Renames int      // how many of them were renames
 	Dropped []string // files that have lost all of their unsynced sectors
 	Torn    []string // files that have lost some of them
 }
@@ -55,8 +55,8 @@ func (c *crash) findSources(dir *inode, path string) {
 	}
 }
 
-// drawFate returns a function that says whether the next of some unsynced things has reached the disk. Either none has, or all, or the
-// first ones, or a random half.
+// drawFate returns a function that says whether the next unsynced item has reached the disk. Either no items have, or all of them, or the
+// first few, or a random half.
 func (c *crash) drawFate(count int) (survives func() bool) {
 	left := 0
 	switch c.rnd.IntN(6) {

@@ -31,7 +31,7 @@ type Disk struct {
 
 	mu      sync.Mutex // held during each change, so that a crash comes between two of them
 	top     *inode
-	pending []change // of names, not yet durable, the oldest first
+	pending []change // changes to names that are not yet durable, oldest first
 	attic   attic
 	used    int64 // bytes of the files that have a name
 	taken   int64 // see Fill
@@ -39,7 +39,7 @@ type Disk struct {
 
 // An inode is a file or a directory.
 type inode struct {
-	names, durable map[string]*inode // of a directory: now, and on the disk; nil for a file
+	names, durable map[string]*inode // a directory's names now, and on the disk; nil for a file
 	links          int               // the number of names that it has now
 	content
 }
@@ -75,7 +75,7 @@ func (d *Disk) rescan() error {
 	return d.scan(d.top, d.root, map[uint64]*inode{})
 }
 
-// scan adds what is in a real directory. files has the files that were found so far, by the numbers of their real inodes.
+// scan adds what is in a real directory. files holds the files that were found so far, by the numbers of their real inodes.
 func (d *Disk) scan(dir *inode, path string, files map[uint64]*inode) error {
 	entries, err := os.ReadDir(path)
 	if err != nil {
@@ -104,7 +104,7 @@ func (d *Disk) scan(dir *inode, path string, files map[uint64]*inode) error {
 	return nil
 }
 
-// Fill takes the free space away, except for some bytes, as other programs might. Free gives it back.
+// Fill takes away all but the given amount of free space, as other programs might. Free gives it back.
 func (d *Disk) Fill(leave int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -135,7 +135,7 @@ type place struct {
 	name string
 }
 
-// inode returns what has the name now, or nil.
+// inode returns the inode that currently has the name, or nil.
 func (p place) inode() *inode { return p.dir.names[p.name] }
 
 // relative returns a path below the root, or an empty string for the root itself.
@@ -147,7 +147,7 @@ func (d *Disk) relative(path string) (string, error) {
 	return strings.TrimSuffix(rest, "/"), nil
 }
 
-// locate returns the place of a path. The root has one in a directory of its own. The caller holds mu.
+// locate returns the place of a path. The root's place is in a directory of its own. The caller holds mu.
 func (d *Disk) locate(path string) (place, error) {
 	rest, err := d.relative(path)
 	if err != nil {

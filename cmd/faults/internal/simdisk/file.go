@@ -18,7 +18,7 @@ type file struct {
 // open opens a file for writing. The caller holds the disk's mutex.
 func (f *file) open(p place, name string, flag int, perm fs.FileMode) (err error) {
 	const handled = os.O_WRONLY | os.O_APPEND | os.O_TRUNC
-	f.real, err = os.OpenFile(name, flag&^handled|os.O_RDWR, perm) // what is overwritten has to be read
+	f.real, err = os.OpenFile(name, flag&^handled|os.O_RDWR, perm) // we must be able to read what gets overwritten
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ const (
 // operation fail: a write after half of its bytes, and any other before it has begun.
 type Hook func(op Op, path string) error
 
-// Mount is the use that one process makes of a Disk. It implements fileutil.FS.
+// Mount is one process's access to a Disk. It implements fileutil.FS.
 type Mount struct {
 	disk   *Disk
 	hook   Hook
@@ -44,7 +44,7 @@ var _ fileutil.FS = (*Mount)(nil)
 // errClosed is the error of all changes after Mount.Close.
 var errClosed = errors.New("the process has ended")
 
-// Mount returns the access of a new process. hook may be nil.
+// Mount returns a Mount for a new process. hook may be nil.
 func (d *Disk) Mount(hook Hook) *Mount {
 	if hook == nil {
 		hook = func(Op, string) error { return nil }
@@ -68,7 +68,7 @@ func (m *Mount) ask(op Op, path string) error {
 	return m.hook(op, rest)
 }
 
-// change calls the hook, and then do with the disk locked, unless the Mount is closed by then. do gets the error of the hook.
+// change calls the hook, and then calls do with the disk locked, unless the Mount has been closed by then. do receives the hook's error.
 func (m *Mount) change(op Op, path string, do func(injected error) error) error {
 	injected := m.ask(op, path)
 	m.disk.mu.Lock()
@@ -83,7 +83,7 @@ func (m *Mount) change(op Op, path string, do func(injected error) error) error 
 	return err
 }
 
-// changeAt is change for an operation on a name, which does nothing after an error of the hook.
+// changeAt is like change, for an operation on a name. It does nothing if the hook returns an error.
 func (m *Mount) changeAt(op Op, path string, do func(place) error) error {
 	return m.change(op, path, func(injected error) error {
 		p, err := m.disk.locate(path)
@@ -132,7 +132,7 @@ func (m *Mount) Rename(from, to string) error {
 		case nil:
 			return syscall.ENOENT
 		case target.inode():
-			return nil // two links of one file both stay
+			return nil // if both names link to the same file, both stay
 		}
 		if err := m.disk.attic.save(target.inode(), to); err != nil {
 			return err
@@ -188,7 +188,7 @@ func (m *Mount) Sync(name string) error {
 	})
 }
 
-// sync syncs a file or a directory, or lets that fail with an error. The caller holds mu.
+// sync syncs a file or a directory, or makes the sync fail with an error. The caller holds mu.
 func (d *Disk) sync(n *inode, failure error) error {
 	switch {
 	case failure != nil:

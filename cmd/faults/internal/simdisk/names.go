@@ -11,7 +11,7 @@ import (
 // A change is what one operation has done to names. It reaches the disk as a whole or not at all.
 type change []edit
 
-// An edit gives a name to an inode, or removes the name if that is nil.
+// An edit gives a name to an inode, or removes the name if the inode is nil.
 type edit struct {
 	place
 	to *inode
@@ -28,7 +28,7 @@ func (c change) commit() {
 	}
 }
 
-// touches reports whether the change concerns one of some places.
+// touches reports whether the change concerns one of the given places.
 func (c change) touches(places map[place]bool) bool {
 	return slices.ContainsFunc(c, func(e edit) bool { return places[e.place] })
 }
@@ -39,7 +39,7 @@ func (c change) addPlacesTo(places map[place]bool) {
 	}
 }
 
-// record notes a change that the real directory has got. The caller holds mu.
+// record notes a change that was made to the real directory. The caller holds mu.
 func (d *Disk) record(c ...edit) {
 	for _, e := range c {
 		d.setName(e.dir, e.name, e.to)
@@ -118,7 +118,7 @@ func (d *Disk) collect() error {
 	return d.attic.keepOnly(reachable)
 }
 
-// attic has hard links to the files that have lost their last name, for as long as a crash may bring that back.
+// attic holds hard links to the files that have lost their last name, for as long as a crash could bring the name back.
 type attic struct {
 	dir   string
 	paths map[*inode]string

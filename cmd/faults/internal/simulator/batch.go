@@ -21,8 +21,8 @@ type Batch struct {
 	Command func(ctx context.Context, seed uint64, dir string) *exec.Cmd
 	Workers int
 	Scratch string // a directory for the files of the runs, preferably in memory
-	Keep    string // a directory for those of runs that fail; empty to keep none
-	KeepAll bool   // also keep those of the others
+	Keep    string // a directory for the files of failed runs; empty to keep nothing
+	KeepAll bool   // also keep the files of successful runs
 }
 
 // Outcome is the Result of a run in a batch.

@@ -13,7 +13,7 @@ import (
 
 var bugsFlag = flag.String("simulate.bugs", "", "the `names` of the seeded bugs to find, separated by commas; empty for all")
 
-// bugSeeds is the number of seeds, from 1 on, of which one has to reveal each bug.
+// bugSeeds is the number of seeds, starting at 1, within which each bug must be revealed.
 const bugSeeds = 200
 
 // seededBugs has the name of each bug in the packages named seeded, and the faults that are likely to reveal it. Seeds with those faults are
@@ -75,7 +75,7 @@ func TestFindBugs(t *testing.T) {
 	}
 }
 
-// seedsByFaults returns the seeds from 1 to bugSeeds. The more of some faults a seed has, the earlier it comes.
+// seedsByFaults returns the seeds from 1 to bugSeeds. The more of the given faults a seed has, the earlier it comes.
 func seedsByFaults(faults []string) (seeds []uint64) {
 	counts := map[uint64]int{}
 	for seed := uint64(1); seed <= bugSeeds; seed++ {

@@ -35,8 +35,8 @@ func (w *world) cloneOne(i *inject.Injector) {
 	c.removeClones(paused)
 }
 
-// cloneAll starts old copies of all members, which know each other's addresses. Sometimes one original is paused meanwhile, and sometimes
-// the copies are forked first.
+// cloneAll starts old copies of all members, which know each other's addresses. Sometimes one original is paused during that time, and
+// sometimes the copies are forked first.
 func (w *world) cloneAll(i *inject.Injector) {
 	c := w.newCloner(i, i.Nodes)
 	for _, clone := range c.clones {
@@ -59,7 +59,7 @@ func (w *world) cloneAll(i *inject.Injector) {
 func (w *world) newCloner(i *inject.Injector, originals []*testbed.Node) *cloner {
 	c := &cloner{Injector: i, world: w}
 	i.Note("clone %v", testbed.IDs(originals))
-	synctest.Wait() // no node does anything from here until the time goes on
+	synctest.Wait() // no node does anything until simulated time advances
 	for _, n := range originals {
 		clone, err := w.clone(machineOf(n))
 		if err != nil {
@@ -86,8 +86,8 @@ func (w *world) clone(original *machine) (*machine, error) {
 	return m, m.changeFiles(func() error { return os.CopyFS(m.files.Dir, os.DirFS(original.files.Dir)) })
 }
 
-// startClones starts the clones, and waits until each has exited or serves clients. It suspends the original paused meanwhile, unless that
-// is nil.
+// startClones starts the clones, and waits until each has exited or serves clients. If paused is not nil, that original is suspended during
+// this time.
 func (c *cloner) startClones(paused *testbed.Node) {
 	if paused != nil {
 		paused.AllowExit(true) // it stops when it learns that it was fenced
@@ -122,8 +122,8 @@ func (c *cloner) failOver(original *testbed.Node) {
 	c.End(away)
 }
 
-// removeClones kills the clones. Each must have been refused, except the clone of the paused node. That node then takes its place back, with
-// a directory that is now outdated too.
+// removeClones kills the clones. Each must have been rejected, except the clone of the paused node. That node then takes its place back,
+// with a directory that is now outdated too.
 func (c *cloner) removeClones(paused *testbed.Node) {
 	for _, clone := range c.clones {
 		switch m := machineOf(clone); {

@@ -14,7 +14,8 @@ import (
 
 // This file crashes nodes at exact points of their work.
 
-// drawCrashPoint returns a trap for a random point: one of the next changes of the disk, often of a rare kind, or one of the next lines.
+// drawCrashPoint returns a trap for a random point: one of the next changes of the disk, often of a rare kind, or one of the next log
+// lines.
 func drawCrashPoint(i *inject.Injector) *trap {
 	is := func(ops ...simdisk.Op) func(event) bool {
 		return func(e event) bool { return slices.Contains(ops, e.op) }
@@ -32,7 +33,7 @@ func drawCrashPoint(i *inject.Injector) *trap {
 	return t
 }
 
-// isRareChange reports whether an event changes the disk, and is not one that happens all the time.
+// isRareChange reports whether an event changes the disk, other than in a way that happens all the time.
 func isRareChange(e event) bool {
 	name := filepath.Base(e.path)
 	appendsToWAL := strings.HasSuffix(name, ".wal") && (e.op == simdisk.Write || e.op == simdisk.SyncData)
@@ -40,7 +41,7 @@ func isRareChange(e event) bool {
 	return e.op != "" && e.op != simdisk.Read && !isAppend && !strings.HasPrefix(name, "applied.json")
 }
 
-// crash kills the node of a machine when a trap springs, or after patience. Mostly the machine loses its power too.
+// crash kills the node of a machine when a trap springs, or after patience. Usually the machine loses power too.
 func (w *world) crash(i *inject.Injector, n *testbed.Node, t *trap, patience time.Duration, provoke ...func()) {
 	losesPower := i.Chance(70)
 	t.act = func(p *process, e event) error {
@@ -101,7 +102,7 @@ func (w *world) crashAt(i *inject.Injector) {
 	i.Wait(i.Between(0, 2*time.Second))
 }
 
-// crashInstalling keeps a node away until it needs snapshots, and mostly crashes it at some point of their installation.
+// crashInstalling keeps a node away until it needs snapshots, and usually crashes it at some point of their installation.
 func (w *world) crashInstalling(i *inject.Injector) {
 	n := i.Others(nil)[0]
 	gone := i.Stop(n)

@@ -39,7 +39,7 @@ func (w *world) slowDisks(i *inject.Injector) {
 	}
 }
 
-// failDisk makes one of the next operations of a disk fail. The node may end because of that. Sometimes the machine loses its power after
+// failDisk makes one of the next operations of a disk fail. The node may exit because of that. Sometimes the machine loses its power after
 // the node has started again, which loses the data of a failed sync unless the node has written them once more.
 func (w *world) failDisk(i *inject.Injector) {
 	n := i.Minority()[0]
@@ -70,7 +70,7 @@ func (w *world) failDisk(i *inject.Injector) {
 	}
 }
 
-// drawFailure returns a trap for an operation that is to fail.
+// drawFailure returns a trap for an operation that should fail.
 func drawFailure(i *inject.Injector) *trap {
 	if i.Chance(50) {
 		return &trap{matches: isRareChange, skip: i.Rand.IntN(30)}
@@ -87,7 +87,7 @@ func (w *world) fillSome(i *inject.Injector) {
 	inject.FillSome(i)
 }
 
-// leaveLittleSpace leaves the disks of a minority less than their nodes reserve, for so long that a leader hands over.
+// leaveLittleSpace leaves a minority of the disks with less free space than their nodes reserve, long enough for a leader to hand over.
 func (w *world) leaveLittleSpace(i *inject.Injector) {
 	short := i.Minority()
 	i.Note("leave little space on %v", testbed.IDs(short))
@@ -113,7 +113,7 @@ func (w *world) fillAll(i *inject.Injector) {
 	inject.FillAll(2+groups, 4+3*groups)(i)
 }
 
-// writeMuch makes the logs grow by a few MiB a second, until stop is called.
+// writeMuch makes the logs grow by a few MiB per second, until stop is called.
 func (w *world) writeMuch() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	nodes := slices.Clone(w.Nodes)

@@ -1,14 +1,14 @@
 // Package simulator runs whole clusters in one process, in simulated time, under faults that follow from a seed.
 //
-// The nodes are those of package node: the production code from the parser of RESP to the log. Only what lies beneath them is replaced. Time is
-// that of testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and the checks are those
-// of the runs with processes.
+// The nodes are those of package node: the production code from the parser of RESP to the log. Only what lies beneath them is replaced.
+// Time is that of testing/synctest, the network is cluster/memnet, and each disk is a simdisk.Disk. The clients, most faults and the checks
+// are those of the runs with processes.
 //
 //	plan.go       what a seed chooses: the cluster, its settings, the workloads and the faults
 //	faults.go     the table of faults. disks.go, links.go, members.go and clones.go have those that only the simulator can inject
 //	run.go        plays a plan
 //	world.go      the machines and the network of a run; machine.go and process.go run one node
-//	noise.go      small faults that go on beside the others
+//	noise.go      small faults that run alongside the others
 //	files.go      checks backups and archives
 //	paths.go      counts the rare paths that a run has reached
 //	batch.go      plays many runs, each in a process of its own

@@ -12,15 +12,15 @@ import (
 // A fault is a kind of fault that a plan may switch on.
 type fault struct {
 	name   string
-	weight int // how likely it is, compared with the others that fit a plan
+	weight int // how likely it is, relative to the other faults that fit a plan
 	inject func(*world, *inject.Injector)
 
 	minNodes int
 	needs    func(*Plan) bool  // nil for all plans
-	settings map[string]string // that it needs
+	settings map[string]string // the settings that it needs
 	quiet    bool              // noise would spoil its schedule
 	long     bool              // it takes so long that a plan rarely has it twice
-	// takesNodes means that a node loses its data or its place. The cluster has to be whole before, and must not change its shape.
+	// takesNodes means that a node loses its data or its place. The cluster has to be complete beforehand, and must not change its shape.
 	takesNodes bool
 }
 
@@ -72,7 +72,7 @@ func faults() []fault {
 		{name: "late-snapshot", weight: 14, inject: shared(inject.DelaySnapshot), needs: suitsLateSnapshot, quiet: true, long: true,
 			settings: rareSnapshots},
 
-		// Moves of slots.
+		// Slot moves.
 		{name: "step", weight: 14, inject: shared(inject.DisturbStep), needs: sharded},
 		{name: "restore-paused", weight: 12, inject: shared(inject.RestoreWhilePaused), minNodes: 3, needs: sharded},
 
@@ -154,7 +154,7 @@ func (w *world) restartExited() (err error) {
 	return nil
 }
 
-// awaitWhole waits until the cluster can bear the loss of any node.
+// awaitWhole waits until the cluster can tolerate the loss of any node.
 func (w *world) awaitWhole() error {
 	if err := w.Recover(); err != nil {
 		return err

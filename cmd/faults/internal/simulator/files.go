@@ -15,7 +15,7 @@ import (
 
 // This file checks the files that only a restore would read.
 
-// checkFiles returns an error if a member has a damaged backup or archive, or if two archives disagree. The nodes must have ended.
+// checkFiles returns an error if a member has a damaged backup or archive, or if two archives disagree. The nodes must have stopped.
 func (w *world) checkFiles() (violations error) {
 	archived := archivedEntries{paths: &w.paths, sums: map[archivedPlace][2]uint64{}}
 	for _, n := range w.Nodes {
@@ -58,7 +58,7 @@ func verifyBackup(path string) error {
 	return nil
 }
 
-// archivedEntries has the term and the checksum of each entry that some archive has.
+// archivedEntries holds the term and the checksum of each entry that some archive has.
 type archivedEntries struct {
 	sums  map[archivedPlace][2]uint64
 	paths *paths

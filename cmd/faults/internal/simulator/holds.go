@@ -14,7 +14,7 @@ type holds struct {
 }
 
 type hold struct {
-	mover    *inject.HeldMover // nil until one has come
+	mover    *inject.HeldMover // nil until a mover has arrived
 	released chan struct{}
 }
 

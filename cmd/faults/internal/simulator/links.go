@@ -8,13 +8,13 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/network"
 )
 
-// links implements testbed.Links with the network in memory.
+// links implements testbed.Links with the in-memory network.
 type links struct {
 	network *memnet.Network
-	ends    map[[2]string]func() // end the faults, by sender and receiver
+	ends    map[[2]string]func() // functions that end the faults, by sender and receiver
 }
 
-// replace gives the links from some nodes to others a fault in place of their earlier ones.
+// replace sets the fault of the links from one set of nodes to another, replacing their earlier faults.
 func (l *links) replace(from, to []string, f memnet.Fault) {
 	for _, sender := range from {
 		for _, receiver := range to {
@@ -74,7 +74,8 @@ func (w *world) injectBothWays(host string, f memnet.Fault) (end func()) {
 	}
 }
 
-// disturbLinks gives some random links a random fault each. So it also makes partitions in which two nodes reach a third, but not each other.
+// disturbLinks gives some random links a random fault each. It therefore also creates partitions in which two nodes reach a third, but not
+// each other.
 func (w *world) disturbLinks(i *inject.Injector) {
 	var ends []func()
 	for range 1 + i.Rand.IntN(2*len(i.Nodes)) {

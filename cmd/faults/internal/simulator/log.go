@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/inject"
 )
 
-// Parts of the messages that the simulator acts on.
+// Substrings of the messages that the simulator acts on.
 const (
 	invariantMessage = "an invariant is broken"
 	lostDataMessage  = "this node has lost data"
@@ -23,7 +23,7 @@ const (
 type logHandler struct {
 	slog.Handler
 	process *process
-	group   int // of the lines; 0 if they name none
+	group   int // the group that the lines are about; 0 if they name no group
 }
 
 func newLogHandler(p *process) logHandler {
@@ -67,7 +67,7 @@ func (h logHandler) Handle(ctx context.Context, r slog.Record) error {
 	return err
 }
 
-// judge returns what is wrong if a node logs a line, or an empty string.
+// judge returns what is wrong with a node logging this line, or an empty string.
 func (m *machine) judge(r slog.Record) string {
 	switch {
 	case strings.HasPrefix(r.Message, invariantMessage):

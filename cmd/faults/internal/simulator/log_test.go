@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// If a message is reworded, the check or the count that depends on it is silently off.
+// If a message is reworded, the check or the count that depends on it silently stops working.
 func TestMessagesExist(t *testing.T) {
 	missing := []string{invariantMessage, lostDataMessage, damageMessage, stepMessage}
 	for _, p := range loggedPaths {

@@ -22,10 +22,10 @@ import (
 // machine is a simulated host with a disk, a clock and at most one running node. It implements testbed.Machine.
 type machine struct {
 	world *world
-	name  string // of the host; the ID of its node, unless that is a clone
+	name  string // the host name, which is also the ID of its node, unless the node is a clone
 	node  *testbed.Node
 	files *node.Node // for the methods that only read or change files; it has no process
-	root  string     // of the disk
+	root  string     // the root of the disk
 	disk  *simdisk.Disk
 	log   *os.File
 
@@ -33,7 +33,7 @@ type machine struct {
 	timing timing
 	traps  traps
 
-	process *process // the latest one; nil before the first start
+	process *process // the latest process; nil before the first start
 	resume  func()   // ends Suspend; nil if the machine is not suspended
 	powerOn func()   // ends the silence of a machine without power; nil if it has power
 	mayExit bool
@@ -55,9 +55,9 @@ type nodeSettings struct {
 
 // timing says how the clocks and the disk of a machine keep time.
 type timing struct {
-	skew      time.Duration // of the wall clock, always
-	offset    atomic.Int64  // of the wall clock, as SetClock has set it
-	drift     float64       // by which part the clock of the leases is too fast
+	skew      time.Duration // the wall clock's permanent skew
+	offset    atomic.Int64  // the wall clock's offset, as set by SetClock
+	drift     float64       // the fraction by which the lease clock runs fast
 	syncTime  time.Duration
 	slowSync  atomic.Int64 // a duration that is added to each sync
 	noisySync atomic.Int64 // the same, set by the noise
@@ -110,7 +110,7 @@ func (m *machine) Kill() {
 func (m *machine) Ended() bool   { return m.process == nil || m.process.ended() }
 func (m *machine) Answers() bool { return m.resume == nil && !m.Ended() }
 
-// Suspend holds back all that the node sends and receives. Unlike after SIGSTOP, its timers go on.
+// Suspend holds back all that the node sends and receives. Unlike after SIGSTOP, its timers keep running.
 func (m *machine) Suspend() {
 	if m.resume == nil {
 		m.resume = m.world.injectBothWays(m.name, memnet.Fault{Stall: true})
@@ -160,10 +160,10 @@ func (m *machine) Failure() error {
 	return m.failures
 }
 
-// exitReason returns the error with which the latest node has ended, as text.
+// exitReason returns the error with which the latest node exited, as text.
 func (m *machine) exitReason() string { return fmt.Sprint(m.process.err) }
 
-// LosePower ends the node, unless it has ended already, and drops or tears what it has not synced.
+// LosePower kills the node, unless it has already exited, and drops or tears what it has not synced.
 func (m *machine) LosePower(rnd *rand.Rand) error {
 	if m.powerOn == nil {
 		m.powerOn = m.world.injectBothWays(m.name, memnet.Fault{Cut: true})
@@ -197,7 +197,7 @@ func (m *machine) FreeDisk() error {
 	return nil
 }
 
-// changeFiles lets an operator change the files of a machine whose node has ended, and syncs them.
+// changeFiles lets an operator change the files of a machine whose node has stopped, and syncs them.
 func (m *machine) changeFiles(change func() error) error {
 	changeErr := change()
 	return errors.Join(changeErr, m.disk.Rescan())

@@ -35,8 +35,8 @@ func (w *world) upgrade(i *inject.Injector) {
 	}))
 }
 
-// visit lets a new node join, disturbs the larger cluster, and lets the node leave again. In a spread cluster it gets groups and slots
-// meanwhile, and is drained.
+// visit lets a new node join, disturbs the larger cluster, and lets the node leave again. In a sharded cluster it gets groups and slots
+// during its stay, and is drained.
 func (w *world) visit(i *inject.Injector) {
 	m, err := w.newMember(fmt.Sprint("g", len(w.machines)))
 	if err != nil {
@@ -67,8 +67,8 @@ func (w *world) visit(i *inject.Injector) {
 	w.Nodes = slices.DeleteFunc(w.Nodes, func(n *testbed.Node) bool { return n == guest })
 }
 
-// removeMember repeats RAFT REMOVE until it succeeds. An attempt whose reply was lost may have removed the member, so it may be unknown
-// at the next one.
+// removeMember retries RAFT REMOVE until it succeeds. An attempt whose reply was lost may have removed the member, so the next attempt may
+// not find it.
 func (w *world) removeMember(id string) error {
 	mayBeRemoved := false
 	return testbed.AwaitFor(testbed.SettleTimeout, 200*time.Millisecond, id+" cannot be removed", func() error {

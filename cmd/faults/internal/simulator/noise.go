@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/memnet"
 )
 
-// startNoise causes small faults all the time, until stop is called. So they also meet the recovery from the plan's faults.
+// startNoise causes small faults all the time, until stop is called, so they also overlap with the recovery from the plan's faults.
 func (w *world) startNoise() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c := w.plan.chooserFor("noise")

@@ -33,7 +33,7 @@ const (
 	pathArchives          = "archives compared"
 	pathGroupArchives     = "archives of a data group compared"
 	pathBackup            = "backup file verified"
-	pathStep              = "fault at the step " // and its name
+	pathStep              = "fault at the step " // followed by the step's name
 )
 
 const installMessage = "raft: Installed remote snapshot"
@@ -78,7 +78,7 @@ func pathNames() []string {
 type paths struct {
 	mu       sync.Mutex
 	counts   map[string]int
-	lastStep map[int]time.Time // of a move from or to each group
+	lastStep map[int]time.Time // the time of the last step of a move from or to each group
 }
 
 // moveLasts is how long after the beginning of a step a move counts as under way.
@@ -134,7 +134,7 @@ func (p *paths) addLosses(l simdisk.Losses) {
 	}
 }
 
-// all returns the counts, with those of the injector. It leaves out the paths that were not reached.
+// all returns the counts, including the injector's. It leaves out the paths that were not reached.
 func (p *paths) all(t inject.Tally) map[string]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()

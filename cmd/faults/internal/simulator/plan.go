@@ -22,16 +22,16 @@ type Plan struct {
 
 	Nodes       int
 	Sharded     bool
-	Reshape     bool // a sharded cluster begins with one group, and is spread, drained and gathered amid the faults
+	Reshape     bool // the cluster starts with one group, and is sharded, drained and gathered amid the faults
 	ClusterMode bool // every other node redirects its clients
 	WAN         bool // the nodes are far apart, and have the profile wan
 	Level       uint64
 	Settings    map[string]string // parameters of every node
 	Backups     bool              // the nodes write backups and an archive
 
-	Latency  time.Duration // of the network, in one direction
-	SyncTime time.Duration // the longest one of a healthy disk
-	Capacity int64         // of a disk, in bytes
+	Latency  time.Duration // the network's one-way latency
+	SyncTime time.Duration // the longest sync of a healthy disk
+	Capacity int64         // the size of a disk, in bytes
 	Clocks   clocks
 
 	Workloads []string // names in workloads
@@ -39,7 +39,7 @@ type Plan struct {
 	NoExpiry  bool
 
 	Faults []string // names in faults, in the order in which they are injected
-	Noise  bool     // small faults go on meanwhile
+	Noise  bool     // small faults happen in the background
 }
 
 // clocks says how wrong the wall clocks of a run get.
@@ -57,7 +57,7 @@ type chooser struct{ *rand.Rand }
 
 func (c chooser) chance(percent int) bool { return c.IntN(100) < percent }
 
-// pick returns one of some values. A value that is given twice is twice as likely.
+// pick returns one of the given values. A value that is given twice is twice as likely.
 func pick[T any](c chooser, values ...T) T { return values[c.IntN(len(values))] }
 
 // chooserFor returns the random choices for one purpose. They are independent of all others, so a new workload or fault changes only the
@@ -158,7 +158,7 @@ func (p *Plan) chooseFaults(c chooser) {
 }
 
 // drawFault returns one of the faults that fit the plan, with a probability in proportion to its weight. Each fault draws a random time at
-// the rate of its weight, and the first one wins.
+// the rate of its weight, and the earliest wins.
 func (p *Plan) drawFault(purpose string) (winner fault) {
 	first := math.Inf(1)
 	for _, f := range faults() {
@@ -170,7 +170,7 @@ func (p *Plan) drawFault(purpose string) (winner fault) {
 	return winner
 }
 
-// includes reports whether the plan has a workload or a fault with a name.
+// includes reports whether the plan has a workload or a fault with the given name.
 func (p *Plan) includes(name string) bool { return p.has(name) || slices.Contains(p.Faults, name) }
 
 // has reports whether a workload is switched on.

@@ -16,8 +16,8 @@ import (
 
 // process is a node from its start to its end.
 //
-// Goroutines cannot be killed. So kill first cuts the node off from the network, the disk and the log, and then asks it to end. Nothing that
-// it does on its way out has any effect.
+// Goroutines cannot be killed, so kill first cuts the node off from the network, the disk and the log, and then asks it to stop. Nothing
+// that it does on its way out has any effect.
 type process struct {
 	machine *machine
 	host    *memnet.Host
@@ -26,10 +26,10 @@ type process struct {
 	alive  context.Context // ends with kill
 	cancel context.CancelFunc
 
-	done      chan struct{} // is closed when all goroutines of the node have ended, and err and wasKilled are set
+	done      chan struct{} // closed when all goroutines of the node have exited, and err and wasKilled are set
 	err       error
 	wasKilled bool
-	noted     bool // the machine has seen that it has ended
+	noted     bool // the machine has seen that it has exited
 }
 
 // startProcess starts a node, and does not wait for it.
@@ -77,7 +77,7 @@ func (p *process) options() (node.Options, error) {
 	return o, err
 }
 
-// run runs the node until it ends by itself, or is killed.
+// run runs the node until it exits by itself, or is killed.
 func (p *process) run(o node.Options) error {
 	starting, abort := context.WithCancel(context.Background())
 	defer abort()
@@ -93,7 +93,7 @@ func (p *process) run(o node.Options) error {
 	return n.Wait()
 }
 
-// kill ends the node at this instant. Any goroutine may call it, also one of the node's own.
+// kill kills the node at this instant. Any goroutine may call it, including one of the node's own.
 func (p *process) kill() {
 	p.cancel()
 	p.mount.Close()
@@ -109,12 +109,12 @@ func (p *process) ended() bool {
 	}
 }
 
-// sleep pauses a goroutine of the node, unless that is killed.
+// sleep pauses a goroutine of the node, unless the node is killed.
 func (p *process) sleep(d time.Duration) {
 	select {
 	case <-time.After(d):
 	case <-p.alive.Done():
-		time.Sleep(time.Nanosecond) // so that the node knows that it is killed before its disk fails. It would shut down more slowly
+		time.Sleep(time.Nanosecond) // let the node see the kill before its disk fails, or it would shut down more slowly
 	}
 }
 
@@ -133,7 +133,8 @@ func (p *process) beforeDiskOp(op simdisk.Op, path string) error {
 }
 
 // takesTime reports whether an operation lets simulated time pass: the syncs of entries, votes, snapshots and node.json. The others are
-// instant, because their callers hold a sync.Mutex, some within a library. The clock would stop as soon as another goroutine waited for that.
+// instant, because their callers hold a sync.Mutex, some within a library. The clock would stop as soon as another goroutine waited for
+// that mutex.
 func takesTime(op simdisk.Op, path string) bool {
 	switch filepath.Base(path) {
 	case "log.db", "stable.db":

@@ -17,14 +17,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/workload"
 )
 
-// Result says how a run has gone.
+// Result is the outcome of a run.
 type Result struct {
 	Seed         uint64
 	Violations   []string
-	Errors       []string // what has kept the run from being played as planned
-	Acknowledged int      // requests of clients
+	Errors       []string // what kept the run from being played as planned
+	Acknowledged int      // acknowledged client requests
 	Faults       int
-	Simulated    time.Duration  // for how long the clients were at work
+	Simulated    time.Duration  // how long the clients were working
 	Paths        map[string]int // how often each rare path was reached
 }
 
@@ -33,7 +33,8 @@ func (r Result) Failed() bool { return len(r.Violations) > 0 || len(r.Errors) > 
 
 // Run plays a plan, with its files in dir. If it fails, or if always is set, it leaves the evidence there (scenario.Run.Save).
 //
-// A node that panics outside of its own guards, leaks a goroutine, or stops the clock ends the process. So a batch gives each run its own.
+// A node that panics outside of its own guards, leaks a goroutine, or stops the clock crashes the process, so a batch gives each run its
+// own process.
 func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 	var w *world
 	var r *scenario.Run
@@ -42,7 +43,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 	stopWatching := watch(&ticks)
 	now := time.Now()
 	synctest.Test(t, func(*testing.T) {
-		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times of files
+		time.Sleep(time.Until(now)) // a bubble starts in the year 2000, long before the timestamps of files
 		stopTicking := tick(&ticks)
 		defer stopTicking()
 		w = newWorld(p, dir)
@@ -63,7 +64,7 @@ func Run(t *testing.T, p *Plan, dir string, always bool) (Result, error) {
 	return result, r.Save(dir, p.String()+"\nclients: "+r.Work(), w.logs())
 }
 
-// playPlan starts the cluster, plays the plan, and ends all nodes.
+// playPlan starts the cluster, plays the plan, and stops all nodes.
 func (w *world) playPlan() (*scenario.Run, error) {
 	p := w.plan
 	err := w.start()
@@ -109,8 +110,8 @@ func tick(ticks *atomic.Int64) (stop func()) {
 // stuckAfter is how much real time may pass without simulated time.
 const stuckAfter = 2 * time.Minute
 
-// watch ends the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a sync.Mutex
-// whose holder waits for time.
+// watch aborts the process if simulated time stands still, until stop is called. That happens if a goroutine spins, or waits for a
+// sync.Mutex whose holder waits for time.
 func watch(ticks *atomic.Int64) (stop func()) {
 	done := make(chan struct{})
 	go func() {

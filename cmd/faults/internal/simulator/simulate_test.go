@@ -32,7 +32,7 @@ var (
 	runDir    = flag.String("simulate.dir", "", "the `directory` of the one run that TestRun plays for a batch")
 )
 
-// longBatch is the number of different seeds from which on a batch has to reach every rare path.
+// longBatch is the number of distinct seeds at or above which a batch must reach every rare path.
 const longBatch = 500
 
 // TestSimulate plays a batch, and fails if a run has a violation. After Ctrl-C it reports the runs that have ended.
@@ -113,7 +113,7 @@ func newBatch(t *testing.T, bug, keep string) *Batch {
 		if dir := flag.Lookup("test.gocoverdir").Value.String(); dir != "" {
 			cmd.Args = append(cmd.Args, "-test.gocoverdir="+dir)
 		}
-		// One processor is the cheapest. With more, goroutines also meet in the middle of what they do.
+		// One CPU is the cheapest. With more, goroutines also interleave in the middle of their work.
 		processors := 1
 		if seed%10 == 0 {
 			processors = 2
@@ -128,7 +128,7 @@ func newBatch(t *testing.T, bug, keep string) *Batch {
 // maxSeeds is the size of the largest batch.
 const maxSeeds = 1_000_000
 
-// chooseSeeds returns the seeds of a list whose plans include a workload or a fault, or all of them if with is empty.
+// chooseSeeds returns the seeds of a list whose plans include a workload or a fault, or all seeds if with is empty.
 func chooseSeeds(list, with string, repeat int) ([]uint64, error) {
 	seeds, err := parseSeeds(list)
 	if err != nil {

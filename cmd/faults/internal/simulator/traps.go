@@ -33,7 +33,7 @@ type trap struct {
 	sprung chan struct{}
 }
 
-// traps are those of a machine. Any goroutine may use them.
+// traps are the traps of a machine. Any goroutine may use them.
 type traps struct {
 	mu  sync.Mutex
 	set []*trap

@@ -10,8 +10,8 @@ import (
 // A workloadKind is a workload that a plan may switch on.
 type workloadKind struct {
 	name    string
-	percent int              // of the plans that it fits
-	fits    func(*Plan) bool // nil for all plans. The plan has the earlier workloads of the table
+	percent int              // the share of suitable plans that get it
+	fits    func(*Plan) bool // nil for all plans; the plan already has the table's earlier workloads
 	create  func(*world) (workload.Workload, error)
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// world has the machines and the network of a run. It belongs to the goroutine that injects the faults, and has to be used in a bubble.
+// world holds the machines and the network of a run. It belongs to the goroutine that injects the faults, and has to be used in a bubble.
 type world struct {
 	testbed.Cluster
 	plan *Plan
@@ -28,7 +28,7 @@ type world struct {
 
 	network  *memnet.Network
 	dial     node.Dialer // for clients
-	machines []*machine  // all that there have been, also outside of the cluster
+	machines []*machine  // every machine so far, including those outside the cluster
 	holds    holds
 	paths    paths
 
@@ -73,7 +73,7 @@ func (w *world) start() (err error) {
 	return w.Start()
 }
 
-// addressesBesides returns the value of the parameter join that names all of some nodes except one.
+// addressesBesides returns a value for the parameter join that lists all of the given nodes except one.
 func addressesBesides(nodes []*testbed.Node, except *testbed.Node) string {
 	var list []string
 	for _, n := range nodes {

@@ -21,7 +21,7 @@ type Cluster struct {
 // ErrNoLeader means that no node knows a leader of group 0.
 var ErrNoLeader = errors.New("nobody leads")
 
-// Start starts all nodes for the first time, and waits until each has a vote.
+// Start starts all nodes for the first time, and waits until each is a voter.
 func (c *Cluster) Start() error {
 	for _, n := range c.Nodes {
 		if err := n.Start(); err != nil {
@@ -75,7 +75,7 @@ func (c *Cluster) Leader() *Node {
 	return leader
 }
 
-// AskLeader sends a command to the leader, and repeats it until it succeeds.
+// AskLeader sends a command to the leader, and retries it until it succeeds.
 func (c *Cluster) AskLeader(what string, words ...string) (answer any, err error) {
 	err = Await(what, func() (err error) {
 		leader := c.Leader()
@@ -88,7 +88,7 @@ func (c *Cluster) AskLeader(what string, words ...string) (answer any, err error
 	return answer, err
 }
 
-// Ask sends a command to the first node, and repeats it until it succeeds. A read is linearizable.
+// Ask sends a command to the first node, and retries it until it succeeds. A read is linearizable.
 func (c *Cluster) Ask(words ...string) (answer any, err error) {
 	err = Await(fmt.Sprintf("%.100q", strings.Join(words, " ")), func() error {
 		conn, err := c.Nodes[0].Connect(Timeout)
@@ -105,7 +105,7 @@ func (c *Cluster) Ask(words ...string) (answer any, err error) {
 	return answer, err
 }
 
-// AskNumber is Ask for a command whose answer is a number.
+// AskNumber is like Ask, for a command whose answer is a number.
 func (c *Cluster) AskNumber(words ...string) (int64, error) {
 	answer, err := c.Ask(words...)
 	number, ok := answer.(int64)

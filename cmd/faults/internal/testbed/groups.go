@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// Group is a group as the cluster map has it. Nodes are named by the addresses that they announce to clients.
+// Group is a group as the cluster map describes it. Nodes are named by the addresses that they announce to clients.
 type Group struct {
 	Number           int
 	Slots, Incoming  SlotRanges
@@ -52,13 +52,13 @@ func TextsField(answer any, name string) (texts []string) {
 	return texts
 }
 
-// GroupCopy is a member's copy of a group, by the group's own state.
+// GroupCopy is a member's copy of a group, according to the group's own state.
 type GroupCopy struct {
 	Node    string // the member's ID
 	Voters  []string
 	Owned   SlotRanges
-	Moving  string         // what the copy has of an attempt that has not ended; empty for nothing
-	Digests map[int]string // of the slots that have keys, whether they are owned or not
+	Moving  string         // the copy's state of an unfinished attempt; empty if there is none
+	Digests map[int]string // digests of the slots that have keys, whether they are owned or not
 }
 
 // ReadCopy asks a node for its copy of a group. The copy has everything that was acknowledged before.
@@ -134,7 +134,7 @@ func (c *Cluster) Copies(withDigests bool) ([]Group, [][]GroupCopy, error) {
 
 const (
 	groupSize  = 3 // members of a data group
-	mostVoters = 5 // of group 0 in a spread cluster
+	mostVoters = 5 // voters of group 0 in a sharded cluster
 )
 
 // AwaitComplete waits until each node has a home group, and the groups are complete. Then any one node may lose its data.
@@ -167,7 +167,7 @@ func (c *Cluster) Settle() error {
 	})
 }
 
-// undrain undrains one node of a spread cluster. It returns nil if none is drained.
+// undrain undrains one node of a sharded cluster. It returns nil if none is drained.
 func (c *Cluster) undrain() error {
 	leader := c.Leader()
 	if leader == nil {

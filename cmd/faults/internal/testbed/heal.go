@@ -8,8 +8,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// Heal ends all faults and starts the nodes that are down. Then it waits until all nodes have caught up and have a vote. The
-// error says which node does not recover.
+// Heal ends all faults and starts the nodes that are down. Then it waits until all nodes have caught up and are voters. The error says
+// which node does not recover.
 func (c *Cluster) Heal() error {
 	c.Journal.Note("all faults end")
 	if err := c.Network.Heal(); err != nil {
@@ -35,8 +35,8 @@ func (c *Cluster) Heal() error {
 	return c.Settle()
 }
 
-// Recover waits until all nodes are members that have caught up. Unless the cluster is spread, it also waits for their votes. It undoes
-// what an operator has done to the membership. No fault may be active.
+// Recover waits until all nodes are members that have caught up. Unless the cluster is sharded, it also waits until they are voters. It
+// undoes what an operator has done to the membership. No fault may be active.
 func (c *Cluster) Recover() error {
 	if err := c.readmit(); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (c *Cluster) Recover() error {
 	return c.AwaitVoters()
 }
 
-// AwaitVoters waits until every node has a vote, or mostVoters of them in a spread cluster.
+// AwaitVoters waits until every node is a voter, or mostVoters of them are in a sharded cluster.
 func (c *Cluster) AwaitVoters() error {
 	want := len(c.Nodes)
 	if c.Spread {
@@ -81,8 +81,8 @@ func (c *Cluster) AwaitVoters() error {
 	})
 }
 
-// readmit adds the nodes again that an operator has removed: a removal may have been made although its acknowledgement was
-// lost. No fault may be active. The successful write after the list of members was read shows that the removal is committed.
+// readmit re-adds the nodes that an operator has removed; a removal may have taken effect even though its acknowledgement was lost. No
+// fault may be active. A successful write after reading the list of members shows that the removal is committed.
 func (c *Cluster) readmit() error {
 	var members []any
 	err := Await("the membership", func() error {

@@ -36,8 +36,8 @@ type Machine interface {
 	FreeDisk() error
 	Copy() error
 	Damage(node.Damage, *rand.Rand) (where string, err error)
-	// Renew empties the directory of a node that has ended. A node of an earlier version gets the newest, because the cluster may have raised
-	// its feature level without the node.
+	// Renew empties the directory of a node that has stopped. A node that runs an older version is upgraded, because the cluster may have
+	// raised its feature level without the node.
 	Renew() error
 
 	// LogFile returns the path of the node's log.
@@ -69,7 +69,7 @@ type Node struct {
 	Machine
 	ID        string
 	Addr      string // where it listens for clients
-	Announced string // the address for clients that it tells others
+	Announced string // the client address that it announces to others
 	Redirects bool   // it is in cluster mode
 	Dialer    node.Dialer
 
@@ -85,7 +85,7 @@ func IDs(nodes []*Node) (list []string) {
 	return list
 }
 
-// Connect opens a connection, whose commands must all be answered within patience.
+// Connect opens a connection whose commands must all be answered within patience.
 func (n *Node) Connect(patience time.Duration) (*node.Client, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
@@ -127,8 +127,8 @@ func (n *Node) Ready() error {
 	return err
 }
 
-// Revive is like Ready. But a node that was allowed to exit is started again, as its operator would do: its disk may have been full, and
-// it may have exited only after there was space again.
+// Revive is like Ready, except that a node that was allowed to exit is started again, as its operator would do: its disk may have been
+// full, and it may have exited only after there was space again.
 func (n *Node) Revive() error {
 	if n.MayExit() && n.Ended() {
 		if err := n.Start(); err != nil {

@@ -65,7 +65,7 @@ func ParseSlots(text string) (SlotRanges, error) {
 	return set, nil
 }
 
-// Has reports whether the set has a slot.
+// Has reports whether the set contains a slot.
 func (s SlotRanges) Has(slot int) bool {
 	for _, r := range s {
 		if r[0] <= slot && slot <= r[1] {

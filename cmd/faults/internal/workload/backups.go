@@ -7,14 +7,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Backups takes backups amid the faults. In the end one of them is restored. Its values that only grow go into the history, as reads that
-// have to see all that was acknowledged before the backup began.
+// Backups takes backups amid the faults. At the end, one of them is restored. Its grow-only values go into the history, as reads that have
+// to see all that was acknowledged before the backup began.
 type Backups struct {
 	// Restore starts a node with the data of a backup, apart from the cluster.
 	Restore func(backup []byte) (*testbed.Node, error)
 
 	taken            int
-	chosen           []byte // a random one
+	chosen           []byte // a randomly chosen backup
 	called, returned time.Duration
 }
 
@@ -74,7 +74,7 @@ func (b *Backups) Check(l *Load) error {
 	}
 	events, err := l.readFrom(restored, l.growingReads())
 	for _, e := range events {
-		e.Level = "bounded:0" // the groups of a spread cluster are not read at the same instant
+		e.Level = "bounded:0" // the groups of a sharded cluster are not read at the same instant
 		e.Called, e.Returned = b.called, b.returned
 		l.History.Add(e)
 	}

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file has the clients whose writes go through the log in parts. Each is the only one that writes its key. A write replaces the whole
-// value by copies of a unique token, so a read shows which write it sees, and whether all of it.
+// This file implements the clients whose writes go through the log in parts. Each client is the only writer of its key. A write replaces
+// the whole value with copies of a unique token, so a read shows which write it sees, and whether it sees all of it.
 
 const (
 	bulkElements = 2500
@@ -88,7 +88,7 @@ func (r *register) violated(format string, args ...any) {
 	r.violations = errors.Join(r.violations, fmt.Errorf("%v: %s", r.read, fmt.Sprintf(format, args...)))
 }
 
-// joined returns the strings of an answer as one.
+// joined returns the strings of an answer, concatenated.
 func joined(answer any) string {
 	list, isList := answer.([]any)
 	if !isList {
@@ -119,7 +119,7 @@ func (c *worker) writeBulk(form bulkForm, r *register) {
 // Large writes values, transactions and scripts that go through the log in parts, and adds to keys that are larger than an entry.
 type Large struct {
 	registers []register
-	added     queueLog // to the large keys
+	added     queueLog // what was added to the large keys
 }
 
 // Prepare implements Workload.

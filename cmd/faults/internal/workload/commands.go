@@ -11,7 +11,7 @@ import (
 
 // This file draws the commands on the keys that the history checks.
 
-// ttls are the times to live that clients give keys.
+// ttls are the TTLs that clients give keys.
 var ttls = []int{150, 400, 900, 2000} // ms
 
 // ttlMost is the longest of them.
@@ -63,9 +63,8 @@ func (c *worker) textOrHash(lane int) []string {
 	}
 }
 
-// key returns the key that a lane currently stands for. A key is in use for a few seconds, some keys
-// for longer. Events with an unknown outcome make a history hard to check, so there must be few of
-// them for each key.
+// key returns the key that a lane currently stands for. A key is in use for a few seconds, some keys for longer. Events with an unknown
+// outcome make a history hard to check, so there must be few of them per key.
 func (c *worker) key(kind string, lane int) string {
 	life := time.Duration(2+4*lane) * time.Second
 	key := fmt.Sprintf("%s:%d:%d", kind, lane, c.load.now()/life)

@@ -31,7 +31,8 @@ func costlySetup() []string {
 	return []string{"EVAL", "for i=1," + strconv.Itoa(costlyMembers) + " do redis.call('SADD','costly:set',i) end", "0"}
 }
 
-// Costly sends expensive commands. Their replies do not matter: a node may reject a command or abort it, as long as all nodes do the same.
+// Costly sends expensive commands. Their replies do not matter: a node may reject a command or abort it, as long as all the nodes do the
+// same.
 type Costly struct {
 	client *worker
 }

@@ -12,7 +12,7 @@ import (
 // Digests compares the copies of each group amid the faults. So it also finds differences that later writes or expiry would remove.
 type Digests struct {
 	seen     map[entry][]testbed.Digests
-	compared int // digests that another node had reported for the same entry
+	compared int // digests that another node had also reported for the same entry
 	err      error
 }
 

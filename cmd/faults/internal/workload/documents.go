@@ -10,8 +10,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// This file has the commands on documents. Each field of a document has its class, so a search by class shows what the index of that field
-// holds. Clients draw and record the commands in the short form of package history, and spellOut returns what they send.
+// This file contains the commands on documents. Each field of a document contains the document's class, so a search by class shows what the
+// index of that field holds. Clients draw and record the commands in the short form of package history, and spellOut returns what they
+// send.
 
 // classes is the number of classes of documents. They count from 1.
 const classes = 3
@@ -23,7 +24,7 @@ const (
 	secondIndex = history.HashDocuments + "-2"
 )
 
-// mostResults is more than a run has documents.
+// mostResults is larger than the number of documents in a run.
 const mostResults = "10000"
 
 // createIndex returns the command that creates one of the indexes.
@@ -111,7 +112,7 @@ func queryFor(field, class string) []string {
 	return []string{"@vector:[VECTOR_RANGE 2 $point]", "PARAMS", "2", "point", centreOf(class).blob()}
 }
 
-// document has the fields that follow from a version.
+// document holds the fields that follow from a version.
 type document struct {
 	tag, text string
 	vector    point // less than 1 away from the centre of its class
@@ -130,7 +131,7 @@ type point struct{ x, y float32 }
 
 func centreOf(class string) point { return point{x: 10 * float32(class[0]-'0')} }
 
-// blob returns the vector as hashes and queries have it.
+// blob returns the vector in the encoding that hashes and queries use.
 func (p point) blob() string {
 	b := binary.LittleEndian.AppendUint32(nil, math.Float32bits(p.x))
 	return string(binary.LittleEndian.AppendUint32(b, math.Float32bits(p.y)))

@@ -13,7 +13,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// Feed applies the change feed to another server, which must end with the data of the cluster. One more client gives the feed varied
+// Feed applies the change feed to another server, which must end up with the data of the cluster. One more client gives the feed varied
 // changes. Prepare needs an empty cluster, and Check deletes keys.
 type Feed struct {
 	Target    *node.Node    // the server, which is empty, and which no fault reaches
@@ -22,7 +22,7 @@ type Feed struct {
 	LatestUse time.Duration // a consumer that begins with COPY does so within this time
 
 	mirror                 *mirror.Mirror
-	delay                  time.Duration // from the start of the load to that of the consumer
+	delay                  time.Duration // from the start of the load to the start of the consumer
 	consumerErr, writerErr error
 }
 
@@ -65,7 +65,7 @@ func (f *Feed) Start(l *Load) {
 	})
 }
 
-// admit reports whether a client that fills the log may write some bytes now. f may be nil, or not take part.
+// admit reports whether a client that fills the log may write some bytes now. f may be nil, or may not be part of the run.
 func (f *Feed) admit(bytes int) bool { return f == nil || f.mirror == nil || f.mirror.Admit(bytes) }
 
 // Check implements Workload. It lets the consumer catch up, and compares its server with the cluster.

@@ -13,9 +13,9 @@ import (
 // Filler sets a few keys again and again, so that the log grows. It checks nothing.
 type Filler struct {
 	Clients int
-	Bytes   int           // of a value
-	Pause   time.Duration // the longest one between two writes of a client
-	Keys    int           // that are stored before the faults, so that a snapshot takes longer
+	Bytes   int           // the size of a value
+	Pause   time.Duration // the longest pause between two writes of a client
+	Keys    int           // keys that are stored before the faults, so that a snapshot takes longer
 	Feed    *Feed         // the clients wait while its consumer is far behind; may be nil
 
 	written atomic.Int64

@@ -11,7 +11,7 @@ import (
 
 // This file reads the keys of the history once more, when all faults are over.
 
-// growingReads returns a read of each key in the history that only grows.
+// growingReads returns a read of each grow-only key in the history.
 func (l *Load) growingReads() (reads [][]string) {
 	for _, kind := range growingKinds() {
 		for _, key := range l.History.Keys(kind + ":") {
@@ -63,7 +63,7 @@ func (l *Load) readEverywhere(reads [][]string) (all []*history.Event, failed er
 	return all, failed
 }
 
-// readFrom sends linearizable reads to a node, repeats each until it succeeds, and returns their events.
+// readFrom sends linearizable reads to a node, retries each until it succeeds, and returns their events.
 func (l *Load) readFrom(n *testbed.Node, reads [][]string) (events []*history.Event, err error) {
 	conn, err := n.Connect(testbed.Timeout)
 	if err != nil {

@@ -7,13 +7,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// This file has other forms in which a client of a spread run sends a command. The nodes route each form in its own way, but it has the
-// same effect and the same answer. So the history has only the plain command.
+// This file implements the other forms in which a client of a spread run sends a command. The nodes route each form in its own way, but it
+// has the same effect and the same answer. The history therefore contains only the plain command.
 
 // errWatched stands for the null reply to EXEC.
 const errWatched = node.ErrorReply("EXECABORT a watched key has changed or moved")
 
-// send sends a command with one key or a search, and returns its answer. In a spread run it draws one of the forms; a search has no other.
+// send sends a command with one key or a search, and returns its answer. In a spread run it draws one of the forms; a search has only one
+// form.
 func (c *worker) send(words []string) (any, error) {
 	switch chance := c.rnd.IntN(100); {
 	case !c.load.tagged || chance < 70 || words[0] == "FT.SEARCH":
@@ -30,7 +31,7 @@ func (c *worker) send(words []string) (any, error) {
 	return c.sendTransaction(words)
 }
 
-// sendSplit sends GET, SET and DEL with a second key, which is mostly in another slot and does not change the answer.
+// sendSplit sends GET, SET and DEL with a second key, which is usually in another slot and does not change the answer.
 func (c *worker) sendSplit(words []string) (any, error) {
 	tag := "{" + testbed.BusyTag(c.rnd.IntN(testbed.BusyTags)) + "}"
 	switch {

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// This file has a key of each type that is larger than an entry, and a client that adds to all of them in one transaction. In a spread
-// run their slot keeps moving.
+// This file maintains a key of each type that is larger than an entry, and a client that adds to all of them in one transaction. In a
+// spread run their slot keeps moving.
 
 // firstElements is the number of elements with which a large key begins.
 const firstElements = 1200
@@ -63,7 +63,7 @@ func (c *worker) addToLargeKeys() queueLog {
 	return log
 }
 
-// checkLargeKeys returns an error if an element was lost or doubled, or is in only some of the keys.
+// checkLargeKeys returns an error if an element was lost or duplicated, or is in only some of the keys.
 func checkLargeKeys(c *testbed.Cluster, added queueLog) error {
 	var first []string
 	for _, words := range largeReads() {

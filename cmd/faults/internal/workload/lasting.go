@@ -7,9 +7,9 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Lasting stores keys with long deadlines before the faults. None of them may lose more time than has passed.
+// Lasting stores keys with long TTLs before the faults. None of them may lose more time than has passed.
 type Lasting struct {
-	// BeganBehind says that the clock of the node that has created the cluster was behind.
+	// BeganBehind says that the clock of the node that created the cluster was behind.
 	BeganBehind bool
 
 	since time.Time // just before the keys were stored
@@ -18,7 +18,7 @@ type Lasting struct {
 const (
 	// lastingTTL is longer than a run, and shorter than the offset of any wrong clock.
 	lastingTTL = 50 * time.Minute
-	// lastingSlack is by how much the time of a log may run ahead in a whole run, because clocks are read over the network.
+	// lastingSlack is how far the time of a log may run ahead in a whole run, because clocks are read over the network.
 	lastingSlack = time.Second
 )
 

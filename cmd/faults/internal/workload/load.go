@@ -1,7 +1,7 @@
-// Package workload has the clients of fault tests, each kind with the check of what it has seen.
+// Package workload provides the clients of the fault tests, and checks what each kind of client has seen.
 //
-// A [Workload] is one kind. A [Load] runs any mix of them on one cluster, so that features meet: all of them keep their keys in the same few
-// slots. Many record their commands in one history, which [Load.CheckHistory] checks as a whole.
+// A [Workload] is one kind of client. A [Load] runs any mix of workloads on one cluster. They all keep their keys in the same few slots, so
+// that features interact. Many of them record their commands in one history, which [Load.CheckHistory] checks as a whole.
 package workload
 
 import (
@@ -17,13 +17,13 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// A Workload is a kind of clients. It is used for one run.
+// A Workload is a kind of client. Each value is used for one run.
 type Workload interface {
 	// Prepare is called before the first fault. It returns errLevel if the cluster is too old for the workload.
 	Prepare(l *Load) error
 	// Start starts the clients with l.newClient and l.spawn.
 	Start(l *Load)
-	// Check is called when the clients have ended, the cluster has recovered, and all short deadlines have passed. It returns the violations.
+	// Check is called when the clients have stopped, the cluster has recovered, and all short TTLs have run out. It returns the violations.
 	Check(l *Load) error
 	// String says in a few words what the clients have done.
 	String() string
@@ -33,19 +33,19 @@ type Workload interface {
 type Options struct {
 	// Seed determines all random choices of the clients.
 	Seed uint64
-	// Workloads are prepared in this order, and checked in the opposite one. A Feed has to be first, and Moves last.
+	// Workloads are prepared in this order, and checked in reverse order. A Feed has to be first, and Moves last.
 	Workloads []Workload
-	// Pace multiplies the pauses of the clients. 0 means 1, with which they keep a few processors busy.
+	// Pace multiplies the pauses of the clients. 0 means 1, at which the clients keep a few CPUs busy.
 	Pace int
-	// NoExpiry means that no key gets a short time to live. A leader that is left behind delays its linearizable reads while keys are due
-	// to expire, which would hide other bugs of reads.
+	// NoExpiry means that no key gets a short TTL. A leader that is left behind delays its linearizable reads while keys are due to expire,
+	// which would hide other bugs of reads.
 	NoExpiry bool
 	// ClocksSet means that most wall clocks may be wrong, so that keys may expire at any time.
 	ClocksSet bool
 }
 
-// Load is the clients of a run. The calls are Prepare, Start, Calm, AwaitProgress, Stop, Check and CheckHistory, in this order, from the
-// goroutine that uses the cluster.
+// Load is the set of clients in a run. The goroutine that uses the cluster calls Prepare, Start, Calm, AwaitProgress, Stop, Check and
+// CheckHistory, in this order.
 type Load struct {
 	Options
 	History *history.History // nil until Start
@@ -59,7 +59,7 @@ type Load struct {
 	tap        tap
 	finals     map[string]string // final values of the keys that only grow
 
-	faulty, running context.Context // end with Calm and with Stop
+	faulty, running context.Context // ended by Calm and by Stop, respectively
 	calm, stop      context.CancelFunc
 	goroutines      sync.WaitGroup
 }
@@ -74,7 +74,7 @@ const (
 	sameTokensLevel = 12 // all copies remove a token at the same entry
 )
 
-// needsLevel returns errLevel if the cluster has begun below a feature level.
+// needsLevel returns errLevel if the cluster started below a feature level.
 func (l *Load) needsLevel(level int) error {
 	if l.level < level {
 		return errLevel
@@ -82,7 +82,7 @@ func (l *Load) needsLevel(level int) error {
 	return nil
 }
 
-// New returns the load for a cluster that runs, and is empty.
+// New returns the load for an empty, running cluster.
 func New(c *testbed.Cluster, o Options) *Load {
 	o.Pace = max(o.Pace, 1)
 	return &Load{Options: o, cluster: c, tagged: c.Spread, finals: map[string]string{}}
@@ -131,7 +131,7 @@ func (l *Load) newClient(role string) *worker {
 // Traffic returns what the clients have sent and received, except for the commands in the history.
 func (l *Load) Traffic() []testbed.Line { return l.tap.readable() }
 
-// newHistoryClient is newClient without the tap, for a client that adds its commands to the history.
+// newHistoryClient is like newClient, but without the tap, for a client that adds its commands to the history.
 func (l *Load) newHistoryClient(role string) *worker {
 	id := len(l.clients)
 	c := &worker{id: id, role: role, load: l, rnd: l.newRand(id), nodes: slices.Clone(l.cluster.Nodes)}
@@ -145,7 +145,7 @@ func (l *Load) newRand(number int) *rand.Rand { return rand.New(rand.NewPCG(l.Se
 // spawn runs a client on a goroutine that Stop waits for.
 func (l *Load) spawn(run func()) { l.goroutines.Go(run) }
 
-// Calm ends the clients that keep the cluster from settling. The others go on.
+// Calm stops the clients that keep the cluster from settling. The others keep running.
 func (l *Load) Calm() { l.calm() }
 
 // progressTimeout is how long a client may take for its next successful request in a cluster that has recovered.
@@ -166,7 +166,7 @@ func (l *Load) AwaitProgress() error {
 	})
 }
 
-// Stop ends all clients, and waits for them.
+// Stop stops all clients, and waits for them.
 func (l *Load) Stop() {
 	l.stop()
 	l.goroutines.Wait()
@@ -182,7 +182,7 @@ func (l *Load) Acknowledged() (sum int) {
 
 // Check reads all keys, and lets each workload check its own. The cluster must have recovered.
 func (l *Load) Check() []error {
-	time.Sleep(ttlMost + ttlMost/5 + time.Second) // every deadline has passed then
+	time.Sleep(ttlMost + ttlMost/5 + time.Second) // by then, every TTL has run out
 	violations := []error{l.readFinalValues()}
 	for _, w := range slices.Backward(l.Workloads) {
 		violations = append(violations, w.Check(l))

@@ -11,34 +11,34 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Moves spreads the cluster, and keeps slots moving until Load.Calm. Keys that no client changes must be the same afterwards, and each slot
+// Moves shards the cluster, and keeps slots moving until Load.Calm. Keys that no client changes must be the same afterwards, and each slot
 // must have one owner.
 type Moves struct {
-	// Reshape means that the cluster begins with one group, and is spread, drained and gathered amid the faults.
+	// Reshape means that the cluster begins with one group, and is sharded, drained and gathered amid the faults.
 	Reshape bool
 	// LargeSlots means that some slots do not fit into one item.
 	LargeSlots bool
 
-	digests  map[int]string // of the slots with keys, at the start
+	digests  map[int]string // digests of the slots with keys, at the start
 	operator *operator
 }
 
 // Start implements Workload.
 func (m *Moves) Start(l *Load) {
 	c := l.newClient("moves")
-	c.ended.Store(true) // it owes no progress
+	c.ended.Store(true) // it is not expected to make progress
 	m.operator = &operator{worker: c, reshape: m.Reshape, owners: map[int]int{}}
 	l.spawn(m.operator.run)
 }
 
-// Moved returns how often a slot with keys of clients was seen in another group than before, after the clients have ended.
+// Moved returns how often a slot with keys of clients was seen in a new group, after the clients have stopped.
 func (m *Moves) Moved() int { return m.operator.moves }
 
 // String implements Workload.
 func (m *Moves) String() string { return fmt.Sprintf("%d moves", m.Moved()) }
 
-// staticScript stores keys of all types, in small and large encodings. Every other one has a deadline that no clock of a run reaches.
-// KEYS[1] is the prefix, and ARGV[1] the number of elements.
+// staticScript stores keys of all types, in small and large encodings. Every other key has a TTL that does not run out on any clock in a
+// run. KEYS[1] is the prefix, and ARGV[1] the number of elements.
 const staticScript = `
 local p, n = KEYS[1], tonumber(ARGV[1])
 redis.call('SET', p..'string', string.rep(p, 10 * n))
@@ -58,8 +58,8 @@ for i, name in ipairs{'string', 'number', 'list', 'hash', 'set', 'integers', 'zs
 	if (i + n) % 2 == 0 then redis.call('EXPIRE', p..name, 30 * 86400 + i) end
 end`
 
-// Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 has them all. Then it
-// spreads the cluster, unless that is to happen amid the faults.
+// Prepare implements Workload. It stores the static keys, and records the digests of their slots while group 0 has them all. Then it shards
+// the cluster, unless that is to happen amid the faults.
 func (m *Moves) Prepare(l *Load) error {
 	c := l.cluster
 	for n := range testbed.StaticTags {
@@ -120,7 +120,8 @@ func checkMembers(number int, copies []testbed.GroupCopy) error {
 	return nil
 }
 
-// checkSlots returns the first violations among the slots. copies has one copy of each group, and before the digests at the start.
+// checkSlots returns the first violations among the slots. copies holds one copy of each group, and before holds the digests from the
+// start.
 func checkSlots(groups []testbed.Group, copies []testbed.GroupCopy, before map[int]string) (violations []error) {
 	for slot := 0; slot < testbed.SlotCount && len(violations) < 20; slot++ {
 		var owners, mapped, stored []int

@@ -15,8 +15,8 @@ type operator struct {
 	*worker
 	reshape bool // it also spreads, drains and gathers
 
-	// The others may be read when run has returned.
-	moves  int // how often it has seen a busy slot in another group than before
+	// The following fields may be read after run has returned.
+	moves  int // how often it has seen a busy slot in a new group
 	epoch  int64
 	owners map[int]int // the group of each busy slot in the map with that epoch
 }
@@ -62,7 +62,7 @@ func (o *operator) send(n *testbed.Node, words ...string) {
 	o.load.cluster.Journal.Note("%v at %s: %v", words, n.ID, err)
 }
 
-// countMoves counts the busy slots that have moved, unless the node's map is older than one that it has seen.
+// countMoves counts the busy slots that have moved, unless the node's map is older than a map seen earlier.
 func (o *operator) countMoves(plan any, groups []testbed.Group) {
 	epoch, _ := node.Field(plan, "epoch").(int64)
 	if epoch <= o.epoch {
@@ -101,7 +101,7 @@ func (o *operator) drawSlots() string {
 	return set.String()
 }
 
-// drawShape returns a command that changes which groups there are. The previous one may not have been carried out yet.
+// drawShape returns a command that changes which groups there are. The previous such command may not have been carried out yet.
 func (o *operator) drawShape(plan any, groups []testbed.Group) []string {
 	draining := testbed.TextsField(plan, "draining")
 	nodes := groups[0].Members

@@ -40,7 +40,7 @@ func outcome(err error) history.Outcome {
 	return history.Acknowledged
 }
 
-// transient reports whether a fault or a redirection can have caused an error.
+// transient reports whether a fault or a redirection could have caused an error.
 func transient(err error) bool { return outcome(err) != history.Acknowledged }
 
 // errNotSent stands for the reply to a command that has reached no node.

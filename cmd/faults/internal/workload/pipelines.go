@@ -44,10 +44,10 @@ func (w *Pipelines) String() string {
 // A pipeliner is a set of clients that use one connection at a time, and send requests while earlier replies are outstanding.
 type pipeliner struct {
 	clients []*worker
-	depth   int // the most requests that a client sends at once
+	depth   int // the maximum number of requests that a client sends together
 }
 
-// run uses one connection after the other, each to a random node, until ctx is done. Then it does not wait for outstanding replies.
+// run uses one connection after the other, each to a random node, until ctx is done. After that, it does not wait for outstanding replies.
 func (p *pipeliner) run(ctx context.Context) {
 	first := p.clients[0]
 	for ctx.Err() == nil {
@@ -71,7 +71,7 @@ func (p *pipeliner) run(ctx context.Context) {
 }
 
 // burst lets each client send a pipeline within about the time of a commit, and waits for the replies. Bursts make the requests overlap at
-// a low average rate, which leaves the processors to the other clients.
+// a low average rate, which leaves the CPUs to the other clients.
 func (p *pipeliner) burst(shared *sharedConn, slot int) {
 	var running sync.WaitGroup
 	for _, c := range p.clients {
@@ -87,12 +87,12 @@ func (p *pipeliner) burst(shared *sharedConn, slot int) {
 	running.Wait()
 }
 
-// sharedConn is a connection on which several goroutines send pipelines. Each reads its own replies, after the previous sender has read
-// all of its. So the events of the connection enter the history in the order in which they were sent.
+// sharedConn is a connection on which several goroutines send pipelines. Each reads its own replies, after the previous sender has read all
+// of theirs. The events of the connection therefore enter the history in the order in which they were sent.
 type sharedConn struct {
 	conn     *levelConn
 	h        *history.History
-	patience time.Duration // for all replies, from the last send on
+	patience time.Duration // the timeout for all replies, counted from the last send
 	broken   atomic.Bool   // replies can no longer be matched with requests
 
 	mu       sync.Mutex    // held while sending

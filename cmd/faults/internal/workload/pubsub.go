@@ -15,7 +15,7 @@ import (
 type PubSub struct {
 	mu            sync.Mutex
 	published     map[string]publication // by message
-	subscriptions [][]string             // the messages of each
+	subscriptions [][]string             // the messages of each subscription
 }
 
 // A publication is a PUBLISH and its outcome. Times count from the start of the clients.
@@ -99,7 +99,7 @@ func (p *PubSub) subscribe(c *worker) {
 
 // Check implements Workload.
 func (p *PubSub) Check(*Load) (err error) {
-	next := map[string]string{} // the message after each
+	next := map[string]string{} // maps each message to the one after it
 	for _, messages := range p.subscriptions {
 		err = errors.Join(err, p.checkSubscription(messages))
 		for i := 1; i < len(messages); i++ {

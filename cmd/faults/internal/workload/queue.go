@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Queue passes unique elements through a list, with a blocking command. None may be lost, doubled, or given to two clients.
+// Queue passes unique elements through a list, with a blocking command. No element may be lost, duplicated, or given to two clients.
 type Queue struct {
 	logs [3]queueLog // the first client pushes, and the others wait for elements
 }
@@ -52,7 +52,7 @@ func (c *worker) useQueue(pushes bool) queueLog {
 		words := []string{"BLMOVE", waiting, taken, "LEFT", "RIGHT", "0.3"}
 		if pushes {
 			words = []string{"RPUSH", waiting, c.token()}
-			c.sleep(time.Duration(c.rnd.IntN(100)) * time.Millisecond) // so that the others mostly wait
+			c.sleep(time.Duration(c.rnd.IntN(100)) * time.Millisecond) // so that the others spend most of their time waiting
 		}
 		c.conn.SetDeadline(time.Now().Add(c.patience() + 300*time.Millisecond))
 		answer, err := c.conn.Do(words...)
@@ -82,7 +82,7 @@ func (q *Queue) Check(l *Load) error {
 	return checkElements(q.logs[:], lists[0].([]any), lists[1].([]any))
 }
 
-// checkElements returns an error if an element was lost, pushed against its reply, doubled, or handed to two clients.
+// checkElements returns an error if an element was lost, pushed despite an error reply, duplicated, or handed to two clients.
 func checkElements(logs []queueLog, waiting, taken []any) error {
 	stored := map[any]int{}
 	unclaimed := map[any]bool{}

@@ -38,7 +38,7 @@ func (r *Registers) Start(l *Load) {
 // Check implements Workload.
 func (*Registers) Check(*Load) error { return nil }
 
-// Answered returns the number of successful commands so far, without those of the clients that only read.
+// Answered returns the number of successful commands so far, excluding those of read-only clients.
 func (r *Registers) Answered() (sum int) {
 	for _, c := range r.writers {
 		sum += int(c.acknowledged.Load())
@@ -49,11 +49,11 @@ func (r *Registers) Answered() (sum int) {
 // String implements Workload.
 func (r *Registers) String() string { return fmt.Sprintf("%d commands on registers", r.Answered()) }
 
-// readLate sends commands to one node at intervals, and waits long for the answers. If the node is suspended, it finds the
-// command when it resumes, and the command is newer than everything the node knows.
+// readLate sends commands to one node at intervals, and waits a long time for the answers. If the node is suspended, it finds the command
+// when it resumes, and the command is newer than everything the node knows.
 func (c *worker) readLate(n *testbed.Node) {
 	for ; c.runs(); c.seq++ {
-		pause := 40 * time.Millisecond // short in most cases, to send one while two nodes believe that they lead
+		pause := 40 * time.Millisecond // usually short, to send a command while two nodes believe that they lead
 		if c.rnd.IntN(8) == 0 {
 			pause = 2 * time.Second // long, so that the next command is sent while the node is suspended
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/node"
 )
 
-// A request is a part of a pipeline that takes effect at one instant: a command, a transaction or a script.
+// A request is a piece of a pipeline that takes effect at one instant: a command, a transaction or a script.
 type request struct {
 	wrapper  string     // MULTI, EVAL or EVAL_RO; empty for a single command
 	commands [][]string // their keys have the same hash tag, or none
@@ -26,8 +26,8 @@ end
 return replies`
 
 // drawRequest returns a random request for a connection with a consistency level. Most requests use the growing values of a slot and the
-// next one, so that those of a connection meet. Few use the keys that Porcupine checks, because a broken connection leaves many outcomes
-// unknown, and each can double the search.
+// next one, so that the requests of a connection interact. Few use the keys that Porcupine checks, because a broken connection leaves many
+// outcomes unknown, and each can double the search.
 func (c *worker) drawRequest(slot int, level string) request {
 	c.seq++
 	first := c.grow((slot + c.rnd.IntN(2)) % 4)

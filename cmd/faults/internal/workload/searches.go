@@ -22,7 +22,8 @@ const searchers = 3
 // errIndexExists is the reply to an FT.CREATE that was applied before.
 const errIndexExists = node.ErrorReply("Index already exists")
 
-// fillerPrefix begins the keys of hashes that only the second index covers. No search matches them. They make a build take several steps.
+// fillerPrefix is the key prefix of hashes that only the second index covers. No search matches them, but they make an index build take
+// several steps.
 const fillerPrefix = "filler:"
 
 // fillerScript stores such hashes. Their keys begin with KEYS[1].
@@ -48,7 +49,7 @@ func (*Searches) Check(l *Load) error {
 	return err
 }
 
-// Answered returns the number of searches that the clients have got answers to.
+// Answered returns the number of searches that were answered.
 func (s *Searches) Answered() int {
 	return s.load.History.Count(func(e *history.Event) bool { return e.Searched() && !e.AfterExpiry })
 }
@@ -104,8 +105,8 @@ func (c *worker) rebuildIndex() (builds int) {
 	return builds
 }
 
-// lacksIndex reports whether a search was rightly told that its index does not exist. The second index may be missing at any time. At a
-// weak consistency level all may, because a node that catches up can answer from the state before their creation.
+// lacksIndex reports whether a search was correctly told that its index does not exist. The second index may be missing at any time. At a
+// weak consistency level any index may be missing, because a node that catches up can answer from the state before its creation.
 func lacksIndex(e *history.Event) bool {
 	if !strings.HasPrefix(e.Answer, "No such index") {
 		return false

@@ -40,7 +40,7 @@ func (s *Settings) Start(l *Load) {
 		for s.err == nil && c.runs() {
 			words := c.drawSetting()
 			_, err := c.askAny(words)
-			isSnapshot := words[0] == "BGSAVE" || words[0] == "RAFT" // a node may be busy with another, or have nothing to save
+			isSnapshot := words[0] == "BGSAVE" || words[0] == "RAFT" // a node may be busy with another snapshot, or have nothing to save
 			if err != nil && !transient(err) && !isSnapshot {
 				s.err = fmt.Errorf("%q: %w", words, err)
 			}

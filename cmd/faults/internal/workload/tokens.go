@@ -9,14 +9,14 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/internal/testbed"
 )
 
-// Tokens repeats its writes until they get a reply. With RAFT ONCE each must be applied exactly once. Some clients have no tokens, to show
-// that the faults do cause repetitions.
+// Tokens retries its writes until they get a reply. With RAFT ONCE, each write must be applied exactly once. Some clients have no tokens,
+// to show that the faults really do cause retries.
 type Tokens struct {
 	withTokens, control []*retry.Client
 	counts, controls    retry.Counts // set by Check
 }
 
-// retriers is the number of clients with tokens. As many have none.
+// retriers is the number of clients with tokens. The same number of clients have no tokens.
 const retriers = 3
 
 // Prepare implements Workload. It makes the cluster keep tokens for longer than any clock of a run is wrong.
@@ -47,7 +47,7 @@ func (t *Tokens) Start(l *Load) {
 	}
 }
 
-// addresses returns those of the nodes for clients.
+// addresses returns the client addresses of the nodes.
 func (c *worker) addresses() (list []string) {
 	for _, n := range c.nodes {
 		list = append(list, n.Addr)
@@ -72,10 +72,10 @@ func (t *Tokens) String() string {
 		t.counts.Writes, t.counts.Repetitions, t.controls.Writes, t.controls.Doubled)
 }
 
-// ExpiringTokens uses tokens again at about the time when they expire. Either outcome is right, but all copies of a group must come to the
-// same, or their counters differ for good. It cannot be mixed with Tokens.
+// ExpiringTokens reuses tokens at about the time they expire. Either outcome is correct, but all copies of a group must agree, or their
+// counters will differ permanently. It cannot be mixed with Tokens.
 type ExpiringTokens struct {
-	errs [testbed.BusyTags]error // of each client
+	errs [testbed.BusyTags]error // the error of each client
 }
 
 // Prepare implements Workload.

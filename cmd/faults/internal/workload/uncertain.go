@@ -7,8 +7,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/faults/history"
 )
 
-// mostUncertain is the number of writes of unknown outcome after which clients only read a key. Porcupine may have to try every order of
-// every subset of those writes, so twenty of them can take minutes and gigabytes.
+// mostUncertain is the number of writes of unknown outcome after which clients stop writing to a key. Porcupine may have to try every order
+// of every subset of those writes, so twenty of them can take minutes and gigabytes.
 const mostUncertain = 6
 
 // uncertainWrites counts the writes of unknown outcome, by key. Any goroutine may use it.

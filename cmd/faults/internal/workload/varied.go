@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// This file has the client whose writes the change feed cannot simply pass on: they read other keys, draw random numbers, or use the clock.
-// It moves on to new keys every few seconds, so that no later write repairs a wrong value.
+// This file implements the client whose writes the change feed cannot simply pass on: they read other keys, draw random numbers, or use the
+// clock. It moves on to new keys every few seconds, so that no later write repairs a wrong value.
 
-// newerPrefix begins the keys whose values Redis 7.0 cannot hold.
+// newerPrefix is the prefix of the keys whose values Redis 7.0 cannot hold.
 const newerPrefix = "newer:"
 
 // variedScript moves a random member of a set to a list, and logs the time.
@@ -18,8 +18,8 @@ const variedScript = `redis.call('SADD', KEYS[1], ARGV[1])
 redis.call('RPUSH', KEYS[2], redis.call('SPOP', KEYS[1]), math.random(1000))
 return redis.call('APPEND', KEYS[3], redis.call('TIME')[2])`
 
-// variedWrites returns patterns of writes. Commands that are separated by semicolons form a transaction. A word with @ is a key, and one with
-// % is a key with newerPrefix. $id is a unique text, $n a small number, and $ttl a short time to live.
+// variedWrites returns patterns of writes. Commands that are separated by semicolons form a transaction. A word with @ is a key, and one
+// with % is a key with newerPrefix. $id is a unique text, $n a small number, and $ttl a short TTL.
 func variedWrites() []string {
 	return []string{
 		"APPEND @s $id", "SETRANGE @s $n $id", "INCRBYFLOAT @float 0.1", "BITFIELD @bits INCRBY u8 $n 3", "BITOP XOR @xor @xor @s",

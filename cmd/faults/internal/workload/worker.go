@@ -28,22 +28,22 @@ type worker struct {
 
 	acknowledged atomic.Int64 // successful requests
 	progressed   atomic.Bool  // see Load.AwaitProgress
-	ended        atomic.Bool  // it has stopped before the others, and owes no progress
+	ended        atomic.Bool  // it stopped before the others, and is not expected to make progress
 }
 
 // levelConn is a connection with a random consistency level for its reads.
 type levelConn struct {
 	*node.Client
-	number    int    // over the whole run
-	node      string // its ID
+	number    int    // numbered across the whole run
+	node      string // the node's ID
 	redirects bool   // the node is in cluster mode
 	level     string
 }
 
-// runs reports whether the client is to go on.
+// runs reports whether the client should keep running.
 func (c *worker) runs() bool { return c.load.running.Err() == nil }
 
-// rest pauses for a random time of up to most, times the pace. It returns early at the end of the run.
+// rest pauses for a random time of up to most, multiplied by the pace. It returns early at the end of the run.
 func (c *worker) rest(most time.Duration) {
 	most = min(most*time.Duration(c.load.Pace), progressTimeout/3) // a longer pause would look like a lack of progress
 	c.sleep(time.Duration(c.rnd.Int64N(int64(most))))
@@ -86,7 +86,7 @@ func (c *worker) run(draw func(*worker) []string, pause time.Duration) {
 			continue
 		}
 		took := c.do(draw(c))
-		if took < 50*time.Millisecond { // or it has waited enough
+		if took < 50*time.Millisecond { // otherwise it has waited long enough
 			c.rest(pause)
 		}
 	}
@@ -196,7 +196,7 @@ func (c *worker) askAny(commands ...[]string) (answer any, err error) {
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(longPatience))
-	if len(commands) > 1 { // the others must not run if this is refused
+	if len(commands) > 1 { // the other commands must not run if this one is rejected
 		if _, err := conn.Do(commands[0]...); err != nil {
 			return nil, errNotSent
 		}

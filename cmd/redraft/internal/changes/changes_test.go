@@ -157,7 +157,7 @@ func TestSameCommandLineContinues(t *testing.T) {
 	expectOutput(t, line("b", "c3", "current"), addr, args...)
 }
 
-// TestSelectsOnlyIfNeeded: a user who is limited to one database must select it, and others may lack the right to SELECT.
+// TestSelectsOnlyIfNeeded: a user who is limited to one database must select it, and others may lack permission for SELECT.
 func TestSelectsOnlyIfNeeded(t *testing.T) {
 	t.Parallel()
 	denied := step{"NOW DB 1", "-NOPERM No permissions to access database\r\n"}
@@ -208,7 +208,7 @@ func TestTransientErrorsWithoutInfo(t *testing.T) {
 	}
 }
 
-// TestSignalDuringOutput also shows that a request without BLOCK follows a wait in vain.
+// TestSignalDuringOutput also shows that a request without BLOCK follows a wait that returned nothing.
 func TestSignalDuringOutput(t *testing.T) {
 	t.Parallel()
 	idle := reply("c1", "current")

@@ -1,4 +1,4 @@
-// Package changes is `redraft changes`, which prints the change feed as JSON lines.
+// Package changes implements `redraft changes`, which prints the change feed as JSON lines.
 //
 // It repeats three steps:
 //
@@ -6,8 +6,8 @@
 //  2. Print its changes, the last one with the new cursor. If the output is a file, sync it (output.go).
 //  3. Replace the cursor file (cursorfile.go).
 //
-// A signal interrupts only step 1, so the next start repeats nothing. After a crash in step 2 or 3 it repeats the changes of one reply. A
-// program that must see each change once even then stores the printed cursor with its results.
+// A signal interrupts only step 1, so the next run prints nothing twice. After a crash in step 2 or 3, the changes of one reply are printed
+// again. A program that must see each change exactly once, even after a crash, stores the printed cursor with its results.
 package changes
 
 import (
@@ -40,7 +40,7 @@ type options struct {
 	timeout                time.Duration
 }
 
-// Command returns the subcommand. It runs until the context that untilSignal returns has ended.
+// Command returns the subcommand. It runs until the context returned by untilSignal ends.
 func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 	return cli.Command{
 		Name: "changes", Usage: "[-h HOST] [-p PORT] [--cursor-file FILE] [--copy | --cursor CURSOR] [--match PATTERN] [--db N]",
@@ -75,7 +75,7 @@ func Command(env *cli.Env, untilSignal func() context.Context) cli.Command {
 // exitLost is the exit status if the feed cannot continue at the cursor. Starting the command again does not help then.
 const exitLost = 2
 
-// defineFlags declares the flags. The function that it returns checks them when they are parsed.
+// defineFlags declares the flags. The function that it returns checks them after they have been parsed.
 func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	var o options
 	flags.StringVar(&o.cursorFile, "cursor-file", "", "save the cursor in this `file`, and resume from it if the file exists")
@@ -89,7 +89,7 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	where := remote.AddFlags(env, flags)
 	return func() (_ options, err error) {
 		for _, name := range []string{"cursor-file", "cursor"} {
-			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably a variable that is not set
+			if flags.Changed(name) && flags.Lookup(name).Value.String() == "" { // probably an unset shell variable
 				return o, fmt.Errorf("--%s must not be empty", name)
 			}
 		}
@@ -111,8 +111,8 @@ func defineFlags(env *cli.Env, flags *pflag.FlagSet) func() (options, error) {
 	}
 }
 
-// filterOf returns the options of RAFT CHANGES for the values of --match and --db. `redraft import` takes several of each, so a repetition
-// is refused rather than left to replace the first value.
+// filterOf returns the options of RAFT CHANGES for the values of --match and --db. `redraft import` accepts these flags more than once, so
+// a repeated flag is rejected here instead of silently replacing the first value.
 func filterOf(patterns, databases []string) (filter []string, err error) {
 	if len(patterns) > 1 || len(databases) > 1 {
 		return nil, errors.New("--match and --db may each be given only once")
@@ -170,7 +170,7 @@ func run(ctx context.Context, o options, stdout, stderr io.Writer) error {
 	return nil
 }
 
-// advise adds to an error of the source what the operator can do.
+// advise adds advice for the operator to an error from the source.
 func advise(err error, file *cursorFile) error {
 	switch {
 	case code(err) == "CHANGESLOST" || errors.Is(err, errOtherCluster):
@@ -185,7 +185,7 @@ func advise(err error, file *cursorFile) error {
 	return remote.Advise(err)
 }
 
-// adviseOnLoss says how to go on after the cursor is lost.
+// adviseOnLoss says how to continue after the cursor is lost.
 func adviseOnLoss(err error, file *cursorFile) error {
 	cause, _, _ := strings.Cut(err.Error(), "; begin again") // that advice is for callers of RAFT CHANGES
 	steps := "To begin again"

@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// learnEvery is the time between two questions for the members. All of them may be replaced while the command runs.
+// learnEvery is how often the list of members is refreshed. All members may be replaced while the command runs.
 const learnEvery = 10 * time.Second
 
 var errOtherCluster = errors.New("the node belongs to another cluster")
@@ -21,8 +21,8 @@ type contacts struct {
 	timeout time.Duration
 
 	mu        sync.Mutex
-	addrs     []string // the one that the user has named, and all members that were seen since; the first one is in use
-	clusterID string   // empty until a node has told it
+	addrs     []string // the address that the user gave, and all members seen since; the first is in use
+	clusterID string   // empty until a node has reported it
 }
 
 func (cs *contacts) current() string {
@@ -31,7 +31,7 @@ func (cs *contacts) current() string {
 	return cs.addrs[0]
 }
 
-// rotate changes to the next address, and returns how many there are.
+// rotate switches to the next address, and returns how many there are.
 func (cs *contacts) rotate() int {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -39,7 +39,7 @@ func (cs *contacts) rotate() int {
 	return len(cs.addrs)
 }
 
-// learn adds the members that the node at addr knows, unless it belongs to another cluster than the first node that has answered.
+// learn adds the members that the node at addr knows, unless that node belongs to a different cluster than the first node that answered.
 func (cs *contacts) learn(ctx context.Context, addr string) error {
 	ctx, cancel := context.WithTimeout(ctx, cs.timeout+time.Second) // the node itself waits for members that hang
 	defer cancel()
@@ -57,7 +57,7 @@ func (cs *contacts) learn(ctx context.Context, addr string) error {
 		if n.Addr == "" || slices.Contains(cs.addrs, n.Addr) {
 			continue
 		}
-		if n.Self { // another name for addr, which is of least use when that fails
+		if n.Self { // an alias of addr, so the least useful choice when addr fails
 			cs.addrs = append(cs.addrs, n.Addr)
 		} else {
 			cs.addrs = slices.Insert(cs.addrs, 1, n.Addr)
@@ -73,7 +73,7 @@ func (cs *contacts) keepLearning(ctx context.Context, addr string) {
 	}
 }
 
-// sleep waits for d, and returns false if ctx ends before.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -16,11 +16,11 @@ import (
 // maxCursorFile is the size in bytes above which a file is not read, because it must be something else.
 const maxCursorFile = 1 << 20
 
-// cursorFile is a file with a cursor as its only line. Each save replaces the file, so the lock is on a second one, with the suffix .lock.
-// That one is never removed: two processes could then lock different files of the same name.
+// cursorFile is a file whose only line is a cursor. Each save replaces the file, so the lock is held on a second file, with the suffix
+// .lock. The lock file is never removed, because two processes could then lock different files with the same name.
 type cursorFile struct {
 	path   string // empty if the cursor is not kept
-	cursor string // what the file has; empty if it does not exist
+	cursor string // the content of the file; empty if it does not exist
 	lock   *os.File
 }
 
@@ -54,7 +54,8 @@ func openCursorFile(path string) (*cursorFile, error) {
 	return f, nil
 }
 
-// resolve follows symbolic links, so that they share the lock of their target and are not replaced. It refuses what is no cursor file.
+// resolve follows symbolic links, so that they share the lock of their target and are not replaced. It rejects anything that cannot be a
+// cursor file.
 func resolve(path string) (string, error) {
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return path, nil
@@ -90,7 +91,7 @@ func isCursor(text string) bool {
 	return text != "" && !strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// save returns when cursor is on disk.
+// save returns once cursor is on disk.
 func (f *cursorFile) save(cursor string) error {
 	if f.path == "" || cursor == f.cursor {
 		return nil

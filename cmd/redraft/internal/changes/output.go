@@ -16,7 +16,7 @@ import (
 type output struct {
 	w       io.Writer
 	file    *os.File // w, if that is a regular file
-	midLine bool     // the file ends within a line, because an earlier run has failed or crashed there
+	midLine bool     // the file ends mid-line, because an earlier run failed or crashed there
 }
 
 func newOutput(w io.Writer) *output {
@@ -41,8 +41,8 @@ func endsMidLine(path string, size int64) bool {
 	return err == nil && last[0] != '\n'
 }
 
-// wasClosed reports whether a standard file was closed when the process began. Go's runtime then opens the null device in its place, for
-// reading and writing. A shell opens it only for writing.
+// wasClosed reports whether a standard stream was closed when the process started. In that case, Go's runtime opens the null device in its
+// place, for reading and writing. A shell would open it only for writing.
 func wasClosed(f *os.File) bool {
 	info, err := f.Stat()
 	if err != nil {
@@ -55,7 +55,7 @@ func wasClosed(f *os.File) bool {
 	return err == nil && mode&unix.O_ACCMODE == unix.O_RDWR
 }
 
-// print writes a batch. It syncs a file, or a loss of power could leave the cursor file ahead of it.
+// print writes a batch. If the output is a file, print syncs it; otherwise a power failure could leave the cursor file ahead of the output.
 func (o *output) print(b batch) error {
 	lines := encode(b)
 	if o.midLine {

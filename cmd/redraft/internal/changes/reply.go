@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// statusCurrent is the status of a reply after which no changes wait.
+// statusCurrent is the status of a reply when no more changes are waiting.
 const statusCurrent = "current"
 
 // position says where a reply ends.
@@ -26,7 +26,7 @@ type batch struct {
 type change struct {
 	id       []byte
 	time, db int64
-	key      []byte // nil for a change of a whole database
+	key      []byte // nil for a change to a whole database
 	kind     string
 	commands [][][]byte
 }

@@ -21,18 +21,18 @@ const (
 	retryPause  = 100 * time.Millisecond
 	remindEvery = time.Minute // while a node keeps failing
 
-	// shortageRounds is how often each node is asked, during --timeout, for a change that is too large for its memory. Another node may have
-	// more, and memory may be freed, so that error is not final at once.
+	// shortageRounds is how many times each node is asked, within --timeout, for a change that is too large for its memory. That error is
+	// not final right away, because another node may have more memory, and memory may be freed.
 	shortageRounds = 5
 )
 
-// source gets the changes from one node until that fails, and then from the next.
+// source gets the changes from one node until that node fails, and then from the next.
 type source struct {
 	o        options
 	notes    io.Writer
 	contacts contacts
 	reached  bool // some node has answered, so the address and the flags for TLS are right
-	warned   bool // the operator knows that the members cannot be listed
+	warned   bool // the operator has been told that the members cannot be listed
 
 	conn   *client.Conn // nil while there is no connection
 	in     *bufio.Reader
@@ -66,7 +66,7 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 		if ctx.Err() != nil || !s.reached {
 			return b, s.o.server.Explain(err)
 		}
-		// One refused connection proves nothing: the node may not have the users yet, or its address may have a new owner.
+		// A single rejected connection proves nothing: the node may not have loaded the users yet, or its address may have a new owner.
 		refusals++
 		if !isRefusal(err) {
 			refusals = 0
@@ -88,7 +88,7 @@ func (s *source) next(ctx context.Context, cursor string) (b batch, err error) {
 	}
 }
 
-// isRefusal reports whether a node would answer a repetition with the same error.
+// isRefusal reports whether a retry would get the same error from the node.
 func isRefusal(err error) bool {
 	switch code(err) {
 	case "CHANGESLOST", "NOPERM", "NOAUTH", "WRONGPASS", "DENIED":
@@ -138,7 +138,7 @@ func (s *source) connect(ctx context.Context, addr string) error {
 	}
 	ctx, s.hangUp = context.WithCancel(ctx)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	if !s.warned { // each refusal would be an entry of ACL LOG
+	if !s.warned { // each rejection would add an entry to ACL LOG
 		go s.contacts.keepLearning(ctx, addr)
 	}
 	s.conn = conn
@@ -154,8 +154,9 @@ func (s *source) disconnect() {
 	}
 }
 
-// requestInDatabase is request. If the user has no access to the selected database, it selects the one in --db and tries again. It does not
-// select that in advance, because other users need no right to SELECT, and cluster mode rejects the command.
+// requestInDatabase is like request, but if the user has no access to the selected database, it selects the database given by --db and
+// retries. It does not select that database in advance, because other users then need no permission for SELECT, and cluster mode rejects
+// the command.
 func (s *source) requestInDatabase(cursor string) (batch, error) {
 	b, err := s.request(cursor)
 	if code(err) != "NOPERM" || !strings.HasSuffix(err.Error(), "database") {
@@ -182,9 +183,9 @@ func (s *source) send(words ...string) error {
 	return s.conn.Send(words...)
 }
 
-// request sends RAFT CHANGES once. Only a request without BLOCK proves that the node is current. So one follows each wait that has
-// brought nothing, or a node that is cut off would look like a cluster without writes. The first request does not block either, so that
-// NOW becomes a cursor at once.
+// request sends RAFT CHANGES once. Only a request without BLOCK proves that the node is up to date, so such a request follows each wait
+// that returned nothing. Otherwise, a node that is cut off would look like a cluster without writes. The first request does not block
+// either, so that NOW is turned into a cursor immediately.
 func (s *source) request(cursor string) (batch, error) {
 	words := append([]string{"RAFT", "CHANGES", cursor}, s.o.filter...)
 	if s.block {
@@ -198,7 +199,7 @@ func (s *source) request(cursor string) (batch, error) {
 	return b, err
 }
 
-// timedReader limits the time of each read. A large reply may take any time, as long as its bytes keep arriving.
+// timedReader limits the time of each read. A large reply may take arbitrarily long, as long as its bytes keep arriving.
 type timedReader struct {
 	conn  net.Conn
 	limit time.Duration

@@ -27,31 +27,32 @@ type Command struct {
 	Summary string // for lists of commands: about 80 characters at most, in lower case, without a full stop
 	Details string // sentences for the command's own help; may be empty
 
-	Sub []Command // the commands below this one
+	Sub []Command // the subcommands of this command
 
-	MaxArgs int      // the most arguments besides flags, or AnyArgs
+	MaxArgs int      // the maximum number of arguments besides flags, or AnyArgs
 	Files   bool     // shells complete the arguments as paths
 	Words   []string // shells complete the arguments from this list
 
-	// Define declares the flags, and returns the function that runs when they are parsed. It does nothing else, because help calls it too.
-	// A word in backquotes in the text of a flag names its value. Shells complete `file`, `directory` and `path` as paths, and
+	// Define declares the flags, and returns the function that runs after they have been parsed. It does nothing else, because help calls
+	// it too. A word in backquotes in the text of a flag names its value. Shells complete `file`, `directory` and `path` as paths, and
 	// `a|b` as choices.
 	Define func(*pflag.FlagSet) Run
-	// PassOn, if not nil, returns more flags, which the command parses itself. Run then gets all arguments except the flags of Define.
+	// PassOn, if not nil, returns more flags, which the command parses itself. Run then gets all arguments except the flags that Define
+	// declares.
 	PassOn func() *pflag.FlagSet
 }
 
-// Run executes a command with the arguments that are not flags. Execute puts the command's name in front of an error, unless that is an
+// Run executes a command with the arguments that are not flags. Execute puts the command's name in front of an error, unless it is an
 // *ExitError.
 type Run func(args []string) error
 
 // NoFlags returns the Define of a command without flags.
 func NoFlags(run Run) func(*pflag.FlagSet) Run { return func(*pflag.FlagSet) Run { return run } }
 
-// ExitError is the outcome of a command that answers with its exit status.
+// ExitError is the result of a command that reports its outcome through its exit status.
 type ExitError struct {
 	Status int
-	Err    error // is printed as it is; nil if there is nothing more to say
+	Err    error // printed as is; nil if there is nothing more to say
 }
 
 func (e *ExitError) Error() string {
@@ -63,7 +64,7 @@ func (e *ExitError) Error() string {
 
 func (e *ExitError) Unwrap() error { return e.Err }
 
-// Find returns the command with a name.
+// Find returns the command with the given name.
 func Find(commands []Command, name string) (Command, bool) {
 	i := slices.IndexFunc(commands, func(c Command) bool { return c.Name == name })
 	if i < 0 {
@@ -80,7 +81,7 @@ func Names(commands []Command) (names []string) {
 	return names
 }
 
-// All returns commands and those below them, each with its full name, such as "member list".
+// All returns commands and their subcommands, each with its full name, such as "member list".
 func All(commands []Command) (all []Command) {
 	for _, c := range commands {
 		all = append(all, c)
@@ -114,7 +115,7 @@ func (c Command) define() (*pflag.FlagSet, Run) {
 	return flags, c.Define(flags)
 }
 
-// Execute runs c with the arguments that follow its name. If they ask for help, it writes that to out.
+// Execute runs c with the arguments that follow its name. If they ask for help, it writes the help to out.
 func (c Command) Execute(args []string, out io.Writer) error {
 	if len(args) > 0 {
 		if sub, ok := Find(c.Sub, args[0]); ok {

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// memberCommand has a subcommand whose error shows what it has got.
+// memberCommand has a subcommand whose error shows what it received.
 func memberCommand() Command {
 	remove := Command{Name: "remove", Summary: "remove a node", MaxArgs: 1, Define: func(flags *pflag.FlagSet) Run {
 		host := flags.StringP("host", "h", "", "host")

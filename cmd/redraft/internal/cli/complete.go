@@ -9,8 +9,9 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// scripts has a script for each shell. A script knows no command and no flag: it runs `redraft completion --candidates -- WORD…`, which
-// prints the result of Complete. So all shells follow the same rules, and a saved script also fits later versions.
+// scripts contains a completion script for each shell. The scripts know nothing about commands or flags: they run `redraft completion
+// --candidates -- WORD…`, which prints the result of Complete. All shells therefore follow the same rules, and a saved script keeps working
+// with later versions.
 //
 //go:embed shells
 var scripts embed.FS
@@ -29,8 +30,9 @@ func Script(shell string) ([]byte, error) {
 	return scripts.ReadFile("shells/" + shell)
 }
 
-// Complete returns what may replace the word current, which follows the name of c and the words before. The result is Paths, or a line for
-// each candidate. A tab and a description may follow a candidate. For --flag=value, the candidates are only the values.
+// Complete returns the completions of the word current. The command line so far is the name of c, the words in before, and current. The
+// result is Paths, or a line for each candidate. A tab and a description may follow a candidate. For --flag=value, the candidates are only
+// the values.
 func (c Command) Complete(before []string, current string) string {
 	if len(before) > 0 {
 		if sub, ok := Find(c.Sub, before[0]); ok {
@@ -69,7 +71,7 @@ func awaitsValue(flags *pflag.FlagSet, words []string) (f *pflag.Flag) {
 		return nil
 	}
 	switch last := words[len(words)-1]; {
-	case last == "=": // bash makes three words of --flag=value
+	case last == "=": // bash splits --flag=value into three words
 		return awaitsValue(flags, words[:len(words)-1])
 	case strings.HasPrefix(last, "--"):
 		f = flags.Lookup(last[2:])

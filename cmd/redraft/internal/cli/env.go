@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Env is all that a command gets from its process, except files. A command uses nothing else of packages os, os/signal and net, so tests
-// can run several commands in one process, in simulated time. No command reads the standard input.
+// Env is everything that a command gets from its process, except files. A command uses nothing else from packages os, os/signal and net, so
+// tests can run several commands in one process, in simulated time. No command reads the standard input.
 type Env struct {
 	// Context ends when the command has to stop as if its process were killed. Signals do not end it.
 	Context        context.Context
@@ -66,7 +66,7 @@ func (e *Env) Interruptible() (ctx context.Context, stop func()) {
 	}
 }
 
-// signalError is the cause of a context that a signal has ended.
+// signalError is the cause of a context that was ended by a signal.
 type signalError struct{ signal os.Signal }
 
 func (e signalError) Error() string { return e.signal.String() + " signal received" }

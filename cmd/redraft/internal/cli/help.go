@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Width is the number of columns of help.
+// Width is the width of help texts, in columns.
 const Width = 100
 
 // termWidthMost limits the first column of a list. A longer term gets a line of its own.
@@ -99,7 +99,7 @@ func Summaries(commands []Command) (items []Item) {
 	return items
 }
 
-// sharedAnnotation marks a flag that many commands have. Its value is the title of these flags.
+// sharedAnnotation marks a flag that many commands share. Its value is the title of the set of flags.
 const sharedAnnotation = "shared"
 
 // AddShared adds a set of flags that many commands have to those of one command. Help lists them last, under the name of the set, and the
@@ -112,7 +112,7 @@ func AddShared(flags, shared *pflag.FlagSet) {
 	})
 }
 
-// FlagSections describes the flags that only c has, and those of AddShared.
+// FlagSections describes the flags that are specific to c, and the flags added by AddShared.
 func (c Command) FlagSections() (own, shared Section) {
 	own.Title = "Flags"
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -128,7 +128,7 @@ func (c Command) FlagSections() (own, shared Section) {
 	return own, shared
 }
 
-// SharedFlags describes each set of AddShared that commands or those below them have.
+// SharedFlags describes each set of flags that was added with AddShared to one of commands or their subcommands.
 func SharedFlags(commands []Command) (sets []Section) {
 	for _, c := range All(commands) {
 		_, shared := c.FlagSections()

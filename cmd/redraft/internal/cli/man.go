@@ -32,14 +32,14 @@ func (m *ManPage) Section(s Section) {
 	m.items(s.Items)
 }
 
-// Subsection adds a part of the last section.
+// Subsection adds a subsection to the last section.
 func (m *ManPage) Subsection(s Section) {
 	m.b.WriteString(".SS " + roff(s.Title) + "\n")
 	m.text(s.Text)
 	m.items(s.Items)
 }
 
-// Commands adds a section with commands and all below them, and one for each set of flags that they share.
+// Commands adds a section with commands and all their subcommands, and a section for each set of flags that they share.
 func (m *ManPage) Commands(commands []Command) {
 	m.Section(Section{Title: "Subcommands"})
 	for _, c := range All(commands) {

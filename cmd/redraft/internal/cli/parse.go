@@ -31,7 +31,7 @@ func (c Command) seeHelp() string {
 	return fmt.Sprintf("`%s %s --help` lists the flags", program, c.Name)
 }
 
-// CheckDashes refuses a long flag with one dash. pflag would read -help as -h with the host "elp".
+// CheckDashes rejects a long flag with a single dash. pflag would read -help as -h with the host "elp".
 func CheckDashes(flags *pflag.FlagSet, args []string) error {
 	names := FlagNames(flags)
 	for i, arg := range args {
@@ -45,8 +45,8 @@ func CheckDashes(flags *pflag.FlagSet, args []string) error {
 	return nil
 }
 
-// Explain rewords an error of pflag. The result never has the value of a flag, which may be a password in the wrong place.
-// advice ends the errors that have no better one.
+// Explain rewords an error from pflag. The result never contains the value of a flag, which may be a misplaced password. advice is appended
+// to errors that have no better advice of their own.
 func Explain(err error, flags *pflag.FlagSet, args []string, advice string) error {
 	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
 		if args[len(args)-1] == "-h" {

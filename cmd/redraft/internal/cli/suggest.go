@@ -3,9 +3,9 @@ package cli
 import "strings"
 
 const (
-	editsMost      = 3 // between a word and the name that is suggested for it
+	editsMost      = 3 // the most edits between a word and the name that is suggested for it
 	lettersPerEdit = 4 // a short word gets fewer edits, or it would be similar to all short names
-	prefixLeast    = 3 // letters of a word that counts as an abbreviation
+	prefixLeast    = 3 // the fewest letters with which a word counts as an abbreviation
 )
 
 // Suggest returns "did you mean NAME?" if one of names is similar to word, and otherwise the fallback.
@@ -16,8 +16,8 @@ func Suggest(word string, names []string, fallback string) string {
 	return fallback
 }
 
-// closest returns the name that is the fewest edits away from word. If all are too far, it returns the only name that begins with word
-// or with which word begins, and otherwise "".
+// closest returns the name that is the fewest edits away from word. If all are too far, it returns the only name that word is a prefix of,
+// or that is a prefix of word. If there is no such name, it returns "".
 func closest(word string, names []string) string {
 	word = strings.ReplaceAll(strings.ToLower(word), "_", "-")
 	letters := len(strings.TrimLeft(word, "-"))

@@ -22,7 +22,7 @@ import (
 
 // Line is the content of a command line, and of the file that it names.
 type Line struct {
-	Node       node.Options  // without a log until OpenLog
+	Node       node.Options  // has no log until OpenLog is called
 	Directives config.Report // the lines of the file and the flags that are parameters, classified
 
 	Help, Version, Check bool // --help, --version and --check-config
@@ -176,8 +176,8 @@ func (l *Line) load(reader *config.Reader, path string) error {
 	return err
 }
 
-// joinWords joins each flag and its value to one word, by the rules of redis-server: a list extends up to the next flag
-// (`--save 900 1`, `--replicaof host port`), and a flag for yes or no may have no value.
+// joinWords joins each flag and its value into one word, by the rules of redis-server: a list extends up to the next flag (`--save 900 1`,
+// `--replicaof host port`), and a yes/no flag may omit its value.
 func joinWords(args []string, c *config.Config) []string {
 	var out []string
 	for i := 0; i < len(args); i++ {

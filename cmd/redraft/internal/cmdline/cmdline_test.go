@@ -74,7 +74,7 @@ func TestFlagsWin(t *testing.T) {
 	}
 }
 
-// TestProfile: a profile must set all timeouts. A timeout that is given must override that of the profile, and all values must be
+// TestProfile: a profile must set all timeouts. A timeout that is given must override the profile's value, and all values must be
 // consistent.
 func TestProfile(t *testing.T) {
 	for _, c := range []struct{ args, want string }{ // heartbeat, election, lease, commit

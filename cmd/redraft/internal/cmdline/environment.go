@@ -11,21 +11,21 @@ import (
 
 // Environment variables for tests.
 const (
-	// ClockVariable has the offset of the node's wall clock, as a duration such as -1h, or the path of a file with the offset, which may
-	// change at any time. A file without a duration means 0.
+	// ClockVariable holds the offset of the node's wall clock, as a duration such as -1h. It may instead hold the path of a file that
+	// contains the offset, which may change at any time. A file without a duration means 0.
 	ClockVariable = "REDRAFT_CLOCK_OFFSET"
-	// FirstWaitVariable has the duration for which a node listens for an earlier cluster of its own before it creates one.
+	// FirstWaitVariable holds how long a node waits to be contacted by its former cluster before it creates a new one.
 	FirstWaitVariable = "REDRAFT_FIRST_WAIT"
 )
 
-// readEnvironment takes the cluster secret, unless a parameter gives one, and the settings for tests.
+// readEnvironment reads the settings for tests, and the cluster secret unless a parameter sets it.
 func (l *Line) readEnvironment(getenv func(string) string) {
 	if c := l.Node.Config; c.Get("cluster-secret") == "" && c.Get("cluster-secret-file") == "" {
 		c.Adjust("cluster-secret", getenv(config.SecretVariable))
 	}
 	l.Node.Testing.WallClock = wallClock(getenv(ClockVariable), time.Now)
 	if d, err := time.ParseDuration(getenv(FirstWaitVariable)); err == nil {
-		l.Node.Testing.FirstWait = cmp.Or(d, -1) // there 0 means the default
+		l.Node.Testing.FirstWait = cmp.Or(d, -1) // in that field, 0 means the default
 	}
 }
 

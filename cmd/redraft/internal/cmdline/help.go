@@ -55,7 +55,7 @@ func ParameterHelp() (groups []cli.Section) {
 	return groups
 }
 
-// parameterItem has the name, the value, the meaning and the default of a parameter.
+// parameterItem returns the help for a parameter: its name, value, meaning and default.
 func parameterItem(p *parameter.Spec) cli.Item {
 	value := valueName(p)
 	text := p.Help
@@ -72,7 +72,7 @@ func parameterItem(p *parameter.Spec) cli.Item {
 	return cli.Item{Term: "--" + p.Name + " " + value, Text: text}
 }
 
-// isConstant reports whether a parameter only accepts values of Redis, and cannot be changed.
+// isConstant reports whether a parameter exists only for compatibility with Redis, and cannot be changed.
 func isConstant(p *parameter.Spec) bool { return p.Accepted != nil && p.Derive == nil }
 
 // valueName returns the word for the value of a parameter, or its choices as in "yes|no".

@@ -13,7 +13,8 @@ import (
 	"github.com/redraftdb/redraft/server/config"
 )
 
-// OpenLog gives the node its log, on out or in logfile, in the text format of log/slog. It warns of the directives without effect.
+// OpenLog gives the node its log, which goes to out or to logfile, in the text format of log/slog. It warns about directives that have no
+// effect.
 func (l *Line) OpenLog(out io.Writer) error {
 	if path := l.Node.Config.Get("logfile"); path != "" {
 		file := &logFile{path: path, crashes: daemon.Detached()}
@@ -59,7 +60,7 @@ func redisLevel(groups []string, a slog.Attr) slog.Attr {
 // logFile appends to a file. It opens the file for each line, so log rotation can rename the file at any time.
 type logFile struct {
 	path    string
-	crashes bool // Go's report of a crash goes to the file that got the last line; for a process without a standard error
+	crashes bool // send Go's crash reports to the file; for a process without a standard error
 	mu      sync.Mutex
 }
 
@@ -72,7 +73,7 @@ func (l *logFile) Write(line []byte) (int, error) {
 		return 0, err
 	}
 	if l.crashes {
-		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // it keeps a copy of the descriptor, or else the earlier one
+		_ = debug.SetCrashOutput(f, debug.CrashOptions{}) // this duplicates the descriptor; after an error, the previous one stays
 	}
 	n, err := f.Write(line)
 	if closed := f.Close(); err == nil {

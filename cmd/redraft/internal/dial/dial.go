@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Conn connects to addr through d, or through the system if d is nil. If secure is not nil, it also makes a TLS handshake, as tls.Dialer
+// Conn connects to addr through d, or through the system if d is nil. If secure is not nil, it also performs a TLS handshake, as tls.Dialer
 // does. ctx limits both steps, and has no effect on the connection afterwards.
 func Conn(ctx context.Context, d client.Dialer, network, addr string, secure *tls.Config) (net.Conn, error) {
 	if d == nil {

@@ -106,7 +106,7 @@ func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs i
 		switch {
 		case err != nil:
 			return err
-		case len(args) < minArgs || slices.Contains(args, ""): // an unset variable of a script must not change the meaning
+		case len(args) < minArgs || slices.Contains(args, ""): // an unset shell variable must not change the meaning
 			return errors.New("name a node by its address or its id; `redraft member list` shows them")
 		case timeout < 0:
 			return errors.New("--timeout must not be negative")
@@ -115,7 +115,7 @@ func define(env *cli.Env, flags *pflag.FlagSet, timeout time.Duration, minArgs i
 	}
 }
 
-// run runs an action until it ends, the time is over, or a signal arrives.
+// run runs an action until it finishes, it times out, or a signal arrives.
 func run(env *cli.Env, server remote.Server, timeout time.Duration, args []string, act action) error {
 	ctx, cancel := env.Interruptible()
 	defer cancel()

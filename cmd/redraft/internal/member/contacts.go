@@ -15,18 +15,18 @@ import (
 const (
 	probeTimeout  = 3 * time.Second  // to find out whether a node can be reached
 	lookTimeout   = 10 * time.Second // for a command that only reads
-	changeTimeout = 30 * time.Second // for one that may wait for an election
+	changeTimeout = 30 * time.Second // for a command that may wait for an election
 )
 
-// contacts are the nodes through which an Operator reaches its cluster. It uses the first one until that fails, and then the next.
+// contacts are the nodes through which an Operator reaches its cluster. It uses the first node until it fails, and then the next.
 type contacts struct {
 	connect   overview.Connect
-	addrs     []string // the node that the user has named, and the members that were seen since
+	addrs     []string // the node that the user gave, and the members seen since
 	answered  bool     // some node has described itself
 	clusterID string
 }
 
-// look returns the current state of the cluster. The error is a waiting, unless the very first request has failed.
+// look returns the current state of the cluster. The error has the type waiting, unless the very first request failed.
 func (cs *contacts) look(ctx context.Context) (*overview.Cluster, error) {
 	var first error
 	for tried := 0; tried < len(cs.addrs); tried++ {
@@ -44,8 +44,8 @@ func (cs *contacts) look(ctx context.Context) (*overview.Cluster, error) {
 
 func (cs *contacts) rotate() { cs.addrs = append(cs.addrs[1:], cs.addrs[0]) }
 
-// avoid changes to a member that stays, if the node that has described c is leaving. A removed node cannot tell when the work is done. So
-// avoid returns a refusal if it reaches no such member, as behind a forwarded port.
+// avoid switches to a member that stays, if the node that described c is leaving. A removed node cannot tell when the work is done, so
+// avoid returns a refusal if it cannot reach such a member, as happens behind a forwarded port.
 func (cs *contacts) avoid(ctx context.Context, c *overview.Cluster, leaving []string) error {
 	staying := filter(c.Nodes, func(n overview.Node) bool { return n.Up && !slices.Contains(leaving, n.ID) })
 	if slices.ContainsFunc(staying, func(n overview.Node) bool { return n.Self }) {
@@ -111,18 +111,19 @@ func (cs *contacts) do(ctx context.Context, addr string, words ...string) (strin
 	if err != nil {
 		return "", err
 	}
-	context.AfterFunc(ctx, func() { _ = conn.Close() }) // also after Ctrl-C, which must not wait for a node that hangs
+	context.AfterFunc(ctx, func() { _ = conn.Close() }) // this also runs after Ctrl-C, which must not wait for a hung node
 	reply, err := conn.Do(words...)
 	text, _ := reply.(string)
 	return text, err
 }
 
-// raft sends a subcommand of RAFT. Its error is that of a goal.
+// raft sends a subcommand of RAFT. Its error is suitable as the result of a goal.
 func (cs *contacts) raft(ctx context.Context, words ...string) error {
 	words = append([]string{"RAFT"}, words...)
 	_, err := cs.do(ctx, cs.addrs[0], words...)
 	code, text := splitReply(err)
-	if _, leader, ok := strings.Cut(text, "ask the leader at "); ok && slices.Contains(cs.addrs, leader) { // one of them has an earlier version
+	// This reply means that this node or its leader runs an older version.
+	if _, leader, ok := strings.Cut(text, "ask the leader at "); ok && slices.Contains(cs.addrs, leader) {
 		_, err = cs.do(ctx, leader, words...)
 		code, text = splitReply(err)
 	}
@@ -148,8 +149,8 @@ func splitReply(err error) (code, text string) {
 	return code, text
 }
 
-// recallsRemoval reports whether the recent events of any node say that a member at an address or a host was removed. That tells a
-// subcommand that is run again from one with a mistyped name.
+// recallsRemoval reports whether the recent events of any node say that a member at an address or a host was removed. This distinguishes a
+// rerun of a subcommand from a mistyped name.
 func (cs *contacts) recallsRemoval(ctx context.Context, c *overview.Cluster, name string) bool {
 	names := regexp.QuoteMeta(name)
 	for _, alias := range aliases(name) {

@@ -10,9 +10,9 @@ import (
 	"github.com/redraftdb/redraft/server/placement"
 )
 
-// This file refuses work that would cost a group its majority, before anything is changed. The leaders check each single change again.
+// This file rejects work that would cost a group its majority, before anything is changed. The leaders check each individual change again.
 
-// checkVotersWithout returns an error unless group 0 keeps a majority when some nodes have lost their votes.
+// checkVotersWithout returns an error unless group 0 keeps a majority once the given nodes are no longer voters.
 func checkVotersWithout(c *overview.Cluster, ids ...string) error {
 	voters := filter(c.Groups[0].Members, func(m overview.Member) bool { return m.Voter && !slices.Contains(ids, m.ID) })
 	if len(voters) == 0 {
@@ -21,7 +21,8 @@ func checkVotersWithout(c *overview.Cluster, ids ...string) error {
 	return checkMajority(c, "the cluster would have", voters)
 }
 
-// checkDataGroups returns a refusal if one of some groups has slots and no majority. It could neither give them away nor replace a member.
+// checkDataGroups returns a refusal if one of the groups has slots but no majority. Such a group could neither give its slots away nor
+// replace a member.
 func checkDataGroups(c *overview.Cluster, groups []overview.Group) error {
 	for _, g := range groups {
 		voters := filter(g.Members, func(m overview.Member) bool { return m.Voter })
@@ -32,7 +33,7 @@ func checkDataGroups(c *overview.Cluster, groups []overview.Group) error {
 	return nil
 }
 
-// checkHostsWithout returns an error unless enough nodes are up to hold the data groups, when some have left them.
+// checkHostsWithout returns an error unless enough nodes are up to hold the data groups once the given nodes have left them.
 func checkHostsWithout(c *overview.Cluster, ids ...string) error {
 	var hosts []overview.Member
 	up := 0
@@ -53,7 +54,7 @@ func checkHostsWithout(c *overview.Cluster, ids ...string) error {
 	return checkMajority(c, "the data groups would have", hosts)
 }
 
-// checkLeave returns an error unless some nodes can leave their data groups.
+// checkLeave returns an error unless the given nodes can leave their data groups.
 func checkLeave(c *overview.Cluster, ids ...string) error {
 	for _, id := range ids {
 		if err := checkDataGroups(c, groupsOf(c, id)); err != nil {

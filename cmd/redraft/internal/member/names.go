@@ -10,7 +10,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// shortestPrefix is the least length of an abbreviated ID. A mistaken "3" must not choose the node whose ID happens to begin with it.
+// shortestPrefix is the minimum length of an abbreviated ID. A mistaken "3" must not choose the node whose ID happens to begin with it.
 const shortestPrefix = 4
 
 var errNoMember = errors.New("no member has this address or id")
@@ -27,7 +27,7 @@ func find(c *overview.Cluster, name string) (overview.Node, error) {
 	}
 }
 
-// matches returns the members that a name may stand for. It tries IDs, addresses, hosts and beginnings of IDs, in this order.
+// matches returns the members that a name may stand for. It tries IDs, addresses, hosts and ID prefixes, in this order.
 func matches(c *overview.Cluster, name string) []overview.Node {
 	if name == "" {
 		return nil

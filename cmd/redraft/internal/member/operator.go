@@ -1,8 +1,8 @@
-// Package member has the subcommands that change the shape of a cluster: `redraft member`, `spread`, `drain` and `gather`.
+// Package member implements the subcommands that change the shape of a cluster: `redraft member`, `spread`, `drain` and `gather`.
 //
-// They are ordinary clients. Each is a sequence of goals. A goal looks at the cluster as package overview describes it, sends a RAFT command
-// if one is needed, and says what it still waits for. It is checked again until it is reached. All progress is in the cluster, and every
-// command that is sent does no harm if it is executed twice. So a subcommand can continue at another node, or be run again.
+// They are ordinary clients, and each is a sequence of goals. A goal looks at the cluster as package overview describes it, sends a RAFT
+// command if necessary, and says what it is still waiting for. It is checked repeatedly until it is reached. All progress is stored in the
+// cluster, and every command is safe to execute twice, so a subcommand can continue on another node, or be run again.
 package member
 
 import (
@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	// pollInterval is the pause between two checks of a goal. The facts of an overview may be as old, so the next one shows a change.
+	// pollInterval is the pause between two checks of a goal. The facts in an overview can be this old, so the next check sees any change.
 	pollInterval = 500 * time.Millisecond
-	// refusalPatience is how long a refusal must last before it ends a subcommand. Many are over after an election.
+	// refusalPatience is how long a refusal must last before it ends a subcommand. Many refusals go away after an election.
 	refusalPatience = 3 * time.Second
 )
 
-// An Operator changes one cluster. Its methods return a sentence about the result when the work is done. If ctx ends before, the error
-// says what they were waiting for. Only one goroutine may use it.
+// An Operator changes one cluster. Its methods return a sentence about the result when the work is done. If ctx ends first, the error says
+// what they were waiting for. Only one goroutine may use it.
 type Operator struct {
 	contacts contacts
 	progress progress
@@ -35,10 +35,11 @@ func NewOperator(connect overview.Connect, addr string, log io.Writer) *Operator
 	return &Operator{contacts: contacts{connect: connect, addrs: []string{addr}}, progress: progress{out: log}}
 }
 
-// A goal returns nil if it is reached. After a waiting or a refusal it is checked again. Any other error ends the subcommand.
+// A goal returns nil once it is reached. If it returns an error of type waiting or refusal, it is checked again. Any other error ends the
+// subcommand.
 type goal func(c *overview.Cluster) error
 
-// A waiting says why a goal is not reached yet.
+// A waiting is an error that says why a goal has not been reached yet.
 type waiting string
 
 func (w waiting) Error() string { return string(w) }
@@ -52,7 +53,7 @@ type refusal string
 
 func (r refusal) Error() string { return "refused: " + string(r) }
 
-// reach reaches one goal after the other.
+// reach works through the goals in order.
 func (o *Operator) reach(ctx context.Context, goals ...goal) error {
 	for _, g := range goals {
 		if err := o.reachOne(ctx, g); err != nil {
@@ -77,7 +78,7 @@ func (o *Operator) reachOne(ctx context.Context, g goal) error {
 		switch {
 		case err == nil:
 			return nil
-		case ctx.Err() != nil: // err is probably only its consequence
+		case ctx.Err() != nil: // err is probably just a consequence of that
 		case refusedFor >= refusalPatience, !waits && !refuses:
 			return err
 		default:
@@ -112,7 +113,7 @@ func (o *Operator) resolve(ctx context.Context, name string) (n overview.Node, e
 	return n, err
 }
 
-// about returns a goal that concerns one member. It fails if that has gone.
+// about returns a goal that concerns one member. The goal fails if the member is gone.
 func about(member overview.Node, g func(c *overview.Cluster, n *overview.Node) error) goal {
 	return func(c *overview.Cluster) error {
 		if n := c.Node(member.ID); n != nil {
@@ -122,7 +123,8 @@ func about(member overview.Node, g func(c *overview.Cluster, n *overview.Node) e
 	}
 }
 
-// finish reaches the last goals of a subcommand, and returns its result together with what the cluster can bear now.
+// finish reaches the last goals of a subcommand, and returns its result together with the number of failures that the cluster now
+// tolerates.
 func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (string, error) {
 	if err := o.reach(ctx, goals...); err != nil {
 		return "", err
@@ -136,7 +138,7 @@ func (o *Operator) finish(ctx context.Context, result string, goals ...goal) (st
 // A stopwatch measures how long a condition has held.
 type stopwatch struct{ since time.Time }
 
-// while returns the time since the first of the consecutive calls with true, or 0.
+// while returns how long condition has been true in consecutive calls, or 0 if it is false.
 func (s *stopwatch) while(condition bool) time.Duration {
 	if !condition {
 		s.since = time.Time{}

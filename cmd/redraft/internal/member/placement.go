@@ -31,7 +31,7 @@ func placed() goal {
 	}
 }
 
-// unplaced returns a waiting that describes the unfinished work on the groups, or nil.
+// unplaced returns a waiting error that describes the unfinished work on the groups, or nil.
 func unplaced(c *overview.Cluster) error {
 	var parts []string
 	for _, w := range c.Work {
@@ -54,7 +54,7 @@ func unplaced(c *overview.Cluster) error {
 	return nil
 }
 
-// incomplete returns a waiting if a data group lacks its leader, its home or a copy.
+// incomplete returns a waiting error if a data group lacks its leader, its home or a copy.
 func incomplete(c *overview.Cluster, g overview.Group) error {
 	for _, m := range g.Members {
 		switch n := c.Node(m.ID); {
@@ -75,7 +75,7 @@ func incomplete(c *overview.Cluster, g overview.Group) error {
 	return nil
 }
 
-// workOr returns unplaced(c), or a more general waiting if that is nil.
+// workOr returns unplaced(c), or a more general waiting error if that is nil.
 func workOr(c *overview.Cluster, format string, args ...any) error {
 	if err := unplaced(c); err != nil {
 		return err
@@ -83,7 +83,7 @@ func workOr(c *overview.Cluster, format string, args ...any) error {
 	return waitFor(format, args...)
 }
 
-// dataGroups returns the groups other than group 0, without those that were given up.
+// dataGroups returns the groups other than group 0, except abandoned groups.
 func dataGroups(c *overview.Cluster) []overview.Group {
 	return filter(c.Groups, func(g overview.Group) bool { return g.Number != 0 && !g.Abandoned })
 }
@@ -103,7 +103,7 @@ func hasCaughtUp(c *overview.Cluster, id string) bool {
 	return slices.ContainsFunc(c.Groups[0].Members, func(m overview.Member) bool { return m.ID == id && m.CaughtUp })
 }
 
-// catchingUp returns the waiting for a node that is behind or not ready.
+// catchingUp returns the waiting error for a node that is behind or not ready.
 func catchingUp(c *overview.Cluster, n *overview.Node) error {
 	state := n.Health
 	if i := slices.IndexFunc(c.Work, func(w overview.Work) bool { return w.Node == n.ID }); i >= 0 {

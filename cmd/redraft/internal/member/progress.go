@@ -20,7 +20,7 @@ type progress struct {
 	at   time.Time
 }
 
-// say writes a line, unless it has just written the same one.
+// say writes a line, unless it has just written the same line.
 func (p *progress) say(line string) {
 	if line != p.last || time.Since(p.at) >= reminderInterval {
 		p.last = line
@@ -29,7 +29,7 @@ func (p *progress) say(line string) {
 	}
 }
 
-// update is say for a line that may be left out, because a newer one follows.
+// update is like say, for a line that may be skipped because a newer one will follow.
 func (p *progress) update(line string) {
 	if time.Since(p.at) >= updateInterval {
 		p.say(line)

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// Remove removes members for good, and waits until their groups have replaced them. Those that run are drained first.
+// Remove removes members permanently, and waits until their groups have replaced them. Running members are drained first.
 func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) {
 	var ids, removed []string
 	for _, name := range names {
@@ -25,7 +25,7 @@ func (o *Operator) Remove(ctx context.Context, names ...string) (string, error) 
 	return o.finish(ctx, "Removed "+strings.Join(removed, ", "), o.removed(ctx, ids...), placed())
 }
 
-// resolveLeaving is resolve for a node that an earlier run may have removed. Such a node has only an Addr.
+// resolveLeaving is like resolve, for a node that an earlier run may have removed. Such a node has only an Addr.
 func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.Node, error) {
 	n, err := o.resolve(ctx, name)
 	switch {
@@ -38,7 +38,8 @@ func (o *Operator) resolveLeaving(ctx context.Context, name string) (overview.No
 	return overview.Node{Addr: name}, nil
 }
 
-// removed returns the goal that some nodes are no members. Those that are down go first, because that only helps the majorities.
+// removed returns a goal that is reached when the given nodes are no longer members. Nodes that are down are removed first, because that
+// can only help the majorities.
 func (o *Operator) removed(ctx context.Context, ids ...string) goal {
 	return func(c *overview.Cluster) error {
 		left := filter(c.Nodes, func(n overview.Node) bool { return slices.Contains(ids, n.ID) })
@@ -64,7 +65,7 @@ func (o *Operator) removed(ctx context.Context, ids ...string) goal {
 	}
 }
 
-// checkStayOut returns a refusal if one of some nodes would undo its removal.
+// checkStayOut returns a refusal if one of the leaving nodes would rejoin after its removal.
 func checkStayOut(c *overview.Cluster, leaving []overview.Node) error {
 	i := slices.IndexFunc(leaving, func(n overview.Node) bool { return n.Rejoins })
 	if i < 0 {

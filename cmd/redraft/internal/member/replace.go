@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// Replace lets a new node take the place of a member, which may run or be dead. It waits for the new node to join. If successor is empty,
-// the new node has the address of the old one.
+// Replace replaces a member, which may be running or dead, with a new node. It waits for the new node to join. If successor is empty, the
+// new node has the address of the old one.
 func (o *Operator) Replace(ctx context.Context, name, successor string) (string, error) {
 	old, err := o.resolveLeaving(ctx, name)
 	if err != nil {
@@ -33,10 +33,10 @@ func (o *Operator) Replace(ctx context.Context, name, successor string) (string,
 	return o.finish(ctx, next.Name()+" has replaced "+old.Name(), about(next, inService), o.removed(ctx, old.ID), placed())
 }
 
-// replaceInPlace replaces a member by a node with the same address, which can join only when the member is removed.
+// replaceInPlace replaces a member with a node at the same address, which can join only after the member has been removed.
 func (o *Operator) replaceInPlace(ctx context.Context, old overview.Node) (string, error) {
 	addr := old.Name()
-	if old.Up && o.contacts.recallsRemoval(ctx, o.cluster, addr) { // this is the successor of an earlier run
+	if old.Up && o.contacts.recallsRemoval(ctx, o.cluster, addr) { // this node is the successor from an earlier run
 		o.progress.say("the node at " + addr + " has replaced another one already. To replace it again, stop it first")
 	} else if err := o.reach(ctx, o.removed(ctx, old.ID)); err != nil {
 		return "", err
@@ -52,7 +52,7 @@ func (o *Operator) replaceInPlace(ctx context.Context, old overview.Node) (strin
 	return o.finish(ctx, "A new node has replaced "+addr, goals...)
 }
 
-// awaitSuccessor waits until a member with a name has caught up. advice says how to start it.
+// awaitSuccessor waits until the named member has caught up. advice says how to start it.
 func (o *Operator) awaitSuccessor(ctx context.Context, name, advice string) (n overview.Node, err error) {
 	err = o.reach(ctx, func(c *overview.Cluster) (err error) {
 		n, err = find(c, name)
@@ -67,7 +67,7 @@ func (o *Operator) awaitSuccessor(ctx context.Context, name, advice string) (n o
 	return n, err
 }
 
-// inService returns nil if a new node has its vote, or in a spread cluster its first data group.
+// inService returns nil once a new node is a voter or, in a sharded cluster, has its first data group.
 func inService(c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case !hasCaughtUp(c, n.ID):

@@ -9,8 +9,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/overview"
 )
 
-// homePatience is how long Spread waits for a ready node to add its home group. That takes a moment, unless the node is to have none:
-// CLUSTER REPLICATE can leave a node without any group.
+// homePatience is how long Spread waits for a ready node to add its home group. That takes a moment, unless the node is not meant to have
+// one: CLUSTER REPLICATE can leave a node without any group.
 const homePatience = 10 * time.Second
 
 // Spread gives each node a home group with the same number of slots, and waits until all groups have their copies.
@@ -20,7 +20,7 @@ func (o *Operator) Spread(ctx context.Context) (string, error) {
 
 // balanced returns the goals of Spread.
 func (o *Operator) balanced(ctx context.Context) []goal {
-	var homes []string // when RAFT SPREAD was sent
+	var homes []string // the homes at the time RAFT SPREAD was sent
 	begin := func(c *overview.Cluster) error {
 		if err := checkDataGroups(c, dataGroups(c)); err != nil {
 			return err
@@ -43,7 +43,7 @@ func (o *Operator) balanced(ctx context.Context) []goal {
 		if slices.Equal(homes, homesOf(c)) {
 			return refusal("the slots are not even: another client has moved slots or cancelled the moves meanwhile")
 		}
-		if err := begin(c); err != nil { // a node has got its home group too late
+		if err := begin(c); err != nil { // a node got its home group too late
 			return err
 		}
 		return waiting("spreading the slots")
@@ -51,7 +51,7 @@ func (o *Operator) balanced(ctx context.Context) []goal {
 	return []goal{homesAdded(), begin, homesAdded(), even}
 }
 
-// homesAdded returns the goal that nodes that have just joined are ready, and have their home groups if the cluster is spread.
+// homesAdded returns a goal that is reached when newly joined nodes are ready and, in a sharded cluster, have their home groups.
 func homesAdded() goal {
 	var homeless stopwatch
 	return func(c *overview.Cluster) error {
@@ -81,7 +81,7 @@ func homesOf(c *overview.Cluster) (ids []string) {
 	return ids
 }
 
-// isEven reports whether the data groups have all slots, in equal parts. Groups whose home is down may have fewer or more.
+// isEven reports whether the data groups have all slots, in equal shares. Groups whose home is down may have fewer or more.
 func isEven(c *overview.Cluster) bool {
 	var counts []int
 	for _, g := range dataGroups(c) {
@@ -109,7 +109,7 @@ func (o *Operator) Drain(ctx context.Context, name string) (string, error) {
 	}), placed())
 }
 
-// leaveGroups returns nil if some nodes are in no data group and will get none. Otherwise it works towards that.
+// leaveGroups returns nil if the given nodes are in no data group, and will not be added to any. Otherwise it works towards that.
 func (o *Operator) leaveGroups(ctx context.Context, c *overview.Cluster, nodes ...overview.Node) error {
 	if i := slices.IndexFunc(nodes, takesGroups); i >= 0 && c.Mode == overview.Spread {
 		return o.request(ctx, "draining "+nodes[i].Name(), "DRAIN", nodes[i].ID)

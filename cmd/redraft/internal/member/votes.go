@@ -13,7 +13,7 @@ import (
 
 var errVotesPlanned = errors.New("refused: a spread cluster chooses its voters itself, up to five, and would undo this change")
 
-// Promote gives a member a vote, as soon as it has caught up.
+// Promote makes a member a voter, as soon as it has caught up.
 func (o *Operator) Promote(ctx context.Context, name string) (string, error) {
 	member, err := o.resolve(ctx, name)
 	if err != nil {
@@ -34,7 +34,7 @@ func (o *Operator) Promote(ctx context.Context, name string) (string, error) {
 	}))
 }
 
-// Demote takes a member's vote away. A leader hands over first.
+// Demote makes a member a non-voter. A leader transfers its leadership first.
 func (o *Operator) Demote(ctx context.Context, name string) (string, error) {
 	member, err := o.resolve(ctx, name)
 	if err != nil {
@@ -71,7 +71,7 @@ func (o *Operator) Transfer(ctx context.Context, name string) (string, error) {
 	return o.cluster.Name(o.cluster.Groups[0].Leader) + " is the leader.", nil
 }
 
-// otherLeader returns the goal that another node leads than at the first check.
+// otherLeader returns a goal that is reached when the leader has changed since the first check.
 func (o *Operator) otherLeader(ctx context.Context) goal {
 	var first string
 	return func(c *overview.Cluster) error {
@@ -83,7 +83,7 @@ func (o *Operator) otherLeader(ctx context.Context) goal {
 	}
 }
 
-// handOver asks the leader to hand over to a voter that is not one of leaving. Like request, it never returns nil.
+// handOver asks the leader to hand over to a voter that is not in leaving. Like request, it never returns nil.
 func (o *Operator) handOver(ctx context.Context, c *overview.Cluster, leaving ...string) error {
 	others := filter(c.Nodes, func(n overview.Node) bool {
 		return n.Voter && n.Up && n.ID != c.Groups[0].Leader && !slices.Contains(leaving, n.ID)
@@ -95,7 +95,7 @@ func (o *Operator) handOver(ctx context.Context, c *overview.Cluster, leaving ..
 	return o.makeLeader(ctx, c, &others[max(best, 0)])
 }
 
-// makeLeader returns nil if a node leads, and otherwise works towards that. The command names the node, so that it can be sent twice.
+// makeLeader returns nil if n is the leader, and otherwise works towards that. The command names the node, so that it can be sent twice.
 func (o *Operator) makeLeader(ctx context.Context, c *overview.Cluster, n *overview.Node) error {
 	switch {
 	case c.Groups[0].Leader == n.ID:

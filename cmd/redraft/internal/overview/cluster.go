@@ -1,27 +1,28 @@
-// Package overview judges the state of a whole cluster, from the facts in INFO overview. `redraft status`, the console, `redraft top` and
-// the commands about members all show this one judgement.
+// Package overview assesses the state of a whole cluster from the facts in INFO overview. `redraft status`, the console, `redraft top` and
+// the membership commands all show this same assessment.
 //
-// Parse reads the section, and Fetch asks a node for it. The JSON of a Cluster is the output of `redraft status --json`, so its names
+// Parse reads the section, and Fetch asks a node for it. The JSON form of a Cluster is the output of `redraft status --json`, so its names
 // must not change. Texts have no control characters, but may contain HTML.
 package overview
 
 import "cmp"
 
-// A Cluster is the state of all nodes and groups, as one node has found it. The facts are newer than the request.
+// A Cluster is the state of all nodes and groups, as one node sees it. The facts are newer than the request.
 type Cluster struct {
 	ID       string   `json:"cluster_id"`
 	Headline string   `json:"headline"` // the most important thing to know, in a few words
-	Severity Severity `json:"severity"` // the highest of Problems; OK if there are none
+	Severity Severity `json:"severity"` // the highest severity in Problems; OK if there are none
 	// Writable is set if no problem is critical.
 	Writable bool `json:"writable"`
-	// Settled is set if all nodes are up and ready, have caught up and have their votes, and no slots or members are to move.
+	// Settled is set if all nodes are up, ready and caught up, every intended voter is a voter, and no slots or members are waiting to
+	// move.
 	Settled bool `json:"settled"`
 	// Pending is the first reason why the cluster is not settled, in a few words.
 	Pending string `json:"pending"`
-	// MayFail is how many more nodes may fail, whichever they are, before a group loses its majority.
+	// MayFail is how many more nodes can fail, in the worst case, without any group losing its majority.
 	MayFail      int       `json:"may_fail"`
 	Mode         Mode      `json:"mode"`
-	Epoch        int64     `json:"epoch"` // of the cluster map. It is never older than that of the asked node
+	Epoch        int64     `json:"epoch"` // the cluster map's epoch; never older than the asked node's
 	FeatureLevel int64     `json:"feature_level"`
 	Nodes        []Node    `json:"nodes"`    // ordered by address
 	Groups       []Group   `json:"groups"`   // ordered by number; empty if the asked node has not joined a cluster
@@ -39,7 +40,7 @@ const (
 	Gathering Mode = "gathering"
 )
 
-// Unknown is the value of a lag or a number of keys that no node could tell.
+// Unknown is the value of a lag or a number of keys that no node could report.
 const Unknown = -1
 
 // A Node is a member of the cluster.
@@ -47,34 +48,34 @@ type Node struct {
 	ID          string `json:"id"`
 	Addr        string `json:"addr"`         // for clients; empty if it is not known yet
 	ClusterAddr string `json:"cluster_addr"` // for other nodes
-	Self        bool   `json:"self"`         // this node was asked
+	Self        bool   `json:"self"`         // this is the node that was asked
 	Role        Role   `json:"role"`
 	Voter       bool   `json:"voter"`
 	Up          bool   `json:"up"`    // it answers the asked node
 	Ready       bool   `json:"ready"` // clients can use it
 	Draining    bool   `json:"draining"`
-	Lag         int64  `json:"lag"` // in entries, the highest of its groups; or Unknown
-	// Health is its state in a word or two, such as "up", "down", "behind" or "disk full". Severity rates that.
+	Lag         int64  `json:"lag"` // in entries; the highest among its groups, or Unknown
+	// Health is its state in a word or two, such as "up", "down", "behind" or "disk full". Severity rates that state.
 	Health   string   `json:"health"`
 	Severity Severity `json:"severity"`
 
-	// Detailed is set if the node has described itself. Otherwise it is down or has an earlier version, and the rest is zero.
+	// Detailed is set if the node has described itself. Otherwise it is down or runs an older version, and the remaining fields are zero.
 	Detailed          bool   `json:"detailed"`
 	Rejoins           bool   `json:"rejoins"` // it has bootstrap-expect, so it joins again after a removal
 	Version           string `json:"version"`
 	ConsoleURL        string `json:"console_url"` // begins with http:// or https://; empty if it has no console
 	UptimeSeconds     int64  `json:"uptime_seconds"`
-	ClockOffsetMillis int64  `json:"clock_offset_ms"` // by how much its clock is ahead of the others
+	ClockOffsetMillis int64  `json:"clock_offset_ms"` // how far its clock is ahead of the others
 	DiskFree          int64  `json:"disk_free_bytes"`
 	DiskReserved      int64  `json:"disk_reserved_bytes"` // the part of DiskFree that the next snapshot and the log need
 	Memory            int64  `json:"memory_bytes"`
 	MaxMemory         int64  `json:"maxmemory_bytes"` // 0 for no limit
 	Clients           int64  `json:"clients"`
 	CommandsPerSecond int64  `json:"commands_per_second"`
-	ReadMicros        int64  `json:"read_usec"` // that a linearizable read has just waited there; 0 if that is not known
+	ReadMicros        int64  `json:"read_usec"` // the recent wait of a linearizable read; 0 if unknown
 }
 
-// Name returns the node's address for clients. While that is not known, it returns its address for other nodes, or its ID.
+// Name returns the node's client address. While that is unknown, it returns the node's cluster address, or its ID.
 func (n Node) Name() string { return cmp.Or(n.Addr, n.ClusterAddr, n.ID, "this node") }
 
 // Role is the role of a node in group 0.
@@ -86,8 +87,8 @@ const (
 	Follower  Role = "follower"
 	Candidate Role = "candidate"
 	Voter     Role = "voter"     // a voter that is down
-	Replica   Role = "replica"   // a node that was started as a replica, and never gets a vote
-	NonVoter  Role = "non-voter" // any other node without a vote: it is new, or was demoted
+	Replica   Role = "replica"   // a node that was started as a replica, and never becomes a voter
+	NonVoter  Role = "non-voter" // any other non-voter: it is new, or was demoted
 )
 
 // A Group is a Raft group. Every node is a member of group 0.
@@ -98,15 +99,15 @@ type Group struct {
 	Members       []Member `json:"members"`
 	Slots         string   `json:"slots"` // such as 0-99,200
 	SlotCount     int      `json:"slot_count"`
-	Incoming      string   `json:"incoming"` // the slots that are to move to the group
+	Incoming      string   `json:"incoming"` // the slots that are waiting to move to the group
 	IncomingCount int      `json:"incoming_count"`
 	Keys          int64    `json:"keys"`  // or Unknown
-	Bytes         int64    `json:"bytes"` // of memory, in one copy
+	Bytes         int64    `json:"bytes"` // memory used by one copy
 	MayFail       int      `json:"may_fail"`
 	// Settled is set if the placement is complete: no member joins or leaves, and no slots are incoming.
 	Settled   bool `json:"settled"`
 	Abandoned bool `json:"abandoned"`
-	// Health is its state in a few words, such as "up", "no leader" or "1 of 3 down". Severity rates that.
+	// Health is its state in a few words, such as "up", "no leader" or "1 of 3 down". Severity rates that state.
 	Health   string   `json:"health"`
 	Severity Severity `json:"severity"`
 }
@@ -121,7 +122,7 @@ type Member struct {
 	Lag      int64  `json:"lag"` // in entries, or Unknown
 }
 
-// Work is something that is running, and ends.
+// Work is an operation in progress.
 type Work struct {
 	Kind WorkKind `json:"kind"`
 	Node string   `json:"node"` // the ID of the node that it concerns; empty for the cluster
@@ -130,7 +131,7 @@ type Work struct {
 	Done    int64  `json:"done"`
 	Total   int64  `json:"total"`
 	Unit    string `json:"unit"`
-	Waiting string `json:"waiting"` // why it does not advance; usually empty
+	Waiting string `json:"waiting"` // why it is not making progress; usually empty
 }
 
 // WorkKind is a kind of Work.
@@ -162,10 +163,10 @@ type Severity string
 const (
 	OK       Severity = "ok"
 	Warning  Severity = "warning"  // the cluster serves its clients, but needs attention
-	Critical Severity = "critical" // reads or writes are refused
+	Critical Severity = "critical" // reads or writes are rejected
 )
 
-// Node returns the node with an ID, or nil.
+// Node returns the node with the given ID, or nil.
 func (c *Cluster) Node(id string) *Node {
 	for i := range c.Nodes {
 		if c.Nodes[i].ID == id {
@@ -175,7 +176,7 @@ func (c *Cluster) Node(id string) *Node {
 	return nil
 }
 
-// Name returns Node.Name of the node with an ID. It returns the ID if there is no such node.
+// Name returns Node.Name of the node with the given ID. It returns the ID if there is no such node.
 func (c *Cluster) Name(id string) string {
 	if n := c.Node(id); n != nil && id != "" {
 		return n.Name()

@@ -10,9 +10,9 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// This file gets the facts from the commands of versions that have no INFO overview.
+// This file gathers the facts from older versions, which have no INFO overview.
 
-// ErrNotRedraft means that the server is not a node of redraft.
+// ErrNotRedraft means that the server is not a redraft node.
 var ErrNotRedraft = errors.New("the server is not a redraft node")
 
 var errOtherNode = errors.New("another node answers at this address")
@@ -61,7 +61,7 @@ func readMembers(conn *client.Conn, self string) (nodes records, err error) {
 	return nodes, err
 }
 
-// readGroups sets the groups of a spread cluster, and their members.
+// readGroups sets the groups of a sharded cluster, and their members.
 func readGroups(conn *client.Conn, f *facts) error {
 	reply, err := conn.Do("RAFT", "GROUPS")
 	f.groups = nil
@@ -79,7 +79,7 @@ func readGroups(conn *client.Conn, f *facts) error {
 	return err
 }
 
-// readMoves adds the plans of a spread cluster.
+// readMoves adds the plans of a sharded cluster.
 func readMoves(conn *client.Conn, f *facts) error {
 	reply, err := conn.Do("RAFT", "MOVES")
 	moves := recordOf(reply)
@@ -107,8 +107,8 @@ func idOf(f *facts, name string) string {
 	return name
 }
 
-// readDetails adds to the record of a node what its report would have, and returns the records of its copies. After an error, the record
-// is unchanged.
+// readDetails adds to a node's record the fields that its report would have had, and returns the records of its copies. After an error, the
+// record is unchanged.
 func readDetails(conn *client.Conn, node record) (records, error) {
 	info, err := readInfo(conn, "default")
 	if err != nil {
@@ -123,7 +123,7 @@ func readDetails(conn *client.Conn, node record) (records, error) {
 		return nil, err
 	}
 	_, reason, _ := strings.Cut(Printable(string(unready)), " ")
-	// If the user lacks the right, the parameters are not known.
+	// If the user lacks the permission, the parameters stay unknown.
 	parameters, _ := conn.Do("CONFIG", "GET", "replica", "min-replicas-to-write", "bootstrap-expect")
 	config := recordOf(parameters)
 	maps.Copy(node, info)

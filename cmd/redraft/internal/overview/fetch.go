@@ -15,8 +15,8 @@ const detailsTimeout = 2 * time.Second
 // Connect opens a connection to the client port at addr, and logs in. The caller closes it.
 type Connect func(ctx context.Context, addr string) (*client.Conn, error)
 
-// Fetch asks the node at addr for the state of its cluster. Unlike Parse, it also works if that node has an earlier version, and it
-// gets the details of such nodes from their client ports. It may call connect from several goroutines at once.
+// Fetch asks the node at addr for the state of its cluster. Unlike Parse, it also works if that node runs an older version, and it gets the
+// details of such nodes from their client ports. It may call connect from several goroutines at once.
 func Fetch(ctx context.Context, connect Connect, addr string) (Cluster, error) {
 	var f *facts
 	err := connect.use(ctx, addr, func(conn *client.Conn) error {
@@ -64,7 +64,7 @@ func addDetails(ctx context.Context, f *facts, connect Connect, asked string) {
 			continue
 		}
 		asking.Go(func() {
-			// After an error, the node keeps the facts that the cluster port has told.
+			// After an error, the node keeps the facts that came over the cluster port.
 			_ = connect.use(ctx, addr, func(conn *client.Conn) (err error) {
 				copies[i], err = readDetails(conn, node)
 				return err

@@ -72,7 +72,7 @@ func membersOf(f *facts, group int) []Member {
 		m := Member{ID: id, Voter: r.is("voter"), Leaving: r.is("leaving"), Up: node.is("up")}
 		m.Lag = lagOf(id, copies, follower.numberOr("lag", r.numberOr("lag", Unknown)))
 		current := copies.find("node", id).is("current")
-		if !node.is("detailed") { // a member of a data group gets its vote when it has caught up
+		if !node.is("detailed") { // a member of a data group becomes a voter when it has caught up
 			current = node.is("ready") && (group == 0 || m.Voter)
 		}
 		m.CaughtUp = m.Up && current && m.Lag < behindEntries && !follower.is("silent")
@@ -82,8 +82,8 @@ func membersOf(f *facts, group int) []Member {
 	return members
 }
 
-// lagOf returns the lag of a member. measured is what another member has found up to a second ago, or Unknown. The reports of the copies
-// are newer. But they are from slightly different moments, so under load a small difference between them means nothing.
+// lagOf returns the lag of a member. measured is what another member measured up to a second ago, or Unknown. The reports of the copies are
+// newer. But they are from slightly different moments, so under load a small difference between them means nothing.
 func lagOf(id string, copies records, measured int64) int64 {
 	own := copies.find("node", id)
 	if own == nil {
@@ -114,7 +114,7 @@ func leaderOf(f *facts, g *Group, known string) string {
 	if claim != nil {
 		return claim["node"]
 	}
-	// The leader may have sent no report, because it has an earlier version, or only the asked node cannot reach it.
+	// The leader may have sent no report, because it runs an older version, or because only the asked node cannot reach it.
 	isEarlier := func(id string) bool { return f.node(id).is("up") && !f.node(id).is("detailed") }
 	for _, c := range copies {
 		confirmed := g.Number == 0 && f.node(c["node"]).is("ready")
@@ -163,7 +163,7 @@ func mayFail(groups []Group) int {
 	return least
 }
 
-// checkVoters warns of groups with two voters: they look redundant, but survive no failure. A single voter is taken to be intended.
+// checkVoters warns of groups with two voters: they look redundant, but survive no failure. A single voter is assumed to be intentional.
 func checkVoters(j *judgement) {
 	hasSpare := slices.ContainsFunc(j.Nodes, func(n Node) bool { return lacksVote(j, &n) || isDemoted(j, &n) })
 	var numbers []string

@@ -12,7 +12,8 @@ type judgement struct {
 	Cluster
 }
 
-// judge returns the state of the cluster. The order of the checks is that of the problems, and the first critical one is the headline.
+// judge returns the state of the cluster. Problems are listed in the order of the checks, and the first critical problem provides the
+// headline.
 func (f *facts) judge() Cluster {
 	j := &judgement{f, Cluster{ID: f.cluster["id"], Mode: cmp.Or(Mode(f.cluster["mode"]), Single), Epoch: f.cluster.number("epoch"),
 		FeatureLevel: f.self().number("raft_feature_level"), Severity: OK, Writable: true,

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// migrationLagLimit is the lag from which a migration counts as behind its source.
+// migrationLagLimit is the lag at which a migration counts as behind its source.
 const migrationLagLimit = 5 * time.Second
 
 // checkMigration describes a live migration. It is always critical, because clients cannot write.

@@ -38,7 +38,7 @@ func compareAddrs(a, b string) int {
 	return cmp.Or(x.Compare(y), cmp.Compare(a, b))
 }
 
-// memberships returns what a node is in each of its groups, beginning with group 0.
+// memberships returns a node's Member in each of its groups, starting with group 0.
 func memberships(groups []Group, id string) (list []Member) {
 	for _, g := range groups {
 		if i := slices.IndexFunc(g.Members, func(m Member) bool { return m.ID == id }); i >= 0 {
@@ -110,12 +110,12 @@ func hasOldAddress(j *judgement, n *Node) bool {
 	return r.is("moving") || r["own_addr"] != "" && r["own_addr"] != n.Addr
 }
 
-// isDemoted reports whether a node stays without a vote until the operator promotes it. A spread cluster chooses its voters itself.
+// isDemoted reports whether a node remains a non-voter until the operator promotes it. A sharded cluster chooses its voters itself.
 func isDemoted(j *judgement, n *Node) bool {
 	return j.Mode == Single && !n.Voter && j.node(n.ID).is("demoted")
 }
 
-// lacksVote reports whether a node is meant to have a vote in group 0, and has none. A spread cluster needs only some voters there.
+// lacksVote reports whether a node should be a voter in group 0, but is not. A sharded cluster needs only some voters there.
 func lacksVote(j *judgement, n *Node) bool {
 	if n.Voter || isDemoted(j, n) || j.node(n.ID)["replica"] != "0" { // without that field, it may be a replica
 		return false
@@ -125,7 +125,7 @@ func lacksVote(j *judgement, n *Node) bool {
 	return j.Mode != Spread || !placed || root.voters() < placement.MaxVoters
 }
 
-// checkNodes adds the warnings about single nodes.
+// checkNodes adds the warnings about individual nodes.
 func checkNodes(j *judgement) {
 	for _, check := range []func(*judgement, *Node){checkPresence, checkCertificates, checkResources, checkFailures} {
 		for i := range j.Nodes {
@@ -134,7 +134,7 @@ func checkNodes(j *judgement) {
 	}
 }
 
-// checkPresence warns of a node that does not take its part in the cluster.
+// checkPresence warns of a node that is not fully participating in the cluster.
 func checkPresence(j *judgement, n *Node) {
 	switch r, name := j.node(n.ID), n.Name(); {
 	case !n.Up:

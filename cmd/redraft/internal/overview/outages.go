@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// This file finds the states in which commands are refused, except for a migration.
+// This file finds the states in which commands are rejected, except for a migration.
 
 // checkMembership reports whether the asked node can speak for a cluster. If not, it adds the problem.
 func checkMembership(j *judgement) bool {
@@ -57,7 +57,7 @@ func checkLeaders(j *judgement) {
 	}
 }
 
-// moveAdvice says what to do if the node that was asked has a new address and finds no leader.
+// moveAdvice says what to do if the node that was asked has a new address and cannot find a leader.
 func moveAdvice(j *judgement) string {
 	const rule = "A majority of the voters, not counting this node, must confirm its new address. "
 	root := j.root()
@@ -119,10 +119,10 @@ func refusalOf(name string) refusal {
 	case "replicas":
 		return refusal{"too-few-replicas", "too few replicas are up", "Start the nodes that are down, or lower min-replicas-to-write."}
 	}
-	return refusal{"refused", name, "Read the leader's log."} // from a later version
+	return refusal{"refused", name, "Read the leader's log."} // a value from a later version
 }
 
-// checkRefusals adds a problem for each group whose leader refuses writes, or does not get to them.
+// checkRefusals adds a problem for each group whose leader refuses writes, or is too busy to process them.
 func checkRefusals(j *judgement) {
 	accepts := func(g Group) bool { return j.copyAt(g.Leader, g.Number)["refuses"] == "" }
 	headline := "Writes are refused: "

@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// ErrNoOverview means that a reply to INFO lacks the section overview, because the node has an earlier version.
+// ErrNoOverview means that a reply to INFO lacks the section overview, because the node runs an older version.
 var ErrNoOverview = errors.New("the node has no INFO overview: it runs an earlier version")
 
 // Parse judges a reply to INFO that has the section overview. It ignores other sections.
@@ -42,7 +42,7 @@ func parseFacts(info string) *facts {
 	return f
 }
 
-// A record has the fields of a line. A field that is missing is empty, 0 or false.
+// A record holds the fields of a line. A field that is missing is empty, 0 or false.
 type record map[string]string
 
 // parseRecord reads fields in the form a=1,b=2.
@@ -81,7 +81,7 @@ func (r record) numberOr(name string, missing int64) int64 {
 
 type records []record
 
-// where returns the records in which a field has a value.
+// where returns the records in which a field has the given value.
 func (list records) where(name, value string) (matches records) {
 	for _, r := range list {
 		if r[name] == value {
@@ -91,7 +91,7 @@ func (list records) where(name, value string) (matches records) {
 	return matches
 }
 
-// find returns the first record in which a field has a value, or nil.
+// find returns the first record in which a field has the given value, or nil.
 func (list records) find(name, value string) record {
 	for _, r := range list {
 		if r[name] == value {
@@ -101,10 +101,10 @@ func (list records) find(name, value string) record {
 	return nil
 }
 
-// of returns the records about the group with a number.
+// of returns the records about the given group.
 func (list records) of(group int) records { return list.where("group", strconv.Itoa(group)) }
 
-// node returns the record of the node with an ID, or nil.
+// node returns the record of the node with the given ID, or nil.
 func (f *facts) node(id string) record { return f.nodes.find("id", id) }
 
 // self returns the record of the node that was asked.

@@ -27,7 +27,7 @@ func (w Work) Describe() string {
 	return text
 }
 
-// checkPlacement describes the moves, the drains and the changes of groups in a spread cluster.
+// checkPlacement describes the moves, the drains and the changes of groups in a sharded cluster.
 func checkPlacement(j *judgement) {
 	if j.Mode == Single {
 		return
@@ -55,7 +55,7 @@ func checkPlacement(j *judgement) {
 	j.Work = append(j.Work, w)
 }
 
-// checkMoves describes the slots that are to move.
+// checkMoves describes the slots that are waiting to move.
 func checkMoves(j *judgement) {
 	left := 0
 	for _, g := range j.Groups {
@@ -76,7 +76,7 @@ func checkMoves(j *judgement) {
 	j.Work = append(j.Work, w)
 }
 
-// checkNodeWork describes the long work of single nodes.
+// checkNodeWork describes long-running work on individual nodes.
 func checkNodeWork(j *judgement) {
 	migrates := slices.ContainsFunc(j.Work, func(w Work) bool { return w.Kind == Migration })
 	for _, n := range j.Nodes {

@@ -36,7 +36,7 @@ type decoder struct {
 	limits  keyspace.Limits
 	refused error // the first error of Visitor.Unsupported
 
-	owned slots.Set // the snapshot of one group may have old or incomplete keys of other slots
+	owned slots.Set // a group's snapshot may have stale or incomplete keys of other slots
 	db    int       // the database that the file has selected
 
 	// A key waits in the scratch database until the auxiliary fields after it have been read.

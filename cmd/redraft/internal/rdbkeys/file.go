@@ -1,8 +1,8 @@
 // Package rdbkeys reads the keys of an RDB file as payloads for RESTORE. It reads the files of redraft, Redis and Valkey.
 //
-// The bytes of a value in a file are not always a complete payload. redraft writes the deadlines of fields and some state of streams
-// after the value, and a hash of Redis may refer to a template. So each key is decoded into a scratch database, and encoded again. Only
-// one key is in memory at a time.
+// The bytes of a value in a file are not always a complete payload. redraft writes the TTLs of fields and some state of streams after the
+// value, and a Redis hash may refer to a template. So each key is decoded into a scratch database, and encoded again. Only one key is in
+// memory at a time.
 package rdbkeys
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// A File is an open RDB file. It can be read several times, also after another file has got its name.
+// A File is an open RDB file. It can be read several times, even after another file has taken its name.
 type File struct {
 	file *os.File
 	size int64
@@ -42,7 +42,7 @@ func Open(path string) (*File, error) {
 // Close closes the file.
 func (f *File) Close() { _ = f.file.Close() } // it was only read
 
-// A Visitor receives the content of a file. Only Key must be set. An error of a function ends the reading.
+// A Visitor receives the content of a file. Only Key must be set. Reading stops if one of the functions returns an error.
 type Visitor struct {
 	// Key is called for each key, whether it has expired or not.
 	Key func(Key) error
@@ -50,18 +50,19 @@ type Visitor struct {
 	Library func(name, code string)
 	// Indexes is called once, with the definitions of the search indexes.
 	Indexes func([]fsm.ForeignIndex)
-	// Unsupported is called for each key, library or index that redraft has no place for, and that is therefore left out.
+	// Unsupported is called for each key, library or index that redraft cannot represent, and that is therefore left out.
 	Unsupported func(Unsupported) error
-	// ModuleData is called for other data that a module keeps outside of keys. They are left out. If it is nil, they are unsupported.
+	// ModuleData is called for other data that a module keeps outside of keys, which is left out. If ModuleData is nil, such data counts as
+	// unsupported.
 	ModuleData func(module string)
 }
 
-// Unsupported describes a key, a library or an index that redraft has no place for.
+// Unsupported describes a key, a library or an index that redraft cannot represent.
 type Unsupported struct {
 	IsKey     bool
-	IsLibrary bool   // otherwise, without IsKey, it is a search index
-	DB        int    // of a key
-	Name      string // of a key
+	IsLibrary bool   // if neither this nor IsKey is set, it is a search index
+	DB        int    // only for a key
+	Name      string // only for a key
 	Reason    error
 }
 

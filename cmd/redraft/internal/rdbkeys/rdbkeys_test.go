@@ -108,7 +108,7 @@ func TestRefusedFiles(t *testing.T) {
 	}
 }
 
-// FuzzRead checks that RESTORE can read every payload that is made of a file.
+// FuzzRead checks that RESTORE can read every payload that is made from a file.
 func FuzzRead(f *testing.F) {
 	for _, server := range []string{"redis-6.2", "redis-7.4", "valkey-8.0"} {
 		content, err := os.ReadFile("../../../../fsm/testdata/rdb/" + server + ".rdb")

@@ -25,7 +25,7 @@ type Flags struct {
 	port               int
 	socket, uri        string
 	user, password     string
-	addrFlag, addrText string // the name and the value of the flag of AddAddress
+	addrFlag, addrText string // the name and the value of the flag that AddAddress declares
 	tls                tlsFlags
 
 	warned sync.Once
@@ -47,8 +47,8 @@ func AddFlags(env *cli.Env, flags *pflag.FlagSet) *Flags {
 	return f
 }
 
-// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and --pass.
-// value must mean the default host and port.
+// AddAddress declares one more flag that names the server, with host:port or a URL. A login in that URL overrides --user and --pass. value,
+// the flag's default, must stand for the default host and port.
 func (f *Flags) AddAddress(name, value string) {
 	f.addrFlag = name
 	f.set.StringVar(&f.addrText, name, value, "`address` of a node, instead of -h and -p: host:port, or a URL")
@@ -76,9 +76,9 @@ func (f *Flags) Server() (Server, error) {
 	return s, err
 }
 
-// Target is Server for a subcommand that also talks to a second server, source. The flags for certificates serve both. The environment
-// variable may hold the password of the target. --tls and PasswordVariable could be meant for the source, so they count only together
-// with -h, -p or -u.
+// Target is like Server, for a subcommand that also talks to a second server, source. The certificate flags apply to both. The environment
+// variable with the given name may hold the target's password. --tls and PasswordVariable could be meant for the source, so they count only
+// together with -h, -p or -u.
 func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endpoint, error) {
 	e, err := f.endpoint()
 	if err != nil {
@@ -99,7 +99,7 @@ func (f *Flags) Target(source transfer.Endpoint, variable string) (transfer.Endp
 	return e, nil
 }
 
-// given returns the names of those flags that are on the command line.
+// given returns those of the named flags that are on the command line.
 func (f *Flags) given(names ...string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !f.set.Changed(name) })
 }
@@ -146,7 +146,7 @@ func (f *Flags) parseURI() (transfer.Endpoint, error) {
 	return e, nil
 }
 
-// parseAddress reads the value of the flag of AddAddress.
+// parseAddress reads the value of the flag that AddAddress declares.
 func (f *Flags) parseAddress() (e transfer.Endpoint, err error) {
 	if strings.ContainsAny(f.addrText, "/@") {
 		e, err = transfer.ParseURL(f.addrText)
@@ -169,7 +169,7 @@ func (h *hostValue) String() string { return string(*h) }
 
 func (h *hostValue) Type() string { return "string" }
 
-// Set refuses what cannot be a host, before an error of the network repeats it.
+// Set rejects anything that cannot be a host, before a network error can echo it.
 func (h *hostValue) Set(text string) error {
 	switch {
 	case strings.HasPrefix(text, "-"):

@@ -1,7 +1,7 @@
 // Package remote lets all subcommands name a server in the same way, with the flags of redis-cli, and connects to it.
 //
-// A subcommand declares the flags with [AddFlags]. When they are parsed, [Flags.Server] checks them and returns a [Server]. No error of
-// this package contains a password.
+// A subcommand declares the flags with [AddFlags]. After parsing, [Flags.Server] checks them and returns a [Server]. No error from this
+// package contains a password.
 package remote
 
 import (
@@ -33,7 +33,7 @@ const connectTimeout = 10 * time.Second
 type Server struct {
 	Addr           string // host:port, or the path of a Unix socket
 	User, Password string // empty for the default user, and for no password
-	PasswordInEnv  bool   // Password is that of PasswordVariable, and was not on the command line
+	PasswordInEnv  bool   // Password came from PasswordVariable, not from the command line
 
 	socket string                                 // the value of Addr that means a Unix socket
 	tls    func(host string) (*tls.Config, error) // nil without TLS
@@ -52,7 +52,7 @@ func (s Server) At(addr string) Server {
 	return s
 }
 
-// Dial opens a connection without logging in. ctx limits only that; the connection has no deadline.
+// Dial opens a connection without logging in. ctx limits only the dialing; the connection has no deadline.
 func (s Server) Dial(ctx context.Context) (net.Conn, error) {
 	switch {
 	case s.socket != "" && s.Addr == s.socket:
@@ -76,7 +76,7 @@ func (s Server) Dial(ctx context.Context) (net.Conn, error) {
 }
 
 // Connect opens a connection, and logs in if there is a user or a password. The deadline of ctx applies to the whole life of the
-// connection. Without one, Connect takes at most 10 seconds, and the connection has no deadline.
+// connection. If ctx has no deadline, Connect takes at most 10 seconds, and the connection has no deadline.
 func (s Server) Connect(ctx context.Context) (*client.Conn, error) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -120,13 +120,13 @@ func (s Server) Login(c *client.Conn) error {
 		return nil
 	}
 	_, err := c.Do("AUTH", cmp.Or(s.User, defaultUser), s.Password)
-	if hasPrefix(err, "ERR unknown command") { // this reply repeats the arguments
+	if hasPrefix(err, "ERR unknown command") { // this reply echoes the arguments
 		return errors.New("the server does not know AUTH")
 	}
 	return err
 }
 
-// Advise adds to the error NOAUTH how to give a password. It returns other errors as they are.
+// Advise adds a hint on how to give a password to a NOAUTH error. It returns other errors unchanged.
 func Advise(err error) error {
 	if hasPrefix(err, "NOAUTH") {
 		return fmt.Errorf("%w Give the password with --pass, or in %s", err, PasswordVariable)
@@ -134,8 +134,8 @@ func Advise(err error) error {
 	return err
 }
 
-// Explain is Advise for the first request to s. If the server hangs up or is silent, it also names the likely mistake. The text lacks the
-// local port, so it is the same for each attempt.
+// Explain is like Advise, for the first request to s. If the server hangs up or is silent, it also names the likely mistake. The text omits
+// the local port, so it is the same for each attempt.
 func (s Server) Explain(err error) error {
 	advice := "if that is its tls-port, add --tls"
 	if s.Secure() {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/identity"
 )
 
-// tlsFlags has the TLS flags of a subcommand that connects as a client. They have the names of redis-cli's.
+// tlsFlags holds the TLS flags of a subcommand that connects as a client. They have the same names as in redis-cli.
 type tlsFlags struct {
 	on, insecure  bool
 	cert, key     string

@@ -1,4 +1,4 @@
-// Package status implements `redraft status`: it prints the judgement of package overview, and waits until all is well.
+// Package status implements `redraft status`: it prints the assessment of package overview, and waits until all is well.
 package status
 
 import (
@@ -17,12 +17,12 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// The exit statuses. 1 is that of an error, as for all subcommands.
+// The exit statuses. As for all subcommands, 1 means an error.
 const (
 	ExitOK       = 0
 	ExitWarning  = 2
 	ExitCritical = 3
-	ExitTimeout  = 4 // all was not well at the end of Options.Wait
+	ExitTimeout  = 4 // the cluster was still not healthy after Options.Wait
 )
 
 // pollInterval is the pause between two looks at the cluster.
@@ -30,10 +30,10 @@ const pollInterval = 250 * time.Millisecond
 
 // Options say what Run does.
 type Options struct {
-	Fetch    func(context.Context) (overview.Cluster, error) // must have a timeout of its own
-	Addr     string                                          // of the node that Fetch asks
+	Fetch    func(context.Context) (overview.Cluster, error) // must have its own timeout
+	Addr     string                                          // the address of the node that Fetch asks
 	JSON     bool
-	Wait     time.Duration // how long to wait until all is well; 0 for one look
+	Wait     time.Duration // how long to wait for a healthy cluster; 0 checks only once
 	Out      io.Writer     // gets the state
 	Progress io.Writer     // gets a line whenever the reason for waiting changes
 }
@@ -66,7 +66,7 @@ func (o Options) exitStatus(c *overview.Cluster) int {
 	return ExitCritical
 }
 
-// obstacle returns why all is not well, or an empty string.
+// obstacle returns why the cluster is not healthy yet, or an empty string.
 func obstacle(c *overview.Cluster) string {
 	if !c.Writable {
 		return c.Headline
@@ -74,8 +74,8 @@ func obstacle(c *overview.Cluster) string {
 	return c.Pending
 }
 
-// await looks at the cluster until all is well or the time is over, and returns the last result. The node may be restarting, so most
-// errors are a reason to wait.
+// await looks at the cluster until it is healthy or the time is up, and returns the last result. The node may be restarting, so most errors
+// are a reason to wait.
 func (o Options) await(ctx context.Context) (overview.Cluster, error) {
 	deadline := time.Now().Add(o.Wait)
 	shown := ""
@@ -116,7 +116,7 @@ func describe(err error) string {
 	return strings.Replace(err.Error(), op.Source.String()+"->", "", 1)
 }
 
-// isPermanent reports whether waiting does not help against an error.
+// isPermanent reports whether an error will not go away by waiting.
 func isPermanent(err error) bool {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return untrusted || slices.Contains([]string{"NOAUTH", "WRONGPASS", "NOPERM", "DENIED"}, replyCode(err)) ||

@@ -69,12 +69,12 @@ func takeBackup(env *cli.Env, where *remote.Flags, timeout time.Duration, retrie
 type download struct {
 	env     *cli.Env
 	connect func(context.Context) (*client.Conn, error)
-	timeout time.Duration // of each reply
+	timeout time.Duration // for each reply
 	retries int
 
 	client    *client.Conn // nil until the node has been reached
-	piece     string       // received and not read yet
-	transient bool         // the last request has failed, and another attempt may succeed
+	piece     string       // received, but not yet read
+	transient bool         // the last request failed, but a retry may succeed
 }
 
 // run writes a backup to path. After a failure it must start over, because the snapshots that it was reading are gone.
@@ -124,7 +124,8 @@ func isTransient(err error) bool {
 	return code == "LOADING" || code == "TRYAGAIN" || code == "CLUSTERDOWN"
 }
 
-// isTransientText is isTransient for a reply with the code ERR, which RAFT BACKUP uses for all of its own errors. An unknown text is permanent.
+// isTransientText is like isTransient, for a reply with the code ERR, which RAFT BACKUP uses for all of its own errors. An unknown text
+// counts as permanent.
 func isTransientText(text string) bool {
 	transient := []string{
 		"try again", "max number of clients", "has not joined a cluster yet", "may lack acknowledged writes",
@@ -144,7 +145,7 @@ func (d *download) do(words ...string) (any, error) {
 	}
 	answer, err := d.client.Do(words...)
 	d.transient = isTransient(err)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // which must not look like the end of the backup
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // this must not look like the end of the backup
 		err = errors.New("the node closed the connection")
 	}
 	return answer, err
@@ -189,7 +190,7 @@ func (d *download) Read(p []byte) (int, error) {
 		}
 		d.piece, _ = answer.(string)
 		if d.piece == "" {
-			return 0, io.EOF // a spread cluster announces more than it sends; backup.Write notices if the end is missing
+			return 0, io.EOF // a sharded cluster announces more than it sends; backup.Write notices if the end is missing
 		}
 	}
 	n := copy(p, d.piece)

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/cli"
 )
 
-// This file has the subcommands that say what a copied data directory is meant to be.
+// This file implements the subcommands that declare what a copied data directory is for.
 
 var errNoDirectory = errors.New("name the node's data directory with --dir")
 

@@ -49,7 +49,7 @@ func (p *Program) dispatch(args []string) error {
 // serve executes a command line without a subcommand.
 func (p *Program) serve(args []string) error {
 	line, err := cmdline.Parse(args, p.Getenv)
-	if line != nil && line.Check { // even after an error, so that the operator sees which lines are refused
+	if line != nil && line.Check { // even after an error, so that the operator sees which lines are rejected
 		p.Printf("%v", line.Directives)
 	}
 	switch {
@@ -65,7 +65,7 @@ func (p *Program) serve(args []string) error {
 	return p.RunNode(line)
 }
 
-// checkConfig ends --check-config. It makes the checks that a node makes at its start, and prints the result.
+// checkConfig completes --check-config. It runs the checks that a node runs at startup, and prints the result.
 func (p *Program) checkConfig(o node.Options) error {
 	o.Network = p.Network
 	warnings, err := o.Check()
@@ -96,10 +96,10 @@ func (p *Program) subcommandAdvice(word string) string {
 	return cli.Suggest(word, cli.Names(p.Commands()), fallback)
 }
 
-// isConfigFile reports whether args, which begin with the name of a subcommand, started a node before that subcommand existed. Such a
-// command line keeps its meaning. The file must have a directive, or `redraft version > version` would start a node.
+// isConfigFile reports whether args, which begin with the name of a subcommand, would have started a node before that subcommand existed.
+// Such a command line keeps its meaning. The file must contain a directive; otherwise `redraft version > version` would start a node.
 func (p *Program) isConfigFile(args []string) bool {
-	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"} // never were files
+	reserved := []string{"dev", "ping", "top", "recover", "backup", "restore", "check", "import", "compare", "help"} // these names never meant a file
 	if info, err := os.Stat(args[0]); err != nil || !info.Mode().IsRegular() || slices.Contains(reserved, args[0]) {
 		return false
 	}

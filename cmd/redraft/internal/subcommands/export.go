@@ -101,8 +101,8 @@ func (e *export) run(args []string) error {
 	return err
 }
 
-// awaitFiles waits until the files of a running node have what was applied before this command. For a time or an index, they must also
-// show that idle groups had nothing more.
+// awaitFiles waits until the files of a running node contain everything that was applied before this command started. If the target is a
+// time or an index, the files must also show that idle groups had no further entries.
 func (e *export) awaitFiles() {
 	if e.point.time != "" || e.point.hasIndex() {
 		e.program.Sleep(cluster.HistoryCurrentDelay)
@@ -197,5 +197,5 @@ func printFlushes(env *cli.Env, all []*backup.Flush) error {
 	return w.Flush()
 }
 
-// yieldToNode asks Linux to end this process, and not the node beside it, if memory runs out. Other systems have no such file.
+// yieldToNode asks Linux to kill this process, rather than the node next to it, if memory runs out. Other systems have no such file.
 func yieldToNode() { _ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0) }

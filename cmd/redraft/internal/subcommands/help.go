@@ -26,7 +26,7 @@ func (p *Program) helpCommand() cli.Command {
 	return cli.Command{
 		Name: "help", Usage: "[SUBCOMMAND | PARAMETER | " + parametersTopic + "]", MaxArgs: cli.AnyArgs,
 		Summary: "print help for a subcommand or a parameter",
-		Define:  cli.NoFlags(p.printHelp), PassOn: cmdline.Flags, // so that a parameter may have its dashes
+		Define:  cli.NoFlags(p.printHelp), PassOn: cmdline.Flags, // so that a parameter can be given with its dashes
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/transfer"
 )
 
-// The environment variables with the passwords of import and compare. Other users of the machine can see a command line.
+// The environment variables that hold the passwords for import and compare. A command line is visible to other users of the machine.
 const (
 	sourcePasswordVariable = "REDRAFT_SOURCE_PASSWORD"
 	targetPasswordVariable = "REDRAFT_TARGET_PASSWORD"
@@ -138,8 +138,8 @@ func (f *importFlags) sources(args []string) (o transfer.Options, files []string
 	return o, args, err
 }
 
-// isAddress reports whether the value of --from is meant as a server, even if it is not a valid URL. It may have a password, which the
-// error for a missing file would show.
+// isAddress reports whether the value of --from is meant as a server, even if it is not a valid URL. It may contain a password, which the
+// error for a missing file would reveal.
 func isAddress(source string) bool {
 	_, err := os.Stat(source)
 	return err != nil && strings.ContainsAny(source, ":@")
@@ -190,7 +190,7 @@ func addData(env *cli.Env, o transfer.AddOptions) error {
 	return nil
 }
 
-// importData makes a cluster equal to a running server.
+// importData makes a cluster identical to a running server.
 func importData(env *cli.Env, o transfer.ImportOptions, follow bool) error {
 	ctx, awaitStop, release := importSignals(env)
 	defer release()
@@ -208,7 +208,7 @@ func importData(env *cli.Env, o transfer.ImportOptions, follow bool) error {
 	return nil
 }
 
-// importSignals handles signals until release is called. A signal ends ctx, so that the import can put the source's configuration back.
+// importSignals handles signals until release is called. A signal ends ctx, so that the import can restore the source's configuration.
 // After a call of awaitStop, the first SIGINT does not end ctx: it closes the channel that awaitStop has returned.
 func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan struct{}, release func()) {
 	ctx, cancel := context.WithCancelCause(env.Context)
@@ -216,7 +216,7 @@ func importSignals(env *cli.Env) (ctx context.Context, awaitStop func() <-chan s
 	stopSignals := env.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	var following atomic.Bool
 	go func() {
-		defer stopSignals() // one more signal ends the process at once
+		defer stopSignals() // another signal kills the process immediately
 		for {
 			select {
 			case s := <-signals:

@@ -48,7 +48,7 @@ func (p *pinger) define(flags *pflag.FlagSet) cli.Run {
 	return func([]string) error { return p.run(where) }
 }
 
-// run succeeds if the node runs. A node that asks for a password or is in protected mode runs too.
+// run succeeds if the node is running. A node that asks for a password or is in protected mode also counts as running.
 func (p *pinger) run(where *remote.Flags) (err error) {
 	if p.wait < 0 {
 		return errors.New("--wait must not be negative")
@@ -66,7 +66,7 @@ func (p *pinger) run(where *remote.Flags) (err error) {
 	return nil
 }
 
-// repeat checks the node until that succeeds, the time has passed, or the node refuses the password for good.
+// repeat checks the node until the check succeeds, the time is up, or the node definitely rejects the password.
 func (p *pinger) repeat() error {
 	for end, said := time.Now().Add(p.wait), ""; ; {
 		err := p.attempt()
@@ -93,7 +93,7 @@ func (p *pinger) repeat() error {
 // isPasswordError reports whether err is a reply that says that the password is wrong or missing.
 func isPasswordError(err error) bool { return hasCode(err, "WRONGPASS", "NOAUTH") }
 
-// mayHaveOldPassword reports whether the node has not caught up or reaches no leader, so that it may not know of a new password.
+// mayHaveOldPassword reports whether the node has not caught up or cannot reach a leader, so that it may not know of a new password.
 func (p *pinger) mayHaveOldPassword() bool {
 	ctx, cancel := context.WithTimeout(p.env.Context, p.timeout)
 	defer cancel()
@@ -142,7 +142,7 @@ func (p *pinger) attempt() error {
 	return nil
 }
 
-// probe prints PONG if the node runs. With ready, it prints READY if the node can serve clients.
+// probe prints PONG if the node is running. With ready, it prints READY if the node can serve clients.
 func probe(env *cli.Env, c *client.Conn, ready bool) error {
 	if ready {
 		if _, err := c.Do("RAFT", "READY"); err != nil {
@@ -167,7 +167,8 @@ func probe(env *cli.Env, c *client.Conn, ready bool) error {
 	return nil
 }
 
-// withWaitReason adds to the error LOADING why the node cannot join, if it says so. The reply to PING never has that reason.
+// withWaitReason adds to a LOADING error the reason why the node cannot join, if the node reports one. The reply to PING never includes
+// that reason.
 func withWaitReason(c *client.Conn, loading error) error {
 	status, _ := c.Do("RAFT", "STATUS") // nil after an error
 	if reason := replyField[string](status, "wait_reason"); reason != "" {
@@ -176,8 +177,8 @@ func withWaitReason(c *client.Conn, loading error) error {
 	return loading
 }
 
-// refusesClient reports whether an error reply to PING means that the node runs, and does not admit this client. In protected mode, a node
-// that has not caught up answers CLUSTERDOWN instead of DENIED.
+// refusesClient reports whether an error reply to PING means that the node is running but does not admit this client. In protected mode, a
+// node that has not caught up answers CLUSTERDOWN instead of DENIED.
 func refusesClient(err error) bool { return hasCode(err, "NOAUTH", "DENIED", "CLUSTERDOWN") }
 
 // hasCode reports whether err is an error reply whose first word is one of codes.

@@ -13,9 +13,9 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// This file answers `ping --safe-to-stop` for a node of version 0.1, which does not know RAFT SAFETOSTOP. In an upgrade, each node that is to
-// be stopped is such a node. So ping asks all nodes for RAFT GROUPS itself, twice: a voter is current if in the second round it has applied
-// all that any copy had applied in the first.
+// This file answers `ping --safe-to-stop` for a node that runs version 0.1, which does not know RAFT SAFETOSTOP. During an upgrade, that is
+// true of every node that is about to be stopped. So ping itself asks all nodes for RAFT GROUPS, twice. A voter is up to date if, in the
+// second round, it has applied everything that any copy had applied in the first.
 
 const (
 	roundTimeout = 1500 * time.Millisecond // for the answers of all nodes
@@ -25,7 +25,7 @@ const (
 // errPreviousRemoved is the reply of version 0.1 to RAFT READY at a node that is no longer a member.
 const errPreviousRemoved = client.Error("CLUSTERDOWN this node was removed from the cluster: connect to another one; the command was not applied")
 
-// groupReport is an element of the reply to RAFT GROUPS. Nodes are named by their addresses for clients.
+// groupReport is an element of the reply to RAFT GROUPS. Nodes are named by their client addresses.
 type groupReport struct {
 	leader          string
 	members, voters []string
@@ -67,7 +67,7 @@ func (p *pinger) checkPrevious(ctx context.Context, c *client.Conn) error {
 	return nil
 }
 
-// reportedVoters returns the voters of a group with their states, or none if its leader has not answered.
+// reportedVoters returns the voters of a group with their states, or nil if its leader has not answered.
 func reportedVoters(number int64, g groupReport, first, second map[string]map[int64]groupReport) (voters []cluster.Voter) {
 	if own, ok := first[g.leader][number]; !ok || own.applied < 0 {
 		return nil
@@ -91,7 +91,7 @@ func reportedVoters(number int64, g groupReport, first, second map[string]map[in
 	return voters
 }
 
-// askForGroups returns the groups as each node sees them, by its address. Nodes that do not answer have none.
+// askForGroups returns the groups as each node sees them, by its address. Nodes that do not answer are left out.
 func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]map[int64]groupReport {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
@@ -105,7 +105,7 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]ma
 				return
 			}
 			defer func() { _ = c.Close() }()
-			groups, _ := readGroups(c) // none after an error
+			groups, _ := readGroups(c) // nil after an error
 			mu.Lock()
 			defer mu.Unlock()
 			all[addr] = groups
@@ -115,7 +115,7 @@ func (p *pinger) askForGroups(ctx context.Context, addrs []string) map[string]ma
 	return all
 }
 
-// ownAddress returns the address for clients by which the cluster knows a node.
+// ownAddress returns the client address by which the cluster knows a node.
 func ownAddress(c *client.Conn) (string, error) {
 	status, err := c.Do("RAFT", "STATUS")
 	if err != nil {
@@ -147,7 +147,7 @@ func readGroups(c *client.Conn) (map[int64]groupReport, error) {
 	return groups, nil
 }
 
-// replyField returns the value with a name in a reply of names and values, or the zero value.
+// replyField returns the named value from a reply of names and values, or the zero value.
 func replyField[T string | int64 | []any](reply any, name string) (value T) {
 	list, _ := reply.([]any)
 	for i := 0; i+1 < len(list); i += 2 {

@@ -71,8 +71,8 @@ func (p *pointInTime) nodeOptions() (node.Options, error) {
 	return line.Node, nil
 }
 
-// run writes the old state to a snapshot in the data directory, and creates the cluster from that. Meanwhile the directory is
-// locked, and marked so that no node creates an empty cluster in it.
+// run writes the old state to a snapshot in the data directory, and creates the cluster from that snapshot. In the meantime, the directory
+// is locked, and marked so that no node creates an empty cluster in it.
 func (p *pointInTime) run(ctx context.Context) error {
 	o, err := p.nodeOptions()
 	if err != nil {
@@ -97,9 +97,9 @@ func (p *pointInTime) run(ctx context.Context) error {
 		var path string
 		path, groups, err = p.rebuild(ctx, r)
 		if err != nil {
-			return fmt.Errorf("no cluster was created: %v", err) // without %w, which would get advice about the data directory
+			return fmt.Errorf("no cluster was created: %v", err) // no %w, because that would add advice about the data directory
 		}
-		runtime.GC() // the memory of the old state is free for the new one
+		runtime.GC() // free the memory of the old state for the new one
 		return load(path)
 	})
 	if err != nil {

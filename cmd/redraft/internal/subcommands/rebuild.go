@@ -18,7 +18,7 @@ import (
 	"github.com/redraftdb/redraft/snapshot/meter"
 )
 
-// This file has what restore and export share.
+// This file contains the code that restore and export share.
 
 // pointFlags name an earlier state.
 type pointFlags struct {
@@ -81,7 +81,7 @@ type rebuild struct {
 	stopLoading func()
 }
 
-// newRebuild returns a rebuild with a temporary directory. The caller has to call close, which removes that.
+// newRebuild returns a rebuild with a temporary directory. The caller has to call close, which removes the directory.
 func newRebuild(env *cli.Env, offline *node.Offline, catalog *backup.Catalog, dir string) *rebuild {
 	r := &rebuild{env: env, printed: time.Now(), stopLoading: func() {}}
 	r.Rebuild = backup.Rebuild{Catalog: catalog, NewMachine: offline.NewMachine, Dir: dir, Reading: r.reading, Applied: r.applied,
@@ -95,8 +95,8 @@ func warnOfDamage(env *cli.Env, errs ...error) {
 	}
 }
 
-// to rebuilds the state that the flags name. In a spread cluster it refuses an index without a group: INFO shows that of group 0, whose
-// last entry may be hours old.
+// to rebuilds the state that the flags name. In a sharded cluster, it rejects an index without a group, because INFO shows the index of
+// group 0, whose last entry may be hours old.
 func (r *rebuild) to(ctx context.Context, f *pointFlags) (*backup.State, error) {
 	target, err := f.target()
 	if err != nil {
@@ -115,7 +115,7 @@ func (r *rebuild) to(ctx context.Context, f *pointFlags) (*backup.State, error) 
 
 func (r *rebuild) reading(base backup.Info, from io.Reader, size int64) io.Reader {
 	r.env.Notef("loading %s, with entry %d of %s\n", base.Path, base.Index, base.Time.Format(backup.TimeLayout))
-	r.stopLoading() // of the base before this one
+	r.stopLoading() // stop reporting on the previous base backup
 	from, r.stopLoading = printProgress(r.env, from, size, "loading")
 	return from
 }

@@ -26,8 +26,8 @@ func (p *Program) recoverCommand() cli.Command {
 	}
 }
 
-// recoverCluster makes a node a cluster of its own when a majority of the voters is lost for good. args are the flags with which the
-// node runs. First it shows what is left of the cluster. It changes nothing unless --force-new-cluster names the cluster.
+// recoverCluster turns a node into a new cluster when a majority of the voters is permanently lost. args are the flags with which the node
+// runs. It first shows what is left of the cluster, and changes nothing unless --force-new-cluster names the cluster.
 func (p *Program) recoverCluster(args []string) error {
 	line, err := cmdline.Parse(args, p.Getenv)
 	if err != nil {
@@ -70,8 +70,8 @@ func (p *Program) recoverCluster(args []string) error {
 	return err
 }
 
-// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. It is empty if none has slots.
-// The new cluster drops the groups without slots by itself, and RAFT ABANDON refuses a group that is gone.
+// stepsForGroups returns what is left to do for the data groups of a map, after a new cluster was created. The result is empty if no data
+// group has slots. The new cluster drops the groups without slots by itself, and RAFT ABANDON rejects a group that is gone.
 func stepsForGroups(m *clustermap.Map) string {
 	var numbers []string
 	for _, g := range m.Groups[1:] {
@@ -106,7 +106,7 @@ Nothing has been changed. This node can go on with the data that it can read. Ac
 To do it, repeat this command with --force-new-cluster %s
 `
 
-// stepsAfterCreation is the last output of a command that has made this node a new cluster, which others are to join.
+// stepsAfterCreation returns the last output of a command that has turned this node into a new cluster for other nodes to join.
 func stepsAfterCreation(c *config.Config) string {
 	if c.Int("bootstrap-expect") != 0 { // it needs --join, and never creates a cluster alone
 		return "Start it and the other nodes with their usual flags, the others with empty directories.\n"

@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cluster"
 )
 
-// TestRecoverWithOlderVersion: if a node of an older version is left, recover must refuse to go on, and say what to do.
+// TestRecoverWithOlderVersion: if a node of an older version is left, recover must refuse to continue, and say what to do.
 func TestRecoverWithOlderVersion(t *testing.T) {
 	t.Parallel()
 	err := refuseRecovery(&cluster.Survey{Members: []cluster.Survivor{{Last: 7}, {Intact: true, Undecided: true}}})

@@ -1,7 +1,7 @@
-// Package subcommands executes the command line of redraft: it has the table of subcommands, and most of them.
+// Package subcommands executes the command line of redraft. It contains the table of subcommands, and implements most of them.
 //
-// A [Program] reaches its process only through a [cli.Env]. Package main gives it the real process. The tests of whole nodes give it a
-// network in memory, and run it in simulated time.
+// A [Program] reaches its process only through a [cli.Env]. Package main gives it the real process. Tests of whole nodes give it an
+// in-memory network, and run it in simulated time.
 package subcommands
 
 import (
@@ -19,7 +19,7 @@ type Program struct {
 	*cli.Env
 	Version string
 
-	// RunNode runs a node until it ends. It is called for a valid command line without a subcommand.
+	// RunNode runs a node until it stops. It is called for a valid command line without a subcommand.
 	RunNode func(*cmdline.Line) error
 	// UntilSignal returns a context that ends with the first SIGTERM or SIGINT.
 	UntilSignal func() context.Context
@@ -27,7 +27,7 @@ type Program struct {
 	ProcessCommands []cli.Command
 }
 
-// Commands returns the first arguments with which redraft does not run a node, in the order of the help.
+// Commands returns all subcommands, in the order in which the help lists them.
 func (p *Program) Commands() []cli.Command {
 	return slices.Concat(p.ProcessCommands, []cli.Command{
 		// Watching a cluster.

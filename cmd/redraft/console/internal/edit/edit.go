@@ -1,7 +1,8 @@
 // Package edit changes and deletes values for the console, as an ordinary client.
 //
-// [Read] returns a value with a version. [Save] and [Delete] take that version, and change nothing if the value has another one by then.
-// They check it between WATCH and EXEC, so no other write comes in between. A form that is sent twice fails that check, too.
+// [Read] returns a value together with its version. [Save] and [Delete] take that version, and change nothing if the value's version is
+// different by then. They check it between WATCH and EXEC, so no other write can come in between. A form that is submitted twice also fails
+// this check.
 package edit
 
 import (
@@ -16,10 +17,10 @@ import (
 // MaxBytes is the length of the longest value that can be edited.
 const MaxBytes = 256 << 10
 
-// attempts is how often a change is tried while other parts of its key keep changing.
+// attempts is how many times a change is tried while other elements of its key keep changing.
 const attempts = 5
 
-// A Rejection says in sentences why nothing was changed.
+// A Rejection explains to the viewer why nothing was changed.
 type Rejection string
 
 func (r Rejection) Error() string { return string(r) }
@@ -39,10 +40,10 @@ type Target struct {
 	Element *string // as in observe.Row; nil for the whole key
 }
 
-// A Value is the present state of a Target.
+// A Value is the current state of a Target.
 type Value struct {
-	Type    string // of the key
-	Text    string // of a string or an element; the score in a sorted set
+	Type    string // the type of the key
+	Text    string // the content of a string or an element; for a sorted set, the score
 	Cut     bool   // Text is only the beginning
 	Version string
 }
@@ -85,7 +86,7 @@ func Read(c *observe.Conn, t Target) (Value, error) {
 	return Value{kind.Text, found.Text, found.Omitted > 0, fmt.Sprintf("%x", version)}, err
 }
 
-// Save replaces the value of a target. The key and a hash's field keep their times to live.
+// Save replaces the value of a target. It preserves the TTL of the key, and of a hash field.
 func Save(c *observe.Conn, t Target, version, text string) error {
 	return change(c, t, version, func(old Value) ([]command, error) {
 		if err := old.CheckEditable(t); err != nil || text == old.Text {
@@ -100,8 +101,8 @@ func Delete(c *observe.Conn, t Target, version string) error {
 	return change(c, t, version, func(old Value) ([]command, error) { return accessTo(old.Type, t.Element != nil).remove(t), nil })
 }
 
-// change runs the commands that plan returns, if the target still has a version. After an error that is no Rejection, c may be within a
-// transaction, and must be closed.
+// change runs the commands that plan returns, if the target still has the given version. After an error other than a Rejection, c may be
+// inside a transaction, and must be closed.
 func change(c *observe.Conn, t Target, version string, plan func(old Value) ([]command, error)) error {
 	for range attempts {
 		if _, err := c.Do(0, "WATCH", t.Key); err != nil {

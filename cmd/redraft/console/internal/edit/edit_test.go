@@ -25,7 +25,7 @@ func FuzzDraft(f *testing.F) {
 	})
 }
 
-// TestWriteBeforeExec: another client writes after the version was checked. TestConsoleEdits has the types, on real nodes.
+// TestWriteBeforeExec: another client writes after the version was checked. TestConsoleEdits covers the types, on real nodes.
 func TestWriteBeforeExec(t *testing.T) {
 	t.Parallel()
 	addr := redistest.StartTCP(t)

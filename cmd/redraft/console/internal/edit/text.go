@@ -11,14 +11,14 @@ import (
 // ErrEscape is the Rejection of a Draft with an invalid escape.
 const ErrEscape Rejection = `The text has an invalid escape. Write a byte as \xff, and a backslash as \\.`
 
-// A Draft is a value in a text field. Browsers change the ends of lines, and drop or replace some bytes. So a value that is not plain
-// text is written with the escapes of observe.Printable.
+// A Draft is a value in a text field. Browsers change line endings, and drop or replace some bytes. So a value that is not plain text is
+// written with the escapes of observe.Printable.
 type Draft struct {
 	Text    string
 	Escaped bool
 }
 
-// DraftOf returns a Draft whose Value is value, also after it has passed through a browser.
+// DraftOf returns a Draft that stands for value, even after a round trip through a browser.
 func DraftOf(value string) Draft {
 	needsEscape := func(r rune) bool {
 		isPlain := strconv.IsPrint(r) || r == '\n' || r == '\t'
@@ -38,7 +38,7 @@ func LineOf(value string) Draft {
 	return DraftOf(value)
 }
 
-// Value returns the bytes that a draft stands for. Browsers send each end of a line as CRLF; it stands for LF.
+// Value returns the bytes that a draft stands for. Browsers send each line ending as CRLF, which stands for LF.
 func (d Draft) Value() (value string, err error) {
 	value = strings.ReplaceAll(d.Text, "\r\n", "\n")
 	if d.Escaped {

@@ -56,11 +56,11 @@ func saveString(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"SET", t.Key, text, "XX", "KEEPTTL"}}, nil
 }
 
-// saveField sets the deadline of a field again, because HSET removes it.
+// saveField sets the TTL of a field again, because HSET removes it.
 func saveField(c *observe.Conn, t Target, text string) ([]command, error) {
 	commands := []command{{"HSET", t.Key, *t.Element, text}}
 	deadlines, err := c.Do(0, "HPEXPIRETIME", t.Key, "FIELDS", "1", *t.Element)
-	if observe.Refused(err, "ERR") && strings.Contains(err.Error(), "unknown command") { // the cluster's feature level has no deadlines of fields
+	if observe.Refused(err, "ERR") && strings.Contains(err.Error(), "unknown command") { // the cluster's feature level has no field TTLs
 		return commands, nil
 	}
 	for _, at := range deadlines.Elements {
@@ -90,7 +90,8 @@ func readMember(c *observe.Conn, t Target) (observe.Reply, error) {
 	return found(*t.Element), nil
 }
 
-// saveMember adds before it removes. An empty set would be deleted, and lose its time to live.
+// saveMember adds the new member before it removes the old one. Otherwise the set could become empty, which would delete it along with its
+// TTL.
 func saveMember(_ *observe.Conn, t Target, text string) ([]command, error) {
 	return []command{{"SADD", t.Key, text}, {"SREM", t.Key, *t.Element}}, nil
 }

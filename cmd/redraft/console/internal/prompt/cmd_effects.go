@@ -1,6 +1,6 @@
-// Package prompt has the rules of the console's prompt: what a command may do, its help, and how a reply is written.
+// Package prompt defines the rules of the console's prompt: what a command may do, its help, and how a reply is formatted.
 //
-// Each line runs on a connection of its own, which is closed after one reply. So a line leaves no state at the node.
+// Each line runs on a connection of its own, which is closed after one reply. So a line leaves no state on the node.
 package prompt
 
 import (
@@ -17,11 +17,11 @@ type Effect int
 const (
 	Changes         Effect = iota // it may change data or the server
 	Looks                         // it changes nothing
-	NeedsConnection               // it is useful only on a connection that lasts, or is in cluster mode
+	NeedsConnection               // it is useful only on a persistent connection, or in cluster mode
 )
 
-// inspections are the commands without data that change nothing. Flags do not tell CONFIG GET from CONFIG SET, so they are listed. A
-// command that is missing here counts as a change.
+// inspections are the commands that neither access data nor change anything. They must be listed, because flags do not distinguish CONFIG
+// GET from CONFIG SET. A command that is missing here counts as a change.
 const inspections = `ping echo time info role lastsave
 	acl|cat acl|dryrun acl|genpass acl|getuser acl|list acl|users acl|whoami
 	client|getname client|id client|info client|list
@@ -32,7 +32,7 @@ const inspections = `ping echo time info role lastsave
 	pubsub|channels pubsub|numpat pubsub|numsub pubsub|shardchannels pubsub|shardnumsub
 	raft|groups raft|members raft|moves raft|ready raft|safetostop raft|status`
 
-// connectionCommands set the state of a connection, or make it a stream. Others are found by their group.
+// connectionCommands change the state of a connection, or turn it into a stream. Other such commands are recognized by their group.
 const connectionCommands = `auth hello quit reset select readonly readwrite asking monitor sync psync replconf raft|consistency
 	subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe script|debug
 	client|caching client|capa client|import-source client|no-evict client|no-touch client|reply client|setinfo client|setname client|tracking`

@@ -9,11 +9,11 @@ import (
 	"github.com/redraftdb/redraft/fsm/command"
 )
 
-// ShownBytes is about how much of a reply is shown.
+// ShownBytes is roughly how much of a reply is shown.
 const ShownBytes = 64 << 10
 
 // Format returns the reply to a command as printable lines, in the style of redis-cli. A report of several lines, such as that of INFO,
-// keeps its lines. Data are always quoted.
+// keeps its lines. Data is always quoted.
 func Format(spec *command.Spec, r observe.Reply) string {
 	var b strings.Builder
 	if r.Kind == observe.StringReply && len(spec.Keys) == 0 && strings.Contains(r.Text, "\n") {

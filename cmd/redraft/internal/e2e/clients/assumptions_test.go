@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// The tests in this file send what libraries for other languages send, and check what those rely on.
+// The tests in this file send what libraries for other languages send, and check what those libraries rely on.
 
 // TestReplicaRole: StackExchange.Redis and Valkey GLIDE write only to a node that calls itself a master.
 func TestReplicaRole(t *testing.T) { harness.Simulated(t, testReplicaRole) }

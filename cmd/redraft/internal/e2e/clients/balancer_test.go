@@ -23,7 +23,7 @@ type balancer struct {
 	mu         sync.Mutex
 	open       map[*harness.Node]int // how many connections lead to each node
 	closed     map[*harness.Node]int // how many connections each node has closed
-	unanswered map[string][]string   // by program: the last command of those connections, if it has got no reply
+	unanswered map[string][]string   // by program: the last command on those connections, if it got no reply
 }
 
 func newBalancer(nodes []*harness.Node) *balancer {
@@ -93,7 +93,7 @@ func (b *balancer) serve(name string, client *net.TCPConn) {
 
 func waitsForData(command string) bool { return command == "BLPOP" || command == "BRPOP" }
 
-// awaitWorker waits until a worker has asked for a job. Celery may end if it loses a connection while it starts.
+// awaitWorker waits until a worker has asked for a job. Celery may exit if it loses a connection while it starts.
 func (b *balancer) awaitWorker(t *harness.T, name string) {
 	t.Helper()
 	redistest.Eventually(t, name+" to ask for a job", func() error {
@@ -104,7 +104,7 @@ func (b *balancer) awaitWorker(t *harness.T, name string) {
 	})
 }
 
-// interrupted returns how many commands of a program have got no reply because the node had ended. Those that wait for data do not count.
+// interrupted returns how many commands of a program got no reply because the node had stopped. Those that wait for data do not count.
 func (b *balancer) interrupted(name string) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -130,7 +130,8 @@ func (b *balancer) closures(except *harness.Node) int {
 	return n
 }
 
-// pass copies data until one of the connections is closed, and reports whether that is from. It calls seen before it passes data on.
+// pass copies data until one of the connections is closed, and reports whether the closed one is from. It calls seen before it passes data
+// on.
 func pass(to, from net.Conn, seen func(data []byte)) (fromClosed bool) {
 	buf := make([]byte, 64<<10)
 	for {
@@ -156,7 +157,7 @@ func commandName(data []byte) string {
 	return strings.ToUpper(lines[2])
 }
 
-// choose returns a connection to the node that has the fewest of those that answer, or nil if none does. Whoever gets it calls release.
+// choose returns a connection to the responsive node with the fewest connections, or nil if no node answers. The caller must call release.
 func (b *balancer) choose() (conn net.Conn, node *harness.Node, release func()) {
 	b.mu.Lock()
 	nodes := slices.Clone(b.nodes)

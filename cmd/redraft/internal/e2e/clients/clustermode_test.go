@@ -24,7 +24,7 @@ func expectCLI(t *harness.T, args string, want ...string) {
 	})
 }
 
-// expectClusterTools runs the tools of redis-cli with each of the nodes, which are all that run. The cluster has two keys.
+// expectClusterTools runs the tools of redis-cli with each of the nodes, which must be all the running nodes. The cluster has two keys.
 func expectClusterTools(t *harness.T, nodes []*harness.Node) {
 	t.Helper()
 	var calls []string
@@ -43,7 +43,7 @@ func expectClusterTools(t *harness.T, nodes []*harness.Node) {
 	}
 }
 
-// TestOperationsClusterMode uses redis-cli with three nodes in cluster mode, also after a failover on request and after the loss of the
+// TestOperationsClusterMode uses redis-cli with three nodes in cluster mode, including after a failover on request and after the loss of the
 // leader.
 func TestOperationsClusterMode(t *testing.T) { harness.Loopback(t, testOperationsClusterMode) }
 

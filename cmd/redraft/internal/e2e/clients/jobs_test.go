@@ -39,7 +39,7 @@ func jobQueues() []jobQueue {
 const (
 	jobClients  = 3                      // workers and producers of each queue
 	jobInterval = 240 * time.Millisecond // between the jobs of a queue
-	jobPatience = 10 * time.Second       // after which a job counts as lost if no other is done meanwhile
+	jobPatience = 10 * time.Second       // a job counts as lost if no job is done for this long
 )
 
 // jobRun is a job queue in use.
@@ -50,10 +50,10 @@ type jobRun struct {
 	executed  string // the file to which the workers write the numbers of the jobs, each with the time
 	workers   []*harness.Node
 	producers []*harness.Node
-	ended     map[*harness.Node]int // how often each worker has ended
+	ended     map[*harness.Node]int // how often each worker has exited
 }
 
-// job is what has become of a job.
+// job records what happened to a job.
 type job struct {
 	sent    time.Time   // when the producer began to send it
 	problem string      // the error that the producer got
@@ -98,7 +98,7 @@ func (r *jobRun) run(p *harness.Node) {
 	r.t.Cleanup(func() { _ = syscall.Kill(group, syscall.SIGKILL) })
 }
 
-// supervise starts workers that have ended again, as a supervisor does.
+// supervise restarts workers that have exited, as a supervisor does.
 func (r *jobRun) supervise() {
 	for _, p := range r.workers {
 		if p.Exited() {
@@ -115,7 +115,7 @@ func (r *jobRun) producing() bool {
 	return slices.ContainsFunc(r.producers, func(p *harness.Node) bool { return !p.Exited() })
 }
 
-// history returns what has become of the jobs so far.
+// history returns what has happened to the jobs so far.
 func (r *jobRun) history() []job {
 	r.t.Helper()
 	all := make([]job, r.jobs)
@@ -142,7 +142,7 @@ func (r *jobRun) history() []job {
 	return all
 }
 
-// await waits until all jobs are done, or there is no progress any more, and returns what has become of them.
+// await waits until all jobs are done or progress stops, and returns what happened to them.
 func (r *jobRun) await() []job {
 	r.t.Helper()
 	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
@@ -165,8 +165,8 @@ func (r *jobRun) await() []job {
 	}
 }
 
-// disturbed reports whether a node has ended at a moment at which the job may have been on its way to a worker, or from its producer. all
-// are the jobs of the queue.
+// disturbed reports whether a node stopped at a moment when the job may have been on its way to a worker, or from its producer. all are the
+// jobs of the queue.
 func (j *job) disturbed(ends []time.Time, all []job) bool {
 	handedOut := time.Now() // at the latest, because the queue is first in, first out
 	for _, other := range all {
@@ -214,8 +214,8 @@ func (r *jobRun) summarize(server *harness.Node, wrong func(what string, j *job,
 }
 
 // TestClientsJobs runs the workers of Celery, RQ and Sidekiq behind a load balancer, while the leadership is handed over, and the leader is
-// killed or restarted, every few seconds. Workers must not end, and jobs must not be lost or repeated, unless a node has ended at that
-// moment. An orderly stop counts too: when one connection is closed, Celery drops its others, even with a job on its way.
+// killed or restarted, every few seconds. Workers must not exit, and jobs must not be lost or repeated, unless a node stopped at that
+// moment. An orderly stop counts too: when one connection is closed, Celery drops its other connections, even with a job on its way.
 //
 // The long form compares that with a single redis-server. make test-clients runs it.
 func TestClientsJobs(t *testing.T) { harness.Processes(t, testClientsJobs) }

@@ -82,7 +82,7 @@ func jobsThroughOutage(t *harness.T, server *harness.Node, victims ...*harness.N
 			}
 		})
 		for _, p := range r.workers {
-			log, _ := os.ReadFile(p.Log) // of all its runs
+			log, _ := os.ReadFile(p.Log) // the log of all its runs
 			if bytes.Contains(log, []byte("UNCERTAIN")) || bytes.Contains(log, []byte("CLUSTERDOWN")) {
 				t.Errorf("%s has received an error instead of a closed connection", p.Name)
 			}

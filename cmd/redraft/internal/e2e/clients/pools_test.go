@@ -33,8 +33,8 @@ type pool interface {
 
 const slowReply = 20 * time.Millisecond
 
-// refusalKept is for how long go-redis may go on to return an error of connecting: after many of them, it tries to connect only once a
-// second. The rest is for a busy machine.
+// refusalKept is how long go-redis may keep returning a connection error: after many such errors, it tries to connect only once a second.
+// The rest of the time allows for a busy machine.
 const refusalKept = 3 * time.Second
 
 // poolEvent is a command that has failed, or that took long.
@@ -44,7 +44,7 @@ type poolEvent struct {
 	err      string // empty if there was a reply
 }
 
-// period is a part of the test, or a time in which a node was down or starting.
+// period is a phase of the test, or a time in which a node was down or starting.
 type period struct {
 	name     string
 	node     int
@@ -121,7 +121,7 @@ func testClientsPools(t *harness.T) {
 	}
 }
 
-// judge stops a pool. The test fails if there was an error that has not to do with an outage of the node. It prints the longest waits.
+// judge stops a pool. The test fails if there was an error that has nothing to do with an outage of the node. It prints the longest waits.
 func judge(t *harness.T, name string, p pool, parts, outages []period) {
 	t.Helper()
 	excused := 0
@@ -155,7 +155,7 @@ func judge(t *harness.T, name string, p pool, parts, outages []period) {
 	}
 }
 
-// goPool uses go-redis. The library does not repeat commands, which would hide errors.
+// goPool uses go-redis. The library does not retry commands, which would hide errors.
 type goPool struct {
 	clients []*redis.Client
 	running sync.WaitGroup

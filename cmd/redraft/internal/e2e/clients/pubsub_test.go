@@ -116,7 +116,7 @@ func testSubscribeMissesOldMessages(t *harness.T) {
 type publishResult struct {
 	message string
 	shard   bool
-	known   bool // whether PUBLISH succeeded; otherwise the message may have been published
+	known   bool // whether PUBLISH succeeded; if not, the message may still have been published
 }
 
 // publishUntil publishes messages until stop is closed. Every other message goes to a shard channel.

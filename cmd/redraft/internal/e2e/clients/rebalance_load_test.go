@@ -27,7 +27,7 @@ type sender func(commands []string, took func(time.Duration)) (replies []string,
 const loadTags = 200
 
 // A clientLoad goes through its hash tags again and again. It increments the counter, appends the same number to the list, and reads that
-// back. So it knows each reply, and notices at once if a write was lost or applied twice. It ends at the first error.
+// back. It therefore knows each reply, and notices at once if a write was lost or applied twice. It stops at the first error.
 type clientLoad struct {
 	name  string
 	width int // hash tags in a round
@@ -58,7 +58,7 @@ func (l *clientLoad) start(ctx context.Context) {
 			l.mu.Lock()
 			l.rounds, l.err = l.rounds+1, err
 			l.mu.Unlock()
-			time.Sleep(2 * time.Millisecond) // leaves the processors to the nodes
+			time.Sleep(2 * time.Millisecond) // leaves the CPUs to the nodes
 		}
 	}()
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// longestMedianPause is the limit for the median time for which a move stops the writes to its slots. Only an idle machine keeps it.
+// longestMedianPause is the limit for the median time for which a move stops the writes to its slots. Only an idle machine stays within it.
 const longestMedianPause = 50 * time.Millisecond
 
 // TestClientsRebalance lets client libraries with their default settings work while a cluster goes from one group to three, and from
@@ -58,7 +58,7 @@ func closedAtEnd(t *harness.T, c redis.UniversalClient) redis.UniversalClient {
 	return c
 }
 
-// rebalance fills a cluster of three nodes, and runs the loads while it is spread and gets three more nodes. Then it checks all keys.
+// rebalance fills a cluster of three nodes, and runs the loads while it is sharded and gets three more nodes. Then it checks all keys.
 func rebalance(c *harness.SpreadCluster, newClient func() redis.UniversalClient, megabytes int, loads []*clientLoad) {
 	t := c.T
 	eachBallast(t, newClient(), megabytes, func(p redis.Pipeliner, key, value string) (redis.Cmder, string) {
@@ -96,7 +96,7 @@ func rebalance(c *harness.SpreadCluster, newClient func() redis.UniversalClient,
 	}
 }
 
-// moveAround moves some slots from node to node. A rebalance needs few attempts, so clients would rarely meet one.
+// moveAround moves some slots from node to node. A rebalance needs few attempts, so clients would rarely run into one.
 func moveAround(c *harness.SpreadCluster) {
 	for i := range 12 {
 		c.Move("0-499", c.Nodes[(i+1)%len(c.Nodes)])
@@ -179,8 +179,8 @@ func measureLoads(t *harness.T, loads []*clientLoad, what string, f func()) {
 	t.Log(text)
 }
 
-// checkPauses checks that a number of groups have slots, and prints the pauses of all moves so far. The median is the highest of the
-// groups.
+// checkPauses checks that the given number of groups have slots, and prints the pauses of all moves so far. The median is the highest of
+// the groups.
 func checkPauses(c *harness.SpreadCluster, what string, groups int) {
 	t := c.T
 	t.Helper()

@@ -15,7 +15,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestClientsRueidis takes rueidis through the loss of the leader. It caches on the client's side by default.
+// TestClientsRueidis takes rueidis through the loss of the leader. It uses client-side caching by default.
 func TestClientsRueidis(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"plain", "cluster", "spread"} {
@@ -69,7 +69,7 @@ func startForRueidis(t *harness.T, mode string) (*harness.SpreadCluster, rueidis
 	if mode == "cluster" || mode == "spread" {
 		flags = append(flags, "--cluster-enabled", "yes")
 	}
-	if mode != "cluster" { // rueidis asks for the slots with another command from Redis 8 on
+	if mode != "cluster" { // from Redis 8 on, rueidis asks for the slots with a different command
 		flags = append(flags, "--redis-version", "8.6")
 	}
 	for i := range 3 {

@@ -23,7 +23,7 @@ func withSentinelPort(p *harness.Node) *harness.Node {
 	return &harness.Node{T: p.T, Name: "the Sentinel port of " + p.Name, Addr: "127.0.0.1:" + port, TLS: p.TLS}
 }
 
-// awaitMasterAddr waits until a Sentinel port names a node as the master, or none if master is nil.
+// awaitMasterAddr waits until a Sentinel port names a node as the master, or no node if master is nil.
 func awaitMasterAddr(t *harness.T, sentinel, master *harness.Node) {
 	t.Helper()
 	want := "<nil>"
@@ -57,7 +57,7 @@ func awaitInstances(t *harness.T, sentinel *harness.Node, subcommand string, wan
 	})
 }
 
-// TestSentinelPort takes a cluster through SENTINEL FAILOVER at a follower, the end of the leader, and the loss of the majority.
+// TestSentinelPort takes a cluster through SENTINEL FAILOVER at a follower, the loss of the leader, and the loss of the majority.
 func TestSentinelPort(t *testing.T) { harness.Simulated(t, testSentinelPort) }
 
 func testSentinelPort(t *harness.T) {
@@ -170,8 +170,9 @@ func watchWithRedisSentinel(t *harness.T, master *harness.Node, replicas int) {
 	})
 }
 
-// TestOperationsRedisSentinel: a Redis Sentinel that watches the nodes must not harm them when the leader ends. It either tries to promote
-// a node, or promotes a Redis replica and tells the nodes to follow that. An empty cluster would begin a migration then, and refuse writes.
+// TestOperationsRedisSentinel: a Redis Sentinel that watches the nodes must not harm them when the leader stops. It either tries to promote
+// a node, or promotes a Redis replica and tells the nodes to follow the replica. An empty cluster would then start a migration, and refuse
+// writes.
 func TestOperationsRedisSentinel(t *testing.T) { harness.Loopback(t, testOperationsRedisSentinel) }
 
 func testOperationsRedisSentinel(t *harness.T) {

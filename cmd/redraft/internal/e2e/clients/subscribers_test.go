@@ -49,8 +49,8 @@ func (c *counts) expect(at int, want string, words ...string) {
 	}
 }
 
-// TestSubscribersOfAllNodesCount: right after a client has subscribed or unsubscribed at one node, PUBLISH and PUBSUB at any node
-// must count correctly, also after a change of the leader.
+// TestSubscribersOfAllNodesCount: right after a client has subscribed or unsubscribed at one node, PUBLISH and PUBSUB at any node must
+// count correctly, even after a leader change.
 func TestSubscribersOfAllNodesCount(t *testing.T) {
 	harness.Simulated(t, testSubscribersOfAllNodesCount)
 }
@@ -123,7 +123,7 @@ func testCountsRandom(t *harness.T) {
 	}
 }
 
-// change subscribes or unsubscribes a client, and discards the messages that it has got.
+// change subscribes or unsubscribes a client, and discards the messages that it has received.
 func change(t *harness.T, w *harness.Wire, command, channel string) {
 	t.Helper()
 	for w.Do(command, channel); !strings.Contains(w.Out.String(), strconv.Quote(strings.ToLower(command))); {
@@ -155,8 +155,8 @@ func expectSubscribers(p *harness.Node, channel string, want int) error {
 	return err
 }
 
-// TestSubscribersOfKilledNode: the subscribers of a node that is killed must soon not count any more. Clients that subscribe at other
-// nodes wait for it at most once.
+// TestSubscribersOfKilledNode: the subscribers of a node that is killed must soon stop counting. Clients that subscribe at other nodes wait
+// for it at most once.
 func TestSubscribersOfKilledNode(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		loseSubscribers(t, (*harness.Node).Kill, func(p *harness.Node) { p.Start().Ready() })

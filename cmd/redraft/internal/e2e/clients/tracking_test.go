@@ -140,7 +140,7 @@ func (c *cache) forget(push string) {
 	}
 }
 
-// read returns the value of a key from the cache, or else from the node. It first sends a PING, to receive pending invalidations.
+// read returns the value of a key from the cache, or otherwise from the node. It first sends a PING, to receive pending invalidations.
 func (c *cache) read(key string) string {
 	c.ping()
 	if _, kept := c.kept[key]; !kept {

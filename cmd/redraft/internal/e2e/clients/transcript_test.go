@@ -49,8 +49,8 @@ func transcripts(t *harness.T) map[string][]transcript.Step {
 	return files
 }
 
-// attempts is how often a transcript is tried. Short deadlines pass in real time here, and on a busy machine a key may expire
-// before the next command.
+// attempts is how many times a transcript is tried. Short deadlines pass in real time here, and on a busy machine a key may expire before
+// the next command.
 const attempts = 20
 
 // run runs all transcripts as subtests.
@@ -141,7 +141,7 @@ func (c *conversation) retry(words []string) string {
 	}
 }
 
-// timeCounts reports whether a step is close to one that waits or reads a time to live.
+// timeCounts reports whether a step is close to a step that waits or reads a TTL.
 func timeCounts(steps []transcript.Step, at int) bool {
 	const near = 8
 	for i := max(0, at-1); i < min(len(steps), at+near); i++ {

@@ -15,9 +15,9 @@ import (
 // pipedKeys is the number of keys that pipe loads.
 var pipedKeys = harness.Size(10_000, 100_000)
 
-// TestCluster does what a new user does, under load. It starts three nodes, loads data with Redis' own tools, kills the leader
-// while clients write, restarts all nodes, adds a node, and removes one. In the end, all acknowledged writes must be on all
-// nodes, and the digests of their data must be equal.
+// TestCluster does what a new user does, under load. It starts three nodes, loads data with Redis' own tools, kills the leader while
+// clients write, restarts all nodes, adds a node, and removes one. At the end, all acknowledged writes must be on all nodes, and the
+// digests of their data must be equal.
 func TestCluster(t *testing.T) { harness.Processes(t, testCluster) }
 
 func testCluster(t *harness.T) {
@@ -142,8 +142,8 @@ func verifyPiped(t *harness.T, p *harness.Node) {
 	}
 }
 
-// TestJoinFromOwnCluster: a node that was started without --join has a cluster of its own. If that is empty, the node must join when
-// it is started with --join.
+// TestJoinFromOwnCluster: a node that was started without --join has a cluster of its own. If that cluster is empty, the node must join
+// when it is started with --join.
 func TestJoinFromOwnCluster(t *testing.T) { harness.Simulated(t, testJoinFromOwnCluster) }
 
 func testJoinFromOwnCluster(t *harness.T) {
@@ -160,8 +160,8 @@ func testJoinFromOwnCluster(t *harness.T) {
 	}
 }
 
-// TestInfoOfDeadNodes: INFO replication and ROLE must not count a node that has died, be it the former leader or a follower. RAFT
-// MEMBERS must know on every node that the others live.
+// TestInfoOfDeadNodes: INFO replication and ROLE must not count a node that has died, whether the former leader or a follower. RAFT MEMBERS
+// must know on every node that the others are alive.
 func TestInfoOfDeadNodes(t *testing.T) { harness.Simulated(t, testInfoOfDeadNodes) }
 
 func testInfoOfDeadNodes(t *harness.T) {

@@ -16,9 +16,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestCompose runs docker-compose.yml with the commands of docs/containers.md. The cluster forms by itself. While clients write,
-// each container in turn is killed, and then each is replaced by one with an empty volume. The cluster grows to five nodes, and
-// shrinks again. At last all containers are removed, and new ones get their volumes. Every node must have all acknowledged writes.
+// TestCompose runs docker-compose.yml with the commands of docs/containers.md. The cluster forms by itself. While clients write, each
+// container in turn is killed, and then each is replaced by one with an empty volume. The cluster grows to five nodes, and shrinks again.
+// Finally, all containers are removed, and new ones get their volumes. Every node must have all acknowledged writes.
 func TestCompose(t *testing.T) { harness.Processes(t, testCompose) }
 
 func testCompose(t *harness.T) {
@@ -119,7 +119,7 @@ func (c *composition) compose(args ...string) string { return c.run("docker-comp
 
 func (c *composition) container(i int) string { return c.compose("ps", "-a", "-q", c.nodes[i].Name) }
 
-// step does something, and waits until the three nodes are healthy, and the only members of the cluster that they have founded.
+// step does something, and waits until the three nodes are healthy, and are the only members of the cluster that they created.
 func (c *composition) step(name string, do func()) {
 	began := time.Now()
 	do()
@@ -137,7 +137,7 @@ func (c *composition) step(name string, do func()) {
 	c.t.Logf("%s: %v", name, time.Since(began).Round(time.Second))
 }
 
-// await is Eventually for things that take as long as replace-timeout.
+// await is like Eventually, for things that take as long as replace-timeout.
 func (c *composition) await(what string, f func() error) {
 	c.t.Helper()
 	if err := redistest.Poll(4*redistest.Timeout, f); err != nil {

@@ -88,7 +88,7 @@ func (a *applications) run(nodes []*harness.Node, id int) {
 	}
 }
 
-// report records what went wrong. If a connection was closed, err is no reply.
+// report records what went wrong. If a connection was closed, err is not a reply.
 func (a *applications) report(node string, problem, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -97,7 +97,7 @@ func (a *applications) report(node string, problem, err error) {
 	case err != nil && !errors.As(err, &refusal):
 		a.broken[node]++
 		return
-	case strings.HasPrefix(string(refusal), "LOADING"): // the node has just started, as a redis-server that loads its data
+	case strings.HasPrefix(string(refusal), "LOADING"): // the node has just started, like a redis-server that is loading its data
 		time.Sleep(time.Millisecond)
 		return
 	}
@@ -175,8 +175,8 @@ func testKilledLeaders(t *harness.T) {
 	a.stop(t)
 }
 
-// workers are clients that wait for jobs, as those of job queues do. After a lost connection they go on at the same node, or at the next
-// one if that is down.
+// workers are clients that wait for jobs, as those of job queues do. After a lost connection they reconnect to the same node, or to the
+// next node if that one is down.
 type workers struct {
 	nodes   []*harness.Node
 	end     atomic.Bool
@@ -241,8 +241,8 @@ func (w *workers) await(t *harness.T, n int) {
 	})
 }
 
-// stop ends the workers when they have received n jobs, without those that may be missing. The test fails if a job is missing that may not
-// be, or was received twice, or if a worker got an error.
+// stop ends the workers when they have received n jobs, not counting those that may be missing. The test fails if a job is unexpectedly
+// missing or was received twice, or if a worker got an error.
 func (w *workers) stop(t *harness.T, n, mayMiss int) {
 	t.Helper()
 	defer func() {

@@ -14,8 +14,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestHealthyLog: the first start of three nodes, and their orderly shutdown, have no warning and no error. That is so even if the
-// followers start before the first node.
+// TestHealthyLog: the first start of three nodes, and their orderly shutdown, log no warnings or errors, even if the followers start before
+// the first node.
 func TestHealthyLog(t *testing.T) { harness.Simulated(t, testHealthyLog) }
 
 func testHealthyLog(t *harness.T) {
@@ -45,8 +45,8 @@ func testHealthyLog(t *harness.T) {
 	}
 }
 
-// TestLogTellsHistory: each node has one line for each election, change of the membership, snapshot and recovery, and INFO events has the
-// same. The lines name nodes by their addresses.
+// TestLogTellsHistory: each node has one line for each election, membership change, snapshot and recovery, and INFO events has the same.
+// The lines name nodes by their addresses.
 func TestLogTellsHistory(t *testing.T) { harness.Simulated(t, testLogTellsHistory) }
 
 func testLogTellsHistory(t *harness.T) {
@@ -130,7 +130,7 @@ func checkHistory(t *harness.T, p *harness.Node) {
 	}
 }
 
-// TestJoinRedisServer: a node that is told to join a Redis server says what is wrong, and ends without warnings before that.
+// TestJoinRedisServer: a node that is told to join a Redis server says what is wrong, and exits without any earlier warnings.
 func TestJoinRedisServer(t *testing.T) { harness.Loopback(t, testJoinRedisServer) }
 
 func testJoinRedisServer(t *harness.T) {

@@ -59,8 +59,8 @@ func testWatchCounter(t *harness.T) {
 	t.Logf("%d increments acknowledged, %d with unknown outcome; the counter is %d", confirmed.Load(), unknown.Load(), n)
 }
 
-// incrementWatched increments the counter over a new connection, and repeats this while EXEC fails. If err is not nil, ok reports
-// whether the increment may have been applied nevertheless.
+// incrementWatched increments the counter over a new connection, and retries while EXEC fails. If err is not nil, ok reports whether the
+// increment may still have been applied.
 func incrementWatched(p *harness.Node) (ok bool, err error) {
 	c, err := p.Connect()
 	if err != nil {
@@ -128,7 +128,7 @@ func testQueueWorkers(t *harness.T) {
 		default:
 			_, err = c.Do("RPUSH", "queue", fmt.Sprint(pushed))
 			if err == nil || !harness.CertainlyNotApplied(err) {
-				pushed++ // a push with an unknown outcome may have been applied, so it is not repeated
+				pushed++ // a push with an unknown outcome may have been applied, so it is not retried
 			}
 			if err != nil && !harness.CertainlyNotApplied(err) {
 				q.lost()

@@ -12,8 +12,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestUsers changes users in a cluster of three nodes. Users that are set on one node must exist on all nodes. They must survive
-// the installation of a snapshot, a change of leader, and a restart.
+// TestUsers changes users in a cluster of three nodes. Users that are set on one node must exist on all nodes. They must survive the
+// installation of a snapshot, a leader change, and a restart.
 func TestUsers(t *testing.T) { harness.Simulated(t, testUsers) }
 
 func testUsers(t *harness.T) {

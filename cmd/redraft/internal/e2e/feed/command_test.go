@@ -116,7 +116,7 @@ func testBlock(t *harness.T) {
 	expect = block(p, conn, c)
 	nodes[0].Kill()
 	nodes[1].Kill()
-	expect("CLUSTERDOWN") // so the consumer does not wait for ever at a node that is cut off
+	expect("CLUSTERDOWN") // so the consumer does not wait forever at a node that is cut off
 }
 
 func TestUsersSeeOnlyWhatTheyMayRead(t *testing.T) { harness.AlwaysSimulated(t, testUsers) }
@@ -146,7 +146,7 @@ func testUsers(t *harness.T) {
 	}
 }
 
-// TestLargeTransaction: a reply ends within a unit only if that is very large, and another node continues it.
+// TestLargeTransaction: a reply ends within a unit only if the unit is very large, and another node continues it.
 func TestLargeTransaction(t *testing.T) { harness.Simulated(t, testLargeTransaction) }
 
 func testLargeTransaction(t *harness.T) {

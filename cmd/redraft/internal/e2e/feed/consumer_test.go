@@ -15,7 +15,7 @@ func feedOn(more ...string) []string {
 	return append([]string{"--changes-keep-bytes", "64mb"}, more...)
 }
 
-// A consumer applies the feed to a map of strings. APPEND shows every change that is lost, doubled or out of order.
+// A consumer applies the feed to a map of strings. APPEND shows every change that is lost, duplicated or out of order.
 type consumer struct {
 	t       *harness.T
 	cursor  string
@@ -23,7 +23,7 @@ type consumer struct {
 	status  string
 	data    map[string]string // by database and key
 	seen    []string          // the commands of the last reply
-	ids     []string          // of its changes
+	ids     []string          // the ids of its changes
 }
 
 func newConsumer(p *harness.Node, start string, options ...string) *consumer {
@@ -37,7 +37,7 @@ func (c *consumer) request(more ...string) []string {
 	return slices.Concat([]string{"RAFT", "CHANGES", c.cursor}, c.options, more)
 }
 
-// read applies one reply. It repeats the command after errors that invite that.
+// read applies one reply. It retries the command after errors that call for a retry.
 func (c *consumer) read(p *harness.Node, more ...string) {
 	c.t.Helper()
 	redistest.Eventually(c.t, "a reply to RAFT CHANGES", func() error {

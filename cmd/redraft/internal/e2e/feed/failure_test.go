@@ -37,7 +37,7 @@ func testRestarts(t *harness.T) {
 	copying.verify(nodes[1:]...)
 }
 
-// TestFeedOutlivesItsNodes: a node that has begun with a snapshot gets the earlier changes, and still has them when the others are gone.
+// TestFeedOutlivesItsNodes: a node that started from a snapshot gets the earlier changes, and still has them when the others are gone.
 func TestFeedOutlivesItsNodes(t *testing.T) { harness.Simulated(t, testOutlives) }
 
 func testOutlives(t *harness.T) {

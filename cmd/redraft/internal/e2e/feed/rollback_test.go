@@ -132,7 +132,7 @@ func testRollbackKeepsNewerFiles(t *harness.T) {
 	before.verify(p)
 }
 
-// TestSnapshotReplacesNewerFiles: one node keeps the files of the lost history, and catches up by a snapshot.
+// TestSnapshotReplacesNewerFiles: one node keeps the files of the lost history, and catches up from a snapshot.
 func TestSnapshotReplacesNewerFiles(t *testing.T) {
 	harness.Simulated(t, testSnapshotReplacesNewerFiles)
 }
@@ -162,7 +162,7 @@ func testCrashAfterSnapshotReplacesNewerFiles(t *harness.T) {
 }
 
 // rollBackUnevenly returns a consumer from before a rollback, and a node that is down. That node has the files of the lost history, and can
-// catch up only by a snapshot.
+// catch up only from a snapshot.
 func rollBackUnevenly(t *harness.T) (*consumer, *harness.Node) {
 	nodes := t.StartCluster(3, feedOn("--repl-backlog-size", "16kb")...)
 	p, uneven := nodes[0], nodes[2]

@@ -11,8 +11,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestSlotsMove spreads a cluster, moves slots back and forth, and gathers it. Consumers begin at each stage. Some follow slowly, and the others
-// come back only when all data groups are gone.
+// TestSlotsMove shards a cluster, moves slots back and forth, and gathers it. Consumers begin at each stage. Some follow slowly, and the
+// others come back only when all data groups are gone.
 func TestSlotsMove(t *testing.T) { harness.Simulated(t, testSlotsMove) }
 
 func testSlotsMove(t *harness.T) {
@@ -28,7 +28,7 @@ func testSlotsMove(t *harness.T) {
 		away = append(away, newConsumer(p, "COPY", "COUNT", "60"))
 		current.verify(c.Nodes...)
 		step()
-		current.expect(p, "current") // a move is no change
+		current.expect(p, "current") // a move is not a change
 		for _, s := range slow {
 			s.read(p)
 			s.read(c.Nodes[0])
@@ -68,7 +68,7 @@ func testSpreadBlockAndFlush(t *harness.T) {
 	c.verify(cluster.Nodes...)
 }
 
-// TestGroupIsDown: a consumer gets the changes of the other groups without delay, also behind many that it does not want.
+// TestGroupIsDown: a consumer gets the changes of the other groups without delay, even behind many changes that it does not want.
 func TestGroupIsDown(t *testing.T) { harness.AlwaysSimulated(t, testGroupIsDown) }
 
 func testGroupIsDown(t *harness.T) {
@@ -100,7 +100,7 @@ func testGroupIsDown(t *harness.T) {
 	c.expect(p, "current")
 }
 
-// TestSalvage: a salvaged group may lack writes that a consumer has seen, so the consumer has to begin again.
+// TestSalvage: a salvaged group may lack writes that a consumer has seen, so the consumer has to start over.
 func TestSalvage(t *testing.T) { harness.AlwaysSimulated(t, testSalvage) }
 
 func testSalvage(t *harness.T) {

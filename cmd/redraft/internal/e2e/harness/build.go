@@ -39,7 +39,8 @@ var buildProgram = sync.OnceValues(func() (string, error) {
 
 // describeInputs returns a digest that changes with the program's source files, the version of Go and its flags.
 //
-// The walk also tells go test what the test depends on: it repeats a test that has passed only if that imports or has read what has changed.
+// The walk also tells go test what the test depends on: go test reruns a passing test only if something that the test imports or has read
+// has changed.
 func describeInputs() (string, error) {
 	digest := sha256.New()
 	_, _ = fmt.Fprintln(digest, runtime.Version(), os.Getenv("GOFLAGS")) // a hash never fails
@@ -76,7 +77,7 @@ func updateProgram(path, inputs string) error {
 	if err == nil && string(recorded) == inputs {
 		return nil
 	}
-	err = os.RemoveAll(record) // in case this process ends between the build and the new record
+	err = os.RemoveAll(record) // in case this process exits between the build and the new record
 	if err != nil {
 		return err
 	}
@@ -101,7 +102,7 @@ func buildFlags() (flags []string) {
 	return flags
 }
 
-// programName returns the name of the program's file, which tells its buildFlags.
+// programName returns the name of the program's file, which reflects its buildFlags.
 func programName() string {
 	return "redraft" + strings.ReplaceAll(strings.Join(buildFlags(), ""), "tags=", "")
 }

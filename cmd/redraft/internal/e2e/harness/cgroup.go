@@ -54,8 +54,8 @@ func NewContainer(t *T, limit int) *Container {
 	return c
 }
 
-// memoryCgroup returns the directory of a cgroup whose children can have memory limits. In version 1 that is the cgroup of this process.
-// In version 2 only the root may have both processes and such children, so it is usually a parent.
+// memoryCgroup returns the directory of a cgroup whose children can have memory limits. In version 1 it is the cgroup of this process. In
+// version 2 only the root may have both processes and such children, so it is usually a parent.
 func memoryCgroup() (dir string, isV1 bool, err error) {
 	text, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -99,7 +99,7 @@ func (c *Container) Start(cmd *exec.Cmd) error {
 
 // Kills returns how many processes the kernel has killed for lack of memory.
 func (c *Container) Kills() (n int) {
-	for _, name := range []string{"memory.oom_control", "memory.events"} { // of versions 1 and 2
+	for _, name := range []string{"memory.oom_control", "memory.events"} { // for cgroup versions 1 and 2
 		text, _ := os.ReadFile(filepath.Join(c.dir, name))
 		if _, rest, found := strings.Cut(string(text), "oom_kill "); found {
 			_, _ = fmt.Sscan(rest, &n)

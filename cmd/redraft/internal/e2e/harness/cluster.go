@@ -57,8 +57,8 @@ func (t *T) IdenticalNodes() []*Node {
 // PatientFlags set long timeouts, so that a busy machine does not cause elections.
 var PatientFlags = []string{"--profile", "wan"}
 
-// AvoidElections adds a heartbeat timeout to flags, which a busy machine rarely exceeds. A spread cluster has many leaders, and an
-// election in any group may rightly cost a client an error, or a subscriber a message.
+// AvoidElections adds to flags a heartbeat timeout that a busy machine rarely exceeds. A sharded cluster has many leaders, and an election
+// in any group may legitimately cause an error for a client, or a lost message for a subscriber.
 func AvoidElections(args ...string) []string {
 	timeout := "1500"
 	if RaceDetector {

@@ -43,7 +43,7 @@ func (p *Node) MustAll(commands ...string) {
 	}
 }
 
-// Insist repeats a command until it succeeds: there may be an election.
+// Insist retries a command until it succeeds, because there may be an election.
 func (p *Node) Insist(words ...string) {
 	p.T.Helper()
 	redistest.Eventually(p.T, words[0]+" to succeed", func() error {
@@ -59,7 +59,7 @@ func (p *Node) ExpectError(text string, words ...string) {
 	p.checkError(text, words, answer, err)
 }
 
-// InsistOnError is like ExpectError, but repeats the command while the node lacks a leader.
+// InsistOnError is like ExpectError, but retries the command while the node lacks a leader.
 func (p *Node) InsistOnError(text string, words ...string) {
 	p.T.Helper()
 	var answer any
@@ -78,7 +78,7 @@ func (p *Node) checkError(text string, words []string, answer any, err error) {
 	}
 }
 
-// Authorized sends a command over a new connection, after the password of the pages.
+// Authorized sends a command over a new connection, after logging in with the password that the manual uses.
 func (p *Node) Authorized(words ...string) (any, error) {
 	c, err := p.Connect()
 	if err != nil {
@@ -91,7 +91,8 @@ func (p *Node) Authorized(words ...string) (any, error) {
 	return c.Do(words...)
 }
 
-// Talk opens a connection. The function sends a line on it, and fails the test unless the reply or the error contains a text.
+// Talk opens a connection. The returned function sends a line on it, and fails the test unless the reply or the error contains the given
+// text.
 func (p *Node) Talk() func(line, want string) {
 	p.T.Helper()
 	c, err := p.Connect()

@@ -49,7 +49,7 @@ func (p *Node) startEmbedded(args []string, stdout, stderr io.Writer) *run {
 	return r
 }
 
-// embeddedProgram returns the command redraft for a process that has more variables than the test. The caller sets RunNode.
+// embeddedProgram returns the command redraft for a process that has additional environment variables. The caller sets RunNode.
 func (t *T) embeddedProgram(proc *fakeProcess, variables []string, stdout, stderr io.Writer) *subcommands.Program {
 	env := &cli.Env{Context: proc.ctx, Stdout: stdout, Stderr: stderr, Getenv: lookupIn(slices.Concat(t.env, variables)), Notify: proc.notify}
 	if t.simulation != nil {
@@ -81,7 +81,7 @@ func (p *Node) open(ctx context.Context, line *cmdline.Line, log io.Writer) (*no
 	return node.Start(ctx, line.Node)
 }
 
-// lookupIn returns a function like os.Getenv for a process that was started with more variables.
+// lookupIn returns a function like os.Getenv for a process that was started with additional environment variables.
 func lookupIn(env []string) func(string) string {
 	return func(name string) string {
 		for _, pair := range slices.Backward(env) {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// AsInProduction lets a node wait at its first start for as long as it does outside of tests.
+// AsInProduction makes a node wait as long at its first start as it does outside of tests.
 func (p *Node) AsInProduction() *Node {
 	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=")
 	return p
@@ -33,8 +33,8 @@ func (p *Node) FirstReply(words ...string) (any, error) {
 	return c.Do(words...)
 }
 
-// ExpectNoWriteAlone writes to an emptied node from the moment at which it starts, until it is ready. The first write that it acknowledges
-// must reach another node.
+// ExpectNoWriteAlone writes to an emptied node from the moment it starts until it is ready. The first write that it acknowledges must reach
+// another node.
 func ExpectNoWriteAlone(p, other *Node) {
 	p.T.Helper()
 	_, err := p.FirstReply("SET", "early", p.Name)

@@ -11,12 +11,12 @@ import (
 
 // A fakeProcess delivers signals to a command that runs in the process of the test. Any goroutine may use it.
 type fakeProcess struct {
-	ctx  context.Context // ends when the command has exited, or is to end at once
+	ctx  context.Context // ends when the command has exited, or must exit immediately
 	exit context.CancelFunc
 
 	mu       sync.Mutex
 	handlers map[chan<- os.Signal][]os.Signal
-	kill     func() error // ends the command at once
+	kill     func() error // kills the command immediately
 }
 
 func newFakeProcess() *fakeProcess {
@@ -29,7 +29,7 @@ func newFakeProcess() *fakeProcess {
 	return p
 }
 
-// onKill replaces the way in which the command is killed. A node would take the end of its context for a request to shut down in order.
+// onKill replaces the way the command is killed. A node would treat the end of its context as a request for an orderly shutdown.
 func (p *fakeProcess) onKill(kill func() error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -45,7 +45,7 @@ func (t *T) WriteFile(name, text string) string {
 	return path
 }
 
-// RDBWith returns an RDB file of another server, in which the key k has a value.
+// RDBWith returns an RDB file from another server, in which the key k has the given value.
 func RDBWith(value string) string {
 	var b strings.Builder
 	out := snapshot.NewWriter(&b)
@@ -69,7 +69,7 @@ func (p *Node) PutFile(name, content string) string {
 	return path
 }
 
-// RemoveDir removes the directory of a node that does not run.
+// RemoveDir removes the directory of a node that is not running.
 func (p *Node) RemoveDir() *Node {
 	p.T.Helper()
 	if err := os.RemoveAll(p.Dir()); err != nil {

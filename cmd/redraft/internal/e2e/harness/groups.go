@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Group is an element of the reply to RAFT GROUPS. Nodes are named by their addresses for clients.
+// Group is an element of the reply to RAFT GROUPS. Nodes are named by their client addresses.
 type Group struct {
 	Number                   int
 	Slots, Incoming          slots.Set
@@ -20,7 +20,7 @@ type Group struct {
 	Term, Applied, Keys      int64 // applied and keys are -1 if the node has no copy
 }
 
-// String describes the group for the message of a failure.
+// String describes the group for a failure message.
 func (g Group) String() string {
 	return fmt.Sprintf("{group %d, slots %q, incoming %q, home %s, leader %s, members %v, voters %v, leaving %v, keys %d}",
 		g.Number, g.Slots.String(), g.Incoming.String(), g.Home, g.Leader, g.Members, g.Voters, g.Leaving, g.Keys)

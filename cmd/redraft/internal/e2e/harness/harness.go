@@ -35,7 +35,7 @@ type T struct {
 	*testing.T
 	embedded   bool         // nodes run in the process of the test
 	simulation *simulation  // nil in real time
-	env        []string     // for the nodes and programs that the test starts, in addition to the variables of this process
+	env        []string     // extra environment variables for the nodes and programs that the test starts
 	subtest    *subtest     // nil unless this is a subtest in simulated time
 	justified  *atomic.Bool // the test or a subtest has shown that it needs real time; nil if it does not have to
 }
@@ -52,9 +52,9 @@ type subtest struct {
 	cleanups []func()
 }
 
-// Simulated runs a test under testing/synctest. Its nodes are in this process, on a network in memory. Waiting costs no time, and the load
-// of the machine causes no timeout. Subcommands run in this process too. Other programs cannot reach the nodes, and all goroutines
-// of the test must end with it.
+// Simulated runs a test under testing/synctest. Its nodes are in this process, on an in-memory network. Waiting costs no time, and the load
+// of the machine causes no timeout. Subcommands run in this process too. Other programs cannot reach the nodes, and all goroutines of the
+// test must end with it.
 func Simulated(t *testing.T, test func(*T)) {
 	if onlyProcesses() {
 		t.Parallel()
@@ -72,7 +72,7 @@ func AlwaysSimulated(t *testing.T, test func(*T)) {
 	SimulatedAlone(t, test)
 }
 
-// awaitTurn waits until the caller may keep the processors busy.
+// awaitTurn waits until the caller may keep the CPUs busy.
 func awaitTurn() (end func()) {
 	turns := simulationTurns()
 	turns <- struct{}{}
@@ -80,14 +80,14 @@ func awaitTurn() (end func()) {
 }
 
 // simulationTurns has room for as many simulations as may run at once. A simulation never waits in real time, and its nodes keep more than
-// one processor busy. So more simulations would not finish sooner, but compete for the caches, and need more memory.
+// one CPU busy. More simulations would therefore not finish sooner; they would compete for the caches, and need more memory.
 var simulationTurns = sync.OnceValue(func() chan struct{} { return make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)) })
 
-// SimulatedAlone is like AlwaysSimulated, but no other test of the package runs meanwhile. That is for tests that measure the heap.
+// SimulatedAlone is like AlwaysSimulated, but no other test of the package runs at the same time. That is for tests that measure the heap.
 func SimulatedAlone(t *testing.T, test func(*T)) {
 	now := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(now)) // a bubble begins in the year 2000, long before the times in files
+		time.Sleep(time.Until(now)) // a bubble starts in the year 2000, long before the timestamps of files
 		test(&T{T: t, embedded: true, simulation: &simulation{memnet.New(), firstSimulatedPort}, env: defaultEnv()})
 	})
 }
@@ -102,13 +102,13 @@ func Loopback(t *testing.T, test func(*T)) {
 	inRealTime(t, !onlyProcesses(), test)
 }
 
-// Processes runs a test whose nodes are processes. That is for signals, limits and all else that belongs to a process.
+// Processes runs a test whose nodes are processes. That is for signals, limits and everything else that belongs to a process.
 func Processes(t *testing.T, test func(*T)) {
 	t.Parallel()
 	Alone(t, test)
 }
 
-// Alone is like Processes, but no other test of the package runs meanwhile. That is for clients that measure latencies.
+// Alone is like Processes, but no other test of the package runs at the same time. That is for clients that measure latencies.
 func Alone(t *testing.T, test func(*T)) { inRealTime(t, false, test) }
 
 // inRealTime runs a test, and fails it if it could have run in simulated time.
@@ -122,7 +122,7 @@ func inRealTime(t *testing.T, embedded bool, test func(*T)) {
 	test(&T{T: t, embedded: embedded, env: defaultEnv(), justified: justified})
 }
 
-// NeedsRealTime states why a test cannot run in simulated time. The harness calls it for a test that requires or starts another program
+// NeedsRealTime states why a test cannot run in simulated time. The harness calls it for a test that requires or starts a program other
 // than redraft, suspends a process, or asks for the id of a process.
 func (t *T) NeedsRealTime(reason string) {
 	t.Helper()
@@ -148,7 +148,7 @@ func defaultEnv() []string {
 // Setenv sets a variable for the nodes and programs that the test starts from now on. Other tests do not see it.
 func (t *T) Setenv(name, value string) { t.env = append(slices.Clip(t.env), name+"="+value) }
 
-// Run runs a subtest. In simulated time that has its own name and cleanups, but Fatal and Skip end the whole test, and it cannot be
+// Run runs a subtest. In simulated time, the subtest has its own name and cleanups, but Fatal and Skip end the whole test, and it cannot be
 // parallel.
 func (t *T) Run(name string, test func(*T)) bool {
 	sub := *t

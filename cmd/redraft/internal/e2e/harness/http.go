@@ -34,7 +34,7 @@ func (t *T) MonitoredCluster(args ...string) []*Node {
 	return nodes
 }
 
-// StartMonitoredSpread starts a spread cluster of n nodes. The first one has an HTTP port.
+// StartMonitoredSpread starts a sharded cluster of n nodes. The first one has an HTTP port.
 func (t *T) StartMonitoredSpread(n int) *SpreadCluster {
 	t.Helper()
 	args := AvoidElections()

@@ -26,7 +26,7 @@ func (c *SpreadCluster) Verify(p *Node, n int) {
 	c.EachKey(p, n, func(key, value string) ([]string, any) { return []string{"GET", key}, value })
 }
 
-// EachKey sends a command for each of n keys, and checks the replies. It repeats commands that fail because a group has no leader.
+// EachKey sends a command for each of n keys, and checks the replies. It retries commands that fail because a group has no leader.
 func (c *SpreadCluster) EachKey(p *Node, n int, request func(key, value string) (words []string, want any)) {
 	c.T.Helper()
 	const clients = 8

@@ -38,7 +38,7 @@ func (p *Node) LogsTimes(text string, n int) func() error {
 	}
 }
 
-// AwaitOutput waits until the output of a node has a text a number of times.
+// AwaitOutput waits until the output of a node contains a text the given number of times.
 func (p *Node) AwaitOutput(text string, times int) {
 	p.T.Helper()
 	redistest.Eventually(p.T, p.Name+" to print "+text, func() error {
@@ -49,7 +49,7 @@ func (p *Node) AwaitOutput(text string, times int) {
 	})
 }
 
-// ExpectOneLogLine waits until the log of each node has a line for each pattern, and checks that there is only one.
+// ExpectOneLogLine waits until the log of each node has a line for each pattern, and checks that there is only one such line.
 func ExpectOneLogLine(t *T, nodes []*Node, patterns ...string) {
 	t.Helper()
 	for _, p := range nodes {

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// firstSimulatedPort is where the ports of a network in memory begin.
+// firstSimulatedPort is the first port of an in-memory network.
 const firstSimulatedPort = 7001
 
 // FreePorts returns n consecutive ports that belong to the test, as do the ports 10000 above them.
@@ -48,7 +48,7 @@ func (t *T) Dial(addr string) (net.Conn, error) {
 	return t.DialContext(context.Background(), "tcp", addr)
 }
 
-// Listen listens at a free port in the network of the test, until the test ends.
+// Listen listens on a free port in the network of the test, until the test ends.
 func (t *T) Listen() net.Listener {
 	t.Helper()
 	listen := new(net.ListenConfig).Listen

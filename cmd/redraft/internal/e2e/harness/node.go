@@ -16,24 +16,24 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// Node is a node of redraft, or another program that runs beside a test. Only the goroutine of the test may start or stop it, and change
-// its fields. Any goroutine may connect to it.
+// Node is a redraft node, or another program that runs beside a test. Only the goroutine of the test may start or stop it, and change its
+// fields. Any goroutine may connect to it.
 type Node struct {
 	T       *T
 	Name    string
-	Bin     string // the program; empty for a node of this version, which the runner of the test starts
-	Level   uint64 // the newest feature level that it announces; 0 for that of this version. It needs [AlwaysSimulated]
+	Bin     string // the program; empty for a node of this version, which the test's runner starts
+	Level   uint64 // the newest feature level that it announces, or 0 for this version's; needs [AlwaysSimulated]
 	Args    []string
 	Env     []string    // variables in addition to those of the test
-	WorkDir string      // empty for that of the test
-	Addr    string      // the address for clients
+	WorkDir string      // empty for the test's working directory
+	Addr    string      // the client address
 	TLS     *tls.Config // for the test's clients; nil without TLS
 	Auth    string      // the password that Connect sends; empty for none
 	Log     string      // the file that gets the output
 	On      Machine     // where its process runs; nil for the machine of the test
 	Parent  *Node       // the program that starts this node, if the test does not
 
-	run  *run  // the latest one; nil before the first start
+	run  *run  // the latest run; nil before the first start
 	from int64 // the offset in Log at which the output of that run begins
 }
 
@@ -41,7 +41,7 @@ type Node struct {
 type run struct {
 	pid    int // 0 for a node in the process of the test
 	signal func(os.Signal) error
-	done   chan struct{} // is closed at the end
+	done   chan struct{} // closed when the run ends
 	status int           // the exit status; valid when done is closed
 }
 
@@ -98,7 +98,7 @@ func (p *Node) launch(args []string, stdout, stderr io.Writer) *run {
 	}
 	r := start(args, stdout, stderr)
 	p.T.Cleanup(func() {
-		_ = r.signal(os.Kill) // it may have ended
+		_ = r.signal(os.Kill) // it may have exited
 		<-r.done
 	})
 	return r
@@ -121,7 +121,7 @@ func (p *Node) Ready() *Node {
 	return p
 }
 
-// Exited reports whether the node, or its Parent, was started and has ended.
+// Exited reports whether the node, or its Parent, was started and has exited.
 func (p *Node) Exited() bool {
 	if p.run == nil {
 		return p.Parent != nil && p.Parent.Exited()
@@ -137,7 +137,7 @@ func (p *Node) ExpectRunning() {
 	}
 }
 
-// Wait waits until the node has ended, and returns its exit status.
+// Wait waits until the node has exited, and returns its exit status.
 func (p *Node) Wait() (status int) {
 	p.T.Helper()
 	return p.await(p.run)
@@ -164,7 +164,7 @@ func (p *Node) Signal(s os.Signal) {
 	}
 }
 
-// Kill ends the node as a crash does, and waits for that.
+// Kill kills the node as a crash would, and waits for it to exit.
 func (p *Node) Kill() {
 	p.T.Helper()
 	p.Signal(os.Kill)

@@ -64,7 +64,7 @@ func appendCommand(b []byte, line string) []byte {
 	return b
 }
 
-// Reply returns the next reply as text. Of an error it returns the first word, and "closed" if the connection has ended.
+// Reply returns the next reply as text. It returns only the first word of an error, and "closed" if the connection was closed.
 func (c Pipeline) Reply() string {
 	_ = c.SetDeadline(time.Now().Add(redistest.Timeout))
 	answer, err := c.Receive()
@@ -102,7 +102,7 @@ func (c Pipeline) Run(pairs ...string) {
 	c.Expect(replies...)
 }
 
-// Check is Run for any goroutine. A command with the reply "" gets none.
+// Check is like Run, but any goroutine may call it. An expected reply of "" means that the command gets no reply.
 func (c Pipeline) Check(pairs ...string) error {
 	var lines []string
 	for pair := range slices.Chunk(pairs, 2) {

@@ -80,7 +80,7 @@ func (t *T) command(name string, args []string) *exec.Cmd {
 	return cmd
 }
 
-// executeTimeout limits a program that a test runs to its end.
+// executeTimeout limits a program that a test runs to completion.
 const executeTimeout = 2 * time.Minute
 
 // Execute runs a program, and returns its output and its exit status.
@@ -91,7 +91,8 @@ func (t *T) Execute(stdin []byte, name string, args ...string) (stdout, stderr s
 	return t.output(cmd, executeTimeout)
 }
 
-// Inspect is Execute for a program that only reads files or its input. It also works in simulated time, which stands still meanwhile.
+// Inspect is like Execute, for a program that only reads files or its input. It also works in simulated time, which stands still while the
+// program runs.
 func (t *T) Inspect(stdin []byte, name string, args ...string) (stdout, stderr string, status int) {
 	t.Helper()
 	cmd := t.command(name, args)
@@ -99,7 +100,7 @@ func (t *T) Inspect(stdin []byte, name string, args ...string) (stdout, stderr s
 	return t.output(cmd, executeTimeout)
 }
 
-// output runs a command to its end, or kills it after a timeout.
+// output runs a command to completion, or kills it after a timeout.
 func (t *T) output(cmd *exec.Cmd, timeout time.Duration) (stdout, stderr string, status int) {
 	t.Helper()
 	var out, errs strings.Builder

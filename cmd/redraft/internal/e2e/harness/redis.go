@@ -27,7 +27,7 @@ func (t *T) StartRedis(args ...string) *Node {
 	return t.NewRedis(args...).Start().Loaded()
 }
 
-// StartReference is StartRedis for a later Redis or for Valkey. It skips the test where that server is missing.
+// StartReference is like StartRedis, for a later Redis or for Valkey. It skips the test where that server is missing.
 func (t *T) StartReference(r redistest.Reference, args ...string) *Node {
 	t.Helper()
 	p := t.NewRedis(args...)

@@ -68,7 +68,7 @@ func ChangesAddresses(t *T) {
 	}
 }
 
-// Size returns long if tests are to run their long forms, and else short.
+// Size returns long if tests are to run their long forms, and short otherwise.
 func Size[N any](short, long N) N {
 	if Nightly() {
 		return long
@@ -76,5 +76,5 @@ func Size[N any](short, long N) N {
 	return short
 }
 
-// Pace pauses a client that sends commands in a loop, so that it leaves the processors to other tests. In the long forms it does not.
+// Pace pauses a client that sends commands in a loop, so that it leaves the CPUs to other tests. It does not pause in the long forms.
 func Pace() { time.Sleep(Size(10*time.Millisecond, 0)) }

@@ -15,7 +15,7 @@ const SettleTimeout = 2 * redistest.Timeout
 
 // Settle waits until the controllers have nothing left to do, and all running nodes have the same map:
 //
-//   - No slots are to move. In a spread cluster, group 0 has none.
+//   - No slots are to move. In a sharded cluster, group 0 has none.
 //   - Each running node has a home group and leads it, or is drained and in no data group. This does not hold for read-only replicas.
 //   - Each data group has a running leader. Its voters are its members, three if possible, and those that run have caught up.
 func (c *SpreadCluster) Settle() {
@@ -37,7 +37,7 @@ func (c *SpreadCluster) Settle() {
 func (c *SpreadCluster) Unsettled() error {
 	var epoch any
 	running := c.Running()
-	for _, p := range append(running, running[0]) { // the first one again, so that the map has not changed meanwhile
+	for _, p := range append(running, running[0]) { // the first node again, to check that the map has not changed in the meantime
 		moves, err := p.Ask("RAFT", "MOVES")
 		if err != nil {
 			return fmt.Errorf("%s: %w", p.Name, err)
@@ -59,7 +59,7 @@ func (c *SpreadCluster) Unsettled() error {
 	return nil
 }
 
-// unsettledAt is Unsettled for one node of a spread cluster.
+// unsettledAt is Unsettled for one node of a sharded cluster.
 func (c *SpreadCluster) unsettledAt(p *Node, draining []string) error {
 	groups, err := p.Groups()
 	if err != nil {

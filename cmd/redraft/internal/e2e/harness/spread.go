@@ -15,8 +15,8 @@ import (
 type SpreadCluster struct {
 	T     *T
 	Args  []string // the flags of every node
-	Nodes []*Node  // the members, also those that do not run
-	Added int      // how many nodes there have been
+	Nodes []*Node  // the members, including those that are not running
+	Added int      // how many nodes have been added so far
 }
 
 // StartUnspread starts a cluster of n nodes with flags, which has only group 0.
@@ -26,7 +26,7 @@ func (t *T) StartUnspread(n int, args ...string) *SpreadCluster {
 	return &SpreadCluster{T: t, Args: args, Nodes: t.StartCluster(n, args...), Added: n}
 }
 
-// StartSpread starts a cluster of n nodes with flags, and spreads it.
+// StartSpread starts a cluster of n nodes with flags, and shards it.
 func (t *T) StartSpread(n int, args ...string) *SpreadCluster {
 	t.Helper()
 	c := t.StartUnspread(n, args...)
@@ -34,12 +34,12 @@ func (t *T) StartSpread(n int, args ...string) *SpreadCluster {
 	return c
 }
 
-// Running returns the nodes that run.
+// Running returns the running nodes.
 func (c *SpreadCluster) Running() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), (*Node).Exited)
 }
 
-// Node returns the node with an address for clients, or nil.
+// Node returns the node with the given client address, or nil.
 func (c *SpreadCluster) Node(addr string) *Node {
 	if i := slices.IndexFunc(c.Nodes, func(p *Node) bool { return p.Addr == addr }); i >= 0 {
 		return c.Nodes[i]
@@ -47,7 +47,7 @@ func (c *SpreadCluster) Node(addr string) *Node {
 	return nil
 }
 
-// Admin sends a command to a node until it succeeds. It must do no harm if it is executed twice.
+// Admin sends a command to a node until it succeeds. The command must be safe to execute twice.
 func (c *SpreadCluster) Admin(words ...string) {
 	c.T.Helper()
 	redistest.Eventually(c.T, fmt.Sprint(words), func() error {
@@ -56,7 +56,7 @@ func (c *SpreadCluster) Admin(words ...string) {
 	})
 }
 
-// Spread spreads the cluster or balances it again, and waits until it has settled. All nodes must run, and none may be drained.
+// Spread shards or rebalances the cluster, and waits until it has settled. All nodes must be running, and none may be drained.
 func (c *SpreadCluster) Spread() {
 	c.T.Helper()
 	const attempts = 3 // RAFT SPREAD leaves out a node that is silent at that moment
@@ -120,7 +120,7 @@ func (c *SpreadCluster) Drain(p *Node) {
 	c.Settle()
 }
 
-// Remove removes a node that is drained or does not run, and waits until the cluster has settled.
+// Remove removes a node that is drained or not running, and waits until the cluster has settled.
 func (c *SpreadCluster) Remove(p *Node) {
 	c.T.Helper()
 	c.AwaitRemoval(p)
@@ -128,7 +128,7 @@ func (c *SpreadCluster) Remove(p *Node) {
 	c.Settle()
 }
 
-// AwaitRemoval sends RAFT REMOVE until a node is no longer a member. An attempt that has failed may have removed it all the same.
+// AwaitRemoval sends RAFT REMOVE until a node is no longer a member. A failed attempt may still have removed it.
 func (c *SpreadCluster) AwaitRemoval(p *Node) {
 	c.T.Helper()
 	failed := false

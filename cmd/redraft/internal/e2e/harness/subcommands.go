@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// Redraft runs the command redraft to its end, and returns its output and its exit status. In simulated time the command runs in this
+// Redraft runs the command redraft to completion, and returns its output and its exit status. In simulated time the command runs in this
 // process, and otherwise in its own.
 func (t *T) Redraft(args ...string) (stdout, stderr string, status int) {
 	t.Helper()
@@ -46,7 +46,7 @@ func (b *lockedBuilder) String() string {
 	return b.text.String()
 }
 
-// StartSubcommand is like Redraft, but does not wait for the end of the subcommand.
+// StartSubcommand is like Redraft, but does not wait for the subcommand to finish.
 func (t *T) StartSubcommand(args ...string) *Node {
 	t.Helper()
 	p := &Node{T: t, Name: args[0], Args: args, Log: filepath.Join(t.TempDir(), args[0]+".log")}

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// A Terminal is a window of a tmux server of its own.
+// A Terminal is a window in a dedicated tmux server.
 type Terminal struct {
 	t      *T
 	socket string

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// StartWatched starts three nodes with a console each, and a light load at the last. The first node leads.
+// StartWatched starts three nodes with a console each, and a light load on the last node. The first node leads.
 func StartWatched(t *T) []*Node {
 	t.Helper()
 	nodes := t.MonitoredCluster()
@@ -24,7 +24,7 @@ func StartWatched(t *T) []*Node {
 	return nodes
 }
 
-// LeaderBesidesLast returns the index of the leader, after it has made sure that this is not the last node.
+// LeaderBesidesLast makes sure that the last node is not the leader, and returns the index of the leader.
 func LeaderBesidesLast(t *T, nodes []*Node) (at int) {
 	t.Helper()
 	redistest.Eventually(t, "another leader", func() error {
@@ -38,7 +38,7 @@ func LeaderBesidesLast(t *T, nodes []*Node) (at int) {
 	return at
 }
 
-// AwaitLeaderShown waits until an overview shows the present leader of the running nodes, its election, and all of want.
+// AwaitLeaderShown waits until an overview shows the current leader of the running nodes, its election, and all of want.
 func AwaitLeaderShown(t *T, running []*Node, overview func() string, want ...string) {
 	t.Helper()
 	redistest.Eventually(t, "the overview", func() error {

@@ -153,7 +153,7 @@ func (w *Writers) halt() {
 	w.running.Wait()
 }
 
-// Stop ends the writers. The test fails if one has got an unexpected error.
+// Stop stops the writers. The test fails if a writer got an unexpected error.
 func (w *Writers) Stop(t *T) {
 	t.Helper()
 	w.halt()
@@ -162,7 +162,7 @@ func (w *Writers) Stop(t *T) {
 	}
 }
 
-// Gap returns the longest period without an acknowledged write after a time.
+// Gap returns the longest period without an acknowledged write after the given time.
 func (w *Writers) Gap(after time.Time) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

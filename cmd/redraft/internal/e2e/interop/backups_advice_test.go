@@ -50,7 +50,7 @@ func testFlushIsLogged(t *harness.T) {
 	}
 }
 
-// TestHostIsNoRequestForHelp: -h names the host in redis-cli. Where it cannot, a script must fail, and not succeed with help.
+// TestHostIsNoRequestForHelp: -h names the host in redis-cli. Where it cannot, a script must fail, instead of printing help and succeeding.
 func TestHostIsNoRequestForHelp(t *testing.T) { harness.Simulated(t, testHostIsNoRequestForHelp) }
 
 func testHostIsNoRequestForHelp(t *harness.T) {

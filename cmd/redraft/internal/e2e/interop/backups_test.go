@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// TestBackupAndRestore: a backup and the archive must bring back all that a cluster had, also after a crash of its node.
+// TestBackupAndRestore: a backup and the archive must bring back all that a cluster had, even after a crash of its node.
 func TestBackupAndRestore(t *testing.T) { harness.Simulated(t, testBackupAndRestore) }
 
 func testBackupAndRestore(t *harness.T) {
@@ -37,7 +37,7 @@ func testBackupAndRestore(t *harness.T) {
 	before := p.AppliedIndex()
 	oldID := p.Must("RAFT", "STATUS")
 	p.Must("FLUSHALL")
-	p.Stop() // which archives the last entries
+	p.Stop() // this archives the last entries
 	bases, _ := filepath.Glob(filepath.Join(archive, "*", "base-*"))
 	for _, base := range bases { // so that the backup is used
 		if err := os.Remove(base); err != nil {
@@ -65,7 +65,7 @@ func testBackupAndRestore(t *harness.T) {
 	}
 }
 
-// TestBackupFailuresShow: a node must go on without its directories for backups, say so, and catch up when they are there.
+// TestBackupFailuresShow: a node must continue without its directories for backups, say so, and catch up when they exist.
 func TestBackupFailuresShow(t *testing.T) { harness.Simulated(t, testBackupFailuresShow) }
 
 func testBackupFailuresShow(t *harness.T) {
@@ -118,7 +118,7 @@ func testDumpFile(t *harness.T) {
 	p.AwaitInfo("rdb_file_status", "foreign")
 }
 
-// TestCopyOverDump: a file that is copied over dump.rdb lands in the newest snapshot. The node must not take it for that.
+// TestCopyOverDump: a file that is copied over dump.rdb lands in the newest snapshot. The node must not mistake it for that snapshot.
 func TestCopyOverDump(t *testing.T) { harness.Simulated(t, testCopyOverDump) }
 
 func testCopyOverDump(t *harness.T) {

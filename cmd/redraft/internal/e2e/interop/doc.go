@@ -1,2 +1,2 @@
-// Package interop tests how data get in and out: backups, restores, imports, and the exchange with redis-server.
+// Package interop tests how data gets in and out: backups, restores, imports, and the exchange with redis-server.
 package interop

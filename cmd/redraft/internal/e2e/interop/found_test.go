@@ -49,7 +49,7 @@ func testRestoreSkips(t *harness.T) {
 	}
 }
 
-// TestRestorePassesOver: what no key needs does not stop the load. A key of a module still does.
+// TestRestorePassesOver: data that no key needs does not stop the load. A key of a module still does.
 func TestRestorePassesOver(t *testing.T) { harness.Simulated(t, testRestorePassesOver) }
 
 func testRestorePassesOver(t *harness.T) {

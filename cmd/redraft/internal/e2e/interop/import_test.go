@@ -6,7 +6,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestCopyBetweenClusters has what needs no redis-server: the flags, passwords, and the deadlines of fields.
+// TestCopyBetweenClusters covers what needs no redis-server: the flags, passwords, and the deadlines of fields.
 func TestCopyBetweenClusters(t *testing.T) { harness.Simulated(t, testCopyBetweenClusters) }
 
 func testCopyBetweenClusters(t *harness.T) {

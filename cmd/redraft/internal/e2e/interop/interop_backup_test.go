@@ -47,7 +47,7 @@ func testInteropBackup(t *harness.T) {
 			return nil
 		}
 		if time.Now().Add(-100*time.Millisecond).Unix() > before { // LASTSAVE counts seconds
-			_, _ = follower.Ask("BGSAVE") // it is refused while one runs
+			_, _ = follower.Ask("BGSAVE") // it is rejected while another one is running
 		}
 		return errors.New("it is the same")
 	})
@@ -63,7 +63,7 @@ func testInteropBackup(t *harness.T) {
 type countedWrite struct {
 	number             int
 	sent, acknowledged int64
-	stamp              int64 // of its entry
+	stamp              int64 // the timestamp of its entry
 	repeated           bool  // an earlier attempt may have been applied
 }
 
@@ -78,7 +78,7 @@ type countedWriter struct {
 const countingScript = "redis.call('zadd', KEYS[1], ARGV[1], ARGV[1]) " +
 	"local t = redis.call('time') return t[1] * 1000 + math.floor(t[2] / 1000)"
 
-// startCountedWriter starts a countedWriter that sends to a node. It repeats a write until that is acknowledged.
+// startCountedWriter starts a countedWriter that sends to a node. It retries each write until it is acknowledged.
 func startCountedWriter(t *harness.T, p *harness.Node) *countedWriter {
 	w := new(countedWriter)
 	w.done.Go(func() {
@@ -105,8 +105,8 @@ func (w *countedWriter) stop() {
 	w.done.Wait()
 }
 
-// await waits for 30 more writes, and then for one whose timestamp is not before its sending: after an election, the clock of the
-// cluster is behind for a moment. It returns that write, and the one before it.
+// await waits for 30 more writes, and then for a write whose timestamp is not earlier than the time it was sent: after an election, the
+// clock of the cluster is behind for a moment. It returns that write, and the one before it.
 func (w *countedWriter) await(t *harness.T) (previous, write countedWrite) {
 	t.Helper()
 	w.mu.Lock()

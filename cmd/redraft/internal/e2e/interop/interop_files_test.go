@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// thresholds returns arguments that set all limits of compact encodings to their lowest values, or so high that all values of
+// thresholds returns the arguments that set all limits of compact encodings to their lowest values, or so high that all values of
 // fillAllTypes are compact.
 func thresholds(high bool) (args []string) {
 	for _, p := range [][3]string{
@@ -89,7 +89,7 @@ func fillAllTypes(p *harness.Node) *harness.Node {
 	return p
 }
 
-// sameCopy is sameData for a copy by a file or by payloads, which also keeps the times of consumers and the bytes of FUNCTION DUMP.
+// sameCopy is like sameData, for a copy by a file or by payloads, which also keeps the times of consumers and the bytes of FUNCTION DUMP.
 func sameCopy(t *harness.T, node, redis *harness.Node) {
 	t.Helper()
 	sameData(t, node.Addr, redis.Addr)
@@ -103,7 +103,7 @@ func sameCopy(t *harness.T, node, redis *harness.Node) {
 	}
 }
 
-// copyByPayloads replaces the data of one server by those of another, with DUMP and RESTORE.
+// copyByPayloads replaces the data of one server with the data of another, with DUMP and RESTORE.
 func copyByPayloads(t *harness.T, from, to *harness.Node) {
 	t.Helper()
 	to.Must("FLUSHALL")
@@ -116,7 +116,7 @@ func copyByPayloads(t *harness.T, from, to *harness.Node) {
 	to.Must("COPY", "hash", "other", "DB", "15")
 }
 
-// exportToRedis starts a redis-server with a file that redis-cli has got from a node. The server checks all values as it loads them.
+// exportToRedis starts a redis-server with a file that redis-cli fetched from a node. The server checks all values as it loads them.
 func exportToRedis(t *harness.T, node *harness.Node, args []string) *harness.Node {
 	t.Helper()
 	redis := t.NewRedis(append(slices.Clone(args), "--sanitize-dump-payload", "yes")...)
@@ -152,7 +152,7 @@ func testInteropFiles(t *harness.T) {
 	}
 }
 
-// TestInteropVersion9 lets redis-server check the ziplists of version 9. The node warns of what this version has no place for.
+// TestInteropVersion9 lets redis-server check the ziplists of version 9. The node warns of what this version cannot represent.
 func TestInteropVersion9(t *testing.T) { harness.Loopback(t, testInteropVersion9) }
 
 func testInteropVersion9(t *harness.T) {

@@ -77,7 +77,7 @@ func testInteropImportByEvents(t *harness.T) {
 	target.AwaitInfo("db5", "keys=2,expires=0,avg_ttl=0")
 	redis.MustAll("CLIENT KILL TYPE pubsub", "DEL key:1")
 	importing.AwaitOutput("was lost", 1)
-	for _, key := range []string{"first", "second"} { // after the second one, no pass by comparing is left
+	for _, key := range []string{"first", "second"} { // after the second key, no comparison pass is left
 		redis.MustAll("SET " + key + " v")
 		redistest.Eventually(t, "a key to be copied", func() error {
 			if got, err := target.Ask("GET", key); got != "v" {
@@ -99,7 +99,7 @@ func testInteropImportByEvents(t *harness.T) {
 	sameData(t, redis.Addr, target.Addr)
 }
 
-// TestInteropImportByComparing imports from a server that hides what managed services hide, and what old ones do not have.
+// TestInteropImportByComparing imports from a server that hides what managed services hide, and what old servers do not have.
 func TestInteropImportByComparing(t *testing.T) { harness.Loopback(t, testInteropImportByComparing) }
 
 func testInteropImportByComparing(t *harness.T) {
@@ -134,7 +134,7 @@ func testInteropImportFails(t *harness.T) {
 	redis := t.StartRedis("--databases", "17")
 	node := t.NewNode("node").Start().Ready()
 	redis.MustAll("SET good v", "HSET h first 1 other 2")
-	payload := []byte(strings.Replace(redis.Must("DUMP", "h").(string), "other", "first", 1)) // redis-server does not mind a field twice
+	payload := []byte(strings.Replace(redis.Must("DUMP", "h").(string), "other", "first", 1)) // redis-server tolerates a duplicate field
 	payload = binary.LittleEndian.AppendUint64(payload[:len(payload)-8], snapshot.Checksum(0, payload[:len(payload)-8]))
 	redis.Must("RESTORE", "h", "0", string(payload), "REPLACE")
 	command := "import --overwrite --from " + redis.URL() + " --to " + node.URL()
@@ -212,7 +212,8 @@ func testInteropImportFromRedisCluster(t *harness.T) {
 	importing.AwaitOutput("have got another master", 1)
 }
 
-// TestInteropCompare: other encodings are no difference, and each kind of difference is found, also behind the first page of a value.
+// TestInteropCompare: different encodings do not count as a difference, and each kind of difference is found, even after the first page of
+// a value.
 func TestInteropCompare(t *testing.T) { harness.Loopback(t, testInteropCompare) }
 
 func testInteropCompare(t *harness.T) {

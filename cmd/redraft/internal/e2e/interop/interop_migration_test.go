@@ -16,10 +16,10 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// A steadyWriter sends 5,000 writes a second to a server, until one is refused. Every fifth one increments the key "count".
+// A steadyWriter sends 5,000 writes per second to a server, until one is refused. Every fifth one increments the key "count".
 type steadyWriter struct {
 	began  time.Time
-	writes atomic.Int64 // that the server has acknowledged
+	writes atomic.Int64 // writes that the server has acknowledged
 	counts atomic.Int64 // the last value of "count" that it has acknowledged
 	last   atomic.Int64 // ns from began to the last acknowledgement
 	ended  chan error
@@ -73,7 +73,7 @@ func (w *steadyWriter) send(c *client.Conn, end int64) error {
 	return nil
 }
 
-// awaitMore waits until the old server has taken n more writes, and a node has got them.
+// awaitMore waits until the old server has accepted n more writes, and a node has received them.
 func (w *steadyWriter) awaitMore(t *harness.T, n int64, node *harness.Node) {
 	t.Helper()
 	want := w.counts.Load() + n/5
@@ -102,7 +102,7 @@ func firstWrite(t *harness.T, c *client.Conn) time.Time {
 	return time.Time{}
 }
 
-// TestInteropMigration migrates from a redis-server under 5,000 writes a second. The cluster's leader is killed in the middle.
+// TestInteropMigration migrates from a redis-server under 5,000 writes per second. The cluster's leader is killed in the middle.
 func TestInteropMigration(t *testing.T) { harness.Processes(t, testInteropMigration) }
 
 func testInteropMigration(t *harness.T) {
@@ -178,8 +178,8 @@ func awaitLinkAt(t *harness.T, old *harness.Node, nodes []*harness.Node) (node *
 	return node
 }
 
-// TestInteropMigrationOfAllCommands: the cluster must make the same of a stream as a Redis replica. The source writes its snapshot to
-// disk, and demands a user that may do nothing else.
+// TestInteropMigrationOfAllCommands: the cluster must interpret a stream in the same way as a Redis replica. The source writes its snapshot
+// to disk, and demands a user that may do nothing else.
 func TestInteropMigrationOfAllCommands(t *testing.T) {
 	harness.Loopback(t, testInteropMigrationOfAllCommands)
 }
@@ -224,7 +224,8 @@ func testInteropMigrationOfAllCommands(t *harness.T) {
 	sameData(t, witness.Addr, node.Addr)
 }
 
-// TestInteropMigrationOfHugeValue: a value of 200 MB must not cost the leader its leadership, because the load would begin again and again.
+// TestInteropMigrationOfHugeValue: a value of 200 MB must not cost the leader its leadership, because the load would start over again and
+// again.
 func TestInteropMigrationOfHugeValue(t *testing.T) {
 	harness.Processes(t, testInteropMigrationOfHugeValue)
 }

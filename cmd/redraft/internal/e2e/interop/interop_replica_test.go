@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestInteropReplica: a redis-server replicates the cluster for a minute under load. Its node is killed, it is told another one, and
+// TestInteropReplica: a redis-server replicates the cluster for a minute under load. Its node is killed, it is pointed at another node, and
 // the leader changes twice. It must need no second snapshot, and have the same data at the end.
 func TestInteropReplica(t *testing.T) { harness.Loopback(t, testInteropReplica) }
 
@@ -103,7 +103,7 @@ func awaitAcknowledged(t *harness.T, node, replica *harness.Node) {
 	})
 }
 
-// TestInteropSharedSnapshot: two replicas that ask at the same time must get one snapshot. They use a user with the fewest rights.
+// TestInteropSharedSnapshot: two replicas that ask at the same time must get one snapshot. They use a user with the fewest permissions.
 func TestInteropSharedSnapshot(t *testing.T) { harness.Loopback(t, testInteropSharedSnapshot) }
 
 func testInteropSharedSnapshot(t *harness.T) {

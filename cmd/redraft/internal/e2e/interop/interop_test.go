@@ -17,7 +17,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// The tests named TestInterop… move data between redraft and redis-server. make test-interop runs them. This file has what they share.
+// The tests named TestInterop… move data between redraft and redis-server. make test-interop runs them. This file contains what they share.
 
 // requireInterop skips the test unless REDRAFT_INTEROP is 1.
 func requireInterop(t *harness.T) {
@@ -155,8 +155,8 @@ func mixedCommands() []string {
 
 const mixedLibrary = "#!lua name=mixed\nredis.register_function('mixed', function(keys) return redis.call('spop', keys[1]) end)"
 
-// mixedLoad sends mixedCommands until stop is called, from one client for each address. A client whose server fails goes on at the next
-// address. Each client sends at most about a thousand commands a second. stop returns how many commands have succeeded.
+// mixedLoad sends mixedCommands until stop is called, from one client for each address. A client whose server fails continues at the next
+// address. Each client sends at most about a thousand commands per second. stop returns how many commands have succeeded.
 func mixedLoad(t *harness.T, addrs ...string) (stop func() int64) {
 	t.Helper()
 	var ended atomic.Bool
@@ -179,7 +179,7 @@ func mixedLoad(t *harness.T, addrs ...string) (stop func() int64) {
 	return stop
 }
 
-// sendMixed sends mixedCommands over one connection, until that fails or ended is set.
+// sendMixed sends mixedCommands over one connection, until the connection fails or ended is set.
 func sendMixed(t *harness.T, addr string, ended *atomic.Bool, succeeded *atomic.Int64) {
 	c, err := t.Connect(addr)
 	if err != nil {

@@ -65,7 +65,7 @@ func testModulesMigrate(t *harness.T) {
 	say("FT._LIST", "[docs late]")
 }
 
-// TestModulesInBackups restores and imports the backup of a cluster, before and after it is spread. Then it undoes a flush.
+// TestModulesInBackups restores and imports the backup of a cluster, before and after it is sharded. Then it undoes a flush.
 func TestModulesInBackups(t *testing.T) { harness.Simulated(t, testModulesInBackups) }
 
 func testModulesInBackups(t *harness.T) {
@@ -83,7 +83,7 @@ func testModulesInBackups(t *harness.T) {
 		t.ExpectRun(0, "import -p "+to.Port()+" "+file, " 3 keys restored", `created the search index "docs"`)
 		expectModules(to)
 	}
-	from.MustAll("FLUSHDB") // which does not reach group 0
+	from.MustAll("FLUSHDB") // this does not reach group 0
 	from.AwaitOutput("was applied in entry", len(c.Groups())-1)
 	file := filepath.Join(t.TempDir(), "before.rdb")
 	t.MustRun("export", "--before-flush", "last", "--dir", from.Dir(), file)
@@ -170,7 +170,7 @@ func testModulesOfRedis(t *harness.T) {
 		"HSET b f words g x", "HSET expired f word", "PEXPIREAT expired 1", "_FT._ALTERIFNX plain SCHEMA ADD g TAG",
 		"_FT._ALIASADDIFNX current plain", "FT._CREATEIFNX brief SCHEMA f TAG", "BF.RESERVE full 0.001 1 NONSCALING", "BF.ADD full a",
 		"BF.ADD full b", "FT._ALTERIFNX plain SCHEMA ADD g TAG", "SELECT 1", "_FT._DROPINDEXIFX brief _FORCEKEEPDOCS")
-	file := t.WriteFile("appendonly.aof", rdb+strings.ReplaceAll(string(commands), " ", "_")) // Encode makes spaces of underscores
+	file := t.WriteFile("appendonly.aof", rdb+strings.ReplaceAll(string(commands), " ", "_")) // Encode turns underscores into spaces
 	p := t.NewNode("node1", "--restore", file, "--restore-skip-unsupported")
 	p.RefusedWith([]string{"--restore-skip-unsupported=false"}, `the search index "sounds"`, "PHONETIC")
 	say := p.Start().Ready().Talk()

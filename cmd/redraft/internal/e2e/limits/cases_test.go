@@ -16,10 +16,10 @@ const normalHard, normalSoft, pubsubHard, pubsubSoft = 1, 2, 9, 10
 // cutOff is the log line for a client beyond its output limit.
 const cutOff = `client-output-buffer-limit.* bytes=\d{7,} hard=LIMIT`
 
-// longCommands are flags with which other limits than that of the query buffer can be reached.
+// longCommands are flags with which limits other than the query buffer's can be reached.
 var longCommands = []string{"--client-query-buffer-limit", "5gb", "--max-item-bytes", "1mb"}
 
-// cases has the order of the page.
+// cases is in the same order as the page.
 var cases = []limitCase{
 	{what: "an argument", try: setAndGet, lowered: 2 * mib, peakMiB: 4*512 - idleMiB, seconds: 30,
 		refusal: `SIZE bytes, and proto-max-bulk-len is LIMIT`},

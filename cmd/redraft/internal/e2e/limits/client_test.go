@@ -33,7 +33,7 @@ func dial(node *harness.Node) *client {
 	return &client{node: node, conn: conn, in: bufio.NewReaderSize(conn, 16*kib), out: bufio.NewWriterSize(conn, 16*kib)}
 }
 
-// An argument is a text, which is filled up with spaces to a size.
+// An argument is a text, which is padded with spaces to a given size.
 type argument struct {
 	text string
 	size int
@@ -41,7 +41,7 @@ type argument struct {
 
 var spaces = []byte(strings.Repeat(" ", mib))
 
-// pieces returns arguments of at most each bytes, which have total bytes together.
+// pieces returns arguments that are at most each bytes long, and add up to total bytes.
 func pieces(text string, total, each int) (args []argument) {
 	for ; total > 0; total -= each {
 		args = append(args, argument{text, min(total, each)})
@@ -82,7 +82,7 @@ func (c *client) firstError() (text string) {
 	return text
 }
 
-// must reads the pending replies, of which none may be an error.
+// must reads the pending replies, none of which may be an error.
 func (c *client) must() *client {
 	c.node.T.Helper()
 	if text := c.firstError(); text != "" {

@@ -121,7 +121,7 @@ func (c *client) repeat(n int, line string, more ...argument) string {
 	return ""
 }
 
-// mustRepeat is repeat for commands that must succeed. It waits while garbage makes the node refuse them.
+// mustRepeat is like repeat, for commands that must succeed. It waits while garbage makes the node refuse them.
 func (c *client) mustRepeat(n int, line string, more ...argument) {
 	for i := range n {
 		c.insist(strings.ReplaceAll(line, "#", strconv.Itoa(i)), more...)

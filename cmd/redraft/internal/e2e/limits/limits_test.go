@@ -21,10 +21,10 @@ import (
 type limitCase struct {
 	what      string // the first cell of the row
 	word      int    // the index of the limit among the words of the parameter's value
-	constant  int64  // the limit in the code, if that is exported and not every run reaches it
+	constant  int64  // the limit in the code, if it is exported and not every run reaches it
 	elsewhere string // if try is nil: the test that reaches the limit with lowered constants or in simulated time
 
-	// try does something of a size at new nodes, and returns the error or "".
+	// try does something of the given size on new nodes, and returns the error or "".
 	try     func(r *run, size int) string
 	refusal string // matches the error. LIMIT and SIZE stand for these numbers
 	silent  bool   // with a lowered limit, the client is only disconnected
@@ -34,7 +34,7 @@ type limitCase struct {
 
 	lowered int      // the limit in the short form; 0 if it has no parameter
 	flags   []string // for the nodes
-	long    sides    // that the short form leaves out
+	long    sides    // the sides that the short form leaves out
 
 	peakMiB int // caps the memory of each node at the real limit, in addition to idleMiB
 	seconds int // caps the time of a side at the real limit
@@ -132,14 +132,14 @@ func (c *limitCase) tryCapped(t *harness.T, size int) string {
 		}
 		peak, cpu := usageOf(node)
 		t.Logf("%s: %d MiB, %v of CPU", node.Name, peak, cpu)
-		if peak > idleMiB+c.peakMiB || cpu > 2*most { // the garbage collector has processors of its own
+		if peak > idleMiB+c.peakMiB || cpu > 2*most { // the garbage collector has CPUs of its own
 			t.Errorf("%s: want at most %d MiB and %v", node.Name, idleMiB+c.peakMiB, 2*most)
 		}
 	}
 	return got
 }
 
-// usageOf returns the peak of a node's resident memory, and its processor time.
+// usageOf returns the peak of a node's resident memory, and its CPU time.
 func usageOf(node *harness.Node) (peakMiB int, cpu time.Duration) {
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", node.Pid()))
 	_, rest, _ := strings.Cut(string(status), "VmHWM:")

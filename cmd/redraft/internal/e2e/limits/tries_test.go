@@ -35,7 +35,7 @@ func inlineCommand(r *run, size int) string {
 	return c.firstError()
 }
 
-// socketBytes is more than the buffers of two sockets take.
+// socketBytes is more than the buffers of two sockets can hold.
 const socketBytes = 40 * mib
 
 // unreadPipeline sends commands behind one whose reply fills the sockets.

@@ -26,7 +26,8 @@ func expectLeader(at, leader *harness.Node) {
 	}
 }
 
-// TestRaftAtAFollower: the subcommands of RAFT work at a follower, even if it forwards no writes. It sees each change when it has answered.
+// TestRaftAtAFollower: the subcommands of RAFT work at a follower, even if it forwards no writes. It sees each change by the time it
+// answers.
 func TestRaftAtAFollower(t *testing.T) { harness.Simulated(t, testRaftAtAFollower) }
 
 func testRaftAtAFollower(t *harness.T) {
@@ -55,7 +56,8 @@ func testRaftAtAFollower(t *harness.T) {
 	expectMembers(nodes[2], 2, 2)
 }
 
-// expectRemoved checks the reply of a removed node. That disconnects its clients after a second, so the command may need a second connection.
+// expectRemoved checks the reply of a removed node. Such a node disconnects its clients after a second, so the command may need a second
+// connection.
 func expectRemoved(p *harness.Node, words ...string) {
 	p.T.Helper()
 	answer, err := p.Ask(words...)

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// A terminal runs the subcommands about members in the network of a test, and checks their results.
+// A terminal runs the membership subcommands in the network of a test, and checks their results.
 type terminal struct {
 	t       *harness.T
 	trigger string // react is called once, when a line of progress contains this
@@ -127,13 +127,13 @@ func testMemberVotes(t *harness.T) {
 	term.fails("Not answering: " + c.Addr)(term.at(a).Demote(ctx, b.Addr))
 	term.fails("is down")(term.at(a).Transfer(ctx, c.Addr))
 	expectMembers(a, 3, 3)
-	for range 2 { // the second time at a node that is no member any more
+	for range 2 { // the second time at a node that is no longer a member
 		term.says("The cluster has one node")(term.at(b).Remove(ctx, b.Addr, c.Addr))
 	}
 	expectMembers(a, 1, 1)
 }
 
-// expectDemoted checks that a node without a vote is a warning, for which `redraft status --wait` does not wait.
+// expectDemoted checks that a non-voter is a warning, for which `redraft status --wait` does not wait.
 func expectDemoted(p *harness.Node) {
 	p.T.Helper()
 	c, err := overview.Parse(fmt.Sprint(p.Must("INFO", "overview")))
@@ -142,7 +142,7 @@ func expectDemoted(p *harness.Node) {
 	}
 }
 
-// TestRemoveOnlyContact: a command that reaches only one node must not remove it, because it would wait in vain afterwards.
+// TestRemoveOnlyContact: a command that reaches only one node must not remove it, because it would wait forever afterwards.
 func TestRemoveOnlyContact(t *testing.T) { harness.Simulated(t, testRemoveOnlyContact) }
 
 func testRemoveOnlyContact(t *harness.T) {

@@ -26,8 +26,8 @@ func testBootstrapExpectRefusals(t *harness.T) {
 	}
 }
 
-// TestBootstrapExpect: three nodes form a cluster. One is replaced by an empty one at its address, which is ready only when it has
-// taken the place of the old one. Then the old directory comes back in its place, and joins anew by itself.
+// TestBootstrapExpect: three nodes form a cluster. One is replaced by an empty node at its address, which is ready only when it has taken
+// the place of the old one. Then the old directory comes back in its place, and rejoins by itself.
 func TestBootstrapExpect(t *testing.T) { harness.Simulated(t, testBootstrapExpect) }
 
 func testBootstrapExpect(t *harness.T) {

@@ -86,7 +86,7 @@ func testWaitForMasterIsLoggedOnce(t *harness.T) {
 	}
 }
 
-// withUsualClusterPort gives a node a client port from which its cluster port follows.
+// withUsualClusterPort gives a node a client port from which its cluster port can be derived.
 func withUsualClusterPort(t *harness.T, p *harness.Node) *harness.Node {
 	t.Helper()
 	p.Addr = fmt.Sprint("127.0.0.1:", t.FreePorts(1)[0])
@@ -134,7 +134,7 @@ func testChainOfFollowers(t *harness.T) {
 	}
 }
 
-// TestWrongPasswordGetsNoVote: a node that ends because of its password must not be a voter by then. The cluster would have no majority.
+// TestWrongPasswordGetsNoVote: a node that exits because of its password must not be a voter by then. The cluster would have no majority.
 func TestWrongPasswordGetsNoVote(t *testing.T) { harness.Simulated(t, testWrongPasswordGetsNoVote) }
 
 func testWrongPasswordGetsNoVote(t *harness.T) {
@@ -148,7 +148,7 @@ func testWrongPasswordGetsNoVote(t *harness.T) {
 	first.Must("SET", "k", "w")
 }
 
-// TestFirstPassword: a node that joins gives its password to an empty cluster, but must not lock out the clients of one with data.
+// TestFirstPassword: a node that joins gives its password to an empty cluster, but must not lock out the clients of a cluster with data.
 func TestFirstPassword(t *testing.T) { harness.Simulated(t, testFirstPassword) }
 
 func testFirstPassword(t *harness.T) {

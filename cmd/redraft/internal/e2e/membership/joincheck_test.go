@@ -7,7 +7,8 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestWrongPasswordLeavesNoMember: a node that ends because of its requirepass must not stay a member. With the right one it can join.
+// TestWrongPasswordLeavesNoMember: a node that exits because of its requirepass must not stay a member. With the right password it can
+// join.
 func TestWrongPasswordLeavesNoMember(t *testing.T) {
 	harness.Simulated(t, testWrongPasswordLeavesNoMember)
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// hearingNoCall lets a node create a cluster at once, as one that is cut off from its old cluster does after its wait.
+// hearingNoCall lets a node create a cluster at once, as a node that is cut off from its old cluster does after its wait.
 func hearingNoCall(p *harness.Node) *harness.Node {
 	p.Env = append(p.Env, cmdline.FirstWaitVariable+"=0s")
 	return p
@@ -74,7 +74,7 @@ func testEmptiedFirstNodeOfStoppedCluster(t *harness.T) {
 	}
 }
 
-// TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The one that has founded the cluster is emptied.
+// TestEmptiedFounder: the nodes have bootstrap-expect and fixed ids, as in Kubernetes. The node that created the cluster is emptied.
 func TestEmptiedFounder(t *testing.T) { harness.Simulated(t, testEmptiedFounder) }
 
 func testEmptiedFounder(t *harness.T) {

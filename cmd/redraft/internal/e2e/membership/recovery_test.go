@@ -40,8 +40,8 @@ func testLostData(t *harness.T) {
 	}
 }
 
-// TestEmptyDirectoryWithoutJoin: a member has lost its directory, and is started without --join. It has a cluster of its own then, and
-// must return to the old one when it is started with --join.
+// TestEmptyDirectoryWithoutJoin: a member has lost its directory, and is started without --join. It then has a cluster of its own, and must
+// return to the old one when it is started with --join.
 func TestEmptyDirectoryWithoutJoin(t *testing.T) { harness.Simulated(t, testEmptyDirectoryWithoutJoin) }
 
 func testEmptyDirectoryWithoutJoin(t *harness.T) {
@@ -123,8 +123,7 @@ func testForceNewCluster(t *harness.T) {
 	}
 }
 
-// TestNewPorts: three nodes come back with other ports, which do not follow from each other. The address for clients in --join is
-// enough.
+// TestNewPorts: three nodes come back with other ports, which cannot be derived from each other. The client address in --join is enough.
 func TestNewPorts(t *testing.T) { harness.Simulated(t, testNewPorts) }
 
 func testNewPorts(t *harness.T) {

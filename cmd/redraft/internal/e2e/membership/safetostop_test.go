@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestSafeToStop: the command, the probe and the metric say no from the moment at which another node is killed, until it is back.
+// TestSafeToStop: the command, the probe and the metric say no from the moment another node is killed until it is back.
 func TestSafeToStop(t *testing.T) { harness.Simulated(t, testSafeToStop) }
 
 func testSafeToStop(t *harness.T) {
@@ -31,7 +31,7 @@ func testSafeToStop(t *harness.T) {
 	first.AwaitSafeToStop()
 }
 
-// TestSafeToStopWithFewVoters: a cluster of one or two voters needs each of them, but no node without a vote.
+// TestSafeToStopWithFewVoters: a cluster of one or two voters needs each of them, but does not need a non-voter.
 func TestSafeToStopWithFewVoters(t *testing.T) { harness.Simulated(t, testSafeToStopWithFewVoters) }
 
 func testSafeToStopWithFewVoters(t *harness.T) {
@@ -45,7 +45,7 @@ func testSafeToStopWithFewVoters(t *harness.T) {
 	t.ExpectRun(1, "ping --safe-to-stop --wait -1s", "must not be negative")
 }
 
-// TestReplaceOneAfterTheOther replaces two nodes of a spread cluster, and waits only for the signal in between.
+// TestReplaceOneAfterTheOther replaces two nodes of a sharded cluster, and waits only for the signal in between.
 func TestReplaceOneAfterTheOther(t *testing.T) { harness.Simulated(t, testReplaceOneAfterTheOther) }
 
 func testReplaceOneAfterTheOther(t *harness.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestWaitReason: a node that cannot join must tell its clients the present reason, and none when it has joined.
+// TestWaitReason: a node that cannot join must tell its clients the current reason, and no reason once it has joined.
 func TestWaitReason(t *testing.T) { harness.Simulated(t, testWaitReason) }
 
 func testWaitReason(t *harness.T) {

@@ -22,13 +22,13 @@ func historySum(p *harness.Node, figure string) (sum int) {
 	return sum
 }
 
-// TestHistory: each node must tell what all nodes did while nobody looked, and count each command once.
+// TestHistory: each node must report what all nodes did while nobody was looking, and count each command once.
 func TestHistory(t *testing.T) { harness.AlwaysSimulated(t, testHistory) }
 
 func testHistory(t *harness.T) {
 	nodes := t.MonitoredCluster()
 	time.Sleep(6 * time.Second)
-	before := historySum(nodes[0], "reads") // of the harness
+	before := historySum(nodes[0], "reads") // the harness's own reads
 	for _, p := range nodes {
 		p.MustAll("SET k v", "GET k", "GET k", "PING")
 	}

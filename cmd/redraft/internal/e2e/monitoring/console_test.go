@@ -36,7 +36,7 @@ func expectStreamRefused(t *harness.T, url string, change func()) {
 	}
 }
 
-// TestConsole: the console must show what the viewer's user may see, and no more, also after a change of the password.
+// TestConsole: the console must show what the viewer's user may see, and no more, even after a password change.
 func TestConsole(t *testing.T) { harness.Simulated(t, testConsole) }
 
 func testConsole(t *harness.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// awaitUnready waits until /readyz gives a reason. The node must be healthy and serve its metrics all the same.
+// awaitUnready waits until /readyz gives a reason. The node must be healthy and serve its metrics anyway.
 func awaitUnready(p *harness.Node, reason string) {
 	p.T.Helper()
 	p.AwaitPath("/readyz", http.StatusServiceUnavailable, reason)
@@ -51,7 +51,7 @@ func testReadyz(t *harness.T) {
 	awaitUnready(removed, "was removed")
 }
 
-// TestReadyzDuringShutdown: a node that shuts down must say so. A client whose command does not end keeps it from exiting.
+// TestReadyzDuringShutdown: a node that shuts down must say so. A client whose command never finishes keeps it from exiting.
 func TestReadyzDuringShutdown(t *testing.T) { harness.Processes(t, testReadyzDuringShutdown) }
 
 func testReadyzDuringShutdown(t *harness.T) {

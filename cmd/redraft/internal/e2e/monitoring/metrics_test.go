@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestMetricsOfWork: the metrics of commands, keys and the log must count known work, also after CONFIG RESETSTAT and a restart.
+// TestMetricsOfWork: the metrics of commands, keys and the log must count known work, even after CONFIG RESETSTAT and a restart.
 func TestMetricsOfWork(t *testing.T) { harness.Loopback(t, testMetricsOfWork) }
 
 func testMetricsOfWork(t *harness.T) {
@@ -30,7 +30,7 @@ func testMetricsOfWork(t *harness.T) {
 		"raft_commit_duration_seconds_sum":  1e-6, "raft_fsync_duration_seconds_sum": 1e-6, "connections_received_total": 20,
 		"raft_batch_size_bytes_sum": 1e5, "memory_dataset_bytes": 1e5, "network_received_bytes_total": 1e5,
 	}
-	redistest.Eventually(t, "the work to be counted", func() error { // a client may have its reply before that
+	redistest.Eventually(t, "the work to be counted", func() error { // a client may get its reply before the work is counted
 		after := p.Scrape()
 		for name, want := range growth {
 			if grown := after[name] - before[name]; grown < want || want > 1 && grown > 2*want {
@@ -67,7 +67,7 @@ func testMetricsOfWork(t *harness.T) {
 	p.Start().Ready().AwaitMetrics(harness.Metrics{"ready": 1, "keys_expired_total": 0, `keys{db="0"}`: 20})
 }
 
-// TestMetricsOfLimits: the metrics must show a slow command, a blocked client, evictions, and a full memory.
+// TestMetricsOfLimits: the metrics must show a slow command, a blocked client, evictions, and full memory.
 func TestMetricsOfLimits(t *testing.T) { harness.Simulated(t, testMetricsOfLimits) }
 
 func testMetricsOfLimits(t *harness.T) {

@@ -35,7 +35,7 @@ func awaitOverview(p *harness.Node, headline string) (c overview.Cluster) {
 	return c
 }
 
-// TestOverviewOfFailures: a follower describes all nodes within a second, also if they hang, and serves other clients meanwhile.
+// TestOverviewOfFailures: a follower describes all nodes within a second, even if they hang, and serves other clients meanwhile.
 func TestOverviewOfFailures(t *testing.T) { harness.AlwaysSimulated(t, testOverviewOfFailures) }
 
 func testOverviewOfFailures(t *harness.T) {
@@ -102,7 +102,7 @@ func testOverviewOfRefusals(t *harness.T) {
 	}
 }
 
-// TestOverviewOfBackup: a backup is running work until its client has all of it.
+// TestOverviewOfBackup: a backup counts as work in progress until its client has all of it.
 func TestOverviewOfBackup(t *testing.T) { harness.Simulated(t, testOverviewOfBackup) }
 
 func testOverviewOfBackup(t *harness.T) {

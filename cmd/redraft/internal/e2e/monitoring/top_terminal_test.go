@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// TestOperationsTop runs `redraft top` in a terminal, and kills the leader that it watches. It must go on with another member.
+// TestOperationsTop runs `redraft top` in a terminal, and kills the leader that it watches. It must continue with another member.
 func TestOperationsTop(t *testing.T) { harness.Loopback(t, testOperationsTop) }
 
 func testOperationsTop(t *harness.T) {
@@ -42,7 +42,7 @@ func testOperationsTop(t *harness.T) {
 	term.See("exit status 0")
 }
 
-// TestOperationsTopTLS watches a node that has only TLS, and demands certificates of its clients.
+// TestOperationsTopTLS watches a node that has only TLS, and requires certificates from its clients.
 func TestOperationsTopTLS(t *testing.T) { harness.Loopback(t, testOperationsTopTLS) }
 
 func testOperationsTopTLS(t *harness.T) {

@@ -49,7 +49,7 @@ func (r *handbookReader) cli(args string) string {
 	return r.hosts[0].must("REDISCLI_AUTH=PASSWORD redis-cli " + args)
 }
 
-// awaitMembers waits until the cluster has so many members, and all of them are voters.
+// awaitMembers waits until the cluster has the given number of members, and all of them are voters.
 func (r *handbookReader) awaitMembers(n int) {
 	r.t.Helper()
 	redistest.Eventually(r.t, fmt.Sprint(n, " voters"), func() error {

@@ -21,7 +21,7 @@ import (
 type host struct {
 	t      *harness.T
 	addr   string // its IP address
-	pid    int    // of its first process; all others end with that one
+	pid    int    // the pid of its first process; all other processes exit with it
 	source string // the absolute path of the repository
 
 	machine *machine
@@ -62,7 +62,7 @@ func newHosts(t *harness.T, n int) []*host {
 }
 
 // hostTimeout returns the limit for a script on a host. It is long enough to compile the program. In the nightly run, some scripts compile
-// it without the build cache, while other targets compete for the processors.
+// it without the build cache, while other targets compete for the CPUs.
 func hostTimeout() time.Duration {
 	if harness.Nightly() {
 		return 30 * time.Minute
@@ -99,7 +99,7 @@ func (h *host) must(script string, texts ...string) string {
 	return out
 }
 
-// mustFail is like must for a script that has to fail.
+// mustFail is like must, for a script that has to fail.
 func (h *host) mustFail(script string, texts ...string) {
 	h.t.Helper()
 	out, err := h.run(script)
@@ -132,7 +132,7 @@ func (h *host) review() {
 	}
 }
 
-// verifyUnit checks a unit and its drop-ins with systemd itself. That reports unknown settings without failing.
+// verifyUnit checks a unit and its drop-ins with systemd itself. systemd reports unknown settings without failing.
 func (h *host) verifyUnit(name string) {
 	h.t.Helper()
 	if out := h.must("systemd-analyze verify " + name); strings.Contains(out, "redraft") {

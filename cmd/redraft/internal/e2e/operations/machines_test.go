@@ -24,8 +24,8 @@ type machine struct {
 	id      string
 }
 
-// newMachines connects n machines, with the addresses 192.0.2.1, 192.0.2.2 and so on. The clients of the test are on another one. It
-// skips the test if that is not permitted.
+// newMachines connects n machines, with the addresses 192.0.2.1, 192.0.2.2 and so on. The clients of the test are on yet another machine.
+// It skips the test if that is not permitted.
 func newMachines(t *harness.T, n int) []*machine {
 	t.Helper()
 	harness.RequirePrograms(t, "ip", "nft")

@@ -73,7 +73,7 @@ func testHealthPage(t *harness.T) {
 	check(removed, false, "removed")
 	redistest.Eventually(t, "an error that says that the node was removed", func() error {
 		if _, err := removed.Ask("GET", "a"); err == nil || !strings.Contains(err.Error(), "removed") {
-			return fmt.Errorf("GET returned %v", err) // the node may just disconnect its clients
+			return fmt.Errorf("GET returned %v", err) // the node may simply disconnect its clients
 		}
 		return nil
 	})
@@ -87,8 +87,8 @@ func testHealthPage(t *harness.T) {
 	check(removed, false, "removed")
 }
 
-// TestRecoverPage runs the commands of docs/recovery.md for the loss of a majority. Two of four nodes are lost. One of the other two
-// lacks a write, so the command must refuse to go on with that one.
+// TestRecoverPage runs the commands of docs/recovery.md for the loss of a majority. Two of four nodes are lost. One of the other two lacks
+// a write, so the command must refuse to continue with that one.
 func TestRecoverPage(t *testing.T) { harness.Simulated(t, testRecoverPage) }
 
 func testRecoverPage(t *harness.T) {

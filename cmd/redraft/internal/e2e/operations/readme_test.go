@@ -38,7 +38,7 @@ func testReadme(t *harness.T) {
 				continue
 			}
 			for _, m := range regexp.MustCompile(`[ "]--([a-z-]+)`).FindAllStringSubmatch(line, -1) {
-				// of subcommands
+				// flags of subcommands
 				if !strings.Contains(flags, "redraft --"+m[1]+"\n") && !slices.Contains([]string{"nodes", "host", "ready", "from"}, m[1]) &&
 					!strings.Contains(line, "docker") && !strings.Contains(line, "COPY") && !strings.Contains(line, "HEALTHCHECK") {
 					t.Errorf("%s uses --%s, which is not a flag: %s", name, m[1], line)
@@ -66,8 +66,8 @@ func testMakeRun(t *harness.T) {
 	p.Stop()
 }
 
-// TestOperationsReadme runs the commands of README.md for one machine. Those for several are in TestSeveralMachines, and those for
-// containers in TestCompose.
+// TestOperationsReadme runs the commands of README.md for one machine. The commands for several machines are in TestSeveralMachines, and
+// those for containers in TestCompose.
 func TestOperationsReadme(t *testing.T) { harness.Processes(t, testOperationsReadme) }
 
 func testOperationsReadme(t *harness.T) {

@@ -14,7 +14,7 @@ import (
 // pageStep is a block of commands on a page such as docs/tutorial.md.
 type pageStep struct {
 	page    string
-	heading string   // of its section, without the # signs
+	heading string   // the heading of its section, without the # signs
 	where   string   // its first line, which names the hosts
 	script  string   // the whole block
 	output  []string // the texts that the page shows as its output; nil if it shows none
@@ -52,8 +52,7 @@ func pageSteps(t *harness.T, page string, prefixes ...string) []pageStep {
 }
 
 // runOn runs the step on each host that it names. A step whose output the page shows is repeated until it has that output, as a reader
-// would
-// do it. Any other step must succeed at once.
+// would do. Any other step must succeed at once.
 func (s pageStep) runOn(t *harness.T, hosts []*host) {
 	t.Helper()
 	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool {
@@ -65,7 +64,7 @@ func (s pageStep) runOn(t *harness.T, hosts []*host) {
 	for _, h := range hosts {
 		if s.output == nil {
 			if out := h.must(s.script); strings.Contains(s.script, "--safe-to-stop") && !strings.Contains(out, "SAFE TO STOP") {
-				t.Fatalf("the node was not stopped:\n%s", out) // the shell goes on after a failure before &&
+				t.Fatalf("the node was not stopped:\n%s", out) // the shell continues after a failure before &&
 			}
 			continue
 		}

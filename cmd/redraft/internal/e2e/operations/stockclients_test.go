@@ -170,7 +170,7 @@ func (a *application) acknowledged() []acknowledgedWrite {
 	return a.writes
 }
 
-// awaitWrite waits for a write that has begun after a time, and returns when the first such write was acknowledged.
+// awaitWrite waits for a write that started after the given time, and returns when the first such write was acknowledged.
 func (a *application) awaitWrite(t *harness.T, after time.Time) (ended time.Time) {
 	t.Helper()
 	redistest.Eventually(t, a.name+" to write", func() error {

@@ -84,7 +84,7 @@ func testOperationsInstallServer(t *harness.T) {
 	}
 	h.mustFail(script+"--yes --port 17000", "in use", "did not start")
 
-	// Whoever controls a node can write configuration files and links. Root must not give him files in other places because of them.
+	// Whoever controls a node can write configuration files and links. Root must not give that user files in other places because of them.
 	const asNode, own = "runuser -u redraft -- ", "--yes --no-start --port 7001 --config /etc/own/7001.conf "
 	h.must("mkdir /etc/empty.d; " + asNode + "ln -s /etc/empty.d /usr/local/own/data/link")
 	for _, lines := range []string{`dir /etc/planted`, `dir /etc/empty.d`, `dir /var/lib/redraft/7001\nlogfile /etc/planted`,

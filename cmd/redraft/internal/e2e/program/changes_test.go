@@ -12,7 +12,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestChangesThroughFailover: the output has each write once and in order, although the leader dies and the command is restarted.
+// TestChangesThroughFailover: the output has each write once and in order, even though the leader dies and the command is restarted.
 func TestChangesThroughFailover(t *testing.T) { harness.Simulated(t, testChangesThroughFailover) }
 
 func testChangesThroughFailover(t *harness.T) {
@@ -26,7 +26,7 @@ func testChangesThroughFailover(t *harness.T) {
 	write := func() (lastKey string) {
 		for range 20 {
 			written++
-			other.Insist("SET", "k"+strconv.Itoa(written), "v", "NX") // a repetition is no change
+			other.Insist("SET", "k"+strconv.Itoa(written), "v", "NX") // a retry is not a change
 		}
 		return `"key":"k` + strconv.Itoa(written) + `"`
 	}
@@ -67,7 +67,7 @@ func testChangesThroughFailover(t *harness.T) {
 	}
 }
 
-// TestChangesOutput: all kinds of bytes arrive, also after attempts with an output that is closed.
+// TestChangesOutput: all kinds of bytes arrive, even after attempts with an output that is closed.
 func TestChangesOutput(t *testing.T) { harness.Loopback(t, testChangesOutput) }
 
 func testChangesOutput(t *harness.T) {

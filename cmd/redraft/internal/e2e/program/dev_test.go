@@ -166,7 +166,7 @@ func testDevRefused(t *harness.T) {
 	}
 }
 
-// TestDevOnForeignPort: if another cluster has one of its ports, `redraft dev` must start no node, because that could join the cluster.
+// TestDevOnForeignPort: if another cluster has one of its ports, `redraft dev` must start no node, because the node could join the cluster.
 func TestDevOnForeignPort(t *testing.T) { harness.Processes(t, testDevOnForeignPort) }
 
 func testDevOnForeignPort(t *harness.T) {

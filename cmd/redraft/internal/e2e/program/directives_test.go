@@ -118,7 +118,7 @@ func testAOFInDirectory(t *harness.T) {
 	p.WantStart("v", "ready for clients")
 }
 
-// TestDirectoryOfRedisCluster: the nodes of a Redis Cluster must not each become a cluster that claims all slots for a part of the keys.
+// TestDirectoryOfRedisCluster: the nodes of a Redis Cluster must not each become a cluster that claims all slots for a subset of the keys.
 func TestDirectoryOfRedisCluster(t *testing.T) { harness.Simulated(t, testDirectoryOfRedisCluster) }
 
 func testDirectoryOfRedisCluster(t *harness.T) {

@@ -47,7 +47,7 @@ func allUp(t *harness.T, nodes []*harness.Node) {
 // megabyte returns a value of 1 MB that is different for each i.
 func megabyte(i int) string { return strings.Repeat(fmt.Sprintf("%07d ", i), 1<<17) }
 
-// TestOverwritingOnSmallDisks: three disks of 128 MB must have enough space for 20 MB of data that are overwritten many times.
+// TestOverwritingOnSmallDisks: three disks of 128 MB must have enough space for 20 MB of data that is overwritten many times.
 func TestOverwritingOnSmallDisks(t *testing.T) { harness.Simulated(t, testOverwritingOnSmallDisks) }
 
 func testOverwritingOnSmallDisks(t *harness.T) {
@@ -79,7 +79,7 @@ func fill(t *harness.T, nodes []*harness.Node, p *harness.Node, prefix string) (
 	defer c.Close()
 	var since time.Time // when the current key was refused for the first time
 	for i := 0; i < 400; {
-		_ = c.SetDeadline(time.Now().Add(redistest.Timeout)) // for each write: on a busy machine all together take longer
+		_ = c.SetDeadline(time.Now().Add(redistest.Timeout)) // per write, because on a busy machine all of them together take longer
 		_, err := c.Do("SET", prefix+strconv.Itoa(i), megabyte(i))
 		switch {
 		case err == nil:

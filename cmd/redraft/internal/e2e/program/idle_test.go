@@ -20,7 +20,7 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// idleMost is how much resident memory an idle connection may need, in bytes.
+// idleMost is the most resident memory an idle connection may need, in bytes.
 const idleMost = 28 << 10
 
 // TestIdleConnections opens many connections, sends one command over each, and leaves them idle. It measures how much the memory
@@ -31,7 +31,7 @@ func testIdleConnections(t *harness.T) {
 	if harness.RaceDetector {
 		t.Skip("skipped with the race detector, which needs additional memory")
 	}
-	// With few connections, the 32 MB of the garbage collector would falsify the result.
+	// With few connections, the 32 MB of the garbage collector would distort the result.
 	many := map[string]int{"plain": 10000}
 	if harness.Nightly() {
 		many["TLS"] = 10000

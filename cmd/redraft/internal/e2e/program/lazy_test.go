@@ -15,9 +15,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestNeverReading: clients that send many requests and never read the replies must be disconnected at their output limit. They
-// must hardly slow down other clients. The test alternates between rounds with and without them, so that other load on the
-// machine affects both. Such load may still hit only one kind, so a bad result counts only if it comes three times in a row.
+// TestNeverReading: clients that send many requests and never read the replies must be disconnected at their output limit. They must hardly
+// slow down other clients. The test alternates between rounds with and without them, so that other load on the machine affects both. Such
+// load may still hit only one kind, so a bad result counts only if it occurs three times in a row.
 func TestNeverReading(t *testing.T) { harness.Alone(t, testNeverReading) }
 
 func testNeverReading(t *harness.T) {

@@ -55,7 +55,7 @@ func testSupervised(t *harness.T) {
 	p.Stop()
 }
 
-// TestTimerSlack: with two processors, all threads of a node must have the timer slack. With four, none may have it.
+// TestTimerSlack: with two CPUs, all threads of a node must have the timer slack. With four, none may have it.
 func TestTimerSlack(t *testing.T) { harness.Processes(t, testTimerSlack) }
 
 func testTimerSlack(t *harness.T) {

@@ -20,7 +20,7 @@ func testTimeoutFlags(t *harness.T) {
 			"backup: --timeout must be positive")
 	}
 	t.ExpectRun(1, "top --port "+p.Port()+" --timeout -1s", "top: --timeout must not be negative")
-	t.ExpectRun(1, "top --port "+p.Port()+" --timeout 0", "not a terminal") // 0 is no limit there
+	t.ExpectRun(1, "top --port "+p.Port()+" --timeout 0", "not a terminal") // for top, 0 means no limit
 }
 
 // TestPingWaitWrongPassword: waiting does not make a password right.
@@ -49,7 +49,7 @@ func testPingPasswordVariable(t *harness.T) {
 	t.ExpectRun(1, question, nodes[2].Addr)
 }
 
-// TestPingWaitNewPassword: a node that has not caught up may refuse a password that was set while it was down, so ping goes on waiting.
+// TestPingWaitNewPassword: a node that has not caught up may refuse a password that was set while it was down, so ping keeps waiting.
 func TestPingWaitNewPassword(t *testing.T) { harness.Simulated(t, testPingWaitNewPassword) }
 
 func testPingWaitNewPassword(t *harness.T) {
@@ -71,7 +71,7 @@ func testPingWaitNewPassword(t *harness.T) {
 	ping.AwaitOutput("READY", 1)
 }
 
-// askWithPassword logs in, and repeats a command until it succeeds.
+// askWithPassword logs in, and retries a command until it succeeds.
 func askWithPassword(t *harness.T, p *harness.Node, password string, words ...string) {
 	t.Helper()
 	redistest.Eventually(t, strings.Join(words, " "), func() error {

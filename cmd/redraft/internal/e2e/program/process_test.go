@@ -150,8 +150,8 @@ func testDaemonize(t *harness.T) {
 	})
 }
 
-// TestDaemonLogsCrash: a node in the background has no standard error, so the report of a crash must be in its log file, also
-// after a rotation.
+// TestDaemonLogsCrash: a node in the background has no standard error, so the report of a crash must be in its log file, even after a
+// rotation.
 func TestDaemonLogsCrash(t *testing.T) { harness.Processes(t, testDaemonLogsCrash) }
 
 func testDaemonLogsCrash(t *harness.T) {
@@ -242,7 +242,7 @@ func testMaxclientsFitsOpenFiles(t *harness.T) {
 		}
 		defer strangers[i].Close()
 	}
-	// The node closes it when it needs the place for newer connections.
+	// The node closes it when it needs room for newer connections.
 	_ = strangers[100].SetReadDeadline(time.Now().Add(3 * time.Second))
 	if _, err := strangers[100].Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 		t.Errorf("reading from an old unauthenticated connection: %v, want io.EOF", err)
@@ -257,7 +257,7 @@ func testMaxclientsFitsOpenFiles(t *harness.T) {
 	}
 }
 
-// TestDaemonizeShowsErrors: with daemonize, the command must print the error with which the node ends, and fail.
+// TestDaemonizeShowsErrors: with daemonize, the command must print the error with which the node exits, and fail.
 func TestDaemonizeShowsErrors(t *testing.T) { harness.Processes(t, testDaemonizeShowsErrors) }
 
 func testDaemonizeShowsErrors(t *harness.T) {

@@ -125,7 +125,7 @@ func testRefusedPermission(t *harness.T) {
 	harness.RefusedCommand(t, cmd, dir, "permission", "--dir")
 }
 
-// waits starts a node that cannot join. It must log a text, and must not end by itself.
+// waits starts a node that cannot join. It must log a text, and must not exit by itself.
 func waits(t *harness.T, says string, args ...string) {
 	t.Helper()
 	p := t.NewNode("waiting", args...).Start()

@@ -12,9 +12,8 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// TestTLSCluster runs three nodes with TLS on all ports. Nodes with a certificate from another authority, and nodes that only
-// have the secret, must not be able to join. The cluster must keep working while all certificates are renewed, and after the
-// leader was killed.
+// TestTLSCluster runs three nodes with TLS on all ports. Nodes with a certificate from another CA, and nodes that only have the secret,
+// must not be able to join. The cluster must keep working while all certificates are renewed, and after the leader was killed.
 func TestTLSCluster(t *testing.T) { harness.Simulated(t, testTLSCluster) }
 
 func testTLSCluster(t *harness.T) {
@@ -197,7 +196,7 @@ func testTLSInsteadOfSecret(t *harness.T) {
 	harness.Refused(t, append(files, "--tls-cluster", "no"), "--tls-cluster", "--cluster-secret")
 }
 
-// TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not take nodes for lost that refuse it.
+// TestRecoverOverTLS: `redraft recover` must find the other nodes when they use TLS, and must not treat nodes that reject it as lost.
 func TestRecoverOverTLS(t *testing.T) { harness.Simulated(t, testRecoverOverTLS) }
 
 func testRecoverOverTLS(t *harness.T) {

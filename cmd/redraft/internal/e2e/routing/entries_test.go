@@ -40,7 +40,7 @@ func TestOneEntry(t *testing.T) {
 	})
 }
 
-// expectOneEntry counts the best of three attempts, because a group also writes entries of its own, and a new script may take one.
+// expectOneEntry counts the best of three attempts, because a group also writes entries of its own, and a new script may take an entry.
 func (p place) expectOneEntry(groups ...harness.Group) {
 	c := p.dial()
 	for _, w := range workloads() {

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// generator makes a random pipeline whose replies are the same in Redis, with one group, and in a spread cluster. Commands are written as
+// generator makes a random pipeline whose replies are the same in Redis, with one group, and in a sharded cluster. Commands are written as
 // for harness.Pipeline. In addition, % stands for a random value.
 type generator struct {
 	*rand.Rand
 	tags  []string
-	tag   string // of the next commands
+	tag   string // the hash tag of the next commands
 	lines []string
 }
 
@@ -25,7 +25,7 @@ func randomPipeline(seed uint64) []string {
 		g.tags = append(g.tags, fmt.Sprintf("{%d}", g.IntN(1000)))
 	}
 	g.add("RESET", "FLUSHALL", "SCRIPT LOAD "+pushScript, "CLIENT REPLY SKIP", g.oneOf("HELLO 2", "HELLO 3"))
-	unusual := g.IntN(40) // percent; few of these make long runs of plain commands
+	unusual := g.IntN(40) // percent; a low value makes long runs of plain commands
 	for length := 20 + g.IntN(300); len(g.lines) < length; {
 		g.tag = g.oneOf(g.tags...)
 		if g.IntN(100) < unusual {

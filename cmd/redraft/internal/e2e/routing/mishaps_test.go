@@ -55,7 +55,7 @@ func rightsChanged(p place) {
 		blocks: "NOPERM TRYAGAIN", flushes: "NOPERM TRYAGAIN UNCERTAIN", watched: "<nil> TRYAGAIN EXECABORT"})
 }
 
-// leaderLost sends the requests while the leader can still replicate entries, but does not learn that they are committed. A node with a
+// leaderLost sends the requests while the leader can still replicate entries, but does not learn that they are committed. A node that has a
 // copy finds their outcome in its log.
 func leaderLost(p place) {
 	r := p.newRound()
@@ -106,7 +106,7 @@ func noLeader(p place) {
 		reads: down, readsAll: "CLUSTERDOWN TRYAGAIN", writes: down, blocks: down, watched: down + " <nil>", waits: "ok closed"})
 }
 
-// outcomeUnknown lets the place's node send the requests on, but hear nothing of them. A read may still succeed under the leader's lease.
+// outcomeUnknown lets the place's node forward the requests, but hear nothing back. A read may still succeed under the leader's lease.
 func outcomeUnknown(p place) {
 	r := p.newRound()
 	resume := p.node.Stall()

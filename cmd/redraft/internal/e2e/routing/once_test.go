@@ -42,7 +42,7 @@ func onceLarge(t *harness.T, p *harness.Node, tag string, first bool) {
 	c.Run("LLEN @big", "1")
 }
 
-// TestOnce repeats writes at each node, after a failover, after a restart from a snapshot, and while writes are refused.
+// TestOnce retries writes at each node, after a failover, after a restart from a snapshot, and while writes are refused.
 func TestOnce(t *testing.T) { harness.Simulated(t, testOnce) }
 
 func testOnce(t *harness.T) {
@@ -80,7 +80,7 @@ func testOnce(t *harness.T) {
 	}
 }
 
-// onceWatched repeats a transaction whose first attempt changes the key that the second one watches.
+// onceWatched retries a transaction whose first attempt changes the key that the second attempt watches.
 func onceWatched(first, second harness.Pipeline) {
 	exec := func(c harness.Pipeline, token, want string) {
 		c.Run("MULTI", "OK", "RAFT ONCE "+token, "QUEUED", "INCR @w", "QUEUED", "EXEC", want)
@@ -95,7 +95,7 @@ func onceWatched(first, second harness.Pipeline) {
 	exec(second, "@w2", "[OK 3]")
 }
 
-// TestOnceSpread repeats writes after RAFT SPREAD, at nodes without a copy, after a move and after RAFT GATHER.
+// TestOnceSpread retries writes after RAFT SPREAD, at nodes without a copy, after a move and after RAFT GATHER.
 func TestOnceSpread(t *testing.T) { harness.Simulated(t, testOnceSpread) }
 
 func testOnceSpread(t *harness.T) {
@@ -133,7 +133,7 @@ func testOnceSpread(t *harness.T) {
 	cluster.Nodes[0].AwaitInfo("once_tokens", strconv.Itoa(4+12+2+4*(12+2)+3))
 }
 
-// TestOnceBeforeSpread repeats writes that a spread cluster does not allow.
+// TestOnceBeforeSpread retries writes that a sharded cluster does not allow.
 func TestOnceBeforeSpread(t *testing.T) { harness.Simulated(t, testOnceBeforeSpread) }
 
 func testOnceBeforeSpread(t *harness.T) {
@@ -158,7 +158,7 @@ func testOnceBeforeSpread(t *harness.T) {
 	}
 }
 
-// TestOnceRevokedRight takes a right away just before EXEC: in a first attempt, and in a repetition.
+// TestOnceRevokedRight revokes a permission just before EXEC: in a first attempt, and in a retry.
 func TestOnceRevokedRight(t *testing.T) { harness.Simulated(t, testOnceRevokedRight) }
 
 func testOnceRevokedRight(t *harness.T) {
@@ -193,7 +193,7 @@ func testOnceFlushEvents(t *harness.T) {
 	}
 }
 
-// TestOnceRefusals sends what RAFT ONCE does not take. None of it uses the token.
+// TestOnceRefusals sends what RAFT ONCE does not accept. None of it uses the token.
 func TestOnceRefusals(t *testing.T) { harness.Simulated(t, testOnceRefusals) }
 
 func testOnceRefusals(t *harness.T) {
@@ -300,7 +300,7 @@ func testOnceAfterRestore(t *harness.T) {
 	harness.NewPipeline(t, restored.Start().Ready(), "{a}").Run("RAFT ONCE t INCR n", "2")
 }
 
-// TestOnceInFeed: a write with a token is one change, and its repetition none.
+// TestOnceInFeed: a write with a token is one change, and its retry is not a change.
 func TestOnceInFeed(t *testing.T) { harness.Simulated(t, testOnceInFeed) }
 
 func testOnceInFeed(t *harness.T) {

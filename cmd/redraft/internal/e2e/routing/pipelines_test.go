@@ -85,7 +85,7 @@ func expiry(p place) {
 	c.Run("GET @a", "<nil>", "INCR @n", "1", "EXISTS @a", "0", "TTL @b", "100", "INCR @a", "1")
 }
 
-// slowReader lets a client ask for more than the buffers of its connection take. Others are served meanwhile, and it loses no reply.
+// slowReader lets a client ask for more than the buffers of its connection can hold. Others are served meanwhile, and it loses no reply.
 func slowReader(p place) {
 	slow, other, value := p.dial(), p.dial(), strings.Repeat("v", 100_000)
 	other.Run("SET @large "+value, "OK")

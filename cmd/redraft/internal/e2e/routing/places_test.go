@@ -17,15 +17,15 @@ const (
 	electionTime     = 4 * heartbeatTimeout
 )
 
-// role is what the client's node is for the group of the client's keys.
+// role is the role of the client's node in the group of the client's keys.
 type role string
 
 const (
-	leader    role = "leader"     // of the only group
-	follower  role = "follower"   // in the only group
+	leader    role = "leader"     // the leader of the only group
+	follower  role = "follower"   // a follower in the only group
 	home      role = "home"       // the leader of a data group
 	localCopy role = "local copy" // a follower in a data group
-	relay     role = "relay"      // no member of the data group
+	relay     role = "relay"      // not a member of the data group
 )
 
 func (r role) leads() bool { return r == leader || r == home }
@@ -58,7 +58,7 @@ type check struct {
 	run  func(place)
 }
 
-// everywhere runs checks in each role. It spreads the cluster, except with -short.
+// everywhere runs checks in each role. It shards the cluster, except with -short.
 func (c *cluster) everywhere(checks ...check) {
 	c.runAs([]role{leader, follower}, checks...)
 	if !testing.Short() {

@@ -27,7 +27,7 @@ func testLagDuringGather(t *harness.T) {
 	resume := rounds[0].node.Stall()
 	root.Must("RAFT", "GATHER")
 	redistest.Eventually(t, "one group", func() bool { return client.Field(root.Must("RAFT", "MOVES"), "mode") == "single" })
-	time.Sleep(electionTime) // the node knows no leader any more, so it sends no write whose outcome could stay unknown
+	time.Sleep(electionTime) // the node no longer knows a leader, so it sends no write whose outcome could stay unknown
 	for _, r := range rounds {
 		r.send()
 	}
@@ -38,7 +38,7 @@ func testLagDuringGather(t *harness.T) {
 	}
 }
 
-// TestGroupDown: libraries repeat a whole pipeline if its first reply is one of certain errors. No write behind such an error is applied.
+// TestGroupDown: libraries retry a whole pipeline if its first reply is one of certain errors. No write behind such an error is applied.
 func TestGroupDown(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		startSpread(t, 5).runAs([]role{home, localCopy, relay}, check{"group down", groupDown})

@@ -47,7 +47,7 @@ func heapMiB() int {
 	return int(m.HeapAlloc >> 20)
 }
 
-// unreadReplies: the origin holds few relayed replies, also if another group needs a second round.
+// unreadReplies: the origin holds few relayed replies, even if another group needs a second round.
 func unreadReplies(p place) {
 	c := p.dial()
 	local := p.place(p.t, home).tag
@@ -72,7 +72,7 @@ func scriptLoadedInPipeline(p place) {
 	c.Run("SCRIPT LOAD return_1", digest, "SET @k v", "OK", "EVALSHA "+digest+" 1 @k", "1")
 }
 
-// silentOverflow: a reply that nobody wants does not cost the writes behind it.
+// silentOverflow: a reply that nobody wants does not cause the writes after it to be lost.
 func silentOverflow(p place) {
 	c := p.dial()
 	c.Run("SET @large "+strings.Repeat("v", 200_000), "OK")

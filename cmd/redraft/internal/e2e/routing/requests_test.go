@@ -75,7 +75,7 @@ func kinds() []kind {
 	}
 }
 
-// allowed has the replies that each class may get, separated by spaces. An error is given by its first word, and the usual reply by "ok".
+// allowed holds the replies that each class may get, separated by spaces. An error is given by its first word, and the usual reply by "ok".
 // A class that is missing must get its usual reply, except that readsAtomically falls back to reads.
 type allowed map[class]string
 
@@ -122,8 +122,8 @@ func (r *request) verify(c harness.Pipeline, want allowed) error {
 	return nil
 }
 
-// compare compares the replies with the letters of @log. A write with its usual reply is there once. One with an unknown outcome may be
-// there once. Any other is not there.
+// compare compares the replies with the letters of @log. A write with its usual reply is there once. A write with an unknown outcome may be
+// there once. Any other write is not there.
 func (r *request) compare(log string, want allowed) error {
 	rest, late := log, 0 // late letters have an unknown outcome, and may have been applied only after a read behind them
 	for i, s := range r.steps {
@@ -185,7 +185,7 @@ func (r *round) addFlush(first ...string) {
 // letArrive lets simulated time pass, in which the nodes do all that they can with the commands that were sent.
 func letArrive() { time.Sleep(20 * time.Millisecond) }
 
-// each calls f for all requests but that of the blocked client.
+// each calls f for all requests except the blocked client's.
 func (r round) each(f func(*request)) {
 	for _, one := range r.requests {
 		if !one.waits() {

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// searchedKeys is so many that an index on them is built in several entries.
+// searchedKeys is large enough that building an index on the keys takes several entries.
 const searchedKeys = 3000
 
 func fillDocuments(t *harness.T, p *harness.Node) {
@@ -26,7 +26,7 @@ func expectAnswer(t *harness.T, p *harness.Node, line, want string) {
 	}
 }
 
-// TestSearchAtEveryNode: in the spread cluster, each node lacks a copy of some group.
+// TestSearchAtEveryNode: in the sharded cluster, each node lacks a copy of some group.
 func TestSearchAtEveryNode(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		c := t.StartUnspread(4)
@@ -81,7 +81,7 @@ func checkSearchRights(p *harness.Node) {
 	say("FT.DROPINDEX i", "NOPERM")
 }
 
-// TestSearchWhileSlotsMove: each key is found once while the cluster is being spread.
+// TestSearchWhileSlotsMove: each key is found once while the cluster is being sharded.
 func TestSearchWhileSlotsMove(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		c := t.StartUnspread(3)
@@ -96,7 +96,7 @@ func TestSearchWhileSlotsMove(t *testing.T) {
 	})
 }
 
-// TestSearchInClusterMode: a query covers all masters. A flush covers one, and so it keeps the index.
+// TestSearchInClusterMode: a query covers all masters. A flush covers one master, and so it keeps the index.
 func TestSearchInClusterMode(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		c := t.StartSpread(3, "--cluster-enabled", "yes")
@@ -110,7 +110,7 @@ func TestSearchInClusterMode(t *testing.T) {
 	})
 }
 
-// TestBuildWaitsForMemory: a build stops at maxmemory, and the next leader goes on with it when there is room.
+// TestBuildWaitsForMemory: a build stops at maxmemory, and the next leader continues with it when there is room.
 func TestBuildWaitsForMemory(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		c := t.StartUnspread(3)

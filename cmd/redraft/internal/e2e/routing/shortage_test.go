@@ -18,7 +18,7 @@ func (p place) awaitWrite(want string) {
 	})
 }
 
-// refusedWith returns the replies while all writes get an error. Reads are answered, also between writes.
+// refusedWith returns the replies while all writes get an error. Reads are answered, even between writes.
 func refusedWith(word string) allowed {
 	return allowed{queues: "ok " + word, writes: word + " EXECABORT", blocks: word, watched: word + " EXECABORT <nil>"}
 }

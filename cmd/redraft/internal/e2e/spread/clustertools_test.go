@@ -33,8 +33,8 @@ func (cli clusterCLI) run(t *harness.T, args ...string) string {
 }
 
 // toolFlags adds a long heartbeat timeout to flags. In cluster mode a group does not return to its home after an election, so one election
-// changes for good which nodes the tool takes for masters. For the same reason the nodes are processes: in the process of the test, they
-// would wait for the processors behind the goroutines of simulated tests.
+// changes for good which nodes the tool considers masters. For the same reason the nodes are processes: in the process of the test, they
+// would wait for the CPUs behind the goroutines of simulated tests.
 func toolFlags(args ...string) []string {
 	return append([]string{"--heartbeat-timeout", "3000"}, args...)
 }
@@ -95,7 +95,7 @@ func awaitLayout(t *harness.T, nodes []*harness.Node, want string) {
 // createdLayout is the layout after createWithReplicas.
 const createdLayout = "[0-5460], [5461-10922], [10923-16383], of 0, of 1, of 2"
 
-// TestClusterTools takes a cluster of six nodes through its life with redis-cli --cluster. The hash tag k596 has slot 0.
+// TestClusterTools takes a cluster of six nodes through its life cycle with redis-cli --cluster. The hash tag k596 has slot 0.
 func TestClusterTools(t *testing.T) { harness.Processes(t, stockCLI.testClusterTools) }
 
 func TestClusterToolsReference(t *testing.T) {
@@ -245,7 +245,8 @@ func createByCommands(t *harness.T) []*harness.Node {
 	return nodes
 }
 
-// TestLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter last.
+// TestLostMasters lets replicas take the place of a master that is forgotten, and of one that is down. FAILOVER makes the latter change
+// permanent.
 func TestLostMasters(t *testing.T) { harness.AlwaysSimulated(t, testLostMasters) }
 
 func testLostMasters(t *harness.T) {

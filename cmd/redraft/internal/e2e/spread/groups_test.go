@@ -16,7 +16,7 @@ import (
 // spreadKeys is how many keys the tests of this file write.
 const spreadKeys = 300
 
-// expectEven checks that n data groups have about equally many slots, and that their home nodes have all keys.
+// expectEven checks that n data groups have about the same number of slots, and that their home nodes have all keys.
 func expectEven(c *harness.SpreadCluster, n int) {
 	c.T.Helper()
 	groups := c.Groups()[1:]
@@ -206,7 +206,7 @@ func testSpreadShrinks(t *harness.T) {
 	c.Verify(p, spreadKeys)
 }
 
-// TestSpreadReplacesByItself: with bootstrap-expect, an empty node takes the place of one that is gone, and its slots.
+// TestSpreadReplacesByItself: with bootstrap-expect, an empty node takes the place of a node that is gone, and its slots.
 func TestSpreadReplacesByItself(t *testing.T) { harness.Simulated(t, testSpreadReplacesByItself) }
 
 func testSpreadReplacesByItself(t *harness.T) {

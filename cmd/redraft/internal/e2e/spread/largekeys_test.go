@@ -21,7 +21,7 @@ type largeKind struct {
 	add    string   // Lua that adds the element e to the key k
 	busy   []string // one round of a client
 	length string   // the command that returns the length
-	growth int64    // of the length in a round
+	growth int64    // how much the length grows per round
 	size   int64    // in bytes, if the usual sizes do not suit the type
 	check  string   // Lua that is true if the key k has the effects of round n; may be empty
 }

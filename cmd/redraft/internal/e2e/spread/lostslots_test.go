@@ -15,7 +15,7 @@ import (
 )
 
 // TestLostSlots: every node reports exactly the slots of the groups without a majority, whether it is a member of them or not. That also
-// holds when group 0 has lost its majority, so that the cluster map learns nothing. A voter that returns empty restores no majority.
+// holds when group 0 has lost its majority, so that the cluster map learns nothing. A voter that returns empty does not restore a majority.
 func TestLostSlots(t *testing.T) { harness.Simulated(t, testLostSlots) }
 
 func testLostSlots(t *harness.T) {
@@ -81,11 +81,11 @@ func expectNoRemoval(c *harness.SpreadCluster, dead *harness.Node) {
 	})
 }
 
-// A loss is what the nodes that do not run mean for a spread cluster.
+// A loss describes the consequences for a sharded cluster of the nodes that are not running.
 type loss struct {
 	running []string // the addresses of the other nodes
 	slots   slots.Set
-	keys    []string // one of each lost group
+	keys    []string // one key from each lost group
 }
 
 // awaitLoss waits until all running nodes report the loss. groups are the data groups before it.

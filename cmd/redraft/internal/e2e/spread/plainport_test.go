@@ -15,7 +15,7 @@ func plainAddr(p *harness.Node) string {
 	return "127.0.0.1:" + p.Args[slices.Index(p.Args, "--plain-port")+1]
 }
 
-// TestPlainPort: at plain-port, clients of a spread cluster must see a single server, while the usual port speaks Redis Cluster.
+// TestPlainPort: at plain-port, clients of a sharded cluster must see a single server, while the usual port speaks Redis Cluster.
 func TestPlainPort(t *testing.T) { harness.Simulated(t, testPlainPort) }
 
 func testPlainPort(t *harness.T) {

@@ -29,8 +29,8 @@ type relayCase struct {
 	tag          string // a hash tag of the group, in braces
 }
 
-// startRelay starts a spread cluster of n nodes, in which the origin has no copy of the home group of home. The nodes use TLS
-// with each other. The other tests of spread clusters have relays without it.
+// startRelay starts a sharded cluster of n nodes, in which the origin has no copy of the home group of home. The nodes use TLS with each
+// other. The other tests of sharded clusters have relays without it.
 func startRelay(t *harness.T, n int) relayCase {
 	ca := authority.New(t)
 	cert, key := ca.Issue(authority.Leaf{Name: "node"})
@@ -48,7 +48,7 @@ func (r relayCase) dial(t *harness.T, p *harness.Node) harness.Pipeline {
 	return harness.NewPipeline(t, p, r.tag)
 }
 
-// block sends a command through the origin, and waits until that has so many blocked clients.
+// block sends a command through the origin, and waits until the origin has the given number of blocked clients.
 func (r relayCase) block(t *harness.T, line string, blocked int) (c harness.Pipeline, id string) {
 	c = r.dial(t, r.origin)
 	id = c.ID()
@@ -69,7 +69,7 @@ func (r relayCase) track(t *harness.T, options string) (c, listener harness.Pipe
 
 func invalidated(keys string) string { return "[message __redis__:invalidate " + keys + "]" }
 
-// TestRelay: clients of a node without a copy of a group can do what they can at a member, also when the member fails.
+// TestRelay: clients of a node without a copy of a group can do what they can at a member, even when the member fails.
 func TestRelay(t *testing.T) { harness.Simulated(t, testRelay) }
 
 func testRelay(t *harness.T) {
@@ -90,7 +90,7 @@ func testRelay(t *harness.T) {
 	}
 }
 
-// TestRelayToHangingMember: the clients of a node without a copy of a group go on at another member when theirs is suspended.
+// TestRelayToHangingMember: the clients of a node without a copy of a group continue at another member when theirs is suspended.
 func TestRelayToHangingMember(t *testing.T) { harness.Processes(t, testRelayToHangingMember) }
 
 func testRelayToHangingMember(t *harness.T) {
@@ -115,7 +115,7 @@ func (r relayCase) commands(t *harness.T) {
 	c.Run("RAFT CONSISTENCY session", "OK", "INCR @n", "1", "GET @n", "1", "LPUSH @n x", "WRONGTYPE",
 		"WAIT 2 0", "2", "WAITAOF 1 2 0", "[1 2]",
 		"EVAL return_redis.call('incr',KEYS[1]) 1 @n", "2", "EVAL return_redis.call('get',KEYS[1]) 1 @n", "2",
-		"EVAL return_{err='\\r'} 1 @n", "") // not the marker of a refusal, which would be repeated and end with TRYAGAIN
+		"EVAL return_{err='\\r'} 1 @n", "") // not the marker of a refusal, which would be retried and end with TRYAGAIN
 	c.Send("HSET @h f v", "HELLO 3", "HGETALL @h")
 	for in, want := bufio.NewReader(c), "%1\r\n"; ; {
 		if line, err := in.ReadString('\n'); err != nil {
@@ -275,7 +275,7 @@ func (r relayCase) memberHangs(t *harness.T) {
 	defer r.home.Signal(syscall.SIGCONT)
 	writer.Send("INCR @w")
 	reader.Run("GET @n", "3")
-	if got := writer.Reply(); got != "UNCERTAIN" && got != "1" { // 1 if this test was so slow that the origin knew
+	if got := writer.Reply(); got != "UNCERTAIN" && got != "1" { // 1 if this test was so slow that the origin already knew
 		t.Errorf("a write to a member that hangs: %s", got)
 	}
 	waiter.Expect("closed")

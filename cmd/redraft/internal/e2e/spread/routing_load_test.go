@@ -20,7 +20,7 @@ type workload struct {
 	t       *harness.T
 	running sync.WaitGroup
 	stopped atomic.Bool
-	rounds  []*atomic.Int64 // of each client
+	rounds  []*atomic.Int64 // the rounds of each client
 }
 
 // repeat adds a client. round gets the number of earlier rounds.

@@ -13,14 +13,14 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// routingCase is a cluster of four nodes with plain connections. Once it is spread, a fifth one in cluster mode joins.
+// routingCase is a cluster of four nodes with plain connections. Once it is sharded, a fifth one in cluster mode joins.
 type routingCase struct {
 	relayCase
-	root        *harness.T // of the whole test
+	root        *harness.T // the T of the whole test
 	clusterMode *harness.Node
 }
 
-// TestRouting: clients notice neither that a cluster is spread, nor that slots move, nor that their node leaves its groups.
+// TestRouting: clients notice neither that a cluster is sharded, nor that slots move, nor that their node leaves its groups.
 func TestRouting(t *testing.T) { harness.Simulated(t, testRouting) }
 
 func testRouting(t *harness.T) {
@@ -57,7 +57,7 @@ func (r *routingCase) spreading(t *harness.T) {
 	defer w.stop()
 	for _, p := range r.Nodes {
 		w.count(r.relayCase, p, "{a}", "{b}", "{c}", "{d}")
-		c := r.dial(t, p) // all its writes are silent, so that the first one to be refused is
+		c := r.dial(t, p) // all its writes are silent, so that the first one to be rejected is silent too
 		w.repeat("silent at "+p.Name, func(n int) error {
 			key := "silent" + p.Name
 			value := strconv.Itoa(n + 1)
@@ -165,7 +165,7 @@ func (r *routingCase) waiting(t *harness.T) {
 	}
 }
 
-// tracking: a move invalidates all keys, and tracking goes on in the new group.
+// tracking: a move invalidates all keys, and tracking continues in the new group.
 func (r *routingCase) tracking(t *harness.T) {
 	at := r.relayCase
 	at.origin = r.member(r.Nodes[0])
@@ -201,7 +201,7 @@ func (r *routingCase) messages(t *harness.T) {
 }
 
 func (r *routingCase) inClusterMode(t *harness.T) {
-	r.T = r.root // the process outlives this part
+	r.T = r.root // the process outlives this subtest
 	r.clusterMode = r.Add("--cluster-enabled", "yes")
 	r.T = t
 	r.Settle()

@@ -28,7 +28,8 @@ func follow(c *harness.SpreadCluster, p *harness.Node, line string) any {
 	}
 }
 
-// expectClusterScan checks that a whole CLUSTERSCAN returns each of some keys once. It calls between after each page, unless that is nil.
+// expectClusterScan checks that a whole CLUSTERSCAN returns each of the given keys once. It calls between after each page, unless between
+// is nil.
 func expectClusterScan(c *harness.SpreadCluster, options string, want []string, between func()) {
 	c.T.Helper()
 	var got []string

@@ -127,7 +127,7 @@ func psync(p *harness.Node, id, offset string) (*client.Conn, []string) {
 	return c, strings.Fields(line)
 }
 
-// TestSpreadEndsStream: replicas get only group 0, so they must not seem to work in a spread cluster. The archive goes on.
+// TestSpreadEndsStream: replicas get only group 0, so they must not seem to work in a sharded cluster. The archive continues.
 func TestSpreadEndsStream(t *testing.T) {
 	harness.Simulated(t, testSpreadEndsStream)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// expectInfo checks that fields of INFO begin with some texts. Names and texts alternate.
+// expectInfo checks that fields of INFO begin with the given texts. Names and texts alternate.
 func expectInfo(p *harness.Node, pairs ...string) {
 	p.T.Helper()
 	for pair := range slices.Chunk(pairs, 2) {
@@ -76,7 +76,7 @@ func testSpreadFigures(t *harness.T) {
 	expectInfo(p, "db0", "keys=202")
 }
 
-// awaitKeyspace waits until the line of database 0 in INFO has a beginning.
+// awaitKeyspace waits until the line of database 0 in INFO starts with the given text.
 func awaitKeyspace(p *harness.Node, want string) {
 	p.T.Helper()
 	redistest.Eventually(p.T, "INFO keyspace of "+p.Name, func() error {
@@ -84,8 +84,8 @@ func awaitKeyspace(p *harness.Node, want string) {
 	})
 }
 
-// TestSpreadMaxmemory: a full node must make its large group evict, and not a small one. Without eviction it must stop all its groups, also
-// those whose leaders have no copy of the large one.
+// TestSpreadMaxmemory: a full node must make its large group evict, and not a small group. Without eviction it must stop all its groups,
+// also those whose leaders have no copy of the large one.
 func TestSpreadMaxmemory(t *testing.T) { harness.Simulated(t, testSpreadMaxmemory) }
 
 func testSpreadMaxmemory(t *harness.T) {

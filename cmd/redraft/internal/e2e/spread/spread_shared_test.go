@@ -47,7 +47,7 @@ func testSpreadSharedState(t *harness.T) {
 	}
 }
 
-// revokeRights gives a user rights at one node and revokes them. A connection to another node must notice both with its next command.
+// revokeRights gives a user permissions at one node and revokes them. A connection to another node must notice both with its next command.
 func revokeRights(t *harness.T, admin, other *harness.Node, user string, keys []string) {
 	t.Helper()
 	admin.Must("ACL", "SETUSER", user, "on", "nopass", "+@all")

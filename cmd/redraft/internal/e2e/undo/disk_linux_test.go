@@ -8,7 +8,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestUndoGivesWayToWrites: the disk has no room for the data beside what undoes a flush of as much. No write may be refused for that.
+// TestUndoGivesWayToWrites: the disk has no room for the data in addition to the files that undo a flush of the same size. No write may be
+// refused for that.
 func TestUndoGivesWayToWrites(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		harness.SkipIfShort(t)

@@ -87,7 +87,7 @@ func undoOutlivesTheLog(t *harness.T, store string) {
 	flush := p.AppliedIndex()
 	awaitEvents(t, p, "(keys: 2) in a script of user default was applied in entry "+flush)
 	p.AwaitInfo("undo_flushes", "1")
-	p.MustAll("FLUSHALL", "SET swapped 3", "SWAPDB 0 1") // the first deletes nothing
+	p.MustAll("FLUSHALL", "SET swapped 3", "SWAPDB 0 1") // the first flush deletes nothing
 	p.AwaitInfo("undo_flushes", "2")
 	p.Kill()
 	p.Start().Ready()
@@ -112,7 +112,7 @@ func undoOutlivesTheLog(t *harness.T, store string) {
 	}
 }
 
-// TestUndoOnSeveralHosts: no node of a large cluster has all groups. Their files together must have all keys, also if slots were moving,
+// TestUndoOnSeveralHosts: no node of a large cluster has all groups. Their files together must have all keys, even if slots were moving,
 // and if the groups are gone by now.
 func TestUndoOnSeveralHosts(t *testing.T) { harness.Simulated(t, testUndoOnSeveralHosts) }
 

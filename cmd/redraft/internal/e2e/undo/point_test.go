@@ -25,7 +25,7 @@ func startFrom(t *harness.T, name, file string) *harness.Node {
 	return t.NewNode(name, "--restore", file).Start().Ready()
 }
 
-// TestExportFromRunningNode: an index and a time name exact states, and an entry that is only in the log belongs to none.
+// TestExportFromRunningNode: an index and a time name exact states, and an entry that is only in the log belongs to no state.
 func TestExportFromRunningNode(t *testing.T) { harness.Simulated(t, testExportFromRunningNode) }
 
 func testExportFromRunningNode(t *harness.T) {
@@ -43,7 +43,7 @@ func testExportFromRunningNode(t *harness.T) {
 	}
 }
 
-// TestSpreadPointInTime: the archives of all nodes have the whole cluster at each time, although groups are idle, move and go.
+// TestSpreadPointInTime: the archives of all nodes have the whole cluster at each time, although groups are idle, move and disappear.
 func TestSpreadPointInTime(t *testing.T) { harness.Simulated(t, testSpreadPointInTime) }
 
 func testSpreadPointInTime(t *harness.T) {
@@ -102,7 +102,7 @@ func restore(t *harness.T, name string, flags ...string) *harness.Node {
 	return p.Start().Ready()
 }
 
-// TestExportFromStoppedNode: an idle node has the present state. A stopped one knows nothing of the time since.
+// TestExportFromStoppedNode: an idle node has the current state. A stopped node knows nothing of the time since.
 func TestExportFromStoppedNode(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		idle, stopped := t.NewNode("idle").Start().Ready(), t.NewNode("stopped").Start().Ready()

@@ -6,7 +6,7 @@ import "strings"
 
 // What levels 11 and 12 add to the directories: the change feed, and tokens.
 
-// onceKey is in the slot that moves in a spread cluster.
+// onceKey is in the slot that moves in a sharded cluster.
 const onceKey = ballastTag + "once"
 
 // switchFeedOn keeps changes and tokens for decades. All later writes count for the offsets in the answers.

@@ -15,12 +15,11 @@ import (
 	"github.com/redraftdb/redraft/server/resp/client"
 )
 
-// This file has the old data directories of spread clusters. Each is that of the last node of its cluster, and has group 0 and a data
-// group.
-// Other nodes and their groups have come and gone. The cluster is gathering, and an attempt has sent some of its keys to group 0. In
+// This file has the old data directories of sharded clusters. Each belongs to the last node of its cluster, and has group 0 and a data
+// group. Other nodes and their groups have come and gone. The cluster is gathering, and an attempt has sent some of its keys to group 0. In
 // "spread-snapshot", both groups have a snapshot from that attempt, and entries after it.
 
-// spreadWriter is a directoryWriter whose node is the first one of a spread cluster.
+// spreadWriter is a directoryWriter whose node is the first one of a sharded cluster.
 type spreadWriter struct {
 	*directoryWriter
 	cluster *harness.SpreadCluster
@@ -159,7 +158,7 @@ func (s spreadWriter) stall(to int, words ...string) {
 	s.awaitArrival(to, true)
 }
 
-// awaitArrival waits until slots are arriving in a group, or until none are.
+// awaitArrival waits until slots are arriving in a group, or until no slots are.
 func (s spreadWriter) awaitArrival(group int, want bool) {
 	s.t.Helper()
 	redistest.Eventually(s.t, "an arrival to begin or end", func() error {

@@ -20,10 +20,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// directories has data directories that earlier versions have written. The files have names of the form
-// VERSION-STORE-CONTENT.tar.bz2. CONTENT is "log" if all data are in the log, and "snapshot" if the last action was a snapshot.
-// Since level 5 there are also "spread-log" and "spread-snapshot", which directories_spread_test.go describes.
-// Each archive contains the directory as "data". Its file "answers.json" has commands, and the old version's replies to them.
+// directories has data directories that earlier versions have written. The files have names of the form VERSION-STORE-CONTENT.tar.bz2.
+// CONTENT is "log" if all data is in the log, and "snapshot" if the last action was a snapshot. Since level 5 there are also "spread-log"
+// and "spread-snapshot", which directories_spread_test.go describes. Each archive contains the directory as "data". Its file "answers.json"
+// has commands, and the old version's replies to them.
 //
 // TestWriteDirectories in directories_write_test.go writes the archives.
 var directories = harness.Repository + "/cmd/redraft/testdata/directories"
@@ -104,8 +104,8 @@ func TestOldDirectories(t *testing.T) {
 	}
 }
 
-// oneStoreOfEach returns half of the archives: for each version and content, that of one store. The stores take turns, and a seed decides
-// which of them begins.
+// oneStoreOfEach returns half of the archives: for each version and content, the archive of one store. The stores take turns, and a seed
+// decides which of them begins.
 func oneStoreOfEach(t *testing.T, archives []string) (chosen []string) {
 	seed := *directoriesSeed
 	if seed == 0 {
@@ -172,7 +172,7 @@ func compareAnswers(t *harness.T, p *harness.Node, questions []question) {
 	}
 }
 
-// answerTo returns the reply to a question. For RAFT CHANGES it returns all changes behind the cursor.
+// answerTo returns the reply to a question. For RAFT CHANGES it returns all changes after the cursor.
 func answerTo(p *harness.Node, words []string) (string, error) {
 	if !strings.HasPrefix(strings.Join(words, " "), "RAFT CHANGES") {
 		answer, err := p.Ask(words...)

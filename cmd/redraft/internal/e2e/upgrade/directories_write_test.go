@@ -60,7 +60,7 @@ type directoryWriter struct {
 	node  *harness.Node
 	c     *client.Conn
 
-	cursor string // of the change feed
+	cursor string // a cursor of the change feed
 }
 
 func (w *directoryWriter) write(store string) {

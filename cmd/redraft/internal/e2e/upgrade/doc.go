@@ -1,2 +1,2 @@
-// Package upgrade tests this version with the programs and the data directories of earlier ones.
+// Package upgrade tests this version with the programs and the data directories of earlier versions.
 package upgrade

@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm"
 )
 
-// TestFeatureLevelRises is a rolling upgrade that needs no earlier release: the nodes of a spread cluster begin by announcing the previous
+// TestFeatureLevelRises is a rolling upgrade that needs no earlier release: the nodes of a sharded cluster begin by announcing the previous
 // feature level. The level of every group must rise only when the last node has restarted, and no write may be lost.
 func TestFeatureLevelRises(t *testing.T) { harness.AlwaysSimulated(t, testFeatureLevelRises) }
 
@@ -34,7 +34,7 @@ func testFeatureLevelRises(t *harness.T) {
 	harness.Agree(t, c.Nodes)
 }
 
-// startSpreadOf starts a spread cluster of three nodes. It calls makeOld for each node before that starts.
+// startSpreadOf starts a sharded cluster of three nodes. It calls makeOld for each node before the node starts.
 func startSpreadOf(t *harness.T, makeOld func(*harness.Node)) *harness.SpreadCluster {
 	t.Helper()
 	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}

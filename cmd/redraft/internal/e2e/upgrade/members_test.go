@@ -6,8 +6,8 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestMembersWithPreviousLeader: a leader of version 0.1 takes no forwarded changes. The follower says so, and `redraft member`
-// goes to the leader.
+// TestMembersWithPreviousLeader: a leader of version 0.1 does not accept forwarded changes. The follower says so, and `redraft member` goes
+// to the leader.
 func TestMembersWithPreviousLeader(t *testing.T) { harness.Processes(t, testMembersWithPreviousLeader) }
 
 func testMembersWithPreviousLeader(t *harness.T) {

@@ -20,8 +20,8 @@ func testPingWaitPreviousVersion(t *harness.T) {
 	harness.ExpectNoWait(t, "--safe-to-stop --pass wrong --port "+p.Port(), "WRONGPASS")
 }
 
-// TestEmptiedNodeOfPreviousVersion: a leader of version 0.1 does not say where it is. An emptied node must find it all the same, if it has
-// its old id, or the same cluster port as the leader.
+// TestEmptiedNodeOfPreviousVersion: a leader of version 0.1 does not say where it is. An emptied node must find it anyway, if it has its
+// old id, or the same cluster port as the leader.
 func TestEmptiedNodeOfPreviousVersion(t *testing.T) {
 	harness.Processes(t, testEmptiedNodeOfPreviousVersion)
 }

@@ -39,9 +39,9 @@ func testStableInfo(t *harness.T) {
 	policy.StableList{Path: harness.Repository + "/cmd/redraft/testdata/stable/info.txt", Rewrite: *rewrite}.Check(t.T, have)
 }
 
-// conditionalInfoFields returns the fields of INFO that depend on the state of a node, each with its lines for the list. No node has
-// all of them, so they are taken from the source: infoSection.lines writes each with a call of line. A name that goes on with a
-// number or another name ends with "*". The lines of a field such as db0:keys=1,expires=0 include its parts.
+// conditionalInfoFields returns the fields of INFO that depend on the state of a node, each with its lines for the list. No node has all of
+// them, so they are taken from the source: infoSection.lines writes each with a call of line. A name that continues with a number or
+// another name ends with "*". The lines of a field such as db0:keys=1,expires=0 include its parts.
 func conditionalInfoFields(t *harness.T) map[string][]string {
 	fields := map[string][]string{}
 	part := regexp.MustCompile(`(\w+)=`)

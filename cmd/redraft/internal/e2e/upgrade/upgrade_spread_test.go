@@ -16,8 +16,8 @@ import (
 	"github.com/redraftdb/redraft/snapshot"
 )
 
-// upgradeSpread upgrades a spread cluster from the binary old, whose newest feature level is level. With four nodes, each node lacks
-// one group, so it relays commands to nodes of the other version.
+// upgradeSpread upgrades a sharded cluster from the binary old, whose newest feature level is level. With four nodes, each node lacks one
+// group, so it relays commands to nodes of the other version.
 func upgradeSpread(t *harness.T, level int, old string) {
 	c := &harness.SpreadCluster{T: t, Args: harness.AvoidElections()}
 	for i := range 4 {
@@ -45,9 +45,9 @@ func upgradeSpread(t *harness.T, level int, old string) {
 		}
 		countThroughAll(c, fmt.Sprint("upgraded", i))
 		switch i {
-		case 0: // the only new node relays to old ones
+		case 0: // the only new node relays to old nodes
 			relayDuringElection(c, p)
-		case 2: // the only old node relays to new ones
+		case 2: // the only old node relays to new nodes
 			relayDuringElection(c, c.Nodes[3])
 		}
 		expiring.verify(c.Nodes[0])
@@ -68,8 +68,8 @@ func upgradeSpread(t *harness.T, level int, old string) {
 	harness.Agree(c.T, c.Nodes)
 }
 
-// countThroughAll increments a new counter in each group through each node. So each node forwards or relays writes to each other one, and
-// the replies show that each is applied once.
+// countThroughAll increments a new counter in each group through each node. Each node therefore forwards or relays writes to every other
+// node, and the replies show that each is applied once.
 func countThroughAll(c *harness.SpreadCluster, prefix string) {
 	c.T.Helper()
 	for _, home := range c.Nodes {
@@ -108,7 +108,7 @@ func relayDuringElection(c *harness.SpreadCluster, origin *harness.Node) {
 	conn.Run("RAFT CONSISTENCY linearizable", "OK", "GET @", "1")
 }
 
-// moveSome moves a thousand slots from the home group of a node to that of another one.
+// moveSome moves a thousand slots from one node's home group to another's.
 func moveSome(c *harness.SpreadCluster, from, to *harness.Node) {
 	c.T.Helper()
 	var some []string
@@ -154,7 +154,7 @@ func (e expiringKeys) verify(p *harness.Node) {
 func expectLevel(c *harness.SpreadCluster, level int) {
 	c.T.Helper()
 	for _, p := range c.Nodes {
-		const copies = 4 // of group 0 and three data groups
+		const copies = 4 // copies of group 0 and three data groups
 		redistest.Eventually(c.T, fmt.Sprintf("the groups of %s to have feature level %d", p.Name, level), func() error {
 			if _, err := p.Ask("RAFT", "SNAPSHOT"); err != nil {
 				return err

@@ -13,9 +13,9 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a spread one. No
-// data may be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version.
-// From then on, the old version must refuse to run.
+// TestUpgrade replaces the nodes of an older version one by one, under load, in a cluster with one group and in a sharded one. No data may
+// be lost, and all nodes must have the same data. The feature level must rise only when the last node has the new version. From then on,
+// the old version must refuse to run.
 func TestUpgrade(t *testing.T) { harness.Processes(t, testUpgrade) }
 
 func testUpgrade(t *harness.T) {

@@ -8,7 +8,7 @@ import (
 
 const deniedDatabase = "No permissions to access database"
 
-// TestDatabaseRules checks rules about databases at each node of a spread cluster, so also in data groups and through relays.
+// TestDatabaseRules checks rules about databases at each node of a sharded cluster, so also in data groups and through relays.
 func TestDatabaseRules(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		for _, p := range t.StartSpread(4).Running() {
@@ -58,7 +58,7 @@ func TestLoadKeepsClients(t *testing.T) {
 	})
 }
 
-// TestSubscriberRevokesItself: a subscriber that takes its channel from its own user gets the reply, and is disconnected.
+// TestSubscriberRevokesItself: a subscriber that revokes its own user's access to its channel gets the reply, and is disconnected.
 func TestSubscriberRevokesItself(t *testing.T) {
 	harness.Simulated(t, func(t *harness.T) {
 		p := t.NewNode("node").Start().Ready()

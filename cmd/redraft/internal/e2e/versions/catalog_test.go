@@ -58,7 +58,7 @@ func catalogException(entry string) string {
 type catalog map[string]bool
 
 func catalogOf(p *harness.Node) catalog {
-	client := redis.NewClient(&redis.Options{Addr: p.Addr, Protocol: 2, ReadTimeout: redistest.Timeout}) // the reply is too deep for p.Ask
+	client := redis.NewClient(&redis.Options{Addr: p.Addr, Protocol: 2, ReadTimeout: redistest.Timeout}) // the reply is nested too deeply for p.Ask
 	defer func() { _ = client.Close() }()
 	docs, err := client.Do(p.T.Context(), "COMMAND", "DOCS").Result()
 	if err != nil {

@@ -34,7 +34,7 @@ func TestTrafficAtFollower(t *testing.T) {
 	})
 }
 
-// TestSlotStats checks the figures of a slot, before and after the cluster is spread.
+// TestSlotStats checks the figures of a slot, before and after the cluster is sharded.
 func TestSlotStats(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		c := t.StartUnspread(3, "--cluster-enabled", "yes")

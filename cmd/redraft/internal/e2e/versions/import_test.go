@@ -9,7 +9,7 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// TestImportMode: only the tool that imports finds expired keys, also in groups of which its node has no copy. They are neither deleted nor
+// TestImportMode: only the tool that imports finds expired keys, even in groups of which its node has no copy. They are neither deleted nor
 // evicted until the mode ends.
 func TestImportMode(t *testing.T) { harness.Simulated(t, testImportMode) }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestSeveralKeysSpread runs MSETEX, and SORT with patterns, in a spread cluster.
+// TestSeveralKeysSpread runs MSETEX, and SORT with patterns, in a sharded cluster.
 func TestSeveralKeysSpread(t *testing.T) { harness.Simulated(t, testSeveralKeysSpread) }
 
 func testSeveralKeysSpread(t *harness.T) {

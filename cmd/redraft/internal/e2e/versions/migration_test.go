@@ -46,7 +46,7 @@ func testRandomMigration(t *harness.T, server redistest.Reference, version strin
 		awaitMigrated(t, old, nodes[0])
 		t.MustRun("compare", "--with", old.URL(), "--to", nodes[0].URL())
 	}
-	w.partial = true // the data may differ now, but the migration must go on
+	w.partial = true // the data may differ now, but the migration must continue
 	w.write(round)
 	old.MustAll("HSETEX persisted PX 200 FIELDS 1 f v", "HPERSIST persisted FIELDS 1 f") // see reloadAOF
 	time.Sleep(2 * shortDeadline)

@@ -108,7 +108,7 @@ func TestFailoverCommand(t *testing.T) {
 	})
 }
 
-// TestShutdownSafe: one of three nodes may stop, and a second one only with FORCE.
+// TestShutdownSafe: one of three nodes may stop, and a second node only with FORCE.
 func TestShutdownSafe(t *testing.T) {
 	harness.AlwaysSimulated(t, func(t *harness.T) {
 		nodes := t.StartCluster(3)

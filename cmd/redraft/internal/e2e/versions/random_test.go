@@ -28,7 +28,7 @@ type randomWriter struct {
 	specs []*command.Spec
 
 	partial   bool // also send the commands for which replicatesPartially is true
-	undefined bool // the same for storesUndefinedOrder and hasUndefinedRange
+	undefined bool // likewise for storesUndefinedOrder and hasUndefinedRange
 }
 
 func newRandomWriter(t *harness.T, p *harness.Node) *randomWriter {
@@ -134,7 +134,7 @@ func (w *randomWriter) argument(spec *command.Spec, a *usage.Argument) []byte {
 	case spec.Group == "stream":
 		return w.streamArgument(spec, a)
 	case strings.Contains(name, "digest"):
-		return []byte("e6c632b61e964e1f") // of "a"
+		return []byte("e6c632b61e964e1f") // the hash of "a"
 	}
 	return nil
 }

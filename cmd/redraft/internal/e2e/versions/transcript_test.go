@@ -18,14 +18,14 @@ var record = flag.Bool("record", false, "TestTranscriptsReference writes the rep
 // as86 are the flags of a node that answers as Redis 8.6.
 var as86 = []string{"--redis-version", "8.6", "--enable-debug-command", "yes"}
 
-// A recording is a transcript with the replies of a real server. It runs on one connection to a new server. That uses RESP2, or RESP3 if
-// the name of the file ends in _resp3.txt.
+// A recording is a transcript with the replies of a real server. It runs on one connection to a new server. The connection uses RESP2, or
+// RESP3 if the name of the file ends in _resp3.txt.
 type recording struct {
 	path   string
 	server redistest.Reference // the name of the file's directory
 }
 
-// eachRecording runs a test for each transcript in testdata. runner is one of the harness.
+// eachRecording runs a test for each transcript in testdata. runner is one of the harness's runners.
 func eachRecording(t *testing.T, runner func(*testing.T, func(*harness.T)), test func(*harness.T, recording)) {
 	t.Parallel()
 	paths, err := filepath.Glob("testdata/*/*.txt")

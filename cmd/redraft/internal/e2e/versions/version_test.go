@@ -7,7 +7,7 @@ import (
 	"github.com/redraftdb/redraft/cmd/redraft/internal/e2e/harness"
 )
 
-// TestDefaultsFollowVersion: the limits of listpack sets have the defaults of redis-version until they are set, also after a snapshot.
+// TestDefaultsFollowVersion: the limits of listpack sets have the defaults of redis-version until they are set, even after a snapshot.
 func TestDefaultsFollowVersion(t *testing.T) { harness.Simulated(t, testDefaultsFollowVersion) }
 
 func testDefaultsFollowVersion(t *harness.T) {

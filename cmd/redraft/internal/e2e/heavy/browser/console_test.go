@@ -50,7 +50,7 @@ func (b *browser) do(steps ...chromedp.Action[chromedp.Void]) {
 	}
 }
 
-// evaluate returns the value of an expression of JavaScript as a text, or the error. All white space becomes one space.
+// evaluate returns the value of a JavaScript expression as text, or the error. All white space becomes one space.
 func (b *browser) evaluate(expression string) string {
 	time.Sleep(50 * time.Millisecond)
 	text, err := chromedp.Run(b.ctx, chromedp.Evaluate[string]("String("+expression+")"))

@@ -1,2 +1,2 @@
-// Package browser tests the console in Chromium, and takes the pictures of the manual. `make test-browser` runs the tests.
+// Package browser tests the console in Chromium, and takes the screenshots for the manual. `make test-browser` runs the tests.
 package browser

@@ -17,7 +17,7 @@ import (
 // markup would add an image to a page that did not escape it, in any context.
 const markup = `"'></textarea></pre><img src=x onerror=alert(1)>`
 
-// seeAsText is see, and checks that markup has not become an element.
+// seeAsText is like see, but also checks that markup has not become an element.
 func (b *browser) seeAsText(selector string, want ...string) {
 	b.t.Helper()
 	b.see(selector, want...)

@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/version"
 )
 
-// apiServer is as much of Kubernetes' API server as Helm needs to install, upgrade and uninstall the chart. It validates nothing, and a
-// patch replaces the whole object.
+// apiServer implements as much of Kubernetes' API server as Helm needs to install, upgrade and uninstall the chart. It validates nothing,
+// and a patch replaces the whole object.
 type apiServer struct {
 	mu      sync.Mutex
 	objects map[string]json.RawMessage // by the path of their URL

@@ -14,7 +14,8 @@ import (
 	"github.com/redraftdb/redraft/server/identity/authority"
 )
 
-// oddPassword has what is special in YAML, in a template, in an argument of a pod, in a shell, and in a configuration file.
+// oddPassword contains the characters that are special in YAML, in a template, in an argument of a pod, in a shell, and in a configuration
+// file.
 const oddPassword = " -a\"b'c\\x41 \\ #d: $(POD_NAME) $$ ${0} {{ .e }} %s `f`,\tü\u00a0🔑\r\nport 1\n"
 
 func readFile(t *harness.T, name string) []byte {

@@ -28,10 +28,10 @@ import (
 	"github.com/redraftdb/redraft/fsm/redistest"
 )
 
-// kubelet runs pods as Docker containers, in a network that has no route to any other.
+// kubelet runs pods as Docker containers, in a network that has no route to any other network.
 type kubelet struct {
 	t    *harness.T
-	name string     // of the image and the network
+	name string     // the name of the image and the network
 	last netip.Addr // as in Kubernetes, each start of a pod takes a new address
 }
 
@@ -70,7 +70,7 @@ type pod struct {
 	name      string
 	container string
 	claim     string   // the directory of its volume
-	objects   *objects // from which it was last started
+	objects   *objects // the objects from which it was last started
 	network   atomic.Pointer[podNetwork]
 }
 
@@ -190,7 +190,7 @@ func (p *pod) get(scheme, port, path string, timeout time.Duration) (string, err
 	return string(body), err
 }
 
-// DialContext connects to a port at the present address of the pod, from within its network namespace. It ignores the host in addr.
+// DialContext connects to a port at the current address of the pod, from within its network namespace. It ignores the host in addr.
 func (p *pod) DialContext(ctx context.Context, _, addr string) (conn net.Conn, err error) {
 	_, port, _ := net.SplitHostPort(addr)
 	network := p.network.Load()

@@ -82,7 +82,7 @@ func decodeObjects(t *harness.T, manifest string) *objects {
 	return o
 }
 
-// decode decodes an object strictly: a field that is unknown or is there twice is an error.
+// decode decodes an object strictly: a field that is unknown or appears twice is an error.
 func decode[T any](t *harness.T, document string) (object T) {
 	t.Helper()
 	if err := yaml.UnmarshalStrict([]byte(document), &object); err != nil {
@@ -153,7 +153,7 @@ func (o *objects) environment(pod string) map[string]string {
 	return env
 }
 
-// arguments returns the arguments of a pod, expanded as Kubernetes does it.
+// arguments returns the arguments of a pod, expanded as Kubernetes would.
 func (o *objects) arguments(pod string) []string {
 	pairs := []string{"$$", "$"}
 	for name, value := range o.environment(pod) {
@@ -170,7 +170,8 @@ func replaceEach(texts, pairs []string) (replaced []string) {
 	return replaced
 }
 
-// volumes returns a new directory for each volume of a pod, by name, with the files of its Secret. claim is that of the claimed volume.
+// volumes returns a new directory for each volume of a pod, by name, with the files of its Secret. claim is the directory of the claimed
+// volume.
 func (o *objects) volumes(claim string) map[string]string {
 	dirs := map[string]string{o.set.Spec.VolumeClaimTemplates[0].Name: claim}
 	for _, v := range o.set.Spec.Template.Spec.Volumes {

@@ -49,7 +49,7 @@ type release struct {
 }
 
 func newRelease(t *harness.T, values string) *release {
-	subnet := netip.MustParsePrefix(fmt.Sprintf("198.51.100.%d/28", os.Getpid()%16*16)) // another run probably gets another
+	subnet := netip.MustParsePrefix(fmt.Sprintf("198.51.100.%d/28", os.Getpid()%16*16)) // a concurrent run probably gets a different network
 	return &release{t: t, helm: newHelm(t), kubelet: newKubelet(t, subnet), values: "serviceMonitor: {enabled: true}\n" + values}
 }
 
@@ -75,7 +75,7 @@ func (r *release) run() {
 	r.redraft("status", "--wait=1m")
 }
 
-// restartAll replaces the pods in the order of a rolling update. It calls meanwhile when a pod is away.
+// restartAll replaces the pods in the order of a rolling update. It calls the function meanwhile while a pod is away.
 func (r *release) restartAll(meanwhile func()) {
 	for _, p := range slices.Backward(r.pods) {
 		p.stop()
@@ -85,7 +85,7 @@ func (r *release) restartAll(meanwhile func()) {
 	}
 }
 
-// growAndShrink spreads the cluster over a fourth pod, and removes that again.
+// growAndShrink spreads the cluster over a fourth pod, and removes the pod again.
 func (r *release) growAndShrink() {
 	r.upgrade("replicas: 4")
 	r.redraft("spread")
@@ -127,7 +127,7 @@ func (r *release) client(p *pod, service, port string) *harness.Node {
 	return &harness.Node{T: r.t, Name: p.name, On: p, Addr: addr, TLS: r.tls, Auth: r.objects.password()}
 }
 
-// emptyFirstPod gives a pod a new volume. While it is away, the hook of another pod must not let that one stop.
+// emptyFirstPod gives a pod a new volume. While it is away, the hook of another pod must not let that other pod stop.
 func (r *release) emptyFirstPod() {
 	first, second := r.pods[0], r.pods[1]
 	first.stop()
