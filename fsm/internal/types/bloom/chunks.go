@@ -9,7 +9,7 @@ const (
 	maxChunk      = 16 << 20
 )
 
-// A header consists of a filterHeader, followed by a layerHeader for each layer. They are little-endian, without padding.
+// A filterHeader starts the header, and is followed by one layerHeader per layer. They are little-endian, without padding.
 type filterHeader struct {
 	Items                      int64
 	Layers, Options, Expansion uint32
