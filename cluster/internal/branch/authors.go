@@ -99,7 +99,7 @@ func (g *Guard) findAuthor(term uint64) author {
 	if kept := *g.kept.Load(); kept.term == term {
 		return kept
 	}
-	first := g.options.Log.Compacted()+1
+	first := g.options.Log.Compacted() + 1
 	last := g.options.Log.Durable()
 	if last < first {
 		return author{}

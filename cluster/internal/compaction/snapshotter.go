@@ -20,9 +20,9 @@ const (
 	// replayLimit is how long the Machine may have taken for the entries since the last snapshot before another one is taken. A
 	// node that starts has to apply them again.
 	replayLimit = 30 * time.Second
-	// The snapshotter waits for minSnapshotRetryDelay after a failure, and twice as long after each further one, up to
-	// MaxSnapshotRetryDelay.
+	// minSnapshotRetryDelay is how long the Snapshotter waits after a failure. The delay doubles with each further failure.
 	minSnapshotRetryDelay = 100 * time.Millisecond
+	// MaxSnapshotRetryDelay limits that delay.
 	MaxSnapshotRetryDelay = 10 * time.Second
 	// urgentFactor overrides the rule that no snapshot is taken while one is being sent: it applies once the log has grown by this multiple
 	// of snapshotBytes.

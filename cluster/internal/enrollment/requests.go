@@ -145,7 +145,9 @@ func (r *Requests) Handle(ctx context.Context, request *join.Request, claim *fen
 		for _, permanent := range []error{reconfig.ErrMemberID, reconfig.ErrMemberAddr, ErrMemberTimeouts, errMemberRunning} {
 			response.Permanent = response.Permanent || errors.Is(err, permanent)
 		}
-		response.Permanent = response.Permanent || request.Kind == join.KindRecover && errors.Is(err, protocol.ErrMemberUnknown)
+		if request.Kind == join.KindRecover && errors.Is(err, protocol.ErrMemberUnknown) {
+			response.Permanent = true
+		}
 	}
 	return response
 }

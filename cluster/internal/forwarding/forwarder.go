@@ -24,6 +24,7 @@ const (
 	keptBodyBytes = 16 << 10
 )
 
+// Reasons why the outcome of a request is unknown.
 var (
 	ErrNoAnswer  = errors.New("the leader's answer was lost, and this node's log does not tell either")
 	ErrWithdrawn = errors.New("the request was withdrawn, but an earlier copy may have arrived")

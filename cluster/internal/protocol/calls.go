@@ -76,6 +76,7 @@ func IsUnknownCall(err error) bool {
 	return err != nil && strings.Contains(err.Error(), unknownCall)
 }
 
+// UnknownKind returns the error for a kind of call that this node does not know. The caller recognizes it with IsUnknownCall.
 func UnknownKind(kind byte) error {
 	return fmt.Errorf(unknownCall+" %d: the caller is of a newer version", kind)
 }

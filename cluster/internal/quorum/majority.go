@@ -47,7 +47,7 @@ type Voter struct {
 // The error has a method Summary() string, which returns its text without the names of nodes.
 func CheckMajority(group int, voters []Voter, without string) error {
 	subject := event.Subject(group)
-	need := len(voters)/2+1
+	need := len(voters)/2 + 1
 	var current int
 	var problems []string
 	for _, v := range voters {
