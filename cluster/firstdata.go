@@ -108,7 +108,7 @@ func (n *Node) loadFirstData(ctx context.Context, data *FirstData) error {
 func (n *Node) createFirstStores(dir string) error {
 	m := n.options.Machine
 	index, term := m.Applied()
-	index = index+1
+	index = index + 1
 	term = max(term, 1)
 	var items [][]byte
 	if item := n.options.NodeItem(n.id, n.options.ClientAddr); item != nil {

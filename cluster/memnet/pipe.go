@@ -185,7 +185,7 @@ func (p *pipe) send(b []byte) {
 // schedule adds the segments of a write. The caller holds mu.
 func (p *pipe) schedule(size int) {
 	now := time.Now()
-	delay := p.latency+p.fault.drawDelay()
+	delay := p.latency + p.fault.drawDelay()
 	rate := p.fault.BytesPerSecond
 	if rate == 0 {
 		p.inTransit = append(p.inTransit, segment{size, now.Add(delay)})

@@ -57,7 +57,7 @@ func (l *Log) copyEntries(dir string, first, last uint64, proceed func() error) 
 				return err
 			}
 			batch = append(batch, e)
-			size = size+len(e.Data)+entryOverhead
+			size = size + len(e.Data) + entryOverhead
 		}
 		if err := proceed(); err != nil {
 			return err

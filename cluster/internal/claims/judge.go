@@ -34,7 +34,7 @@ type Judge struct {
 	copies         map[string]time.Time // by ID: when a possible copy of a member last made a claim
 }
 
-// JudgeConfig has what a claims needs. All fields are required.
+// JudgeConfig has what a Judge needs. All fields are required.
 type JudgeConfig struct {
 	Self            protocol.Self
 	State           *raftstate.State
@@ -51,7 +51,7 @@ type JudgeConfig struct {
 	ElectionTimeout time.Duration
 }
 
-// NewJudge returns the claims of a group.
+// NewJudge returns the Judge of a group.
 func NewJudge(c JudgeConfig) *Judge {
 	return &Judge{JudgeConfig: c, copies: map[string]time.Time{}}
 }

@@ -51,7 +51,7 @@ type Snapshotter struct {
 	history Attempts
 }
 
-// SnapshotterConfig has what a snapshotter needs. All fields are required unless their comment says otherwise.
+// SnapshotterConfig has what a Snapshotter needs. All fields are required unless their comment says otherwise.
 type SnapshotterConfig struct {
 	Tasks    *tasks.Set
 	State    *raftstate.State

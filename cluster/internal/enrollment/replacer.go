@@ -39,7 +39,7 @@ type Replacer struct {
 	asked   map[raft.ServerID]time.Time     // when a candidate last asked for its vote
 }
 
-// ReplacerConfig has what a replacer needs. All fields are required.
+// ReplacerConfig has what a Replacer needs. All fields are required.
 type ReplacerConfig struct {
 	Self    protocol.Self
 	Tasks   *tasks.Set

@@ -14,7 +14,7 @@ import (
 	"github.com/redraftdb/redraft/cluster/panics"
 )
 
-// A poller asks the members of any group about their state. A node has one poller for all groups.
+// A Poller asks the members of any group about their state. A node has one Poller for all groups.
 type Poller struct {
 	// Call calls a group on the node with the given ID, which may be this node.
 	Call func(ctx context.Context, group int, id string, kind byte, body []byte) ([]byte, error)

@@ -25,7 +25,7 @@ type progressWaiter struct {
 	reached chan struct{}
 }
 
-// NewProgress returns a progress at index 0. Its waits end when stopped is closed.
+// NewProgress returns a Progress at index 0. Its waits end when stopped is closed.
 func NewProgress(stopped <-chan struct{}) *Progress {
 	return &Progress{stopped: stopped, waiters: map[*progressWaiter]struct{}{}}
 }

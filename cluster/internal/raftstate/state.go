@@ -145,7 +145,7 @@ func (s *State) NotifyLeaderChanged() {
 	}
 }
 
-// protocol.NotLeaderError returns the error for something that only the leader can do.
+// NotLeader returns the error for something that only the leader can do.
 func (s *State) NotLeader() error {
 	addr, id := s.Leader()
 	if id == s.id {

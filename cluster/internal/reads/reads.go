@@ -56,7 +56,7 @@ type Reads struct {
 	unanswered map[raft.ServerID]int // by voter: 1 if it has not answered the last question of voterQueries
 }
 
-// Config has what a reads needs. All fields are required.
+// Config has what Reads needs. All fields are required.
 type Config struct {
 	Self            protocol.Self
 	Tasks           *tasks.Set
@@ -89,7 +89,7 @@ type freshness struct {
 // freshnessKept is how many answers are remembered. A follower that lags behind may need an older one.
 const freshnessKept = 16
 
-// New returns the reads of a group.
+// New returns the Reads of a group.
 func New(c Config) *Reads {
 	r := &Reads{Config: c, unanswered: map[raft.ServerID]int{}}
 	r.voterQueries = r.newCoalescer(r.confirmWithVoters)

@@ -32,7 +32,7 @@ type Reporter struct {
 	startIndex uint64        // changes up to this index were made before the start, and are not logged again
 }
 
-// ReporterConfig has what a reporter needs. All fields are required.
+// ReporterConfig has what a Reporter needs. All fields are required.
 type ReporterConfig struct {
 	Self  protocol.Self
 	Tasks *tasks.Set

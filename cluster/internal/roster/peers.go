@@ -32,7 +32,7 @@ type Peers struct {
 	failed   map[string]error // why the last request got no answer
 }
 
-// PeersConfig has what a peers needs. All fields are required.
+// PeersConfig has what Peers needs. All fields are required.
 type PeersConfig struct {
 	Self            protocol.Self
 	Tasks           *tasks.Set
@@ -74,7 +74,7 @@ func entriesAhead(applied, before, after uint64) int64 {
 	return int64(applied) - int64(min(max(applied, before), after))
 }
 
-// NewPeers returns a peers that knows no status yet.
+// NewPeers returns a Peers that knows no status yet.
 func NewPeers(c PeersConfig) *Peers {
 	return &Peers{PeersConfig: c, statuses: map[string]PeerStatus{}, pending: map[string]bool{}, failed: map[string]error{}}
 }

@@ -47,7 +47,7 @@ type Clocks struct {
 	steps    clocks.StepDetector
 }
 
-// Config has what a Clocks needs. All fields are required.
+// Config has what Clocks needs. All fields are required.
 type Config struct {
 	NodeID    raft.ServerID
 	Dir       *datadir.Dir

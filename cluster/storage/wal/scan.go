@@ -105,5 +105,5 @@ func (w *window) drop(n int) {
 		w.start = w.bytes
 	}
 	w.bytes = w.bytes[n:]
-	w.offset = w.offset+int64(n)
+	w.offset = w.offset + int64(n)
 }
